@@ -101,8 +101,8 @@ impl Cluster {
             return;
         }
         let my_primary = self.nodes.primary_of(me);
-        // A late packet from a node's time as a replica takes its slots from it, and sends its own replicas back to
-        // the primary that it replaced. Its next claim then finds the slots without an owner.
+        // Packets from a node's time as a replica, if they are believed (see is_late), take its slots from it and send
+        // its replicas back to the primary that it replaced. Its next claim then finds the slots without an owner.
         let former = self.nodes.node(claim.node).former_primary;
         let replaced_ours = self.is_replica() && former.is_some() && former == my_primary;
         let (mut claimed, mut ours, mut lost) = (0, Vec::new(), Vec::new());

@@ -201,6 +201,8 @@ pub struct Node {
     pub primary: Option<NodeKey>,
     /// The primary that it replicated just before it became a primary itself: it has that one's data.
     pub former_primary: Option<NodeKey>,
+    /// Since when this primary's packets have looked as if they were from before its promotion.
+    pub late_since: Option<u64>,
     /// A primary's replicas, in the order in which we learned of them.
     pub replicas: Vec<NodeKey>,
     /// When this entry was created.
@@ -257,6 +259,7 @@ impl Node {
             slots: SlotSet::new(),
             primary: None,
             former_primary: None,
+            late_since: None,
             replicas: Vec::new(),
             created: now.mono_ms(),
             ping_sent: None,

@@ -183,14 +183,33 @@ impl Cluster {
         if ping.kind == Kind::Pong && self.links.get(&conn).is_some_and(|link| !link.inbound) {
             self.on_pong(now, sender);
         }
-        self.update_role(sender, ping.header);
-        self.on_slots(sender, ping.header);
-        let node = self.nodes.node(sender);
-        if node.is_primary() && ping.header.config_epoch == self.nodes.me().config_epoch {
-            self.resolve_collision(sender, ping.header.slots, ping.header.down);
+        if !self.is_late(now, sender, ping.header) {
+            self.update_role(sender, ping.header);
+            self.on_slots(sender, ping.header);
+            let node = self.nodes.node(sender);
+            if node.is_primary() && ping.header.config_epoch == self.nodes.me().config_epoch {
+                self.resolve_collision(sender, ping.header.slots, ping.header.down);
+            }
         }
         self.on_gossip(now, sender, ping.gossip);
         self.on_extensions(now, sender, ping.extensions);
+    }
+
+    /// Whether a primary sent this packet before its promotion. Two nodes have two connections, so such a packet can
+    /// arrive after the claim. It would leave the slots without an owner, and no replica stands for election for those.
+    ///
+    /// A node that has lost its promotion in a crash sends the same, but goes on doing so: after a node time-out it is
+    /// believed.
+    fn is_late(&mut self, now: Now, sender: NodeKey, header: &Header<'_>) -> bool {
+        let named = header.primary.and_then(|id| self.nodes.find(&id));
+        let node = self.nodes.node_mut(sender);
+        let replaced = named.is_some() && named == node.former_primary;
+        if !(replaced && node.votes() && header.config_epoch < node.config_epoch) {
+            node.late_since = None;
+            return false;
+        }
+        let since = *node.late_since.get_or_insert(now.mono_ms());
+        now.mono_ms() - since < self.settings.node_timeout_ms
     }
 
     /// Whether the peer has an address to which we have just sent a MEET: it answers before we know its id. Packets of

@@ -316,32 +316,73 @@ fn late_packets_assign_no_slots_to_a_replica() {
     });
 }
 
-/// Two nodes have two connections, so a packet that the winner sent before its election can arrive after its claim.
+/// A failover between two replicas, and a packet that the winner sent before it.
+struct LatePacket {
+    world: World,
+    winner: usize,
+    other: usize,
+    packet: alloc::vec::Vec<u8>,
+}
+
+impl LatePacket {
+    fn after_failover() -> LatePacket {
+        use super::super::bus::{Body, Kind};
+        let mut world = World::with_two_replicas(4);
+        let before = [3, 4].map(|host| {
+            let body = Body::Ping {
+                kind: Kind::Pong,
+                gossip: alloc::vec::Vec::new(),
+                extensions: alloc::vec::Vec::new(),
+            };
+            world.c(host).durable_packet(body).unwrap()
+        });
+        world.crash(0);
+        world.until(8 * TIMEOUT, "one follows the other", |w| {
+            w.hosts[3].following == Some(4) || w.hosts[4].following == Some(3)
+        });
+        let (winner, other) = if world.is_primary(3) { (3, 4) } else { (4, 3) };
+        LatePacket {
+            world,
+            winner,
+            other,
+            packet: before[winner - 3].to_vec(),
+        }
+    }
+
+    /// Gives the packet to the other replica, which has been getting such packets for `for_ms`.
+    fn deliver(&mut self, for_ms: u64) {
+        let id = self.world.id(self.winner);
+        let packet = super::super::bus::decode(&self.packet).unwrap();
+        self.world.order(self.other, |c, now| {
+            let node = c.nodes.node_mut(c.nodes.find(&id).unwrap());
+            node.late_since = (for_ms > 0).then(|| now.mono_ms() - for_ms);
+            let conn = node.link.unwrap();
+            c.on_packet(now, conn, &packet);
+            c.settle(now);
+        });
+    }
+}
+
 #[test]
-fn a_late_packet_of_the_winner_does_not_cost_it_its_replica() {
-    use super::super::bus::{self, Body, Kind};
-    let mut world = World::with_two_replicas(4);
-    let before = [3, 4].map(|host| {
-        let body = Body::Ping {
-            kind: Kind::Pong,
-            gossip: alloc::vec::Vec::new(),
-            extensions: alloc::vec::Vec::new(),
-        };
-        world.c(host).durable_packet(body).unwrap()
+fn a_winner_that_fails_after_a_late_packet_is_replaced() {
+    let mut late = LatePacket::after_failover();
+    let (winner, other) = (late.winner, late.other);
+    late.deliver(0);
+    assert_eq!(late.world.hosts[other].following, Some(winner));
+    assert_eq!(late.world.owner(other, 0), Some(winner));
+    late.world.crash(winner);
+    late.world.until(16 * TIMEOUT, "the other takes over", |w| {
+        w.hosts[other].following.is_none()
     });
-    world.crash(0);
-    world.until(8 * TIMEOUT, "one follows the other", |w| {
-        w.hosts[3].following == Some(4) || w.hosts[4].following == Some(3)
-    });
-    let (winner, other) = if world.is_primary(3) { (3, 4) } else { (4, 3) };
-    let id = world.id(winner);
-    world.order(other, |c, now| {
-        let conn = c.nodes.node(c.nodes.find(&id).unwrap()).link.unwrap();
-        c.on_packet(now, conn, &bus::decode(&before[winner - 3]).unwrap());
-        c.settle(now);
-    });
-    assert_eq!(world.hosts[other].following, Some(0));
-    world.until(2 * TIMEOUT, "it follows the winner again", |w| {
+}
+
+#[test]
+fn a_winner_that_goes_on_calling_itself_a_replica_is_believed_until_its_next_claim() {
+    let mut late = LatePacket::after_failover();
+    let (winner, other) = (late.winner, late.other);
+    late.deliver(TIMEOUT);
+    assert_eq!(late.world.hosts[other].following, Some(0));
+    late.world.until(2 * TIMEOUT, "it follows the winner", |w| {
         w.hosts[other].following == Some(winner)
     });
 }
