@@ -60,9 +60,11 @@ pub fn check(history: &History, limits: Limits) -> Verdict {
     let mut groups: BTreeMap<u16, BTreeMap<usize, Vec<&Op>>> = BTreeMap::new();
     for op in &history.ops {
         let terms = groups.entry(op.group).or_default();
+        // A read that was sent before the term began may have been executed by a replica, and be stale.
+        let by_primary = |term: usize| op.invoke >= history.terms[term].start;
         let matters = match op.outcome {
             Outcome::Refused(_) => false,
-            _ if history.answered_in(op).is_some() => true,
+            _ if history.answered_in(op).is_some_and(by_primary) => true,
             _ => !op.cmds.iter().all(|argv| reads_only(argv)),
         };
         if matters {

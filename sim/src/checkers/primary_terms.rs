@@ -94,11 +94,7 @@ impl PrimaryTerms {
             }
         };
         self.by_replid.insert(standing.replid, term);
-        // It cannot have been elected yet: what it sends now, it has executed as a replica.
-        match state.synchronous && history.terms[term as usize].start == now {
-            true => NO_TERM,
-            false => term,
-        }
+        term
     }
 
     /// The node's process ended. After its restart it may lack the operations of `fork`.

@@ -95,6 +95,13 @@ fn holds(forks: &[Fork], lines: &[(u32, &str)]) -> bool {
 }
 
 #[test]
+fn only_a_read_from_before_the_promotion_may_be_stale() {
+    let after_write = |read| holds(&[Fork::Nothing], &[(0, "1..2 SET a x → OK"), (1, read)]);
+    assert!(after_write("990..1005 GET a → nil"));
+    assert!(!after_write("1001..1005 GET a → nil"));
+}
+
+#[test]
 fn reads_see_the_last_or_a_concurrent_write() {
     assert!(holds(
         &[],
