@@ -15,7 +15,7 @@ impl World<'_> {
 
     fn start_fault_now(&mut self, index: u32) {
         let (at, fault) = self.plan.faults[index as usize];
-        if self.phase != Phase::Chaos {
+        if self.phase != Phase::Chaos || self.begins_second_group(fault) {
             return;
         }
         self.faults += 1;
@@ -138,6 +138,18 @@ impl World<'_> {
                 self.intended_primary = node;
                 self.promote(node);
             }
+        }
+    }
+
+    /// Whether this is a promotion after which nothing is promised: see `docs/replication.md`.
+    fn begins_second_group(&self, fault: Fault) -> bool {
+        match fault {
+            Fault::Promote { node }
+            | Fault::Command {
+                node,
+                line: "REPLICAOF NO ONE",
+            } => self.terms.could_begin_group(node),
+            _ => false,
         }
     }
 
