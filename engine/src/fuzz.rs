@@ -212,6 +212,11 @@ pub fn bus(data: &[u8]) {
     }
 }
 
+/// What the members of a replication group send and store: each text must be the same after it was written again.
+pub fn group(data: &[u8]) {
+    crate::replication::round_trips(data);
+}
+
 /// A whole engine with two clients that take turns sending; the input also determines the sizes of the pieces.
 pub fn session(data: &[u8]) {
     converse(data);
@@ -382,6 +387,7 @@ mod tests {
         ("config", include_bytes!("../../fuzz/seeds/config/text")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/brackets")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/stars")),
+        ("group", include_bytes!("../../fuzz/seeds/group/texts")),
         ("keys", include_bytes!("../../fuzz/seeds/keys/options")),
         (
             "libraries",
@@ -430,6 +436,7 @@ mod tests {
             "bus" => bus(data),
             "config" => config(data),
             "glob" => glob(data),
+            "group" => group(data),
             "keys" => keys(data),
             "libraries" => libraries(data),
             "patterns" => patterns(data),
@@ -466,6 +473,7 @@ mod tests {
             unauthenticated: false,
         };
         assert!(of("session").all(|data| converse(data) > 500));
+        assert!(of("group").all(|data| crate::replication::round_trips(data) >= 8));
         assert!(of("keys").all(|data| keys::touched(data) > 15));
         assert!(of("resp").all(|data| requests(data, 64, &limits).len() > 3));
     }
@@ -476,8 +484,8 @@ mod tests {
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
             let targets = [
-                "acl", "aof", "bus", "config", "glob", "keys", "libraries", "patterns", "rdb", "resp", "session",
-                "value",
+                "acl", "aof", "bus", "config", "glob", "group", "keys", "libraries", "patterns", "rdb", "resp",
+                "session", "value",
             ];
             for target in targets {
                 run(target, &data);

@@ -53,6 +53,8 @@ mod tests;
 pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) use group::fuzz::round_trips;
 pub use group::{mark_command, mark_text};
 pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};

@@ -12,6 +12,8 @@
 //!
 //! A [`member`] never takes data with an earlier position than its own. `docs/replication.md` has the argument.
 
+#[cfg(any(test, feature = "fuzz"))]
+pub(crate) mod fuzz;
 mod leader;
 mod member;
 mod message;
