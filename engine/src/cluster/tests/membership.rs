@@ -400,3 +400,21 @@ proptest! {
         prop_assert!(conf::parse(&conf).is_ok(), "{}", conf);
     }
 }
+
+/// Valkey 8.0 sends host names, shard ids and forgotten nodes only to peers whose last packet had this flag.
+#[test]
+fn pings_without_extensions_say_that_extensions_are_understood() {
+    use super::super::bus::{self, Body, Kind, MessageFlags};
+    let mut world = World::new(3, 1);
+    world.create(3);
+    for kind in [Kind::Ping, Kind::Pong, Kind::Meet] {
+        let body = Body::Ping {
+            kind,
+            gossip: alloc::vec::Vec::new(),
+            extensions: alloc::vec::Vec::new(),
+        };
+        let bytes = world.c(0).durable_packet(body).unwrap();
+        let flags = bus::decode(&bytes).unwrap().header.message;
+        assert!(flags.any(MessageFlags::EXT_DATA), "{kind:?}");
+    }
+}
