@@ -32,25 +32,23 @@ pub fn ziplist_pairs(blob: &[u8]) -> Option<Pairs> {
 
 /// The entries of a ziplist; `None` if it is corrupt.
 pub fn ziplist(blob: &[u8]) -> Option<Vec<Vec<u8>>> {
-    let (mut rest, declared) = {
-        let mut head = blob;
-        let total = u32::from_le_bytes(head.split_off(..4)?.try_into().ok()?);
-        head.split_off(..4)?;
-        let count = u16::from_le_bytes(head.split_off(..2)?.try_into().ok()?);
-        if total as usize != blob.len() {
+    let mut rest = blob;
+    let total = length_u32(&mut rest)?;
+    let tail = length_u32(&mut rest)?;
+    let declared = u16::from_le_bytes(rest.split_off(..2)?.try_into().ok()?);
+    let mut entries = Vec::new();
+    // Where the last entry so far begins.
+    let mut last = blob.len() - rest.len();
+    while *rest.first()? != 0xFF {
+        let begin = blob.len() - rest.len();
+        if length(&mut rest)? != begin - last {
             return None;
         }
-        (head, count)
-    };
-    let mut entries = Vec::new();
-    while *rest.first()? != 0xFF {
-        if *rest.split_off_first()? == 0xFE {
-            rest.split_off(..4)?;
-        }
         entries.push(ziplist_entry(&mut rest)?);
+        last = begin;
     }
     let counted = declared == u16::MAX || usize::from(declared) == entries.len();
-    (rest.len() == 1 && counted).then_some(entries)
+    (total == blob.len() && tail == last && rest.len() == 1 && counted).then_some(entries)
 }
 
 /// Members and scores in stored order.
@@ -76,11 +74,11 @@ pub fn zipmap_pairs(blob: &[u8]) -> Option<Pairs> {
     let declared = *rest.split_off_first()?;
     let mut pairs = Pairs::new();
     while *rest.first()? != 0xFF {
-        let length = zipmap_length(&mut rest)?;
-        let field = rest.split_off(..length)?.to_vec();
-        let length = zipmap_length(&mut rest)?;
+        let bytes = length(&mut rest)?;
+        let field = rest.split_off(..bytes)?.to_vec();
+        let bytes = length(&mut rest)?;
         let free = usize::from(*rest.split_off_first()?);
-        let value = rest.split_off(..length)?.to_vec();
+        let value = rest.split_off(..bytes)?.to_vec();
         rest.split_off(..free)?;
         pairs.push((field, value));
     }
@@ -116,12 +114,17 @@ fn ziplist_number(tag: u8, rest: &mut &[u8]) -> Option<i64> {
     Some(i64::from_le_bytes(word) >> (64 - 8 * width))
 }
 
-fn zipmap_length(rest: &mut &[u8]) -> Option<usize> {
+/// The length of a zipmap's field or value, or of a ziplist's previous entry.
+fn length(rest: &mut &[u8]) -> Option<usize> {
     match *rest.split_off_first()? {
         small @ 0..=253 => Some(usize::from(small)),
-        254 => Some(u32::from_le_bytes(rest.split_off(..4)?.try_into().ok()?) as usize),
+        254 => length_u32(rest),
         255 => None,
     }
+}
+
+fn length_u32(rest: &mut &[u8]) -> Option<usize> {
+    Some(u32::from_le_bytes(rest.split_off(..4)?.try_into().ok()?) as usize)
 }
 
 #[cfg(test)]
@@ -169,18 +172,19 @@ mod tests {
             (b"\xf1", "0"),
             (b"\xfd", "12"),
         ];
-        let mut body = Vec::new();
+        let (mut body, mut last) = (Vec::new(), 0);
         for (index, (bytes, _)) in entries.iter().enumerate() {
-            body.extend_from_slice(if index == 1 {
-                b"\xfe\x04\x00\x00\x00".as_slice()
-            } else {
-                b"\x04"
-            });
+            let previous = (body.len() - last) as u8;
+            last = body.len();
+            match index {
+                1 => body.extend_from_slice(&[0xFE, previous, 0, 0, 0]),
+                _ => body.push(previous),
+            }
             body.extend_from_slice(bytes);
         }
         body.push(0xFF);
         let mut blob = (body.len() as u32 + 10).to_le_bytes().to_vec();
-        blob.extend_from_slice(&[0; 4]);
+        blob.extend_from_slice(&(last as u32 + 10).to_le_bytes());
         blob.extend_from_slice(&(entries.len() as u16).to_le_bytes());
         blob.extend_from_slice(&body);
         let expected: Pairs = entries
@@ -190,6 +194,18 @@ mod tests {
         assert_eq!(ziplist_pairs(&blob).unwrap(), expected);
         for cut in 0..blob.len() {
             assert_eq!(ziplist_pairs(&blob[..cut]), None);
+        }
+    }
+
+    #[test]
+    fn ziplists_with_wrong_links_are_corrupt() {
+        let blob = b"\x10\0\0\0\x0d\0\0\0\x02\0\0\x01a\x03\xf2\xff";
+        assert_eq!(ziplist_pairs(blob), Some(vec![pair("a", "1")]));
+        // The offset of the last entry, and each entry's length of the previous one.
+        for at in [4, 10, 13] {
+            let mut damaged = *blob;
+            damaged[at] ^= 1;
+            assert_eq!(ziplist(&damaged), None, "{at}");
         }
     }
 

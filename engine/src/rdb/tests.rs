@@ -666,7 +666,7 @@ fn all_sorted_set_types_are_decoded() {
     }
     binary[1] = 2;
     assert_eq!(restored(&binary), members(&scores[..2]));
-    let ziplist = b"\x0c\x14\x14\0\0\0\x10\0\0\0\x04\0\0\x01a\x03\xf2\x02\x01b\x03\xff";
+    let ziplist = b"\x0c\x14\x14\0\0\0\x12\0\0\0\x04\0\0\x01a\x03\xf2\x02\x01b\x03\xff";
     let mut whole = ziplist.to_vec();
     whole.truncate(whole.len() - 1);
     whole.extend_from_slice(b"\xf3\xff");
