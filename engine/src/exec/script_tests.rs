@@ -53,6 +53,34 @@ fn chunk_name_survives_garbage_collection() {
     assert!(reply.starts_with("$31 (load):1: "), "{reply}");
 }
 
+/// A small Lua state may grow tenfold between two collections. That must end when it grows by loading alone.
+#[test]
+fn loading_libraries_leaves_little_garbage() {
+    let mut engine = engine();
+    let load = |engine: &mut Engine, n: u32| {
+        let code = format!("redis.register_function('f{n}', function() collectgarbage() end)");
+        let request = format!("FUNCTION LOAD \"#!lua name=l{n}\\n{code}\"");
+        assert!(run(engine, &request).contains(&format!(" l{n}")));
+    };
+    let used = |engine: &mut Engine| -> usize {
+        let info = run(engine, "INFO memory");
+        let (_, rest) = info.split_once("used_memory_vm_functions:").unwrap();
+        rest.split_whitespace().next().unwrap().parse().unwrap()
+    };
+    load(&mut engine, 0);
+    run(&mut engine, "FCALL f0 0");
+    let mut most = 0;
+    for n in 1..10_000 {
+        load(&mut engine, n);
+        if n % 100 == 0 {
+            most = most.max(used(&mut engine));
+        }
+    }
+    run(&mut engine, "FCALL f0 0");
+    let live = used(&mut engine);
+    assert!(most < live * 3 / 2, "{most} bytes for {live}");
+}
+
 /// Strings that differ in a single byte have different hashes, whichever byte it is: after a collision the order of a
 /// table would depend on the order of insertion.
 #[test]

@@ -378,7 +378,7 @@ struct Interpreter<'a> {
 
 impl Interpreter<'_> {
     fn execute(&mut self, process: &Process<'_>, job: Job) -> Outcome {
-        match job {
+        let outcome = match job {
             Job::Compile(code) => Outcome::Compiled(
                 self.compile(&code, "@user_script")
                     .and_then(|f| self.store_function(f)),
@@ -396,7 +396,9 @@ impl Interpreter<'_> {
                 Outcome::Ready
             }
             Job::Exit => Outcome::Ready,
-        }
+        };
+        self.gc_pause();
+        outcome
     }
 
     fn store_function(&mut self, function: Function) -> Result<u32, Vec<u8>> {
@@ -418,6 +420,9 @@ impl Interpreter<'_> {
 
     /// Runs a library's code; keeps its functions if that succeeds.
     fn load(&mut self, io: &Io, code: &[u8]) -> Result<Vec<Declared>, Vec<u8>> {
+        // Loading leaves several times more garbage than it keeps, and is rare enough to pay for collecting it.
+        const GC_STEP_KBYTES: i32 = 16;
+        let _ = self.lua.gc_step_kbytes(GC_STEP_KBYTES);
         io.ended.set(None);
         let body = self
             .compile(code, "@user_function")
@@ -448,7 +453,9 @@ impl Interpreter<'_> {
         io.running.set(true);
         let finished = self.sandbox.runner.run(process, function, keys, resp3);
         io.running.set(false);
-        self.gc_pause();
+        if self.lua.used_memory() > MEMORY_LIMIT / 8 {
+            let _ = self.lua.gc_collect();
+        }
         finished
     }
 
@@ -461,9 +468,6 @@ impl Interpreter<'_> {
         if percent != self.gc_pause {
             self.gc_pause = percent;
             self.lua.gc_set_pause(percent);
-        }
-        if used > MEMORY_LIMIT / 8 {
-            let _ = self.lua.gc_collect();
         }
     }
 }
