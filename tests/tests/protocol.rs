@@ -376,7 +376,6 @@ fn client_reply_takes_effect_at_the_same_place_as_in_redis() {
 #[test]
 fn thousands_of_short_connections_work() {
     let server = subject().start();
-    let before = server.conn().info("clients", "connected_clients");
     for _ in 0..500 {
         drop(std::net::TcpStream::connect(("127.0.0.1", server.port())));
     }
@@ -389,6 +388,6 @@ fn thousands_of_short_connections_work() {
     );
     drop(conns);
     reprise_tests::wait::until(reprise_tests::wait::SOON, "the server forgets them", || {
-        server.conn().info("clients", "connected_clients") == before
+        server.conn().info("clients", "connected_clients") == "1"
     });
 }

@@ -85,7 +85,9 @@ fn info_counters_work() {
         conn.info("server", "process_id"),
         server.pid().expect("it runs").to_string()
     );
-    assert_eq!(conn.info("clients", "connected_clients"), "1");
+    until(SOON, "the connection of the start is forgotten", || {
+        conn.info("clients", "connected_clients") == "1"
+    });
     conn.ok("CONFIG RESETSTAT");
     assert_eq!(conn.info("stats", "keyspace_hits"), "0");
     assert_eq!(conn.info("commandstats", "cmdstat_set"), "");
