@@ -127,6 +127,13 @@ pub const ALLOWED: &[Allowed] = &[
         why: "as HEXPIRE and HINCRBYFLOAT",
         is: |_, _, oracle| is_field_list_error(oracle) || effect(oracle) == b"HSETEX",
     },
+    Allowed {
+        command: "hsetex",
+        why: "with a time that is past and no such key, Redis writes an HDEL that has nothing to delete",
+        is: |_, subject, oracle| {
+            subject.items() == [Value::simple("effects")] && effect(oracle) == b"HDEL"
+        },
+    },
 ];
 
 /// Words in the effects of Redis 8 that older servers do not know.

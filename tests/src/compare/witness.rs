@@ -144,7 +144,8 @@ fn is_expired(event: &Value) -> bool {
         .any(|word| word.bytes() == b"expired" || word.bytes().ends_with(b"__:expired"))
 }
 
-/// Equal except for recent times and the payloads of RESTORE: each server restores the other's.
+/// Equal except for recent times, the case of the keyword FIELDS, and the payloads of RESTORE: each server restores the
+/// other's.
 fn same_effect(subject: &Value, oracle: &Value) -> bool {
     const RECENT: std::ops::Range<i64> = 1_500_000_000_000..9_000_000_000_000;
     let (a, b) = (subject.items(), oracle.items());
@@ -153,10 +154,15 @@ fn same_effect(subject: &Value, oracle: &Value) -> bool {
         .is_some_and(|name| name.bytes().starts_with(b"RESTORE"));
     // (See `table::COUNTS`.)
     let counts = |at: usize| at > 0 && a[at - 1].bytes() == b"ENTRIESREAD";
+    let fields = |at: usize| {
+        at == 4
+            && a[1].bytes() == b"HPEXPIREAT"
+            && a[at].bytes().eq_ignore_ascii_case(b[at].bytes())
+    };
     a.len() == b.len()
         && a.iter().zip(&b).enumerate().all(|(at, (a, b))| {
             let near = matches!((a.int(), b.int()), (Some(a), Some(b))
                 if RECENT.contains(&a) && RECENT.contains(&b) && a.abs_diff(b) < 60_000);
-            a == b || near || (restores && at == 4) || counts(at)
+            a == b || near || (restores && at == 4) || counts(at) || fields(at)
         })
 }
