@@ -134,6 +134,17 @@ pub const ALLOWED: &[Allowed] = &[
             subject.items() == [Value::simple("effects")] && effect(oracle) == b"HDEL"
         },
     },
+    Allowed {
+        command: "hgetdel",
+        why: "the HDEL that Redis writes also names fields that did not exist",
+        is: |_, subject, oracle| {
+            let both_delete = effect(subject) == b"HDEL" && effect(oracle) == b"HDEL";
+            both_delete && {
+                let [ours, theirs] = [subject, oracle].map(|reply| reply.items()[1].items());
+                ours.iter().all(|word| theirs.contains(word))
+            }
+        },
+    },
 ];
 
 /// Words in the effects of Redis 8 that older servers do not know.
