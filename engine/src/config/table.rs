@@ -454,6 +454,9 @@ directives! {
         => Rule::range(1, INT_MAX), [UNLISTED];
     cluster_config_save_behavior: ClusterConfigSaveBehavior = ClusterConfigSaveBehavior::Sync,
         "cluster-config-save-behavior", [UNLISTED];
+    cluster_slot_migration_log_max_len: u64 = 1000, "cluster-slot-migration-log-max-len" => LONG, [UNLISTED];
+    slot_migration_max_failover_repl_bytes: i64 = 0, "slot-migration-max-failover-repl-bytes"
+        => Rule::range(-1, LONG_MAX), [UNLISTED];
     /// Percent of the commands, outside of cluster mode. (Redis 8.)
     cluster_compatibility_sample_ratio: u32 = 0, "cluster-compatibility-sample-ratio"
         => Rule::range(0, 100);

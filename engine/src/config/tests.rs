@@ -367,6 +367,12 @@ fn config_get_matches_names_and_patterns() {
 }
 
 #[test]
+fn valkeys_directives_for_moving_whole_slots_are_accepted_without_effect() {
+    let text = "cluster-slot-migration-log-max-len 5\nslot-migration-max-failover-repl-bytes -1\n";
+    assert_eq!(load(text).unwrap().idle().count(), 2);
+}
+
+#[test]
 fn configuration_files_are_parsed() {
     let config = load(
         "# a comment\n\n  port 7001 #port\r\nsave 10 1\nsave \"20 2 30 3\"\nrequirepass #x\nuser a on ~#1f\nbind 127.0.0.1 ::1 # both\n\
