@@ -127,24 +127,6 @@ pub const ALLOWED: &[Allowed] = &[
         why: "as HEXPIRE and HINCRBYFLOAT",
         is: |_, _, oracle| is_field_list_error(oracle) || effect(oracle) == b"HSETEX",
     },
-    Allowed {
-        command: "hsetex",
-        why: "with a time that is past and no such key, Redis writes an HDEL that has nothing to delete",
-        is: |_, subject, oracle| {
-            subject.items() == [Value::simple("effects")] && effect(oracle) == b"HDEL"
-        },
-    },
-    Allowed {
-        command: "hgetdel",
-        why: "the HDEL that Redis writes also names fields that did not exist",
-        is: |_, subject, oracle| {
-            let both_delete = effect(subject) == b"HDEL" && effect(oracle) == b"HDEL";
-            both_delete && {
-                let [ours, theirs] = [subject, oracle].map(|reply| reply.items()[1].items());
-                ours.iter().all(|word| theirs.contains(word))
-            }
-        },
-    },
 ];
 
 /// Words in the effects of Redis 8 that older servers do not know.
