@@ -473,8 +473,9 @@ impl Client {
         };
         let bytes = env.net.readable(link.end);
         let taken = bytes.len().min(limit);
+        let earlier = link.read.len();
         link.read.extend_from_slice(&bytes[..taken]);
-        let (end, stamp) = (link.end, env.net.stamp(link.end));
+        let (end, stamps) = (link.end, env.net.stamps(link.end));
         env.net.consume(end, taken);
         let mut unread = std::mem::take(&mut link.read);
         let mut at = 0;
@@ -487,7 +488,8 @@ impl Client {
                 }
                 Ok(Some((reply, len))) => {
                     at += len;
-                    self.on_reply(env, node, reply, stamp);
+                    // The reply's last byte is among those just read, or it would have been parsed before.
+                    self.on_reply(env, node, reply, stamps.at(at - 1 - earlier));
                 }
                 Err(resp::Malformed) => {
                     let rest = &unread[at..];

@@ -134,13 +134,12 @@ impl Network {
                 conn.ends[side].state = EndState::Closed;
                 self.push(now, end.peer(), Item::Rst);
             }
-            (Item::Data { len, stamp }, EndState::Open) => {
+            (Item::Data { len }, EndState::Open) => {
                 let pipe = &mut conn.pipes[side];
                 pipe.ready += len as usize;
-                pipe.stamp = stamp;
                 return true;
             }
-            (Item::Data { len, .. }, _) => {
+            (Item::Data { len }, _) => {
                 conn.pipes[side].drop_moving(len as usize);
                 self.push(now, end.peer(), Item::Rst);
             }

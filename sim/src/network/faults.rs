@@ -54,24 +54,13 @@ impl Network {
             let pipe = &mut found.pipes[usize::from(side)];
             let moving = pipe.buf.len() - pipe.head - pipe.ready;
             let keep = (keep % (moving as u64 + 1)) as usize;
-            let stamp = pipe.items.iter().rev().find_map(|(_, item)| match item {
-                Item::Data { stamp, .. } => Some(*stamp),
-                _ => None,
-            });
             pipe.items
                 .retain(|(_, item)| !matches!(item, Item::Data { .. } | Item::Fin));
             pipe.buf.truncate(pipe.head + pipe.ready + keep);
             pipe.ended = false;
             let end = EndRef { conn, side };
             if keep > 0 {
-                self.push(
-                    now,
-                    end,
-                    Item::Data {
-                        len: keep as u32,
-                        stamp: stamp.unwrap_or(0),
-                    },
-                );
+                self.push(now, end, Item::Data { len: keep as u32 });
             }
             self.push(now, end, Item::Rst);
         }

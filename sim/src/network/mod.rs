@@ -17,7 +17,7 @@ mod pipe;
 
 use crate::rng::Rng;
 use crate::time::{Micros, SEC};
-use pipe::{Item, Pipe};
+use pipe::{Item, Pipe, Stamps};
 use std::collections::VecDeque;
 
 /// A machine on the network: nodes first, then clients.
@@ -299,7 +299,7 @@ impl Network {
         let space = window.saturating_sub(pipe.buf.len() - pipe.head);
         let taken = bytes.len().min(space);
         pipe.sender_waits = taken < bytes.len();
-        pipe.buf.extend_from_slice(&bytes[..taken]);
+        pipe.append(&bytes[..taken], stamp);
         if pipe.void {
             return taken;
         }
@@ -312,14 +312,7 @@ impl Network {
                 Chop::Bytes(_) | Chop::Whole => left,
             };
             let len = len.min(left);
-            self.push(
-                now,
-                to,
-                Item::Data {
-                    len: len as u32,
-                    stamp,
-                },
-            );
+            self.push(now, to, Item::Data { len: len as u32 });
             left -= len;
         }
         taken
@@ -333,10 +326,10 @@ impl Network {
         })
     }
 
-    /// The stamp of the last data that was delivered.
-    pub fn stamp(&self, end: EndRef) -> u32 {
-        self.conn(end.conn)
-            .map_or(0, |conn| conn.pipes[usize::from(end.side)].stamp)
+    /// The stamps of the data that is [readable](Self::readable).
+    pub fn stamps(&self, end: EndRef) -> Stamps {
+        let stamps = |conn: &Conn| conn.pipes[usize::from(end.side)].stamps();
+        self.conn(end.conn).map(stamps).unwrap_or_default()
     }
 
     /// Consumes `n` bytes; the sender's window opens.
