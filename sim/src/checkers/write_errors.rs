@@ -3,9 +3,9 @@
 //! The checker follows the disk's answers for the append-only files:
 //!
 //! ```text
-//! an increment cannot be written   no write is acknowledged until one succeeds, or the process ends
-//! an increment cannot be synced    … until a new base and a manifest are durable, or the process ends:
-//!                                  a later successful sync proves nothing (DISK-7)
+//! an increment cannot be synced    no write is acknowledged until a new base and a manifest are durable, or the
+//!                                  process ends: a later successful sync proves nothing (DISK-7)
+//! an increment cannot be written   the same, or until a write succeeds
 //! ```
 //!
 //! It reports writes that were invoked after the server got the error, and acknowledged before the error was over.
@@ -21,9 +21,11 @@ use std::collections::{BTreeMap, BTreeSet};
 #[derive(Debug, Default)]
 pub struct WriteErrorChecker {
     nodes: BTreeMap<u16, State>,
-    /// Node, start, end, and what failed.
-    windows: Vec<(u16, Micros, Micros, &'static str)>,
+    windows: Vec<Window>,
 }
+
+/// Node, start, end, and what failed.
+type Window = (u16, Micros, Micros, &'static str);
 
 #[derive(Clone, Debug, Default)]
 struct State {
@@ -32,9 +34,19 @@ struct State {
 
     write_failed: Option<Micros>,
     sync_failed: Option<Micros>,
-    /// Since the failed sync: a new base was renamed into place; so was the manifest that names it.
+    /// Since the failure: a new base was renamed into place; so was the manifest that names it.
     based: bool,
     listed: bool,
+}
+
+impl State {
+    fn end_failures(&mut self, node: u16, at: Micros) -> impl Iterator<Item = Window> {
+        let failures = [
+            (self.write_failed.take(), "a write"),
+            (self.sync_failed.take(), "a sync"),
+        ];
+        (failures.into_iter()).filter_map(move |(since, what)| Some((node, since?, at, what)))
+    }
 }
 
 impl WriteErrorChecker {
@@ -44,6 +56,9 @@ impl WriteErrorChecker {
         match seen {
             DiskEvent::Write { path, ok: false } if increment(path) => {
                 state.used.insert(path.clone());
+                if state.write_failed.or(state.sync_failed).is_none() {
+                    (state.based, state.listed) = (false, false);
+                }
                 state.write_failed.get_or_insert(at);
             }
             DiskEvent::Write { path, ok: true } if increment(path) => {
@@ -61,10 +76,8 @@ impl WriteErrorChecker {
             DiskEvent::Rename { to } if to.contains(".base.") => state.based = true,
             DiskEvent::Rename { to } if to.ends_with(".manifest") => state.listed = state.based,
             DiskEvent::SyncDir { path, ok: true } if !path.is_empty() && state.listed => {
-                let since = state.sync_failed.take();
                 (state.based, state.listed) = (false, false);
-                self.windows
-                    .extend(since.map(|since| (node, since, at, "a sync")));
+                self.windows.extend(state.end_failures(node, at));
             }
             _ => {}
         }
@@ -72,12 +85,9 @@ impl WriteErrorChecker {
 
     /// The node's process ended.
     pub fn gone(&mut self, node: u16, at: Micros) {
-        let Some(state) = self.nodes.remove(&node) else {
-            return;
-        };
-        let write = state.write_failed.map(|since| (node, since, at, "a write"));
-        let sync = state.sync_failed.map(|since| (node, since, at, "a sync"));
-        self.windows.extend(write.into_iter().chain(sync));
+        if let Some(mut state) = self.nodes.remove(&node) {
+            self.windows.extend(state.end_failures(node, at));
+        }
     }
 
     /// How many times a server could not write or sync its log.
@@ -165,6 +175,20 @@ mod tests {
         assert!(!found(&seen, "SET", 5, 30));
         assert!(!found(&seen, "SET", 20, 60));
         assert!(!found(&seen, "SET", 60, 70));
+    }
+
+    #[test]
+    fn failed_write_is_repaired_by_a_new_base_too() {
+        let rename = |to: &str| DiskEvent::Rename { to: to.into() };
+        let path = "appendonlydir".into();
+        let seen = [
+            (10, write(false)),
+            (17, rename("appendonlydir/appendonly.aof.2.base.rdb")),
+            (18, rename("appendonlydir/appendonly.aof.manifest")),
+            (19, DiskEvent::SyncDir { path, ok: true }),
+        ];
+        assert!(found(&seen[..3], "DEL", 20, 30));
+        assert!(!found(&seen, "DEL", 20, 30));
     }
 
     #[test]
