@@ -285,7 +285,7 @@ impl Sentinel {
         }
     }
 
-    fn give_up(&mut self, id: GroupId, kind: &'static str) {
+    pub(super) fn give_up(&mut self, id: GroupId, kind: &'static str) {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };

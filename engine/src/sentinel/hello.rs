@@ -250,13 +250,22 @@ impl Sentinel {
             return;
         }
         group.config_epoch = hello.config_epoch;
-        let primary = group.primary;
+        let overtaken =
+            (group.failover.as_ref()).is_some_and(|ours| ours.epoch < hello.config_epoch);
         self.touch();
-        let old = self.instances.get(&primary).map(|p| p.address.clone());
-        if let Some(old) = old.filter(|old| !old.is(&address)) {
+        let group = &self.groups[&id];
+        let watched = self.instances.get(&group.primary).map(|p| &p.address);
+        let Some((watched, named)) = watched.zip(self.current_address(group).cloned()) else {
+            return;
+        };
+        // While we reconfigure replicas we name the new primary and still watch the old one. The news may be that the
+        // old one is the primary again.
+        if !watched.is(&address) || !named.is(&address) {
             self.event(LogLevel::Warning, "+config-update-from", Some(sender), "");
             self.switch_primary(id, address.clone());
-            self.tell_clients(id, "observer", &old, &address);
+            self.tell_clients(id, "observer", &named, &address);
+        } else if overtaken {
+            self.give_up(id, "-failover-abort-not-elected");
         }
     }
 }

@@ -172,3 +172,47 @@ fn a_partition_that_heals_leaves_one_primary() {
     world.run(30_000);
     assert_eq!(world.leaders.len(), 1, "{}", world.logs());
 }
+
+/// The first of two sentinels has been told to fail over; the second one is down.
+fn failing_over() -> World {
+    let mut world = World::new(2, 3);
+    world.kill(1);
+    world.run(5000);
+    let now = world.now();
+    let sentinel = world.hosts[0].sentinel.as_mut().unwrap();
+    sentinel.fail_over(now, b"main", false).unwrap();
+    world
+}
+
+/// The first sentinel gets a hello message from the second one's address, which names this server.
+fn announce(world: &mut World, server: usize, epoch: u64) {
+    let (id, ip, now) = ("f".repeat(40), &world.servers[server].ip, world.now());
+    let hello = alloc::format!("10.0.0.2,26379,{id},{epoch},main,{ip},6379,{epoch}");
+    let sentinel = world.hosts[0].sentinel.as_mut().unwrap();
+    let channel = b"__sentinel__:hello";
+    sentinel.publish(now, channel, hello.as_bytes()).unwrap();
+}
+
+/// Others fail back to the first primary while the leader of the first failover still waits for a replica.
+#[test]
+fn a_leader_that_reconfigures_replicas_hears_of_a_failover_back() {
+    let mut world = failing_over();
+    world.servers.iter_mut().for_each(|s| s.sync_ms = 3000);
+    world.until(10_000, |world| world.count("+promoted-slave") == 1);
+    assert!(world.agree_on(1) || world.agree_on(2));
+    announce(&mut world, 0, 5);
+    assert!(world.agree_on(0), "{}", world.logs());
+    world.run(40_000);
+    assert!(world.agree_on(0), "{}", world.logs());
+    assert!(world.servers[1..].iter().all(|s| s.primary.is_some()));
+}
+
+/// Its promotion would get a lower epoch than the configuration that it replaces.
+#[test]
+fn a_failover_that_a_later_one_has_overtaken_is_given_up() {
+    let mut world = failing_over();
+    announce(&mut world, 0, 5);
+    world.run(10_000);
+    let promotions: usize = world.servers.iter().map(|s| s.promotions).sum();
+    assert_eq!(promotions, 0, "{}", world.logs());
+}
