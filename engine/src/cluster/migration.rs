@@ -1,6 +1,7 @@
 //! Replica migration: spare replicas move to primaries that have none left.
 
 use super::Cluster;
+use super::bus::Kind;
 use super::cron::Shards;
 use super::node::{Flags, NodeKey};
 use super::state::State;
@@ -9,6 +10,10 @@ use crate::{LogLevel, Now};
 /// Milliseconds for which a primary must have been without replicas: after a failover its replicas need a moment to
 /// announce whom they follow.
 const DELAY_MS: u64 = 5000;
+
+/// Milliseconds for which a pong shows that its sender is alive: until the next run of the periodic work, or the one
+/// after it.
+const FRESH_MS: u64 = 200;
 
 impl Cluster {
     /// Follows an orphaned primary if we are the chosen replica: the one with the smallest name among the replicas of
@@ -54,11 +59,35 @@ impl Cluster {
         };
         let node = self.nodes.node(target);
         let since = node.orphaned_since.unwrap_or(now.mono_ms());
-        if now.mono_ms().saturating_sub(since) > DELAY_MS {
-            let text = alloc::format!("Migrating to orphaned master {}", node.id);
+        let id = node.id;
+        if now.mono_ms().saturating_sub(since) > DELAY_MS && self.shard_answers(now) {
+            let text = alloc::format!("Migrating to orphaned master {id}");
             self.log(LogLevel::Warning, text);
             self.set_primary(target);
         }
+    }
+
+    /// Whether our primary, and as many of its other replicas as the barrier demands, have just answered; pings them
+    /// again. A dead node is suspected only after the node timeout, and by then its shard may need us.
+    fn shard_answers(&mut self, now: Now) -> bool {
+        let me = self.nodes.my_key();
+        let Some(primary) = self.nodes.me().primary else {
+            return false;
+        };
+        let mut siblings = self.nodes.node(primary).replicas.clone();
+        siblings.retain(|key| *key != me);
+        let needed = self.settings.migration_barrier;
+        let mut answers = |key: NodeKey| {
+            let node = self.nodes.node(key);
+            let fresh = (node.pong_received)
+                .is_some_and(|pong| now.mono_ms().saturating_sub(pong.mono) <= FRESH_MS);
+            if let Some(conn) = node.link.filter(|_| node.ping_sent.is_none()) {
+                self.ping(now, conn, Kind::Ping);
+            }
+            fresh
+        };
+        let staying = siblings.into_iter().filter(|key| answers(*key)).count();
+        answers(primary) && staying >= needed
     }
 
     fn is_orphan(&self, key: NodeKey, working: usize) -> bool {

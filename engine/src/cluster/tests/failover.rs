@@ -377,6 +377,19 @@ fn a_winner_that_fails_after_a_late_packet_is_replaced() {
 }
 
 #[test]
+fn a_late_packet_starts_a_timer_that_the_next_claim_resets() {
+    let mut late = LatePacket::after_failover();
+    let (id, other) = (late.world.id(late.winner), late.other);
+    let is_timed = |w: &World| {
+        let nodes = &w.c(other).nodes;
+        nodes.node(nodes.find(&id).unwrap()).late_since.is_some()
+    };
+    late.deliver(0);
+    assert!(is_timed(&late.world));
+    late.world.until(TIMEOUT, "a claim comes", |w| !is_timed(w));
+}
+
+#[test]
 fn a_winner_that_goes_on_calling_itself_a_replica_is_believed_until_its_next_claim() {
     let mut late = LatePacket::after_failover();
     let (winner, other) = (late.winner, late.other);
@@ -459,6 +472,32 @@ fn a_spare_replica_migrates_to_an_orphaned_primary() {
         w.hosts[3].following == Some(1) || w.hosts[6].following == Some(1)
     });
     world.until(6 * TIMEOUT, "all agree", World::settled);
+}
+
+/// The primary and the sibling of a spare replica die shortly before it would move; nobody suspects them yet.
+#[test]
+fn the_last_replica_of_a_shard_does_not_migrate() {
+    let orphaned = || {
+        let mut world = World::new(7, 9);
+        world.create(3);
+        world.crash(4);
+        world
+    };
+    let moved = |w: &World| {
+        [3, 6]
+            .into_iter()
+            .find(|n| w.hosts[*n].following == Some(1))
+    };
+    let mut world = orphaned();
+    let moves_after = world.until(10 * TIMEOUT, "one moves", |w| moved(w).is_some());
+    let spare = moved(&world).unwrap();
+
+    let mut world = orphaned();
+    world.run(moves_after - 500);
+    world.crash(0);
+    world.crash(if spare == 3 { 6 } else { 3 });
+    world.until(10 * TIMEOUT, "it takes over", |w| w.is_primary(spare));
+    assert!(!world.logged(spare, "Migrating to orphaned master"));
 }
 
 #[test]
