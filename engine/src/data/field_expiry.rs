@@ -45,6 +45,8 @@ struct Changes<'a> {
     kept: Vec<&'a [u8]>,
     /// Fields that were deleted.
     deleted: Vec<&'a [u8]>,
+    /// HGETDEL: all fields that it names. It is journalled as one HDEL of them, as in Redis.
+    named: Option<&'a [&'a [u8]]>,
 }
 
 impl<'a> Changes<'a> {
@@ -69,14 +71,24 @@ impl<'a> Changes<'a> {
             d.notify(NotifyEvents::HASH, "hexpire", key.bytes);
         }
         if !self.deleted.is_empty() {
-            for field in &self.deleted {
-                d.keyspace
-                    .effects
-                    .instead(d.db, &[b"HDEL", key.bytes, field]);
+            match self.named {
+                Some(named) => {
+                    let words = [&[b"HDEL", key.bytes], named].concat();
+                    d.keyspace.effects.instead(d.db, &words);
+                }
+                None => journal_deletions(d, key, &self.deleted),
             }
             d.notify(NotifyEvents::HASH, "hdel", key.bytes);
             collection::delete_if_empty::<Hash>(d, key, place);
         }
+    }
+}
+
+/// Journals an HDEL for each field.
+fn journal_deletions(d: &mut Data<'_>, key: Key<'_>, fields: &[&[u8]]) {
+    for field in fields {
+        let words = [b"HDEL", key.bytes, field];
+        d.keyspace.effects.instead(d.db, &words);
     }
 }
 
@@ -262,7 +274,10 @@ pub(crate) fn hgetdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         fields.iter().for_each(|_| d.out.null());
         return Ok(());
     };
-    let mut changes = Changes::default();
+    let mut changes = Changes {
+        named: Some(fields),
+        ..Changes::default()
+    };
     for field in fields {
         if reply_field(d, place, field, before) {
             changes.deleted.push(field);
@@ -388,14 +403,12 @@ pub(crate) fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.notify(NotifyEvents::HASH, "hset", key.bytes);
         d.notify(NotifyEvents::HASH, "hdel", key.bytes);
         d.notify(NotifyEvents::GENERIC, "del", key.bytes);
-        d.keyspace.effects.nothing();
+        journal_deletions(d, key, &names);
         return Ok(());
     };
     d.notify(NotifyEvents::HASH, "hset", key.bytes);
     if past {
-        let mut words: Vec<&[u8]> = alloc::vec![b"HDEL", key.bytes];
-        words.extend_from_slice(&names);
-        d.keyspace.effects.instead(d.db, &words);
+        journal_deletions(d, key, &names);
         d.notify(NotifyEvents::HASH, "hdel", key.bytes);
         collection::delete_if_empty::<Hash>(d, key, place);
         return Ok(());

@@ -170,9 +170,9 @@ fn hgetex_hgetdel_and_hsetex() {
                 &["HPERSIST h FIELDS 1 a"],
             ),
             ("HGETEX h PXAT 5 FIELDS 1 a", "*1 $1 6", &["HDEL h a"]),
-            ("HGETDEL h FIELDS 2 b b", "*2 $1 2 $-1", &["HDEL h b"]),
+            ("HGETDEL h FIELDS 2 b b", "*2 $1 2 $-1", &["HDEL h b b"]),
             ("EXISTS h", ":0", &[]),
-            ("HSETEX h PXAT 5 FIELDS 1 a 1", ":1", &[]),
+            ("HSETEX h PXAT 5 FIELDS 1 a 1", ":1", &["HDEL h a"]),
             ("EXISTS h", ":0", &[]),
             ("HSET h n 1", ":1", &["HSET h n 1"]),
             (
