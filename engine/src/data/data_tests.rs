@@ -118,6 +118,18 @@ fn watched_transactions_abort_on_changes_only() {
 }
 
 #[test]
+fn replica_caches_a_cardinality_without_journalling_it() {
+    let mut e = engine();
+    run(&mut e, "PFADD p a b c");
+    run(&mut e, "REPLICAOF 10.0.0.1 7000");
+    let cache = |e: &mut _| run(e, "BITFIELD_RO p GET u8 #8 GET u8 #15");
+    assert_eq!(cache(&mut e), "*2 :0 :128");
+    let counted = crate::testing::run_and_journal(&mut e, later(0), "PFCOUNT p");
+    assert_eq!(counted, (":3".into(), alloc::vec![]));
+    assert_eq!(cache(&mut e), "*2 :3 :0");
+}
+
+#[test]
 fn replica_hides_expired_keys_from_clients_but_not_from_its_primary() {
     let mut e = engine();
     e.parts.config.replica_read_only = false;

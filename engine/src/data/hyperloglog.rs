@@ -103,12 +103,12 @@ pub(crate) fn pfcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Some(count) => count,
         None => {
             let count = hll::count(&text)?;
-            // A replica does not modify its data, so it does not store the estimate.
+            edit(d, key, found, |bytes| {
+                hll::keep_count(bytes, count);
+                Ok(())
+            })?;
+            // A replica caches the estimate for itself: its journal is its primary's stream.
             if d.overdue != Overdue::Hide {
-                edit(d, key, found, |bytes| {
-                    hll::keep_count(bytes, count);
-                    Ok(())
-                })?;
                 d.changed(key.bytes);
                 d.keyspace.effects.instead(d.db, &[b"PFCOUNT", key.bytes]);
             }
