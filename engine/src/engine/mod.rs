@@ -42,12 +42,12 @@ use crate::data::stats::Stats;
 use crate::exec::evict::Pool;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::permission;
-use crate::exec::requests::{ShutdownWish, Wish};
+use crate::exec::requests::Wish;
 use crate::exec::scripting;
 use crate::exec::table::Index;
 use crate::face::{
-    ConnId, Effect, Input, Listener, LogLevel, MemoryReport, Now, ProgramRequest, Refusal,
-    ThreadsReport, TurnReport,
+    ConnId, Effect, Input, Listener, MemoryReport, Now, ProgramRequest, Refusal, ThreadsReport,
+    TurnReport,
 };
 use crate::persistence::Persistence;
 use crate::random::Random;
@@ -224,6 +224,7 @@ impl Engine {
             },
             debug: Debug {
                 pause_housekeeping: false,
+                held_signal: None,
                 active_expire: true,
                 reloading: false,
                 stall_us: 0,
@@ -340,23 +341,7 @@ impl Engine {
                     scripting::debugging::advance(&mut self.parts, now);
                 }
             }
-            Input::Shutdown { signal } => {
-                self.parts.log(
-                    LogLevel::Warning,
-                    alloc::format!("Received {signal} scheduling shutdown..."),
-                );
-                let flags = match signal {
-                    "SIGINT" => self.parts.config.shutdown_on_sigint,
-                    _ => self.parts.config.shutdown_on_sigterm,
-                };
-                let wish = ShutdownWish {
-                    save: flags.save,
-                    nosave: flags.nosave,
-                    now: flags.now,
-                    force: flags.force,
-                };
-                self.shut_down(now, wish);
-            }
+            Input::Shutdown { signal } => self.on_signal(now, signal),
             Input::Disk { result, .. } => self.on_disk_reply(now, result),
             Input::Threads(report) => self.parts.process.threads_report = report,
             Input::Program { id, event } => {

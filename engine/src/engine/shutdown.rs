@@ -40,6 +40,31 @@ struct AbortedJobs {
 }
 
 impl Engine {
+    /// A signal asks for a shutdown.
+    pub(super) fn on_signal(&mut self, now: Now, signal: &'static str) {
+        let text = format!("Received {signal} scheduling shutdown...");
+        self.parts.log(LogLevel::Warning, text);
+        match self.parts.debug.pause_housekeeping {
+            true => self.parts.debug.held_signal = Some(signal),
+            false => self.obey_signal(now, signal),
+        }
+    }
+
+    /// Begins the shutdown that is configured for a signal.
+    pub(super) fn obey_signal(&mut self, now: Now, signal: &str) {
+        let flags = match signal {
+            "SIGINT" => self.parts.config.shutdown_on_sigint,
+            _ => self.parts.config.shutdown_on_sigterm,
+        };
+        let wish = ShutdownWish {
+            save: flags.save,
+            nosave: flags.nosave,
+            now: flags.now,
+            force: flags.force,
+        };
+        self.shut_down(now, wish);
+    }
+
     /// Begins a shutdown.
     pub(super) fn shut_down(&mut self, now: Now, wish: ShutdownWish) {
         if self.parts.sentinel.is_some() {
@@ -258,8 +283,11 @@ impl Engine {
     pub(super) fn abort_shutdown(&mut self) {
         self.parts
             .log(LogLevel::Notice, "Shutdown manually aborted.");
-        self.report_status(Status::Resumed);
-        self.resume_after_shutdown();
+        self.parts.debug.held_signal = None;
+        if self.shutdown.is_some() {
+            self.report_status(Status::Resumed);
+            self.resume_after_shutdown();
+        }
     }
 
     fn report_status(&mut self, status: Status) {
@@ -326,7 +354,7 @@ mod tests {
     use alloc::collections::VecDeque;
     use alloc::vec::Vec;
 
-    use crate::config::Config;
+    use crate::config::{Config, ProtectedAction};
     use crate::face::{DiskReply, DiskRequest, Effect, Input, OpId};
     use crate::testing::{NOW, after_ms, engine_with, run};
 
@@ -372,6 +400,26 @@ mod tests {
         // Each write ends with its checksum.
         assert_eq!(seen, ["write", "sync", "write", "sync", "exit"]);
     }
+
+    #[test]
+    fn a_signal_waits_while_periodic_work_is_paused_and_can_be_aborted() {
+        for abort in [false, true] {
+            let mut engine = engine_with(Config {
+                enable_debug_command: ProtectedAction::Yes,
+                ..Config::default()
+            });
+            run(&mut engine, "DEBUG PAUSE-CRON 1");
+            engine.handle(NOW, Input::Shutdown { signal: "SIGTERM" });
+            assert!(engine.shutdown.is_none());
+            if abort {
+                assert!(run(&mut engine, "SHUTDOWN ABORT").contains("OK"));
+            }
+            run(&mut engine, "DEBUG PAUSE-CRON 0");
+            engine.handle(after_ms(200), Input::Tick);
+            assert_eq!(engine.shutdown.is_none(), abort);
+        }
+    }
+
     #[test]
     fn replicas_get_no_pings_after_the_final_snapshot() {
         let mut engine = engine_with(Config {

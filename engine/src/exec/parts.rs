@@ -145,6 +145,8 @@ pub struct Process {
 pub struct Debug {
     /// DEBUG PAUSE-CRON: periodic work is suspended.
     pub pause_housekeeping: bool,
+    /// A signal to shut down that came meanwhile. It waits, too: in Redis it is periodic work that obeys signals.
+    pub held_signal: Option<&'static str>,
     /// DEBUG SET-ACTIVE-EXPIRE.
     pub active_expire: bool,
     /// DEBUG RELOAD, or reading the ACL file at start-up: no command is executed.
