@@ -405,6 +405,19 @@ pub fn python_with_redis() -> Option<String> {
     None
 }
 
+/// `go run`, if Go and these packages are installed as Debian has them; otherwise prints that they are not.
+pub fn go_run_with(packages: &[&str]) -> Option<Command> {
+    let root = Path::new("/usr/share/gocode");
+    let there = |name: &&str| root.join("src").join(name).exists();
+    if !packages.iter().all(there) || Command::new("go").arg("version").output().is_err() {
+        eprintln!("skipped: there is no Go with {}", packages.join(" and "));
+        return None;
+    }
+    let mut go = Command::new("go");
+    go.env("GO111MODULE", "off").env("GOPATH", root).arg("run");
+    Some(go)
+}
+
 /// Builds a program in the profile of these tests, because cargo does not build another package's programs for tests.
 fn build(package: &str, name: &str) -> PathBuf {
     let this = env::current_exe().expect("the path of this test");

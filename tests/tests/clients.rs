@@ -1,7 +1,7 @@
 //! Popular clients: redis-cli, redis-benchmark, the `redis` crate, redis-py; and applications that use them.
 
 use redis::{Commands, Connection, RedisResult};
-use reprise_tests::server::{python, python_with_redis};
+use reprise_tests::server::{go_run_with, python, python_with_redis};
 use reprise_tests::{Server, oracle, subject};
 use std::collections::{BTreeSet, HashMap};
 use std::io::Write;
@@ -303,22 +303,12 @@ fn hiredis_works() {
 /// go-redis and redigo, if their Debian packages are installed.
 #[test]
 fn go_clients_work() {
-    let packages = "/usr/share/gocode";
-    let there = ["gopkg.in/redis.v5", "github.com/gomodule/redigo"]
-        .iter()
-        .all(|name| std::path::Path::new(&format!("{packages}/src/{name}")).exists());
-    if !there || Command::new("go").arg("version").output().is_err() {
-        eprintln!("skipped: there is no Go with go-redis and redigo");
+    let Some(mut go) = go_run_with(&["gopkg.in/redis.v5", "github.com/gomodule/redigo"]) else {
         return;
-    }
+    };
     let server = subject().start();
-    let output = Command::new("go")
-        .env("GO111MODULE", "off")
-        .env("GOPATH", packages)
-        .args([
-            "run",
-            concat!(env!("CARGO_MANIFEST_DIR"), "/clients/smoke.go"),
-        ])
+    let output = go
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/clients/smoke.go"))
         .arg(server.port().to_string())
         .output()
         .expect("it runs");

@@ -6,7 +6,7 @@ use redis::Commands;
 use redis::sentinel::{SentinelClient, SentinelServerType};
 use reprise_tests::sentinel::{Group, NAME, PERIODS, Setup, Writer, entries, fields, group, role};
 use reprise_tests::server::{
-    Launch, free_port, python_with_redis, subject_is_oracle, subject_path,
+    Launch, free_port, go_run_with, python_with_redis, subject_is_oracle, subject_path,
 };
 use reprise_tests::tls::Authority;
 use reprise_tests::wait::{SOON, eventually, until};
@@ -464,9 +464,9 @@ fn scripts_are_run() {
 struct Program(Child);
 
 impl Program {
-    fn start(program: &str, script: &str, ports: &[u16]) -> Program {
+    fn start(mut interpreter: Command, script: &str, ports: &[u16]) -> Program {
         let script = format!("{}/clients/{script}", env!("CARGO_MANIFEST_DIR"));
-        let child = Command::new(program)
+        let child = interpreter
             .arg(script)
             .args(ports.iter().map(u16::to_string))
             .stdout(Stdio::piped())
@@ -488,7 +488,7 @@ impl Program {
     }
 }
 
-/// redis-py, ioredis and the `redis` crate find the primary, and its successor.
+/// The `redis` crate finds the primary, and its successor. So do redis-py, ioredis, go-redis and Jedis, if installed.
 #[test]
 fn clients_follow_a_failover() {
     let mut group = group(3, 3).start();
@@ -496,15 +496,27 @@ fn clients_follow_a_failover() {
     let mut programs = Vec::new();
     let mut ready = Vec::new();
     if let Some(python) = python_with_redis() {
-        programs.push(Program::start(&python, "sentinel.py", &ports));
+        programs.push(Program::start(Command::new(python), "sentinel.py", &ports));
         ready.push("ready:python");
     }
     let node = Command::new("node")
         .args(["-e", "require('ioredis')"])
         .output();
     if node.is_ok_and(|output| output.status.success()) {
-        programs.push(Program::start("node", "sentinel.js", &ports));
+        programs.push(Program::start(Command::new("node"), "sentinel.js", &ports));
         ready.push("ready:ioredis");
+    }
+    if let Some(go) = go_run_with(&["gopkg.in/redis.v5"]) {
+        programs.push(Program::start(go, "sentinel.go", &ports));
+        ready.push("ready:go");
+    }
+    if std::env::var("CLASSPATH").is_ok_and(|path| path.contains("jedis")) {
+        programs.push(Program::start(
+            Command::new("java"),
+            "Sentinel.java",
+            &ports,
+        ));
+        ready.push("ready:jedis");
     }
     let urls = ports.iter().map(|port| format!("redis://127.0.0.1:{port}"));
     let mut client = SentinelClient::build(
@@ -517,7 +529,7 @@ fn clients_follow_a_failover() {
     let mut conn = client.get_connection().expect("the primary");
     conn.set::<_, _, ()>("ready:rust", "1").expect("it writes");
     for key in ready {
-        until(SOON, "the clients are ready", || {
+        until(SOON * 3, "the clients are compiled and ready", || {
             group.servers[0].run(&format!("EXISTS {key}")) == Value::Int(1)
         });
     }
