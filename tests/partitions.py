@@ -1,0 +1,233 @@
+#!/usr/bin/env python3
+"""Real servers and sentinels under kills, stops and partitions. Needs root, iproute2 and redis-py.
+
+Each program that is named gets a network namespace with a server, a sentinel and a client. The client asks the sentinel
+beside it for the primary, so it goes on writing to a deposed one, and appends numbered elements to a list of its own.
+At the end every acknowledged element is looked up on every server.
+
+Exit code 1: the servers do not come to agree, an element is doubled, or, with --ack, one is lost.
+"""
+
+import argparse
+import ctypes
+import os
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+import redis
+
+GROUP, SERVER_PORT, SENTINEL_PORT = "main", 6379, 26379
+SWITCH = f"reprise-{os.getpid()}"
+NOBODY = "02:00:00:00:00:00"  # packets to this hardware address vanish without an error
+
+
+def ip(namespace, command):
+    subprocess.run(["ip", "-n", namespace, *command.split()], check=True)
+
+
+def enter(namespace):
+    """Moves the calling thread into a network namespace."""
+    with open(f"/run/netns/{namespace}") as file:
+        if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) != 0:
+            raise OSError(ctypes.get_errno(), "setns")
+
+
+def connect(address, port):
+    never_again = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
+    return redis.Redis(address, port, socket_timeout=2, retry=never_again, decode_responses=True)
+
+
+class Process:
+    """A server or a sentinel. It keeps its configuration file when it starts again."""
+
+    def __init__(self, host, name, lines, *arguments):
+        path = f"{host.dir}/{name}.conf"
+        common = [f"dir {host.dir}", f"logfile {name}.log", "protected-mode no"]
+        with open(path, "w") as file:
+            file.write("\n".join(common + lines) + "\n")
+        self.command = ["ip", "netns", "exec", host.namespace, host.program, path, *arguments]
+        self.child = None
+
+    def start(self):
+        self.child = subprocess.Popen(self.command)
+
+    def kill(self):
+        if self.child:
+            self.child.kill()
+            self.child.wait()
+
+
+class Host:
+    def __init__(self, number, program, root, options):
+        self.program, self.address = program, f"10.77.0.{number}"
+        self.namespace, self.dir = f"{SWITCH}-{number}", f"{root}/{number}"
+        self.port = f"port{number}"
+        self.acknowledged = []
+        os.mkdir(self.dir)
+        server = ['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"]
+        if number > 1:
+            server.append(f"replicaof 10.77.0.1 {SERVER_PORT}")
+        if options.ack:
+            is_reprise = b"Reprise" in subprocess.check_output([program, "--version"])
+            server.append(f"min-replicas-to-ack {options.ack}" if is_reprise else "replica-priority 0")
+        sentinel = [
+            f"port {SENTINEL_PORT}",
+            f"sentinel monitor {GROUP} 10.77.0.1 {SERVER_PORT} {len(options.programs) // 2 + 1}",
+            f"sentinel down-after-milliseconds {GROUP} 2000",
+            f"sentinel failover-timeout {GROUP} 5000",
+        ]
+        self.server = Process(self, "server", server)
+        self.sentinel = Process(self, "sentinel", sentinel, "--sentinel")
+
+    def start(self):
+        subprocess.run(["ip", "netns", "add", self.namespace], check=True)
+        ip(SWITCH, f"link add {self.port} type veth peer name eth0 netns {self.namespace}")
+        ip(SWITCH, f"link set {self.port} master bridge0 up")
+        for command in [f"addr add {self.address}/24 dev eth0", "link set eth0 up", "link set lo up"]:
+            ip(self.namespace, command)
+        self.server.start()
+        self.sentinel.start()
+
+    def named_primary(self):
+        return connect(self.address, SENTINEL_PORT).sentinel_get_master_addr_by_name(GROUP, True)[0]
+
+    def write(self, done):
+        enter(self.namespace)
+        element = 0
+        while not done.is_set():
+            try:
+                primary = connect(self.named_primary(), SERVER_PORT)
+                for _ in range(50):
+                    element += 1
+                    primary.rpush(self.address, element)
+                    self.acknowledged.append(element)
+                    time.sleep(0.01)
+            except redis.RedisError:
+                time.sleep(0.1)
+
+
+def cause_fault(hosts, rng):
+    """Returns the name of the fault, and what ends it."""
+    host = rng.choice(hosts)
+    if rng.random() < 0.6:
+        host = next((h for h in hosts if role(h) == "master"), host)
+    others = [other for other in hosts if other is not host]
+    kind = rng.choice(["kill", "stop", "isolate", "cut", "mute"])
+    if kind in ("kill", "stop"):
+        victims = rng.choice([[host.server], [host.server, host.sentinel], [host.sentinel]])
+        if kind == "kill":
+            for victim in victims:
+                victim.kill()
+            return f"kill on {host.address}", lambda: [victim.start() for victim in victims]
+        for victim in victims:
+            victim.child.send_signal(signal.SIGSTOP)
+        return f"stop on {host.address}", lambda: [v.child.send_signal(signal.SIGCONT) for v in victims]
+    if kind == "cut":
+        others = [rng.choice(others)]
+    pairs = [(host, other) for other in others]
+    if kind != "mute":
+        pairs += [(other, host) for other in others]
+    for sender, receiver in pairs:
+        ip(sender.namespace, f"neigh replace {receiver.address} lladdr {NOBODY} dev eth0")
+    return f"{kind} {host.address}", lambda: [ip(s.namespace, f"neigh del {r.address} dev eth0") for s, r in pairs]
+
+
+def role(host):
+    try:
+        return connect(host.address, SERVER_PORT).info("replication")["role"]
+    except redis.RedisError:
+        return None
+
+
+def agreed_lists(hosts):
+    """The clients' lists, if all sentinels name the only primary, and all servers know it and have its data."""
+    try:
+        primaries = [host.address for host in hosts if role(host) == "master"]
+        if len(primaries) != 1 or any(host.named_primary() != primaries[0] for host in hosts):
+            return None
+        servers = [connect(host.address, SERVER_PORT) for host in hosts]
+        if sum(s.info("replication").get("master_link_status") != "up" for s in servers) != 1:
+            return None
+        lists = [[server.lrange(host.address, 0, -1) for host in hosts] for server in servers]
+        return lists[0] if all(other == lists[0] for other in lists) else None
+    except redis.RedisError:
+        return None
+
+
+def wait_for_agreement(hosts):
+    deadline = time.monotonic() + 90
+    while (lists := agreed_lists(hosts)) is None:
+        if time.monotonic() > deadline:
+            sys.exit("the servers and sentinels do not agree")
+        time.sleep(0.5)
+    return lists
+
+
+def run(hosts, options):
+    """Returns whether all is well."""
+    wait_for_agreement(hosts)
+    time.sleep(12)  # sentinels learn of replicas every ten seconds
+    done, rng, faults = threading.Event(), random.Random(options.seed), 0
+    writers = [threading.Thread(target=host.write, args=[done], daemon=True) for host in hosts]
+    for writer in writers:
+        writer.start()
+    deadline = time.monotonic() + options.seconds
+    while time.monotonic() < deadline:
+        name, end = cause_fault(hosts, rng)
+        print(time.strftime("%T"), name, flush=True)
+        faults += 1
+        time.sleep(rng.uniform(0.2, 8))
+        end()
+        time.sleep(rng.uniform(0.2, 8))
+    done.set()
+    for writer in writers:
+        writer.join()
+    lists = [[int(element) for element in one] for one in wait_for_agreement(hosts)]
+    acknowledged = sum(len(host.acknowledged) for host in hosts)
+    lost = sum(len(set(host.acknowledged) - set(one)) for host, one in zip(hosts, lists))
+    doubled = sum(len(one) - len(set(one)) for one in lists)
+    epoch = connect(hosts[0].address, SENTINEL_PORT).sentinel_master(GROUP, True)["config-epoch"]
+    print(f"{faults} faults, epoch {epoch}: {acknowledged} writes acknowledged, {lost} lost, {doubled} doubled")
+    return acknowledged > 0 and not doubled and not (options.ack and lost)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("programs", nargs="+", help="a server program for each host; the first is the primary")
+    parser.add_argument("--ack", type=int, default=0, help="min-replicas-to-ack; Redis and Valkey are then never promoted")
+    parser.add_argument("--seconds", type=int, default=300)
+    parser.add_argument("--seed", type=int, default=1, help="decides the faults")
+    options = parser.parse_args()
+    if len(options.programs) < 3:
+        parser.error("a failover needs three hosts")
+    root = tempfile.mkdtemp(prefix="reprise-partitions-")
+    print("files and logs, kept after a failure:", root)
+    hosts = [Host(n + 1, program, root, options) for n, program in enumerate(options.programs)]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    try:
+        subprocess.run(["ip", "netns", "add", SWITCH], check=True)
+        for command in ["link add bridge0 type bridge", "addr add 10.77.0.254/24 dev bridge0", "link set bridge0 up"]:
+            ip(SWITCH, command)
+        enter(SWITCH)
+        for host in hosts:
+            host.start()
+        is_well = run(hosts, options)
+    finally:
+        for host in hosts:
+            host.server.kill()
+            host.sentinel.kill()
+        for namespace in [host.namespace for host in hosts] + [SWITCH]:
+            subprocess.run(["ip", "netns", "del", namespace])
+    if not is_well:
+        sys.exit(1)
+    shutil.rmtree(root)
+
+
+if __name__ == "__main__":
+    main()
