@@ -403,10 +403,14 @@ pub fn view(conn: &mut Conn, kept: Kept) -> Vec<String> {
                 conn.cmd(&words)
             };
             let kind = ask(&[b"TYPE", b"KEY"]).text();
+            // The digits of a score, and with them the digest, differ between versions of Redis.
+            let content = match kind.as_str() {
+                "zset" => scores(&ask(&[b"ZRANGE", b"KEY", b"0", b"-1", b"WITHSCORES"])),
+                _ => format!("digest {:?}", ask(&[b"DEBUG", b"DIGEST-VALUE", b"KEY"])),
+            };
             let mut line = format!(
-                "{db} {} {kind} digest {:?} expires {:?}",
+                "{db} {} {kind} {content} expires {:?}",
                 key.escape_ascii(),
-                ask(&[b"DEBUG", b"DIGEST-VALUE", b"KEY"]),
                 ask(&[b"PEXPIRETIME", b"KEY"]),
             );
             if kind == "stream" {
@@ -424,9 +428,20 @@ pub fn view(conn: &mut Conn, kept: Kept) -> Vec<String> {
             lines.push(line);
         }
     }
-    lines.push(format!("digest {:?}", conn.run("DEBUG DIGEST")));
+    let keyspace = conn.ok("INFO keyspace").text();
+    let sizes = keyspace.lines().filter_map(|line| line.split(',').next());
+    lines.extend(sizes.map(String::from));
     conn.ok("SELECT 0");
     lines
+}
+
+/// The members of a sorted set, each with the exact value of its score.
+fn scores(with_scores: &Value) -> String {
+    let one = |pair: &[Value]| {
+        let score: f64 = pair[1].text().parse().expect("a score");
+        format!("{}={score:e} ", pair[0].bytes().escape_ascii())
+    };
+    with_scores.items().chunks(2).map(one).collect()
 }
 
 /// The encodings of all values. (They are not compared: after loading, a server may choose others.)
