@@ -473,6 +473,9 @@ fn selected_database_is_known_in_the_middle_of_the_stream() {
 
     let before = content(&mut other);
     assert_eq!(before.len(), 4);
+    until(SOON, "the replica has written all to its file", || {
+        other.info("persistence", "aof_buffer_length") == "0"
+    });
     replica.kill();
     replica.restart();
     assert_eq!(content(&mut replica.conn()), before);
