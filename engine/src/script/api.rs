@@ -90,7 +90,10 @@ pub(super) fn install<'scope, 'env>(
     host.raw_set("math", math(lua, scope, process)?)?;
     if kind == Kind::Functions {
         let loading = constants(lua)?;
-        loading.raw_set("log", scope.create_function(|_, args| log(process, &args))?)?;
+        loading.raw_set(
+            "log",
+            scope.create_function(|lua, args| log(process, lua, &args))?,
+        )?;
         let register = scope.create_function(|_, args: MultiValue| register(process, &args))?;
         loading.raw_set("register_function", register)?;
         host.raw_set("loading", loading)?;
@@ -107,14 +110,17 @@ fn redis<'scope, 'env>(
 ) -> mlua::Result<Table> {
     let redis = constants(lua)?;
     let add = |name: &str, function: Function| redis.raw_set(name, function);
-    add("log", scope.create_function(|_, args| log(process, &args))?)?;
+    add(
+        "log",
+        scope.create_function(|lua, args| log(process, lua, &args))?,
+    )?;
     add(
         "setresp",
-        scope.create_function(|_, args| set_resp(process, &args))?,
+        scope.create_function(|lua, args| set_resp(process, lua, &args))?,
     )?;
     add(
         "set_repl",
-        scope.create_function(|_, args| set_repl(process, &args))?,
+        scope.create_function(|lua, args| set_repl(process, lua, &args))?,
     )?;
     add("sha1hex", lua.create_function(sha)?)?;
     add(
@@ -189,13 +195,20 @@ fn os<'scope, 'env>(
 }
 
 /// A number, or a string that can be converted to one.
-pub(super) fn number(value: Option<&Value>) -> Option<f64> {
-    match value? {
-        Value::Integer(n) => Some(*n as f64),
-        Value::Number(n) => Some(*n),
-        Value::String(text) => lua_number(&text.as_bytes()),
+///
+/// # Errors
+/// The script must end.
+pub(super) fn number(lua: &Lua, value: Option<&Value>) -> mlua::Result<Option<f64>> {
+    Ok(match value {
+        Some(Value::Integer(n)) => Some(*n as f64),
+        Some(Value::Number(n)) => Some(*n),
+        Some(Value::String(text)) => {
+            let len = text.as_bytes().len();
+            work::count_reading(lua, len)?;
+            lua_number(&text.as_bytes())
+        }
         _ => None,
-    }
+    })
 }
 
 /// Parses a number as Lua does.
@@ -214,11 +227,11 @@ fn lua_number(text: &[u8]) -> Option<f64> {
 }
 
 /// `redis.log`.
-fn log(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
+fn log(process: &Process<'_>, lua: &Lua, args: &MultiValue) -> mlua::Result<()> {
     if args.len() < 2 {
         return Err(reply("redis.log() requires two arguments or more."));
     }
-    let Some(level) = number(args.front()) else {
+    let Some(level) = number(lua, args.front())? else {
         return Err(reply("First argument must be a number (log level)."));
     };
     let level = match to_i64(level) {
@@ -253,7 +266,7 @@ fn log(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
 }
 
 /// `redis.setresp`.
-fn set_resp(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
+fn set_resp(process: &Process<'_>, lua: &Lua, args: &MultiValue) -> mlua::Result<()> {
     if !process.io.running.get() {
         return Err(reply(
             "redis.setresp can only be called inside a script invocation",
@@ -262,7 +275,7 @@ fn set_resp(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
     if args.len() != 1 {
         return Err(reply("redis.setresp() requires one argument."));
     }
-    match number(args.front()).map(to_i64) {
+    match number(lua, args.front())?.map(to_i64) {
         Some(version @ (2 | 3)) => process.io.resp3.set(version == 3),
         _ => return Err(reply("RESP version must be 2 or 3.")),
     }
@@ -270,7 +283,7 @@ fn set_resp(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
 }
 
 /// `redis.set_repl`.
-fn set_repl(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
+fn set_repl(process: &Process<'_>, lua: &Lua, args: &MultiValue) -> mlua::Result<()> {
     if !process.io.running.get() {
         return Err(reply(
             "redis.set_repl can only be called inside a script invocation",
@@ -279,7 +292,7 @@ fn set_repl(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
     if args.len() != 1 {
         return Err(reply("redis.set_repl() requires one argument."));
     }
-    let flags = number(args.front()).map_or(0, to_i64);
+    let flags = number(lua, args.front())?.map_or(0, to_i64);
     if flags & !3 != 0 {
         return Err(reply(
             "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",
@@ -370,7 +383,7 @@ fn repeat(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
     let Some(text) = args.front().and_then(convert::text_of) else {
         return Err(wrong_type(lua, 1, "rep", "string", args.front()));
     };
-    let Some(times) = number(args.get(1)) else {
+    let Some(times) = number(lua, args.get(1))? else {
         return Err(wrong_type(lua, 2, "rep", "number", args.get(1)));
     };
     count_arguments(lua, &args)?;
@@ -424,7 +437,7 @@ fn math<'scope, 'env>(
 /// An argument converted to a C int.
 fn integer(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<i32> {
     let value = args.get(n - 1);
-    number(value)
+    number(lua, value)?
         .map(|n| to_i64(n) as i32)
         .ok_or_else(|| wrong_type(lua, n, function, "number", value))
 }

@@ -65,7 +65,7 @@ fn signed(word: u32) -> f64 {
 
 /// An argument modulo 2³²: after adding this constant the low bits of the mantissa contain the integer.
 fn word(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<u32> {
-    let value = number(args.get(n - 1));
+    let value = number(lua, args.get(n - 1))?;
     let bits = (value.unwrap_or(0.0) + 6_755_399_441_055_744.0).to_bits() as u32;
     if bits == 0 && value.is_none() {
         return Err(wrong_type(lua, n, function, "number", args.get(n - 1)));

@@ -140,7 +140,7 @@ fn checked(
     least: i64,
     most: i64,
 ) -> mlua::Result<i64> {
-    let Some(number) = number(Some(value)) else {
+    let Some(number) = number(lua, Some(value))? else {
         return Err(wrong_type(lua, n, name, "number", Some(value)));
     };
     let number = i64::from(to_i64(number) as i32);
@@ -408,7 +408,7 @@ impl Encoder<'_> {
                 }
                 Value::Integer(_) | Value::Number(_) => {
                     self.out.push(b'"');
-                    self.number(number(Some(&key)).unwrap_or(0.0))?;
+                    self.number(number(self.lua, Some(&key))?.unwrap_or(0.0))?;
                     self.out.extend_from_slice(b"\":");
                 }
                 other => return Err(self.exception(other, "table key must be a number or string")),

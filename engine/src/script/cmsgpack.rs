@@ -59,7 +59,7 @@ fn integer(
     let value = args.get(n - 1);
     match (value, default) {
         (None | Some(Value::Nil), Some(default)) => Ok(default),
-        _ => number(value)
+        _ => number(lua, value)?
             .map(to_i64)
             .ok_or_else(|| wrong_type(lua, n, name, "number", value)),
     }

@@ -156,7 +156,8 @@ fn text(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<
 }
 
 fn float(lua: &Lua, args: &MultiValue, n: usize) -> mlua::Result<f64> {
-    number(args.get(n - 1)).ok_or_else(|| wrong_type(lua, n, "pack", "number", missing(args, n)))
+    number(lua, args.get(n - 1))?
+        .ok_or_else(|| wrong_type(lua, n, "pack", "number", missing(args, n)))
 }
 
 /// The argument for an error message; Redis has a nil right after the last one.
@@ -243,9 +244,9 @@ fn unpack(lua: &Lua, args: MultiValue) -> mlua::Result<MultiValue> {
     let data = data.as_bytes();
     let start = match args.get(2) {
         None | Some(Value::Nil) => 1,
-        value => {
-            to_i64(number(value).ok_or_else(|| wrong_type(lua, 3, "unpack", "number", value))?)
-        }
+        value => to_i64(
+            number(lua, value)?.ok_or_else(|| wrong_type(lua, 3, "unpack", "number", value))?,
+        ),
     };
     if start == 0 {
         return Err(bad_argument(
@@ -295,7 +296,7 @@ fn unpack(lua: &Lua, args: MultiValue) -> mlua::Result<MultiValue> {
             )))),
             b'c' => {
                 if size == 0 {
-                    let Some(n) = number(values.last()) else {
+                    let Some(n) = number(lua, values.last())? else {
                         return Err(fail(lua, "format 'c0' needs a previous size"));
                     };
                     values.pop();

@@ -84,7 +84,7 @@ impl<'a, P: FnMut() -> Result<(), &'static str>> Matcher<'a, P> {
     }
 
     /// A step that looks at so many bytes.
-    fn look_at(&mut self, bytes: usize) -> Result<(), Failure> {
+    pub fn look_at(&mut self, bytes: usize) -> Result<(), Failure> {
         let steps = u32::try_from(1 + bytes / BYTES_PER_STEP).unwrap_or(u32::MAX);
         match self.steps.get().checked_sub(steps) {
             Some(left) if left > 0 => self.steps.set(left),

@@ -66,7 +66,7 @@ unsafe fn text<'a>(state: *mut ffi::lua_State, index: c_int) -> &'a [u8] {
     }
 }
 
-/// A matcher that suspends the script regularly.
+/// A matcher that suspends the script regularly, also before it begins if the pattern is long.
 unsafe fn matcher<'a>(
     state: *mut ffi::lua_State,
     text: &'a [u8],
@@ -75,9 +75,12 @@ unsafe fn matcher<'a>(
     // SAFETY: the upvalue is that of `open`, and no code runs in a state whose process has ended.
     let process: &'a Process<'a> =
         unsafe { &*ffi::lua_touserdata(state, ffi::lua_upvalueindex(1)).cast::<Process<'a>>() };
-    Matcher::new(text, pattern, &process.io.search_steps, move || {
+    let mut matcher = Matcher::new(text, pattern, &process.io.search_steps, move || {
         process.wait(Event::Slice)
-    })
+    });
+    // SAFETY: the matcher needs no dropping.
+    (matcher.look_at(pattern.len())).unwrap_or_else(|why| unsafe { raise(state, why) });
+    matcher
 }
 
 /// Pushes a capture; without captures, number 0 is the whole match.
@@ -145,7 +148,11 @@ unsafe fn search(state: *mut ffi::lua_State, find: bool) -> c_int {
         let init = (init as usize).min(text.len());
         let plain = || !super::c_text(pattern).iter().any(|b| SPECIAL.contains(b));
         if find && (ffi::lua_toboolean(state, 4) != 0 || plain()) {
-            return match memchr::memmem::find(&text[init..], pattern) {
+            let found = memchr::memmem::find(&text[init..], pattern);
+            // (This search is many times faster than the matcher.)
+            let work = found.unwrap_or(text.len() - init) / 8;
+            (matcher(state, text, pattern).look_at(work)).unwrap_or_else(|why| raise(state, why));
+            return match found {
                 Some(at) => {
                     let start = (init + at) as ffi::lua_Integer;
                     ffi::lua_pushinteger(state, start + 1);
@@ -239,6 +246,10 @@ unsafe extern "C-unwind" fn gsub(state: *mut ffi::lua_State) -> c_int {
             ffi::luaL_argerror(state, 3, c"string/function/table expected".as_ptr());
         }
         let most = ffi::luaL_optinteger(state, 4, text.len() as ffi::lua_Integer + 1) as i64;
+        let replacement_len = match by {
+            ffi::LUA_TSTRING => convert::bytes(state, 3).len(),
+            _ => 0,
+        };
         let (anchored, pattern) = anchor(pattern);
         let mut matcher = matcher(state, text, pattern);
         let mut buffer = MaybeUninit::<ffi::luaL_Buffer>::uninit();
@@ -258,6 +269,8 @@ unsafe extern "C-unwind" fn gsub(state: *mut ffi::lua_State) -> c_int {
                     whole: (at, end),
                 };
                 found.replace(state, buffer, by);
+                // A long replacement takes time even if its captures are empty.
+                (matcher.look_at(replacement_len)).unwrap_or_else(|why| raise(state, why));
             }
             match matched {
                 Some(end) if end > at => at = end,

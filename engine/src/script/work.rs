@@ -50,8 +50,16 @@ impl<'a> Work<'a> {
 /// # Errors
 /// The script must end.
 pub(super) fn count_arguments(lua: &Lua, args: &MultiValue) -> mlua::Result<()> {
+    count_reading(lua, args.iter().map(length).sum())
+}
+
+/// For a function that reads so many bytes.
+///
+/// # Errors
+/// The script must end.
+pub(super) fn count_reading(lua: &Lua, bytes: usize) -> mlua::Result<()> {
     const SHORT: usize = 1024;
-    match args.iter().map(length).sum() {
+    match bytes {
         ..SHORT => Ok(()),
         bytes => report(lua, bytes),
     }
