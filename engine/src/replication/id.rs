@@ -77,6 +77,7 @@ impl fmt::Debug for ReplId {
 #[derive(Debug)]
 pub struct Ids {
     rng: ChaCha8Rng,
+    first: ReplId,
     current: ReplId,
     /// The IDs that our history had before, the latest first.
     previous: VecDeque<Previous>,
@@ -99,9 +100,15 @@ impl Ids {
         let current = ReplId::random(&mut rng);
         Ids {
             rng,
+            first: current,
             current,
             previous: VecDeque::new(),
         }
+    }
+
+    /// The ID with which this process began. No other process began with it.
+    pub(super) fn first(&self) -> ReplId {
+        self.first
     }
 
     /// `master_replid`: the ID of the current history.

@@ -198,7 +198,7 @@ impl Replication {
         let (serving, following, mut cx) = self.split(now, journal);
         if cron {
             if let Some(following) = following {
-                following.cron(&mut cx);
+                following.cron(&mut cx, serving);
             }
             serving.cron(&mut cx);
         }
@@ -236,11 +236,11 @@ impl Replication {
         args: &[&[u8]],
     ) -> ReplconfReply {
         let (serving, following, mut cx) = self.split(now, journal);
-        if let Some(reply) = serving.replconf(&mut cx, conn, args) {
-            return reply;
-        }
-        if let Some(following) = following {
-            following.send_ack(&mut cx);
+        match (serving.replconf(&mut cx, conn, args), following) {
+            (replconf::Next::Reply(reply), _) => return reply,
+            (replconf::Next::Acknowledge, Some(following)) => following.send_ack(&mut cx),
+            (replconf::Next::Probe(probe), Some(following)) => following.on_probe(&mut cx, probe),
+            (_, None) => {}
         }
         ReplconfReply::Silent
     }

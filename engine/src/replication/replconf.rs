@@ -6,6 +6,7 @@
 use super::Context;
 use super::group::{self, GROUP};
 use super::primary::{Filter, ReplconfOptions, Serving, parse_i64};
+use super::replica::{PROBE, Probe};
 use crate::ConnId;
 use crate::resp::{error_text, is_host};
 use alloc::format;
@@ -40,16 +41,19 @@ pub enum ReplconfReply {
 
 use ReplconfReply::{Error, Ok, Silent};
 
+/// What is left to do after a REPLCONF.
+pub(super) enum Next {
+    Reply(ReplconfReply),
+    /// Our primary requests an acknowledgement.
+    Acknowledge,
+    /// A replica's acknowledgement had a probe.
+    Probe(Probe),
+}
+
 impl Serving {
-    /// `None` if the primary requests an acknowledgement from us.
-    pub(super) fn replconf(
-        &mut self,
-        cx: &mut Context<'_>,
-        conn: ConnId,
-        args: &[&[u8]],
-    ) -> Option<ReplconfReply> {
+    pub(super) fn replconf(&mut self, cx: &mut Context<'_>, conn: ConnId, args: &[&[u8]]) -> Next {
         if args.len().is_multiple_of(2) {
-            return Some(Error(b"ERR syntax error".to_vec()));
+            return Next::Reply(Error(b"ERR syntax error".to_vec()));
         }
         for pair in args[1..].chunks_exact(2) {
             let (option, value) = (pair[0], pair[1]);
@@ -68,27 +72,28 @@ impl Serving {
                 if let Some(applied) = offset(value) {
                     self.ack(cx, conn, applied, synced);
                 }
-                return Some(Silent);
+                let probe = appended(PROBE).filter(|_| self.is_replica(conn));
+                return (probe.and_then(Probe::parse)).map_or(Next::Reply(Silent), Next::Probe);
             }
             if option.eq_ignore_ascii_case(b"getack") {
-                return None;
+                return Next::Acknowledge;
             }
             let (main, set) = (&b"main-ch-client-id"[..], &b"set-rdb-client-id"[..]);
             let names_client =
                 option.eq_ignore_ascii_case(main) || option.eq_ignore_ascii_case(set);
             if names_client && !self.knows_client(option, value) {
                 let error = error_text(&[b"ERR Unrecognized RDB client id: ", value]);
-                return Some(Error(error));
+                return Next::Reply(Error(error));
             }
             let replconf = match self.links.iter_mut().find(|link| link.conn == conn) {
                 Some(link) => &mut link.replconf,
                 None => self.replconf.entry(conn).or_default(),
             };
             if let Err(error) = replconf.set(option, value) {
-                return Some(Error(error));
+                return Next::Reply(Error(error));
             }
         }
-        Some(Ok)
+        Next::Reply(Ok)
     }
 }
 

@@ -29,7 +29,10 @@
 mod channel;
 mod handshake;
 mod join;
+mod probe;
 mod stream;
+
+pub(super) use probe::{PROBE, Probe};
 
 use super::group::GROUP;
 use super::id::ReplId;
@@ -460,7 +463,7 @@ impl Following {
 
     // ── Periodic work ───────────────────────────────────────────────────────────────────────────
 
-    pub fn cron(&mut self, cx: &mut Context<'_>) {
+    pub fn cron(&mut self, cx: &mut Context<'_>, serving: &Serving) {
         let silent = cx.now.mono_us.saturating_sub(self.last_io_us);
         if silent > seconds(cx.settings.timeout_s) {
             self.time_out(cx);
@@ -470,7 +473,7 @@ impl Following {
             State::Connected { pre_psync, .. } => {
                 self.retire_channel(cx);
                 if !pre_psync {
-                    self.send_ack(cx);
+                    self.send_ack_with(cx, Probe::of(cx, serving));
                 }
             }
             State::Loading { .. } => {
@@ -524,6 +527,10 @@ impl Following {
 
     /// Reports to the primary what we have applied, and what of it is on our disk.
     pub fn send_ack(&mut self, cx: &mut Context<'_>) {
+        self.send_ack_with(cx, None);
+    }
+
+    fn send_ack_with(&mut self, cx: &mut Context<'_>, probe: Option<Probe>) {
         if !self.is_connected() {
             return;
         }
@@ -532,8 +539,9 @@ impl Following {
         let offset = offset.to_string();
         let synced = cx.synced.map(|synced| synced.to_string());
         let report = self.take_unreported(cx).map(|report| report.to_string());
+        let probe = probe.map(|probe| probe.to_string());
         let mut ack: Vec<&[u8]> = [b"REPLCONF", &b"ACK"[..], offset.as_bytes()].into();
-        for (name, value) in [(&b"FACK"[..], &synced), (GROUP, &report)] {
+        for (name, value) in [(&b"FACK"[..], &synced), (GROUP, &report), (PROBE, &probe)] {
             ack.extend(value.iter().flat_map(|value| [name, value.as_bytes()]));
         }
         self.send(cx, &ack);

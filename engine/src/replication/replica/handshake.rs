@@ -1,6 +1,6 @@
 //! The handshake with a primary: each line of reply, and our next step.
 
-use super::{Dialect, Following, State, Step, parse_origin};
+use super::{Dialect, Following, Probe, State, Step, parse_origin};
 use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
 use crate::replication::primary::Serving;
@@ -249,6 +249,9 @@ impl Following {
         self.go_online(cx, conn, db, false);
         cx.out
             .notice("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.");
+        if let Some(probe) = Probe::of(cx, serving) {
+            self.send_ack_with(cx, Some(probe));
+        }
     }
 }
 

@@ -135,6 +135,33 @@ fn a_new_replication_id_reaches_chained_replicas() {
     assert_eq!(world.nodes[1].repl.stats().sync_full, 0);
 }
 
+/// The head of a chain, or its second server, is told to follow the last one.
+#[test]
+fn a_loop_is_refused_until_one_of_its_servers_is_promoted() {
+    for closer in [0, 1] {
+        let mut world = World::new(4, settings());
+        world.write(0, 0, "before");
+        for n in 1..4 {
+            world.follow(n, n - 1);
+            world.run(2, usize::MAX);
+        }
+        let refusals = |world: &World, n| world.logged(n, "Refusing to replicate in a loop");
+        world.run(3, usize::MAX);
+        assert!((0..4).all(|n| refusals(&world, n) == 0));
+
+        world.follow(closer, 3);
+        world.run(5, usize::MAX);
+        assert!(refusals(&world, closer) > 0);
+        assert!(world.info(closer).contains("master_link_status:down"));
+
+        // The refused link comes up by itself.
+        world.promote(3);
+        world.write(3, 0, "after");
+        world.run(5, usize::MAX);
+        world.assert_same(&[closer, 1, 2, 3]);
+    }
+}
+
 #[test]
 fn without_replicas_there_is_no_backlog() {
     let mut world = World::new(1, settings());
