@@ -119,13 +119,18 @@ impl Script {
     }
 }
 
-/// Whether a key expires after a moment: PSETEX key 1 value.
+/// Whether a key or field expires after a moment, as it may in a spoiled command: PSETEX key 4 1000000.
 fn is_brief(args: &[Vec<u8>]) -> bool {
-    let is = |at: usize, word: &str| {
-        args.get(at)
-            .is_some_and(|arg| arg.eq_ignore_ascii_case(word.as_bytes()))
+    let is = |at: usize, word: &str| args[at].eq_ignore_ascii_case(word.as_bytes());
+    let is_milliseconds = |at: usize| {
+        is(at - 1, "PX")
+            || at == 2
+                && ["PSETEX", "PEXPIRE", "HPEXPIRE"]
+                    .iter()
+                    .any(|name| is(0, name))
     };
-    (is(0, "PSETEX") || is(0, "PEXPIRE")) && is(2, "1")
+    let is_few = |at: usize| matches!(args[at][..], [b'1'..=b'9'] | [b'1'..=b'9', b'0'..=b'9']);
+    (1..args.len()).any(|at| is_few(at) && is_milliseconds(at))
 }
 
 /// Number of commands in a script.
