@@ -39,9 +39,22 @@ pub const ALLOWED: &[Allowed] = &[
     Allowed {
         command: "hsetex",
         why: "it has NX and XX, as in Valkey, beside FNX and FXX",
+        is: |args, subject, oracle| has_nx_or_xx(args) && subject.is_error() && oracle.is_error(),
+    },
+    Allowed {
+        command: "hsetex",
+        why: "with NX and XX, too, a time that is past raises `hdel` as in Redis, not `hexpire` and `hexpired`",
         is: |args, subject, oracle| {
-            let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
-            (has(b"NX") || has(b"XX")) && subject.is_error() && oracle.is_error()
+            let events = |reply: &Value| format!("{reply:?}").replace("hexpired", "hdel");
+            let mut theirs = oracle.items();
+            let is_events = theirs.first() == Some(&Value::simple("events"));
+            theirs.retain(|event| {
+                !event
+                    .items()
+                    .iter()
+                    .any(|word| word.text().ends_with("hexpire"))
+            });
+            has_nx_or_xx(args) && is_events && events(subject) == events(&Value::Array(theirs))
         },
     },
     Allowed {
@@ -128,6 +141,11 @@ pub const ALLOWED: &[Allowed] = &[
         is: |_, _, oracle| is_field_list_error(oracle) || effect(oracle) == b"HSETEX",
     },
 ];
+
+fn has_nx_or_xx(args: &[Vec<u8>]) -> bool {
+    let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
+    has(b"NX") || has(b"XX")
+}
 
 /// Words in the effects of Redis 8 that older servers do not know.
 const NEWER_EFFECTS: &[&str] = &[
