@@ -237,6 +237,12 @@ impl Zoo {
                 out,
                 &[b"XGROUP", b"CREATECONSUMER", key, group, b"idle one"],
             );
+            // From 7.2 on, Redis does not log a consumer that XREADGROUP or XCLAIM creates without giving it an entry.
+            if self.kept == Kept::AsCommands {
+                for consumer in [b"a", b"b", b"c"] {
+                    say(out, &[b"XGROUP", b"CREATECONSUMER", key, group, consumer]);
+                }
+            }
             for consumer in [&b"a"[..], b"b"] {
                 let some = (1 + self.below(20)).to_string();
                 let some = some.as_bytes();
