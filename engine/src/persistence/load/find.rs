@@ -305,28 +305,33 @@ impl Load {
         self.manifest.history.extend(later);
     }
 
-    /// Increments newer than those in the manifest; none if there is a newer base, too (see `load`).
-    fn unlisted_increments(&self, settings: &Settings) -> Vec<String> {
-        let names = self.names.as_deref().unwrap_or_default();
-        let newer = |kind: &str, than: u64| {
-            let (head, tail) = (format!("{}.", settings.append_filename), format!(".{kind}"));
-            let found = names.iter().filter(move |name| {
-                let seq = name.strip_prefix(&head).and_then(|n| n.strip_suffix(&tail));
-                seq.and_then(|seq| seq.parse::<u64>().ok())
-                    .is_some_and(|seq| seq > than)
-            });
-            found.cloned().collect::<Vec<_>>()
+    /// The files of a kind whose number is above `than`, each with that number.
+    fn newer_files(&self, settings: &Settings, kind: &str, than: u64) -> Vec<(u64, String)> {
+        let (head, tail) = (format!("{}.", settings.append_filename), format!(".{kind}"));
+        let numbered = |name: &String| {
+            let seq = name.strip_prefix(&head)?.strip_suffix(&tail)?;
+            let seq = seq.parse().ok().filter(|seq| *seq > than)?;
+            Some((seq, name.clone()))
         };
-        let bases = ["base.rdb", "base.aof"];
-        if bases
-            .iter()
-            .any(|kind| !newer(kind, self.manifest.base_seq).is_empty())
-        {
+        self.names.iter().flatten().filter_map(numbered).collect()
+    }
+
+    /// Increments newer than those in the manifest; none if there is a newer base, too (see `load`).
+    fn unlisted_increments(&mut self, settings: &Settings) -> Vec<String> {
+        let found = self.newer_files(settings, "incr.aof", self.manifest.increment_seq);
+        let has_newer =
+            |kind| !(self.newer_files(settings, kind, self.manifest.base_seq)).is_empty();
+        if has_newer("base.rdb") || has_newer("base.aof") {
+            // The next rewrite replaces that base. By then the manifest must list a newer increment than these.
+            let seqs = found.iter().map(|(seq, _)| *seq);
+            if let Some(newest) = seqs.filter(|seq| *seq < i64::MAX as u64).max() {
+                self.manifest.increment_seq = newest;
+            }
             return Vec::new();
         }
-        let mut found = newer("incr.aof", self.manifest.increment_seq);
-        found.retain(|name| self.manifest.history.iter().all(|old| old.name != *name));
-        found
+        let names = found.into_iter().map(|(_, name)| name);
+        let is_history = |name: &String| self.manifest.history.iter().any(|old| old.name == *name);
+        names.filter(|name| !is_history(name)).collect()
     }
 
     pub(super) fn on_size(

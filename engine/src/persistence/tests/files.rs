@@ -513,6 +513,27 @@ fn an_increment_begins_with_select() {
         .check_recovered(3, 3, "after the rewrite");
 }
 
+/// A crash during the switch to a first base has left that base, and an increment whose number is not the next one.
+#[test]
+fn files_of_an_interrupted_switch_are_never_taken_for_damage() {
+    let mut world = World::start(settings(Fsync::Always), Disk::default());
+    world.operate();
+    world.turn();
+    for name in ["2.base.rdb", "3.incr.aof"] {
+        let path = format!("{DIR}/appendonly.aof.{name}");
+        world.disk.put(&path, b"left behind");
+    }
+    let mut world = world.restart(Loss::All);
+    assert!(world.begin_rewrite());
+    for _ in 0..20 {
+        world.turn();
+    }
+    assert_eq!(world.logged("AOF rewrite finished successfully"), 1);
+    world.operate();
+    world.turn();
+    world.restart(Loss::All).check_recovered(2, 2, "leftovers");
+}
+
 #[test]
 fn aof_use_rdb_preamble_no_writes_the_first_base_as_commands() {
     let plain = Settings {
