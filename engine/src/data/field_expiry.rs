@@ -318,7 +318,7 @@ pub(crate) fn hgetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let before = d.due_before();
     let mut changes = Changes::default();
     let mut at = 0;
-    if let Some(NewExpiry::At(_)) = o.time {
+    if let Some(NewExpiry::At(_) | NewExpiry::None) = o.time {
         edit(d, key, place, |hash, hash_key| hash.expect_times(hash_key));
     }
     for field in o.fields {

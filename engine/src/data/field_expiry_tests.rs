@@ -68,17 +68,20 @@ fn expiry_conditions_and_ttl_replies() {
             ("HEXPIREAT h 1 FIELDS 2 b b", "*2 :2 :-2", &["HDEL h b"]),
             ("HKEYS h", "*2 $1 a $1 c", &[]),
             ("HEXPIRE none 1 FIELDS 1 a", "*1 :-2", &[]),
-            // HEXPIRE, and HGETEX with a time, convert a hash to the encoding for expiring fields, even if they change
-            // no field.
+            // HEXPIRE, and HGETEX with an option, convert a hash to the encoding for expiring fields, even if they
+            // change no field.
             ("HSET i a 1", ":1", &["HSET i a 1"]),
             ("HPERSIST i FIELDS 1 a", "*1 :-1", &[]),
-            ("HGETEX i PERSIST FIELDS 1 b", "*1 $-1", &[]),
+            ("HGETEX i FIELDS 1 b", "*1 $-1", &[]),
             ("OBJECT ENCODING i", "$8 listpack", &[]),
             ("HEXPIRE i 100 FIELDS 1 b", "*1 :-2", &[]),
             ("OBJECT ENCODING i", "$10 listpackex", &[]),
             ("HSET j a 1", ":1", &["HSET j a 1"]),
             ("HGETEX j EX 100 FIELDS 1 b", "*1 $-1", &[]),
             ("OBJECT ENCODING j", "$10 listpackex", &[]),
+            ("HSET k a 1", ":1", &["HSET k a 1"]),
+            ("HGETEX k PERSIST FIELDS 1 b", "*1 $-1", &[]),
+            ("OBJECT ENCODING k", "$10 listpackex", &[]),
             ("HTTL none FIELDS 2 a b", "*2 :-2 :-2", &[]),
             ("HPERSIST none FIELDS 1 a", "*1 :-2", &[]),
         ],
