@@ -164,6 +164,38 @@ fn a_primary_that_comes_back_empty_gets_its_data_from_the_replicas() {
     }
 }
 
+/// Two servers have talked to the primary, but got none of its data. Or one has, and the other is new.
+#[test]
+fn servers_that_know_of_a_group_begin_no_second_one() {
+    for is_new in [false, true] {
+        let Some([primary, replica, _other]) = three(member) else {
+            return;
+        };
+        primary.ok("SET key value");
+        primary.ok("CONFIG SET repl-diskless-sync-delay 1000");
+        let [promoted, follower] = [(); 2].map(|()| member().start());
+        for server in [&follower, &promoted].iter().take(2 - usize::from(is_new)) {
+            follow(server, &primary);
+            let file = server.path(&format!("replication-{}.conf", server.port()));
+            until(SOON, "it has promised the primary's term", || {
+                let text = fs::read_to_string(&file).unwrap_or_default();
+                text.contains(&info(&primary, "group_myid"))
+            });
+        }
+        promoted.ok("REPLICAOF NO ONE");
+        follow(&follower, &promoted);
+        until(SOON * 2, "it says whom it waits for", || {
+            assert_eq!(promoted.run("SET other 1"), Value::error(REFUSED));
+            promoted.log().contains("No data is served")
+        });
+        primary.ok("CONFIG SET repl-diskless-sync-delay 0");
+        follow(&primary, &promoted);
+        follow(&replica, &promoted);
+        takes_writes(&promoted);
+        assert_eq!(promoted.run("GET key"), Value::bulk("value"));
+    }
+}
+
 #[test]
 fn the_group_goes_on_after_all_were_killed() {
     for launch in [member, durable_member] {

@@ -121,13 +121,6 @@ impl PrimaryTerms {
         Some(history.terms[term as usize].node)
     }
 
-    /// Whether this node could begin a second replication group: neither it nor some other synchronous node has ever
-    /// had data of a term.
-    pub fn could_begin_group(&self, node: u16) -> bool {
-        let is_blank = |state: &&NodeState| state.synchronous && state.held.is_empty();
-        is_blank(&&self.nodes[usize::from(node)]) && self.nodes.iter().filter(is_blank).count() > 1
-    }
-
     /// The term of a node, if it is a primary.
     pub fn of(&self, node: u16) -> Option<u32> {
         self.nodes[usize::from(node)].term

@@ -4,6 +4,7 @@ use super::{Event, Phase, World};
 use crate::faults::Fault;
 use crate::history::Fork;
 use crate::network::LinkSettings;
+use crate::node::Node;
 use crate::time::MS;
 
 impl World<'_> {
@@ -148,7 +149,15 @@ impl World<'_> {
             | Fault::Command {
                 node,
                 line: "REPLICAOF NO ONE",
-            } => self.terms.could_begin_group(node),
+            } => {
+                let is_stranger = |node: &&Node| {
+                    let files = node.disk.durable_image();
+                    node.program.is_synchronous()
+                        && !files.keys().any(|path| path.starts_with("replication-"))
+                };
+                is_stranger(&&self.nodes[usize::from(node)])
+                    && self.nodes.iter().filter(is_stranger).count() > 1
+            }
             _ => false,
         }
     }

@@ -21,7 +21,7 @@ const PATIENCE_US: u64 = 5_000_000;
 #[derive(Debug)]
 pub struct Candidate {
     /// Who has promised our term and has no newer data.
-    votes: BTreeMap<Id, Memory>,
+    votes: BTreeMap<Id, Member>,
     /// A replica with newer data.
     pub(super) newer: Option<Source>,
     /// When the log is to warn, in monotonic microseconds.
@@ -104,26 +104,40 @@ impl Candidate {
         }
     }
 
-    pub fn add_vote(&mut self, member: Id, memory: Memory) {
-        self.votes.insert(member, memory);
+    pub fn add_vote(&mut self, member: Member) {
+        self.votes.insert(member.promise.member, member);
+    }
+
+    /// Says in the log, once and not at first, why no data is served.
+    pub fn warn(&mut self, now_us: u64, absent: &str, out: &mut Outbox) {
+        if self.warn_us.take_if(|at| now_us >= *at).is_some() {
+            out.warning(format!(
+                "No data is served: acknowledged writes may be on members that do not follow this server ({absent}). \
+                 If they are gone for good, CONFIG SET min-replicas-to-ack 0 goes on without them"
+            ));
+        }
     }
 
     /// Whether we may lead.
     pub fn is_elected(&mut self, cx: &mut Context<'_>, serving: &Serving) -> bool {
         let me = &cx.group.me;
-        let Some(promise) = me.file.durable() else {
+        let Report::Member(own) = me.report() else {
             return false;
         };
-        self.add_vote(promise.member, me.memory());
+        self.add_vote(own);
         // What a voter has lost may be on members that joined after our own data's time.
-        let forgotten = self.votes.values().filter_map(|memory| match memory {
+        let forgotten = self.votes.values().filter_map(|vote| match &vote.memory {
             Memory::Intact => None,
             Memory::Restarted(roster) => roster.as_ref(),
         });
-        let rosters = me.stamp.iter().flat_map(Stamp::rosters);
-        let lacking = rosters
-            .chain(forgotten)
-            .find(|roster| !self.has_quorum(roster));
+        let lacking = match &me.stamp {
+            Some(stamp) => (stamp.rosters().chain(forgotten)).find(|r| !self.has_quorum(r)),
+            // Only all who may have data can tell that there is none.
+            None => {
+                let leaders = self.votes.values().filter_map(|vote| vote.leaders.as_ref());
+                forgotten.chain(leaders).find(|r| !self.has_all(r))
+            }
+        };
         let Some(roster) = lacking.filter(|_| !planted::is(Bug::LeadsWithoutQuorum)) else {
             let to_ack = cx.settings.min_replicas_to_ack;
             // Data without a stamp begins the group as soon as writes could be acknowledged.
@@ -132,21 +146,20 @@ impl Candidate {
             {
                 return false;
             }
-            let restarted = self.votes.values().filter(|vote| **vote != Memory::Intact);
+            let restarted = self
+                .votes
+                .values()
+                .filter(|vote| vote.memory != Memory::Intact);
             if restarted.count() > to_ack {
                 cx.out.warning("Several members have restarted without appendfsync always: writes that only they had may be lost");
             }
             return true;
         };
-        if self.warn_us.take_if(|at| cx.now.mono_us >= *at).is_some() {
+        if self.warn_us.is_some_and(|at| cx.now.mono_us >= at) {
             let members = roster.members().iter();
             let absent = members.filter(|id| !self.votes.contains_key(id));
             let absent: Vec<String> = absent.map(Id::to_string).collect();
-            cx.out.warning(format!(
-                "No data is served: acknowledged writes may be on members that do not follow this server ({}). \
-                 If they are gone for good, CONFIG SET min-replicas-to-ack 0 goes on without them",
-                absent.join(", ")
-            ));
+            self.warn(cx.now.mono_us, &absent.join(", "), cx.out);
         }
         false
     }
@@ -154,7 +167,7 @@ impl Candidate {
     /// Whether enough intact members have voted, or else all members: then no better data can turn up.
     fn has_quorum(&self, roster: &Roster) -> bool {
         let votes = roster.members().iter().filter_map(|id| self.votes.get(id));
-        votes.filter(|vote| **vote == Memory::Intact).count() >= roster.quorum()
+        votes.filter(|vote| vote.memory == Memory::Intact).count() >= roster.quorum()
             || self.has_all(roster)
     }
 

@@ -171,6 +171,7 @@ impl Membership {
                 position: self.position(),
                 memory: self.memory(),
                 promise,
+                leaders: self.file.leaders().cloned(),
             })
         })
     }
@@ -204,6 +205,12 @@ impl Membership {
             }
             (Some(promise), Some(term)) => self.file.set(Some(Promise { term, ..promise })),
             (Some(_), None) => {}
+        }
+        // It may acknowledge writes before any of its marks reaches us.
+        if let Some(new) = self.file.wanted().filter(|new| Some(*new) != promise)
+            && !self.has_stamp()
+        {
+            self.file.add_leader(new.term.leader);
         }
         if self.position() > answer.position && !planted::is(Bug::LeadsWithOldData) {
             return Next::Retry("its data is older than ours");

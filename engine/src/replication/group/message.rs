@@ -37,7 +37,7 @@ pub enum Offer {
 pub enum Report {
     /// `fetch`: it is a candidate, and wants our data because it is newer.
     Fetch,
-    /// `position memory promise`.
+    /// `position memory promise [leaders]`.
     Member(Member),
     /// `-`: it has no durable promise.
     Outsider,
@@ -49,6 +49,15 @@ pub struct Member {
     pub position: Position,
     pub memory: Memory,
     pub promise: Promise,
+    /// Those whose terms it has promised since it has had no stamp.
+    pub leaders: Option<Roster>,
+}
+
+impl Member {
+    /// Whether it knows of servers that may have its group's data.
+    pub fn knows_others(&self) -> bool {
+        self.leaders.is_some() || matches!(self.memory, Memory::Restarted(Some(_)))
+    }
 }
 
 /// Whether a member's position tells what it has acknowledged.
@@ -97,15 +106,19 @@ impl FromStr for Report {
         match text.splitn(3, ' ').collect::<Vec<_>>()[..] {
             ["fetch"] => Ok(Report::Fetch),
             ["-"] => Ok(Report::Outsider),
-            [position, memory, promise] => Ok(Report::Member(Member {
-                position: position.parse()?,
-                memory: match memory {
-                    "intact" => Memory::Intact,
-                    "restarted" => Memory::Restarted(None),
-                    roster => Memory::Restarted(Some(roster.parse()?)),
-                },
-                promise: promise.parse()?,
-            })),
+            [position, memory, rest] => {
+                let parts = rest.rsplit_once(' ').filter(|(_, last)| last.contains('/'));
+                Ok(Report::Member(Member {
+                    position: position.parse()?,
+                    memory: match memory {
+                        "intact" => Memory::Intact,
+                        "restarted" => Memory::Restarted(None),
+                        roster => Memory::Restarted(Some(roster.parse()?)),
+                    },
+                    promise: parts.map_or(rest, |(promise, _)| promise).parse()?,
+                    leaders: parts.map(|(_, leaders)| leaders.parse()).transpose()?,
+                }))
+            }
             _ => Err(Malformed),
         }
     }
@@ -121,7 +134,8 @@ impl fmt::Display for Report {
                     Memory::Restarted(None) => &"restarted",
                     Memory::Restarted(Some(roster)) => roster,
                 };
-                write!(f, "{} {memory} {}", member.position, member.promise)
+                write!(f, "{} {memory} {}", member.position, member.promise)?;
+                (member.leaders.iter()).try_for_each(|leaders| write!(f, " {leaders}"))
             }
             Report::Outsider => f.write_str("-"),
         }

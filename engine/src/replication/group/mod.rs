@@ -103,7 +103,8 @@ impl Group {
     /// As a primary: whether writes may be executed. Those before a group's first term become a part of it.
     pub fn accepts_writes(&self, settings: &Settings) -> bool {
         let file = &self.me.file;
-        let begins = !self.me.has_stamp() && file.roster().is_none() && !file.is_failing();
+        let knows_others = file.roster().or(file.leaders()).is_some();
+        let begins = !self.me.has_stamp() && !knows_others && !file.is_failing();
         !settings.wants_group() || matches!(self.role, Role::Leader(_)) || begins
     }
 
@@ -196,8 +197,14 @@ impl Group {
                     });
                     return Err(NOT_NOW);
                 }
+                // Nor may it begin a group with one whose own group may have data elsewhere.
+                if comparable && !same_group && member.knows_others() {
+                    let absent = format!("of the group {}", promise.group);
+                    candidate.warn(now.mono_us, &absent, out);
+                    return Err(NOT_NOW);
+                }
                 if votes {
-                    candidate.add_vote(promise.member, member.memory);
+                    candidate.add_vote(member);
                 }
             }
         }

@@ -1,8 +1,9 @@
-//! A member's promise, and the file that keeps it: comments, and at most these two lines:
+//! A member's promise, and the file that keeps it: comments, and at most these three lines:
 //!
 //! ```text
 //! member group term
-//! roster                the last one that it knew: whom to wait for if it comes back without data
+//! roster or -           the last one that it knew: whom to wait for if it comes back without data
+//! roster                its leaders: those whose terms it has promised since it has had no stamp
 //! ```
 //!
 //! The file is read when a server first has to do with a group, so other servers never touch it.
@@ -12,7 +13,7 @@ use crate::replication::actions::Outbox;
 use crate::saver::{Progress, Saver};
 use crate::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 use alloc::format;
-use alloc::string::String;
+use alloc::string::{String, ToString};
 use core::fmt;
 use core::str::FromStr;
 
@@ -44,6 +45,7 @@ pub struct PromiseFile {
     /// The version of the file that first has it.
     version: u64,
     roster: Option<Roster>,
+    leaders: Option<Roster>,
     saving: Option<Promise>,
     saved: Option<Promise>,
     /// The last attempt to read or write it has failed.
@@ -104,10 +106,21 @@ impl PromiseFile {
         };
         if self.wanted != promise {
             if self.wanted.map(|p| p.group) != promise.map(|p| p.group) {
-                self.roster = None;
+                (self.roster, self.leaders) = (None, None);
             }
             (self.wanted, self.version) = (promise, saver.touch(true));
         }
+    }
+
+    /// Notes the leader of a promise that was just set, so that both are saved together.
+    pub fn add_leader(&mut self, leader: Id) {
+        let known = self.leaders.iter().flat_map(Roster::members).copied();
+        self.leaders = Some(Roster::new(known.chain([leader]).collect(), usize::MAX));
+    }
+
+    /// The servers that may have acknowledged writes of which we have never seen a mark.
+    pub fn leaders(&self) -> Option<&Roster> {
+        self.leaders.as_ref()
     }
 
     /// The last roster that we knew in the group of our promise.
@@ -120,12 +133,12 @@ impl PromiseFile {
         matches!(&self.state, State::Read(saver) if saver.durable() == saver.version())
     }
 
-    /// Remembers the roster of our data.
+    /// Remembers the roster of our data, which says all that its leaders could.
     pub fn set_roster(&mut self, roster: &Roster) {
         if let State::Read(saver) = &mut self.state
-            && self.roster.as_ref() != Some(roster)
+            && (self.roster.as_ref() != Some(roster) || self.leaders.is_some())
         {
-            self.roster = Some(roster.clone());
+            (self.roster, self.leaders) = (Some(roster.clone()), None);
             saver.touch(true);
         }
     }
@@ -143,9 +156,12 @@ impl PromiseFile {
             }
             State::Read(saver) if saver.wanted(now_ms, false) => {
                 self.saving = self.wanted;
-                saver.begin(match (self.wanted, &self.roster) {
-                    (Some(promise), Some(roster)) => format!("{COMMENT}{promise}\n{roster}\n"),
-                    (Some(promise), None) => format!("{COMMENT}{promise}\n"),
+                let roster = self.roster.as_ref().map_or("-".into(), Roster::to_string);
+                saver.begin(match (self.wanted, &self.leaders) {
+                    (Some(promise), Some(leaders)) => {
+                        format!("{COMMENT}{promise}\n{roster}\n{leaders}\n")
+                    }
+                    (Some(promise), None) => format!("{COMMENT}{promise}\n{roster}\n"),
                     (None, _) => COMMENT.into(),
                 })
             }
@@ -194,6 +210,7 @@ impl PromiseFile {
         let line = lines.next();
         self.saved = line.and_then(|line| line.parse().ok());
         self.roster = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
+        self.leaders = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
         if line.is_some() && self.saved.is_none() {
             out.warning(format!(
                 "{} is damaged: this server joins its replication group as a new member",
