@@ -28,7 +28,7 @@ pub enum Offer {
     /// It does not. Redis and Valkey say so, too.
     #[default]
     None,
-    /// The server is a replica that has yet to get its data.
+    /// The server is a replica that has yet to get its data, or the first mark of its group.
     Unknown,
 }
 

@@ -345,6 +345,8 @@ impl Replication {
             None if self.settings.wants_group() => Offer::Group,
             Some(_) if self.group.me.has_stamp() => Offer::Group,
             Some(following) if !following.is_connected() => Offer::Unknown,
+            // Our primary has yet to be elected. Who follows us must not take that for the group's end.
+            Some(_) if self.group.me.file.wanted().is_some() => Offer::Unknown,
             _ => Offer::None,
         }
     }
