@@ -196,6 +196,28 @@ fn servers_that_know_of_a_group_begin_no_second_one() {
     }
 }
 
+/// A group that has never had a leader has nothing to lose, whatever its members are told meanwhile.
+#[test]
+fn a_group_that_has_not_begun_begins_with_any_primary() {
+    if subject_is_oracle() {
+        return;
+    }
+    let [first, second, new] = [(); 3].map(|()| member().set("min-replicas-to-ack", "2").start());
+    follow(&second, &first);
+    until(SOON, "one of two replicas is there", || {
+        info(&second, "master_link_status") == "up"
+    });
+    let name = info(&first, "group_myid");
+    follow(&first, &second);
+    until(SOON, "it has asked its own replica", || {
+        first.log().contains("Master replied to PING")
+    });
+    follow(&first, &new);
+    follow(&second, &new);
+    takes_writes(&new);
+    assert_eq!(info(&first, "group_myid"), name);
+}
+
 #[test]
 fn the_group_goes_on_after_all_were_killed() {
     for launch in [member, durable_member] {

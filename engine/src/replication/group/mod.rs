@@ -37,7 +37,7 @@ use core::fmt::{self, Write};
 use leader::{Candidate, Leader, Source, member_of};
 use member::Membership;
 use message::{Answer, Member};
-use stamp::{Mark, Roster, Term};
+use stamp::{Mark, Position, Roster, Term};
 
 /// The reply to a replica that has to ask again.
 pub(super) const NOT_NOW: &str = "NOMASTERLINK The replication group is not ready";
@@ -103,8 +103,7 @@ impl Group {
     /// As a primary: whether writes may be executed. Those before a group's first term become a part of it.
     pub fn accepts_writes(&self, settings: &Settings) -> bool {
         let file = &self.me.file;
-        let knows_others = file.roster().or(file.leaders()).is_some();
-        let begins = !self.me.has_stamp() && !knows_others && !file.is_failing();
+        let begins = !self.me.has_stamp() && !file.knows_others() && !file.is_failing();
         !settings.wants_group() || matches!(self.role, Role::Leader(_)) || begins
     }
 
@@ -161,6 +160,21 @@ impl Group {
         }
     }
 
+    /// A blank candidate that nobody knows yet stands in the group of its first replica, not in a new one: that may have
+    /// members who wait for this replica's name, or data that only they have.
+    fn adopt_group(&mut self, now: Now, first: &Member, out: &mut Outbox) {
+        let (file, theirs) = (&self.me.file, first.promise);
+        let is_unknown = matches!(&self.role, Role::Candidate(c) if !c.has_answered);
+        let knows_nothing = self.is_blank && !self.me.has_stamp() && !file.knows_others();
+        let is_other = file.wanted().is_some_and(|ours| ours.group != theirs.group);
+        if is_unknown && knows_nothing && is_other && first.position == Position::default() {
+            self.me.join(theirs.group, theirs.term, out);
+            self.me.file.add_leader(theirs.member);
+            let candidate = Candidate::new(now.mono_us, &mut self.me, theirs.term, out);
+            self.role = Role::Candidate(candidate);
+        }
+    }
+
     /// As a primary: answers a replica at this address.
     fn on_report(
         &mut self,
@@ -169,6 +183,9 @@ impl Group {
         (host, port): (String, u16),
         out: &mut Outbox,
     ) -> Result<Answer, &'static str> {
+        if let Report::Member(member) = &report {
+            self.adopt_group(now, member, out);
+        }
         let stands = matches!(self.role, Role::Candidate(_) | Role::Leader(_));
         let ours = self.me.file.wanted().filter(|_| stands).ok_or(NOT_NOW)?;
         if let Report::Member(member) = report {
@@ -208,8 +225,12 @@ impl Group {
                 }
             }
         }
-        let leader = match &self.role {
-            Role::Leader(leader) => Some(leader),
+        let leader = match &mut self.role {
+            Role::Leader(leader) => Some(&*leader),
+            Role::Candidate(candidate) => {
+                candidate.has_answered = true;
+                None
+            }
             _ => None,
         };
         let ours = self.me.file.wanted().unwrap_or(ours);

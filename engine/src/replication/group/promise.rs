@@ -118,6 +118,11 @@ impl PromiseFile {
         self.leaders = Some(Roster::new(known.chain([leader]).collect(), usize::MAX));
     }
 
+    /// Whether we know of servers that may have our group's data.
+    pub fn knows_others(&self) -> bool {
+        self.roster.is_some() || self.leaders.is_some()
+    }
+
     /// The servers that may have acknowledged writes of which we have never seen a mark.
     pub fn leaders(&self) -> Option<&Roster> {
         self.leaders.as_ref()
