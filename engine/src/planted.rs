@@ -16,6 +16,8 @@ pub enum Bug {
     /// Permissions are checked when a command comes, but not when it is executed later, by EXEC or after blocking on
     /// a key.
     ChecksQueuedOnly,
+    /// The target of a migration claims the slots before its replicas and its disk have their keys.
+    ClaimsUnsafeSlots,
     /// Every PSYNC is answered with a partial resynchronisation, whatever the replica's history.
     ContinuesAnything,
     /// Deadlines are journalled as relative times.
@@ -50,8 +52,12 @@ pub enum Bug {
     LeadsWithoutQuorum,
     /// A Sentinel does not demote the old primary that returns after a failover.
     LeavesOldPrimary,
+    /// A migration does not pass on the writes to keys that it has copied.
+    MovesWithoutChanges,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
+    /// The source of a migration goes on serving slots that the target may have taken.
+    ServesOfferedSlots,
     /// The writes of a transaction are journalled one by one.
     SplitsTransactions,
     /// After a restart, the end of the append-only file counts as durable without an fsync.

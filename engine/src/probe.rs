@@ -78,6 +78,8 @@ pub struct ClusterProbe {
     pub primary: bool,
     /// Ranges of slots with their owner, ascending.
     pub slots: Vec<(u16, u16, String)>,
+    /// How many migrations of slots run there.
+    pub migrations: usize,
 }
 
 /// Work that the engine has left to do.
@@ -183,6 +185,13 @@ impl Engine {
             config_epoch: nodes.me().config_epoch,
             state_ok: cluster.state(self.now) == crate::cluster::State::Ok,
             primary: !cluster.is_replica(),
+            migrations: self
+                .parts
+                .moves
+                .reports
+                .iter()
+                .filter(|r| r.is_running())
+                .count(),
             slots: runs
                 .map(|(first, last, owner)| {
                     (first, last, nodes.node(owner).id.as_str().to_string())

@@ -11,8 +11,7 @@ use alloc::vec::Vec;
 use core::mem;
 
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
-use crate::cluster::{SLOTS, slot_of};
-use crate::data::stats::SlotUsage;
+use crate::cluster::slot_of;
 use crate::engine::Engine;
 use crate::exec::client_memory;
 use crate::exec::execute;
@@ -153,7 +152,7 @@ impl<'a> Turn<'a> {
         scripting::count_step_time(parts, micros);
         let stats = &mut parts.stats.commands[usize::from(running.number)];
         stats.add_time(micros, parts.config.latency_tracking);
-        if parts.is(condition::CLUSTER) && parts.config.cluster_slot_stats_enabled.measures() {
+        if parts.is(condition::CLUSTER) && parts.config.measures_slots() {
             self.count_for_slot(&running, micros);
         }
         let parts = &self.engine.parts;
@@ -213,8 +212,7 @@ impl<'a> Turn<'a> {
         let Some(slot) = slot else {
             return;
         };
-        (parts.stats.slots).resize(usize::from(SLOTS), SlotUsage::default());
-        let used = &mut parts.stats.slots[usize::from(slot)];
+        let used = parts.stats.of_slot(slot);
         used.cpu_us += micros;
         used.bytes_in += len as u64;
         used.bytes_out += running.reply_bytes;

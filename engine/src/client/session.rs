@@ -118,6 +118,10 @@ pub enum Blocked {
     },
     /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
     AclFile,
+    /// A migration of slots, or an import of keys, has to get further.
+    Cluster,
+    /// Its command was forwarded to other nodes.
+    Forwarded,
     /// CONFIG REWRITE waits until the new configuration file is in place.
     ConfigRewrite,
     /// CONFIG SET waits until the runtime has accepted the new values.
@@ -238,6 +242,10 @@ pub struct Session {
     pub no_evict: bool,
     /// CLIENT DIRTY-READS: its reads do not wait for replicas.
     pub dirty_reads: bool,
+    /// CLIENT FORWARD; `None`: as `cluster-forward` says.
+    pub forwards: Option<bool>,
+    /// It has sent writes that were forwarded, since its last WAIT.
+    pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction.
     pub transaction_flags: u32,
     /// CLIENT IMPORT-SOURCE.
@@ -299,6 +307,8 @@ impl Session {
             no_evict: false,
             no_touch: false,
             dirty_reads: false,
+            forwards: None,
+            has_forwarded_writes: false,
             transaction_flags: 0,
             imports: false,
             goes_elsewhere: false,
@@ -313,6 +323,16 @@ impl Session {
             queued: false,
             weight: Weight::default(),
         }
+    }
+
+    /// A session without a connection, for commands from a file or another server.
+    pub fn trusted(now: Now) -> Box<Session> {
+        let nowhere = || Address::Unix(alloc::string::String::new());
+        // (Neither connections nor scripts use this ID.)
+        let conn = ConnId::outgoing(u64::MAX);
+        let mut session = Session::new(0, conn, Listener::Tcp, nowhere(), nowhere(), now);
+        session.set(alert::TRUSTED, true);
+        Box::new(session)
     }
 
     /// Prefetches the cache lines that every request needs.

@@ -110,6 +110,7 @@ impl Cluster {
         let until = now.mono_ms() + self.settings.node_timeout_ms * 2;
         let mut dropped = Vec::new();
         for slot in slots {
+            self.moves.ledger.forget_slot(slot);
             self.nodes.slots.importing.remove(&slot);
             if !add {
                 // If we get the slot next, its old owner may not know of that yet: handle it like an import.
@@ -137,6 +138,7 @@ impl Cluster {
         }
         let slots = self.nodes.me().slots.iter().collect();
         self.nodes.unassign_all(self.nodes.my_key());
+        self.moves.ledger.clear();
         self.drop_channels(slots);
         self.save_now(now)
     }
@@ -149,6 +151,7 @@ impl Cluster {
         }
         let to = self.migration_peer(to)?;
         self.imported.remove(&slot);
+        self.moves.ledger.forget_slot(slot);
         self.nodes.slots.migrating.insert(slot, to);
         if !self.advertises(slot) {
             // We have just got this slot, and our packets so far denied it. Redis 7.0 remembers that even after it has
@@ -166,6 +169,7 @@ impl Cluster {
             return Err(format!("ERR I'm already the owner of hash slot {slot}").into());
         }
         let from = self.migration_peer(from)?;
+        self.moves.ledger.forget_slot(slot);
         self.nodes.slots.importing.insert(slot, from);
         self.save_lazily(now)
     }
@@ -194,6 +198,9 @@ impl Cluster {
                 "ERR Can't assign hashslot {slot} to a different node while I still hold keys for this hash slot."
             )
             .into());
+        }
+        if (new == me) != self.moves.ledger.has_taken(slot) {
+            self.moves.ledger.forget_slot(slot);
         }
         if keys == 0 {
             self.nodes.slots.migrating.remove(&slot);
@@ -390,6 +397,7 @@ impl Cluster {
         self.nodes.slots.importing.clear();
         self.imported.clear();
         self.handovers.clear();
+        self.moves.ledger.clear();
         let mine: Vec<u16> = (0..SLOTS).filter(|slot| self.in_my_shard(*slot)).collect();
         self.drop_channels(mine);
         for slot in 0..SLOTS {
@@ -469,6 +477,8 @@ impl Cluster {
         let me = self.nodes.my_key();
         for slot in slots_with_keys.iter().copied() {
             match self.nodes.slots.owner(slot) {
+                // (The ledger says what becomes of these keys.)
+                _ if self.moves.ledger.of_slot(slot).is_some() => continue,
                 Some(owner) if owner == me || self.nodes.slots.importing.contains_key(&slot) => {
                     continue;
                 }

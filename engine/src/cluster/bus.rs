@@ -24,7 +24,7 @@
 //!   2248      2  the sender's bus port
 //!   2250      2  flags of the sender (node::Flags)
 //!   2252      1  cluster state as the sender sees it: 0 ok, 1 fail
-//!   2253      3  message flags: PAUSED, FORCEACK, EXT_DATA in the first byte
+//!   2253      3  message flags: PAUSED, FORCEACK, EXT_DATA in the first byte, those of Reprise in the third
 //!   2256         body
 //! ```
 //!
@@ -134,7 +134,7 @@ impl Kind {
     }
 }
 
-/// The first byte of the message flags.
+/// The message flags. The lower three are those of Redis; the others travel in a byte that it does not read.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct MessageFlags(pub u8);
 
@@ -145,6 +145,19 @@ impl MessageFlags {
     pub const FORCE_ACK: MessageFlags = MessageFlags(2);
     /// The sender supports extensions, and some may follow the gossip entries.
     pub const EXT_DATA: MessageFlags = MessageFlags(4);
+    /// A request for votes only asks whether they would be given, and a vote only says so. A PONG asks to ping the
+    /// nodes that it names as pinged.
+    pub const TRIAL: MessageFlags = MessageFlags(8);
+    /// The sender is a replica that doubts its primary, and may stand for election.
+    pub const DOUBTS: MessageFlags = MessageFlags(16);
+    /// The sender gives its slots away (CLUSTER DRAIN).
+    pub const DRAINS: MessageFlags = MessageFlags(32);
+    /// The sender has `cluster-rebalance` on.
+    pub const BALANCES: MessageFlags = MessageFlags(64);
+    /// The sender is a Reprise.
+    pub const REPRISE: MessageFlags = MessageFlags(128);
+    /// The flags that Redis has.
+    const OF_REDIS: u8 = 7;
 
     /// Whether any of `other`'s bits is set.
     pub fn any(self, other: MessageFlags) -> bool {

@@ -10,6 +10,8 @@ use rand_core::RngCore;
 
 /// Microseconds between two runs.
 const PERIOD_US: u64 = 100_000;
+/// Milliseconds between a replica's pings to its primary: it is the first to notice when that falls silent.
+const PRIMARY_PING_MS: u64 = 300;
 /// MEET is repeated for this many handshake timeouts to a node that does not connect to us.
 const MEET_RETRIES: u64 = 10;
 
@@ -68,10 +70,12 @@ impl Cluster {
                 self.restart_ping_timers(now);
             }
             self.reconnect(now);
+            self.search(now);
             self.announce_new_nodes(now);
             if round.is_multiple_of(10) {
                 self.ping_at_random(now);
             }
+            self.check_neighbours(now);
             let shards = self.check_nodes(now);
             self.expire_manual(now);
             self.repeat_handovers(now);
@@ -85,6 +89,7 @@ impl Cluster {
         if self.nodes.me().is_primary() || self.health.state() == State::Fail {
             self.todo.update_state = true;
         }
+        self.publish_changes();
         self.save(now, true);
     }
 
@@ -162,8 +167,12 @@ impl Cluster {
                 self.ping_if_due(now, key);
             }
         }
-        for key in suspects {
-            self.todo.update_state |= self.suspect(now, key);
+        for key in &suspects {
+            self.todo.update_state |= self.suspect(now, *key);
+        }
+        suspects.retain(|key| self.nodes.node(*key).suspected());
+        if !suspects.is_empty() && self.nodes.me().votes() {
+            self.report_suspects(now, &suspects);
         }
         shards
     }
@@ -208,19 +217,23 @@ impl Cluster {
         {
             return self.close(conn);
         }
-        // Pongs renew the leases that primaries hold from each other (see state.rs), so ping primaries more often.
-        let lessor = node.votes() && self.nodes.me().votes();
-        let wanted = match self.settings.ping_interval_ms {
+        // Pongs renew leases (see state.rs), so ping those who give us one more often.
+        let me = self.nodes.me();
+        let is_ours = node.primary == Some(self.nodes.my_key()) && self.settings.shard_failover;
+        let lessor = node.votes() && me.votes() || me.is_primary() && self.is_large() || is_ours;
+        let pause = match self.settings.ping_interval_ms {
+            0 if me.primary == Some(key) => PRIMARY_PING_MS.min(timeout / 2),
             0 => timeout / 2,
             ms => ms,
         };
         let pause = if lessor {
-            wanted.min(timeout / 4)
+            pause.min(timeout / 4)
         } else {
-            wanted
+            pause
         };
-        let due =
-            node.ping_sent.is_none() && since(node.pong_received.map(|pong| pong.mono)) > pause;
+        let due = node.ping_sent.is_none()
+            && since(node.pong_received.map(|pong| pong.mono)) > pause
+            && self.watches(key);
         let pausing = self.manual.replica == Some(key) && self.nodes.me().is_primary();
         if due || pausing {
             self.ping(now, conn, Kind::Ping);

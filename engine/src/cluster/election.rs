@@ -1,15 +1,16 @@
 //! Elections: a replica replaces its failed primary with the votes of a majority of the primaries.
 //!
-//! The replica first waits: 500 ms until all nodes know of the failure, a random time of up to 500 ms, and one second
-//! for each other replica with newer data. Then it takes a new epoch and requests votes from all nodes. A primary
-//! votes once per epoch, for a replica whose primary has failed and whose claim is as new as any it knows. With a
-//! majority the replica claims the slots under the election's epoch. Epoch and vote are durable before the request or
-//! the vote is sent, and the claim before it is announced or served.
+//! The replica first waits until the old primary's lease has ended, and one second for each other replica with newer
+//! data. Meanwhile it asks whether it would get votes (a *trial*, which changes nothing). If so, it takes a new epoch and
+//! requests votes from all nodes. A primary votes once per epoch, for a replica whose primary has failed and whose claim
+//! is as new as any it knows. With a majority the replica claims the slots under the election's epoch. Epoch and vote are
+//! durable before the request or the vote is sent, and the claim before it is announced or served.
 
 use super::bus::{Body, Header, Kind, MessageFlags};
 use super::deferred::Deferred;
 use super::node::{NodeKey, Vote};
 use super::slots::bit;
+use super::state::LEASE_SLACK_MS;
 use super::{Cluster, NodeId, View};
 use crate::planted::{self, Bug};
 use crate::value::slot::SLOTS;
@@ -17,12 +18,34 @@ use crate::{LogLevel, Now};
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
+
+/// Every candidate waits for so many milliseconds: a little longer than a lease outlasts the node timeout.
+const WAIT_MS: u64 = LEASE_SLACK_MS + 100;
+
+/// The most milliseconds that it waits besides, at random, if another replica might stand at the same time.
+const SPREAD_MS: u64 = 300;
+
+/// Milliseconds between the requests of replicas of different primaries: enough to see each other's epoch.
+const STAGGER_MS: u64 = 25;
+
+/// Milliseconds between two trials.
+const TRIAL_MS: u64 = 100;
 
 /// Our current or last election. Times are monotonic milliseconds.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Election {
     /// When to request votes, or when that was done; `None` without an election.
     at: Option<u64>,
+    /// That time, until it has come.
+    pub wake_ms: Option<u64>,
+    /// Who has said in a trial that it would vote for us, and when the last trial began.
+    supporters: BTreeSet<NodeKey>,
+    tried_ms: Option<u64>,
+    /// The voters are the nodes of our shard, not the primaries.
+    by_shard: bool,
+    /// How many attempts in a row have met a [`Rival::Stranger`].
+    collisions: u32,
     /// Whether votes were requested.
     asked: bool,
     epoch: u64,
@@ -40,7 +63,7 @@ pub(super) struct Election {
 /// Who else stood for election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Rival {
-    /// A replica of another failed primary, in the same epoch: we soon try again in a new one (KB-10).
+    /// A replica of another failed primary, in the same or a later epoch: we soon try again in a new one (KB-10).
     Stranger,
     /// A replica of our own primary. Who voted for one of us refuses the other for a while, so that a quick attempt
     /// would only split the votes again.
@@ -59,6 +82,11 @@ impl Election {
     /// Whether votes of this epoch still count.
     pub(super) fn is_waiting_for(&self, epoch: u64) -> bool {
         self.asked && self.epoch == epoch
+    }
+
+    /// Whether the time to request votes has just come.
+    pub(super) fn wakes(&mut self, now: Now) -> bool {
+        self.wake_ms.take_if(|at| now.mono_ms() >= *at).is_some()
     }
 
     /// Drops the election, because we have another primary now.
@@ -113,7 +141,8 @@ impl Cluster {
     pub(super) fn advance_election(&mut self, now: Now) {
         let at = now.mono_ms();
         let manual = self.manual.may_start();
-        if !self.is_needed(manual) {
+        let by_shard = !manual && self.needs_shard_election(now);
+        if !self.is_needed(manual, by_shard) {
             self.election.obstacle = None;
             return;
         }
@@ -123,17 +152,26 @@ impl Cluster {
         let timeout = (self.settings.node_timeout_ms * 2).max(2000);
         let age = self.election.at.map(|asked| at.saturating_sub(asked));
         let retry_after = match self.election.rival.filter(|_| self.election.asked) {
-            Some(Rival::Stranger) => 1000,
+            Some(Rival::Stranger) => (200 << self.election.collisions.min(8)).min(timeout),
             Some(Rival::Sibling) => timeout,
             None => timeout * 2,
         };
         if age.is_none_or(|age| age > retry_after)
             || (manual && !self.election.asked && !self.manual.scheduled)
+            || by_shard != self.election.by_shard
         {
+            self.election.by_shard = by_shard;
             return self.schedule(now, manual);
         }
         if !self.election.asked && !manual {
             self.update_rank();
+            let is_bound = self
+                .promised_until_ms()
+                .is_some_and(|until| at < until + WAIT_MS);
+            if !self.passes_trial(now) || is_bound {
+                self.election.at = self.election.at.max(Some(at));
+                return self.log_obstacle(now, Obstacle::Waiting);
+            }
         }
         match self.election.at {
             Some(start) if at < start => return self.log_obstacle(now, Obstacle::Waiting),
@@ -145,15 +183,65 @@ impl Cluster {
         if !self.election.asked {
             return self.ask_for_votes();
         }
-        if self.election.votes.len() >= self.quorum() {
+        if self.election.votes.len() >= self.votes_needed() {
             self.win(now);
         } else {
             self.log_obstacle(now, Obstacle::Votes);
         }
     }
 
+    /// How many other nodes have to vote for us.
+    fn votes_needed(&self) -> usize {
+        match self.shard_quorum().filter(|_| self.election.by_shard) {
+            Some(quorum) => quorum - 1,
+            None => self.quorum(),
+        }
+    }
+
+    /// Whether a node's vote counts in our election.
+    fn is_voter(&self, key: NodeKey) -> bool {
+        match self.election.by_shard {
+            true => self.is_sibling(key) && key != self.nodes.my_key(),
+            false => self.nodes.get(key).is_some_and(|node| node.votes()),
+        }
+    }
+
+    /// Whether enough voters would vote for us; if not, asks those who have not said so. Redis cannot be asked, and is
+    /// assumed to.
+    fn passes_trial(&mut self, now: Now) -> bool {
+        let (mut supporters, mut others) = (0, Vec::new());
+        for (key, node) in self.nodes.iter().filter(|(key, _)| self.is_voter(*key)) {
+            let is_assumed =
+                !node.has_said(MessageFlags::REPRISE) && !node.failed() && !node.suspected();
+            match self.election.supporters.contains(&key) || is_assumed {
+                true => supporters += 1,
+                false => others.extend(
+                    node.link
+                        .filter(|_| !node.failed() && node.has_said(MessageFlags::REPRISE)),
+                ),
+            }
+        }
+        let passes = supporters >= self.votes_needed();
+        let is_due = (self.election.tried_ms).is_none_or(|at| now.mono_ms() - at >= TRIAL_MS);
+        if !passes
+            && is_due
+            && let Some(packet) = self.flagged_packet(MessageFlags::TRIAL, Body::AuthRequest)
+        {
+            self.election.tried_ms = Some(now.mono_ms());
+            for conn in others {
+                self.send(conn, Kind::AuthRequest, packet.clone());
+            }
+        }
+        passes
+    }
+
+    /// A voter has said that it would vote for us.
+    pub(super) fn on_trial_vote(&mut self, voter: NodeKey) {
+        self.todo.failover |= self.election.supporters.insert(voter);
+    }
+
     /// Whether our primary must be replaced, and we may do so.
-    fn is_needed(&self, manual: bool) -> bool {
+    fn is_needed(&self, manual: bool, by_shard: bool) -> bool {
         let me = self.nodes.me();
         let Some(primary) = me
             .primary
@@ -163,7 +251,7 @@ impl Cluster {
             return false;
         };
         !primary.slots.is_empty()
-            && (manual || (primary.failed() && !self.settings.replica_no_failover))
+            && (manual || ((primary.failed() || by_shard) && !self.settings.replica_no_failover))
     }
 
     /// Whether our data allows an election without an operator's command: it must belong to the shard, and be no
@@ -231,18 +319,36 @@ impl Cluster {
 
     fn schedule(&mut self, now: Now, manual: bool) {
         let at = now.mono_ms();
-        self.election.takes_turns = self.election.asked;
+        let has_collided = self.election.asked && self.election.rival == Some(Rival::Stranger);
+        self.election.collisions = if has_collided {
+            self.election.collisions + 1
+        } else {
+            0
+        };
+        self.election.takes_turns = self.election.asked && !has_collided;
+        let stagger = self.failed_primary_rank().min(40) * STAGGER_MS;
         let delay = if manual {
             self.election.rank = 0;
             self.manual.scheduled = true;
             0
+        } else if has_collided {
+            // (The lease has ended, and it is our turn in the shard.)
+            stagger << self.election.collisions.min(4)
         } else {
             self.election.rank = self.rank();
-            500 + self.random_below(500)
-                + self.election.rank * 1000
-                + self.failed_primary_rank().min(8) * 500
+            let is_alone = self
+                .siblings()
+                .all(|node| node.failed() || is_excluded(node));
+            let spread = if is_alone {
+                0
+            } else {
+                self.random_below(SPREAD_MS)
+            };
+            WAIT_MS + spread + self.election.rank * 1000 + stagger
         };
         self.election.at = Some(at + delay);
+        self.election.wake_ms = self.election.at;
+        self.election.supporters.clear();
         self.election.asked = false;
         self.election.rival = None;
         self.election.votes.clear();
@@ -299,9 +405,7 @@ impl Cluster {
 
     /// Handles a vote. It counts only in the epoch in which it was given (KB-09).
     pub(super) fn on_vote(&mut self, voter: NodeKey, epoch: u64) {
-        if self.election.is_waiting_for(epoch)
-            && self.nodes.get(voter).is_some_and(|node| node.votes())
-        {
+        if self.election.is_waiting_for(epoch) && self.is_voter(voter) {
             self.election.votes.insert(voter);
             self.todo.failover = true;
         }
@@ -329,7 +433,7 @@ impl Cluster {
         };
         self.nodes.make_primary(me);
         self.data_origin.on_promotion();
-        let slots: alloc::vec::Vec<u16> = self.nodes.node(old).slots.iter().collect();
+        let slots: Vec<u16> = self.nodes.node(old).slots.iter().collect();
         for slot in slots {
             self.nodes.assign(slot, Some(me));
         }
@@ -343,18 +447,28 @@ impl Cluster {
 
     /// Handles a replica's request for our vote.
     pub(super) fn on_vote_request(&mut self, now: Now, candidate: NodeKey, request: &Header<'_>) {
-        if self.election.asked && self.nodes.my_key() != candidate {
-            if self.nodes.node(candidate).primary == self.nodes.me().primary {
+        let is_trial = request.message.any(MessageFlags::TRIAL);
+        if self.election.asked && !is_trial {
+            if self.is_sibling(candidate) {
                 self.election.rival = Some(Rival::Sibling);
-            } else if self.election.is_waiting_for(request.current_epoch) {
+            } else if request.current_epoch >= self.election.epoch {
                 self.election.rival.get_or_insert(Rival::Stranger);
             }
         }
-        // Only primaries with slots can vote, and only they count for the quorum.
-        if !self.nodes.me().votes() {
+        // Only primaries with slots can vote, and only they count for the quorum; or else the shard's replicas.
+        if !self.nodes.me().votes()
+            && !(self.is_sibling(candidate) && self.shard_quorum().is_some())
+        {
             return;
         }
         match self.refusal(now, candidate, request) {
+            Some(_) if is_trial => {}
+            None if is_trial => {
+                let packet = self.flagged_packet(MessageFlags::TRIAL, Body::AuthAck);
+                if let Some((conn, packet)) = self.nodes.node(candidate).link.zip(packet) {
+                    self.send(conn, Kind::AuthAck, packet);
+                }
+            }
             Some(why) => {
                 let shown = self.nodes.node(candidate).shown();
                 self.log(
@@ -392,11 +506,13 @@ impl Cluster {
 
     fn refusal(&mut self, now: Now, candidate: NodeKey, request: &Header<'_>) -> Option<String> {
         let forced = request.message.any(MessageFlags::FORCE_ACK);
-        if request.current_epoch < self.current_epoch {
+        // (A trial has no epoch yet.)
+        let is_real = !request.message.any(MessageFlags::TRIAL);
+        if is_real && request.current_epoch < self.current_epoch {
             let (theirs, ours) = (request.current_epoch, self.current_epoch);
             return Some(format!("reqEpoch ({theirs}) < curEpoch({ours})"));
         }
-        if self.last_vote_epoch >= self.current_epoch {
+        if is_real && self.last_vote_epoch >= self.current_epoch {
             return Some(format!("already voted for epoch {}", self.current_epoch));
         }
         let node = self.nodes.node(candidate);
@@ -407,7 +523,13 @@ impl Cluster {
             return Some("I don't know its master".into());
         };
         let primary = self.nodes.node(key);
-        if !primary.failed() && !forced {
+        if self.is_replica() {
+            let stands = is_real && self.election.is_waiting_for(self.current_epoch);
+            let refusal = self.shard_refusal(now, request);
+            if let Some(why) = refusal.or_else(|| stands.then(|| "I stand in this epoch".into())) {
+                return Some(why);
+            }
+        } else if !primary.failed() && !forced {
             return Some("its master is up".into());
         }
         let pause = self.settings.node_timeout_ms * 2;

@@ -105,6 +105,7 @@ impl Cluster {
         // its replicas back to the primary that it replaced. Its next claim then finds the slots without an owner.
         let former = self.nodes.node(claim.node).former_primary;
         let replaced_ours = self.is_replica() && former.is_some() && former == my_primary;
+        let is_first = self.nodes.node(claim.node).slots.is_empty();
         let (mut claimed, mut ours, mut lost) = (0, Vec::new(), Vec::new());
         let mut keep_imported_slot = None;
         for slot in 0..SLOTS {
@@ -156,6 +157,9 @@ impl Cluster {
         if let Some(slot) = keep_imported_slot {
             self.keep_imported_slot(slot);
         }
+        if is_first && former.is_some() && former == my_primary && !ours.is_empty() {
+            self.note_replacement(claim.node, &ours);
+        }
         self.after_claim(claim, claimed, ours, lost);
     }
 
@@ -197,8 +201,10 @@ impl Cluster {
             .and_then(|key| self.nodes.get(key))
             .is_some_and(|node| node.slots.is_empty());
         let id = self.nodes.node(claim.node).id;
+        let replaces = claimed == ours.len() || self.nodes.node(claim.node).former_primary == shard;
         let follow = !ours.is_empty()
             && emptied
+            && (replaces || !self.may_have_taken(&ours))
             && (self.settings.allow_replica_migration || claimed == ours.len());
         if follow && self.nodes.me().slots.is_empty() {
             let text =

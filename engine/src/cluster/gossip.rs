@@ -31,6 +31,14 @@ pub struct Claims {
     role: Flags,
 }
 
+impl Claims {
+    /// Whether they say something of the node itself that earlier ones did not.
+    pub(super) fn is_news_since(&self, earlier: &Claims) -> bool {
+        let owns_other = self.config_epoch != earlier.config_epoch || self.slots != earlier.slots;
+        self.primary != earlier.primary || self.primary.is_none() && owns_other
+    }
+}
+
 /// Nodes removed by CLUSTER FORGET.
 #[derive(Clone, Debug, Default)]
 pub struct Forgotten {
@@ -100,6 +108,10 @@ impl Cluster {
         let me = self.nodes.me();
         let (port, plain_port, bus_port) = self.settings.announced_ports();
         let mut message = message;
+        message.set(me.says.unwrap_or_default());
+        if self.doubts_primary() {
+            message.set(MessageFlags::DOUBTS);
+        }
         if matches!(body, Body::Ping { .. }) {
             // Peers such as Valkey 8.0 send host names and other extensions only to nodes with this flag.
             message.set(MessageFlags::EXT_DATA);
@@ -133,11 +145,16 @@ impl Cluster {
     /// Slots that we have given up since are left out. Redis 7.0 can take a late claim for valid whatever its epoch,
     /// and then deletes its keys of the slot.
     pub(super) fn durable_packet(&self, body: Body<'_>) -> Option<Bytes> {
+        self.flagged_packet(MessageFlags::default(), body)
+    }
+
+    /// Like [`Cluster::durable_packet`], with flags.
+    pub(super) fn flagged_packet(&self, message: MessageFlags, body: Body<'_>) -> Option<Bytes> {
         let mut claims = Cow::Borrowed(self.advertised.as_ref()?);
         if claims.primary.is_none() && self.saver.durable() < self.saver.version() {
             claims.to_mut().slots.intersect(&self.nodes.me().slots);
         }
-        Some(self.packet(&claims, MessageFlags::default(), body))
+        Some(self.packet(&claims, message, body))
     }
 
     /// Whether our packets claim this slot already.
@@ -169,7 +186,49 @@ impl Cluster {
 
     /// Sends PING, PONG or MEET over a link, with gossip.
     pub(super) fn ping(&mut self, now: Now, conn: ConnId, kind: Kind) {
-        self.ping_about(now, conn, kind, &[]);
+        self.ping_about(now, conn, (kind, MessageFlags::default()), &[]);
+    }
+
+    /// Asks the nodes of Reprise to ping these ones, which are late with their answers to us.
+    pub(super) fn ask_to_ping(&mut self, now: Now, late: &[NodeKey]) {
+        let is_asked = |(key, node): &(NodeKey, &Node)| {
+            node.has_said(MessageFlags::REPRISE) && !late.contains(key)
+        };
+        let conns: Vec<ConnId> = self
+            .nodes
+            .iter()
+            .filter(is_asked)
+            .filter_map(|(_, node)| node.link)
+            .collect();
+        for conn in conns {
+            self.ping_about(now, conn, (Kind::Pong, MessageFlags::TRIAL), late);
+        }
+    }
+
+    /// Another node has asked for that.
+    pub(super) fn ping_late_nodes(&mut self, now: Now, gossip: &[Gossip<'_>]) {
+        for entry in gossip.iter().filter(|entry| entry.ping_sent != 0) {
+            let node = self
+                .node_named(entry.node)
+                .filter(|node| node.ping_sent.is_none());
+            if let Some(conn) = node.and_then(|node| node.link) {
+                self.ping(now, conn, Kind::Ping);
+            }
+        }
+    }
+
+    /// Tells a few nodes at once that we suspect one, so that they soon have the reports of a majority: its replicas, and
+    /// the first primaries by name.
+    pub(super) fn report_suspects(&mut self, now: Now, suspects: &[NodeKey]) {
+        const COLLECTORS: usize = 3;
+        let working = self
+            .nodes
+            .by_name()
+            .filter(|node| node.votes() && !node.failed() && !node.suspected());
+        let first: Vec<NodeId> = working.take(COLLECTORS).map(|node| node.id).collect();
+        self.pong_where(now, |node| {
+            first.contains(&node.id) || node.primary.is_some_and(|key| suspects.contains(&key))
+        });
     }
 
     /// Tells all nodes about new ones, and new nodes about all others. Normal gossip mentions only a few nodes per
@@ -194,12 +253,18 @@ impl Cluster {
             } else {
                 &new_nodes
             };
-            self.ping_about(now, conn, Kind::Pong, about);
+            self.ping_about(now, conn, (Kind::Pong, MessageFlags::default()), about);
         }
     }
 
     /// Sends a packet with gossip about these nodes, besides the usual.
-    fn ping_about(&mut self, now: Now, conn: ConnId, kind: Kind, about: &[NodeKey]) {
+    fn ping_about(
+        &mut self,
+        now: Now,
+        conn: ConnId,
+        (kind, message): (Kind, MessageFlags),
+        about: &[NodeKey],
+    ) {
         let Some(link) = self.links.get(&conn) else {
             return;
         };
@@ -226,11 +291,14 @@ impl Cluster {
         extensions.extend(shard);
         let still_banned = self.forgotten.still_banned(now.mono_ms());
         extensions.extend(still_banned.map(|(node, ttl_s)| Extension::Forgotten { node, ttl_s }));
-        let Some(packet) = self.durable_packet(Body::Ping {
-            kind,
-            gossip,
-            extensions,
-        }) else {
+        let Some(packet) = self.flagged_packet(
+            message,
+            Body::Ping {
+                kind,
+                gossip,
+                extensions,
+            },
+        ) else {
             return;
         };
         if let Some(node) = to
@@ -274,9 +342,14 @@ impl Cluster {
     }
 
     /// The nodes to mention: a random tenth of all, at least three; and every suspected node, so that a majority of
-    /// reports is reached quickly.
+    /// reports is reached quickly. Redis relies on that tenth; for a Reprise a few are enough.
     fn choose_gossip(&mut self, to: Option<NodeKey>) -> Vec<NodeKey> {
-        let wanted = (self.nodes.len() / 10).max(3);
+        let receiver = to.and_then(|key| self.nodes.get(key));
+        let wanted = match receiver.is_some_and(|node| node.has_said(MessageFlags::REPRISE)) {
+            true => (self.nodes.len() / 10).min(self.nodes.len().ilog2() as usize),
+            false => self.nodes.len() / 10,
+        };
+        let wanted = wanted.max(3);
         let mut healthy = Vec::new();
         let mut suspects = Vec::new();
         for (key, node) in self.nodes.iter() {

@@ -64,6 +64,15 @@ impl Link {
         }
     }
 
+    /// A link to a name, at which any node may be: see [`super::seeds`].
+    pub(super) fn searching(now: Now) -> Link {
+        Link {
+            inbound: false,
+            open: false,
+            ..Link::new(now, None, String::new(), String::new())
+        }
+    }
+
     /// Its memory in bytes.
     pub(super) fn bytes(&self) -> usize {
         let waiting: usize = self.waiting.iter().map(|(_, packet)| packet.len()).sum();
@@ -94,6 +103,9 @@ impl Cluster {
         link.peer = peer.into();
         link.local = local.into();
         let waiting = core::mem::take(&mut link.waiting);
+        if let Some(port) = self.searched_port(conn) {
+            self.on_search_connected(now, conn, (peer, port));
+        }
         self.send_first_ping(now, conn);
         for (kind, bytes) in waiting {
             self.send(conn, kind, bytes);
@@ -238,12 +250,17 @@ impl Cluster {
         if !self.allows(now, &host) {
             return;
         }
-        let conn = ConnId::outgoing(self.next_link);
-        self.next_link += 1;
+        let conn = self.next_conn();
         self.nodes.node_mut(key).link = Some(conn);
         self.links
             .insert(conn, Link::new(now, Some(key), host.clone(), String::new()));
         self.act(Action::Connect { conn, host, port });
+    }
+
+    /// The id of a connection that we are about to open.
+    pub(super) fn next_conn(&mut self) -> ConnId {
+        self.next_link += 1;
+        ConnId::outgoing(self.next_link - 1)
     }
 
     /// Sends a packet, or keeps it until the link is open.

@@ -29,6 +29,7 @@
 mod action;
 mod admin;
 mod announced;
+pub mod balance;
 pub mod bus;
 pub mod conf;
 mod cron;
@@ -36,20 +37,26 @@ mod deferred;
 mod describe;
 mod election;
 mod epoch;
+mod events;
 mod failure;
 mod faults;
 mod gossip;
 mod handovers;
+pub mod ledger;
 mod link;
 mod manual;
 mod migration;
+mod moves;
+mod neighbours;
 pub mod node;
 pub mod nodes;
 mod peers;
 mod receive;
 mod route;
+mod seeds;
 mod settings;
 mod shard;
+mod shard_election;
 pub mod slots;
 mod state;
 #[cfg(test)]
@@ -62,6 +69,7 @@ pub use announced::{ClientAddress, ClientSide};
 pub use conf::Corrupt;
 pub use describe::{Health, LinkInfo, NodeInfo, Shard, SlotRange};
 pub use faults::Direction;
+pub use moves::Offer;
 pub use route::{Endpoint, Route, RouteRequest};
 pub use settings::{EndpointType, Settings};
 pub use state::State;
@@ -70,7 +78,7 @@ use crate::saver::{Progress, Saver};
 use crate::{ConnId, DiskError, DiskReply, FileId, LogLevel, Now};
 use alloc::collections::VecDeque;
 use alloc::string::String;
-use bus::Kind;
+use bus::{Kind, MessageFlags};
 use deferred::Deferred;
 use link::{Link, Links};
 use node::{Flags, Node, NodeId, NodeKey};
@@ -109,6 +117,10 @@ pub struct Cluster {
     new_nodes: alloc::vec::Vec<NodeKey>,
     imported: epoch::Imported,
     handovers: handovers::Handovers,
+    moves: moves::Moves,
+    neighbours: neighbours::Neighbours,
+    published: events::Published,
+    search: seeds::Search,
     /// When an operator last sent a slot command after our last slot was moved away (monotonic milliseconds).
     emptied_ms: Option<u64>,
     /// See [`Cluster::epoch_version`].
@@ -175,6 +187,10 @@ impl Cluster {
             new_nodes: alloc::vec::Vec::new(),
             imported: epoch::Imported::default(),
             handovers: handovers::Handovers::default(),
+            moves: moves::Moves::default(),
+            published: events::Published::default(),
+            search: seeds::Search::default(),
+            neighbours: neighbours::Neighbours::default(),
             emptied_ms: None,
             epoch_version: 0,
             actions: VecDeque::new(),
@@ -301,6 +317,7 @@ impl Cluster {
     fn apply_settings(&mut self) {
         let settings = self.settings.clone();
         let (port, plain_port, bus_port) = settings.announced_ports();
+        let says = self.own_flags();
         let me = self.nodes.me_mut();
         let before = (
             me.port,
@@ -321,6 +338,7 @@ impl Cluster {
         me.hostname = settings.announce_hostname;
         me.human_name = settings.announce_human_nodename;
         me.for_clients = settings.announce_client;
+        me.says.get_or_insert(says);
         if before
             != (
                 me.port,
@@ -333,6 +351,18 @@ impl Cluster {
         {
             self.touch(false);
         }
+    }
+
+    /// What all our packets say of us.
+    fn own_flags(&self) -> MessageFlags {
+        let mut flags = MessageFlags::REPRISE;
+        if self.settings.balances {
+            flags.set(MessageFlags::BALANCES);
+        }
+        if self.moves.ledger.drains() {
+            flags.set(MessageFlags::DRAINS);
+        }
+        flags
     }
 
     /// The current settings.
@@ -366,12 +396,14 @@ impl Cluster {
         if self.cron.due(now) {
             self.on_cron(now);
         }
+        self.todo.failover |= self.election.wakes(now);
         self.settle(now);
     }
 
     /// When [`Cluster::tick`] is due, in monotonic microseconds.
     pub fn deadline(&self) -> u64 {
-        self.cron.next_us()
+        let election = self.election.wake_ms.map_or(u64::MAX, |ms| ms * 1000);
+        self.cron.next_us().min(election)
     }
 
     /// Handles the answer to the oldest unanswered disk request.
@@ -409,7 +441,16 @@ impl Cluster {
     /// What depends on this version of nodes.conf may now happen.
     fn on_saved(&mut self, now: Now, version: u64) {
         let first = self.advertised.is_none();
-        self.advertised = self.saving.take().or(self.advertised.take());
+        let (saved, before) = (self.saving.take(), self.advertised.take());
+        let is_news =
+            (saved.as_ref().zip(before.as_ref())).is_some_and(|(new, old)| new.is_news_since(old));
+        self.advertised = saved.or(before);
+        // (Regular pings would reach only the neighbours.)
+        let is_deferred =
+            |(at, what): &(u64, Deferred)| *at <= version && matches!(what, Deferred::Pong);
+        if is_news && self.is_large() && !self.deferred.iter().any(is_deferred) {
+            self.pong_all(now);
+        }
         self.decide(Decision::Saved { version });
         self.run_deferred(now);
         if first {
@@ -492,6 +533,11 @@ impl Cluster {
 
     /// Does what the packets of an input have requested, updates replication, and starts a save.
     fn settle(&mut self, now: Now) {
+        self.follow_replacement();
+        let says = Some(self.own_flags());
+        if core::mem::replace(&mut self.nodes.me_mut().says, says) != says {
+            self.pong_all(now);
+        }
         let todo = core::mem::take(&mut self.todo);
         if todo.connect && self.advertised.is_some() {
             self.reconnect(now);

@@ -1,6 +1,7 @@
 //! A node of the cluster, as known to this one: name, address, role, slots and last packets.
 
 use super::ClientAddress;
+use super::bus::MessageFlags;
 use super::slots::SlotSet;
 use crate::{ConnId, Now};
 use alloc::collections::BTreeMap;
@@ -247,6 +248,8 @@ pub struct Node {
     pub reports: BTreeMap<NodeKey, u64>,
     /// Since when we have waited for it to connect to us after our MEET: it may not know us.
     pub unmet_since: Option<u64>,
+    /// The flags of its last packet; `None` before the first.
+    pub says: Option<MessageFlags>,
 }
 
 impl Node {
@@ -282,7 +285,13 @@ impl Node {
             inbound: None,
             reports: BTreeMap::new(),
             unmet_since: None,
+            says: None,
         }
+    }
+
+    /// Whether its last packet had one of these flags.
+    pub fn has_said(&self, flags: MessageFlags) -> bool {
+        self.says.is_some_and(|says| says.any(flags))
     }
 
     /// Its name in logs.

@@ -27,6 +27,9 @@ impl Cluster {
             );
             return self.log(LogLevel::Warning, text);
         }
+        if self.searched_port(conn).is_some() {
+            return self.on_search_answered(now, conn, header);
+        }
         let sender = self
             .nodes
             .find(&header.sender)
@@ -78,6 +81,7 @@ impl Cluster {
         let node = self.nodes.node_mut(sender);
         node.data_received = Some(now.mono_ms());
         node.repl_offset = header.offset;
+        node.says = Some(header.message);
         // A primary that has become a replica sends its successor's epoch. That is not the epoch of the slots that it
         // still owns here (see hand_over).
         let own = header.primary.is_none() || node.is_replica();
@@ -112,6 +116,7 @@ impl Cluster {
                 sharded: *sharded,
             }),
             Body::AuthRequest => self.on_vote_request(now, sender, header),
+            Body::AuthAck if header.message.any(MessageFlags::TRIAL) => self.on_trial_vote(sender),
             Body::AuthAck => self.on_vote(sender, header.current_epoch),
             Body::MfStart => self.on_mfstart(now, sender),
             Body::Update {
@@ -167,6 +172,9 @@ impl Cluster {
             if sender.is_none() && ping.kind == Kind::Meet && ping.header.sender != self.my_id() {
                 self.meet_back(now, conn, ping.header);
             }
+            if sender.is_some() && sender == self.nodes.me().primary && !self.doubts_primary() {
+                self.neighbours.promised_ms = Some(now.mono_ms());
+            }
             self.ping(now, conn, Kind::Pong);
         }
         let known = sender.is_some();
@@ -192,6 +200,9 @@ impl Cluster {
             }
         }
         self.on_gossip(now, sender, ping.gossip);
+        if ping.header.message.any(MessageFlags::TRIAL) {
+            self.ping_late_nodes(now, ping.gossip);
+        }
         self.on_extensions(now, sender, ping.extensions);
     }
 
@@ -229,8 +240,13 @@ impl Cluster {
         let Some(local) = self.links.get(&conn).map(|link| link.local.clone()) else {
             return;
         };
+        // A node that is found by name may have come back with another address.
+        let has_name =
+            !self.settings.seeds.is_empty() || !self.settings.announce_hostname.is_empty();
+        let is_first = !core::mem::replace(&mut self.search.knows_own_address, true);
         let me = self.nodes.me_mut();
-        if !local.is_empty() && local != me.ip && (kind == Kind::Meet || me.ip.is_empty()) {
+        let is_open = kind == Kind::Meet || me.ip.is_empty() || has_name && is_first;
+        if !local.is_empty() && local != me.ip && is_open {
             me.ip = local.clone();
             self.log(
                 LogLevel::Warning,
@@ -259,7 +275,7 @@ impl Cluster {
     }
 
     /// The address that the sender announces, or else that of its connection.
-    fn address_of(&self, conn: ConnId, header: &Header<'_>) -> Option<String> {
+    pub(super) fn address_of(&self, conn: ConnId, header: &Header<'_>) -> Option<String> {
         if !header.ip.is_empty() {
             return Some(header.ip.into());
         }
@@ -312,7 +328,7 @@ impl Cluster {
     }
 
     /// Updates a member's address.
-    fn update_address(&mut self, conn: ConnId, sender: NodeKey, header: &Header<'_>) {
+    pub(super) fn update_address(&mut self, conn: ConnId, sender: NodeKey, header: &Header<'_>) {
         if self.nodes.node(sender).link == Some(conn) {
             return;
         }
@@ -343,7 +359,8 @@ impl Cluster {
     fn on_pong(&mut self, now: Now, sender: NodeKey) {
         let node = self.nodes.node_mut(sender);
         node.pong_received = Some(now.into());
-        if let Some(ping) = node.ping_sent.take() {
+        let ping = node.ping_sent.take();
+        if let Some(ping) = ping.filter(|_| !node.has_said(MessageFlags::DOUBTS)) {
             node.lease = Some(ping.mono);
             self.todo.update_state |= self.health.state() == State::Fail;
         }

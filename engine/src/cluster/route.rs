@@ -3,7 +3,7 @@
 use super::node::{Node, NodeKey};
 use super::settings::EndpointType;
 use super::state::State;
-use super::{ClientSide, Cluster};
+use super::{ClientSide, Cluster, Offer};
 use crate::Now;
 use alloc::string::{String, ToString};
 
@@ -59,6 +59,9 @@ pub struct Endpoint {
 }
 
 impl Route {
+    /// None for a moment, because the slot is changing hands. A command that can wait should.
+    pub const CHANGING_HANDS: Route = Route::Down("TRYAGAIN The slot is changing hands");
+
     /// The error reply; `None` if this node executes the command.
     pub fn error(&self) -> Option<String> {
         Some(match self {
@@ -76,6 +79,8 @@ impl Route {
 const DOWN: Route = Route::Down("CLUSTERDOWN The cluster is down");
 const DOWN_WRITES: Route =
     Route::Down("CLUSTERDOWN The cluster is down and only accepts read commands");
+const OWNER_UNKNOWN: Route =
+    Route::Down("CLUSTERDOWN The slot was offered to a node that does not answer");
 const UNBOUND: Route = Route::Down("CLUSTERDOWN Hash slot not served");
 
 impl Cluster {
@@ -100,6 +105,15 @@ impl Cluster {
         };
         if let Some(down) = self.refuse_when_down(now, owner, request) {
             return down;
+        }
+        match self.offer_of(slot) {
+            Offer::Open => {}
+            Offer::Undecided => return Route::CHANGING_HANDS,
+            Offer::Overdue => return OWNER_UNKNOWN,
+            Offer::Taken(id) => {
+                let moved = |key| Route::Moved(self.endpoint(key, request));
+                return self.nodes.find(&id).map_or(OWNER_UNKNOWN, moved);
+            }
         }
         let migrating = self
             .nodes

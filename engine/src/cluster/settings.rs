@@ -3,6 +3,7 @@
 use super::ClientAddress;
 use crate::config::Networks;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 /// Each setting is named after its directive (`cluster-…` unless noted otherwise).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +69,12 @@ pub struct Settings {
     pub allow_pubsubshard_when_down: bool,
     /// Not in Redis: a replica without data is never elected, except in a manual failover.
     pub no_empty_promotion: bool,
+    /// `rebalance` is on.
+    pub balances: bool,
+    /// `shard-failover`: a majority of a shard's nodes can replace its primary.
+    pub shard_failover: bool,
+    /// `seeds`: the hosts and bus ports at which to look for other nodes.
+    pub seeds: Vec<(String, u16)>,
 }
 
 impl Default for Settings {
@@ -103,6 +110,9 @@ impl Default for Settings {
             allow_reads_when_down: false,
             allow_pubsubshard_when_down: true,
             no_empty_promotion: false,
+            balances: false,
+            shard_failover: false,
+            seeds: Vec::new(),
         }
     }
 }

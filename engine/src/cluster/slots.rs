@@ -93,6 +93,62 @@ impl SlotSet {
         self.len = self.bits.iter().map(|b| b.count_ones() as u16).sum();
     }
 
+    /// Removes the slots of another set.
+    pub fn subtract(&mut self, other: &SlotSet) {
+        self.combine(other, |ours, theirs| ours & !theirs);
+    }
+
+    /// Adds the slots of another set.
+    pub fn unite(&mut self, other: &SlotSet) {
+        self.combine(other, |ours, theirs| ours | theirs);
+    }
+
+    fn combine(&mut self, other: &SlotSet, bits: impl Fn(u8, u8) -> u8) {
+        for (ours, theirs) in self.bits.iter_mut().zip(other.bitmap()) {
+            *ours = bits(*ours, *theirs);
+        }
+        let words = self.bits.as_chunks().0.iter();
+        self.len = words
+            .map(|w| u64::from_le_bytes(*w).count_ones() as u16)
+            .sum();
+    }
+
+    /// Whether another set has all of these slots.
+    pub fn is_subset(&self, other: &SlotSet) -> bool {
+        let pairs = self.bits.iter().zip(other.bitmap());
+        pairs.fold(0, |extra, (ours, theirs)| extra | (ours & !theirs)) == 0
+    }
+
+    /// Whether another set has any of these slots.
+    pub fn overlaps(&self, other: &SlotSet) -> bool {
+        let pairs = self.bits.iter().zip(other.bitmap());
+        pairs.fold(0, |both, (ours, theirs)| both | (ours & theirs)) != 0
+    }
+
+    /// Reads slots and ranges with spaces between them, as in CLUSTER NODES.
+    pub fn parse(text: &[u8]) -> Option<SlotSet> {
+        let slot = |text: &str| text.parse().ok().filter(|slot| *slot < SLOTS);
+        let (mut slots, mut next) = (SlotSet::new(), 0);
+        for range in core::str::from_utf8(text).ok()?.split_ascii_whitespace() {
+            let (first, last) = range.split_once('-').unwrap_or((range, range));
+            let (first, last) = (slot(first)?, slot(last)?);
+            // (In order, so that no text takes longer than all slots once.)
+            if first < next || last < first {
+                return None;
+            }
+            slots.extend(first..=last);
+            next = last + 1;
+        }
+        Some(slots)
+    }
+
+    /// The ranges as `first-last`, with spaces between them.
+    pub fn text(&self) -> String {
+        let range = |(first, last)| alloc::format!("{first}-{last}");
+        let ranges: Vec<String> = self.ranges().into_iter().map(range).collect();
+        ranges.join(" ")
+    }
+
     /// The slots, in order.
     pub fn iter(&self) -> impl Iterator<Item = u16> + '_ {
         self.bits
@@ -134,6 +190,22 @@ impl SlotSet {
                 write!(text, " {first}-{last}")
             };
         }
+    }
+}
+
+impl Extend<u16> for SlotSet {
+    fn extend<I: IntoIterator<Item = u16>>(&mut self, slots: I) {
+        for slot in slots {
+            self.insert(slot);
+        }
+    }
+}
+
+impl FromIterator<u16> for SlotSet {
+    fn from_iter<I: IntoIterator<Item = u16>>(slots: I) -> SlotSet {
+        let mut set = SlotSet::new();
+        set.extend(slots);
+        set
     }
 }
 

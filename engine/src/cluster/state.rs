@@ -4,7 +4,7 @@
 //! with a majority of the primaries that own slots. A primary does not rely on suspicions for this. It holds a
 //! *lease* from each other primary, from the time when the last answered ping was sent, for one node timeout and a
 //! little more. The lease ends before a majority can have elected a successor: each of them has received our ping no
-//! earlier than that time and waits for the timeout, and the successor for another half second (C6). The lease is
+//! earlier than that time and waits for the timeout, and the successor a little longer (C6). The lease is
 //! checked at every command, so that a process that was suspended serves no outdated data when it continues.
 
 use super::node::{Flags, Node};
@@ -20,8 +20,8 @@ const REJOIN_MS: core::ops::RangeInclusive<u64> = 500..=5000;
 const WRITABLE_MS: u64 = 2000;
 
 /// A lease lasts this many milliseconds longer than the node timeout, so that a late pong does not interrupt the
-/// service. It must be less than the 500 ms that every candidate waits.
-const LEASE_SLACK_MS: u64 = 250;
+/// service. It must be less than the time that every candidate waits.
+pub(super) const LEASE_SLACK_MS: u64 = 250;
 
 /// The cluster state, as seen by this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -45,6 +45,10 @@ pub struct Health {
     minority_at: Option<u64>,
     /// When (monotonic milliseconds) the majority's leases end.
     lease_until: u64,
+    /// When the lease from our neighbours ends, in a large cluster.
+    prolonged_until: u64,
+    /// We would know by now if we had been replaced, as of the last update.
+    is_settled: bool,
 }
 
 impl Default for Health {
@@ -56,6 +60,8 @@ impl Default for Health {
             returning: false,
             minority_at: None,
             lease_until: 0,
+            prolonged_until: 0,
+            is_settled: false,
         }
     }
 }
@@ -76,6 +82,15 @@ impl Cluster {
         self.health.state
     }
 
+    /// Whether this node is a primary that has not been replaced, as far as a majority can tell. It would serve keys if
+    /// all slots had working owners.
+    pub fn is_settled(&self, now: Now) -> bool {
+        self.nodes.me().is_primary()
+            && self.health.is_settled
+            && now.mono_ms() <= self.health.lease_until
+            && !self.promotion_pending()
+    }
+
     /// How many primaries are a majority.
     pub(super) fn quorum(&self) -> usize {
         self.health.size / 2 + 1
@@ -92,29 +107,17 @@ impl Cluster {
         if !majority && self.was_cut_off(at, primary) {
             self.health.minority_at = Some(at);
         }
+        let is_down = primary && self.health.state == State::Fail;
         let early = self.health.returning && at.saturating_sub(began) < WRITABLE_MS;
-        if primary && self.health.state == State::Fail && early {
-            return;
-        }
-        let new = if majority && self.covers_slots() {
+        let rejoin = (self.settings.node_timeout_ms).clamp(*REJOIN_MS.start(), *REJOIN_MS.end());
+        let rejoins = (self.health.minority_at).is_some_and(|was| at.saturating_sub(was) < rejoin);
+        self.health.is_settled = majority && !(is_down && (early || rejoins));
+        let new = if self.health.is_settled && self.covers_slots() {
             State::Ok
         } else {
             State::Fail
         };
         if new == self.health.state {
-            return;
-        }
-        let rejoin = self
-            .settings
-            .node_timeout_ms
-            .clamp(*REJOIN_MS.start(), *REJOIN_MS.end());
-        if new == State::Ok
-            && primary
-            && self
-                .health
-                .minority_at
-                .is_some_and(|minority| at.saturating_sub(minority) < rejoin)
-        {
             return;
         }
         self.health.state = new;
@@ -180,11 +183,24 @@ impl Cluster {
             })
             .collect();
         leases.sort_unstable_by(|a, b| b.cmp(a));
-        // As long as no node owns a slot, contact with others is not needed.
-        self.health.lease_until = if self.health.size == 0 {
-            u64::MAX
+        let until = |sent: Option<u64>| sent.map_or(0, |at| at.saturating_add(lease));
+        let of_majority = leases.get(quorum - 1).copied().unwrap_or(0);
+        // Neighbours only prolong a lease, and only while a majority is not known to be away.
+        let may_prolong = self.health.is_settled && leases.len() >= quorum;
+        // (A new neighbour, which has not answered yet, does not end what the old ones have given.)
+        let renewed = until(self.answered_by_neighbours());
+        let of_neighbours = if may_prolong {
+            renewed.max(self.health.prolonged_until)
         } else {
-            leases.get(quorum - 1).copied().unwrap_or(0)
+            0
+        };
+        self.health.prolonged_until = of_neighbours;
+        // As long as no node owns a slot, contact with others is not needed.
+        self.health.lease_until = match self.health.size {
+            0 => u64::MAX,
+            _ => of_majority
+                .max(of_neighbours)
+                .min(until(self.answered_by_shard())),
         };
         self.health.size > 0 && self.health.lease_until >= at
     }

@@ -10,11 +10,14 @@ use alloc::vec::Vec;
 
 use super::client::block;
 use crate::client::{Blocked, Session, alert};
+use crate::cluster::ledger::Stage;
 use crate::cluster::{Cluster, EndpointType, NodeInfo, Refused, SLOTS, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
+use crate::exec::key_import;
 use crate::exec::migrate;
+use crate::exec::moves::rebalance;
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::resp::Output;
@@ -34,7 +37,7 @@ impl From<Refused> for CommandError {
 }
 
 /// The cluster, after updating it with the server's present state.
-fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, CommandError> {
+pub(super) fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, CommandError> {
     let view = s.parts.view(s.now);
     let cluster = s.parts.cluster.as_deref_mut().ok_or(DISABLED)?;
     // Actions that the cluster requested in an earlier command are only taken after the turn; until then, the server's
@@ -144,7 +147,7 @@ pub(crate) fn delslotsrange(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     ok_when_epoch_durable(s)
 }
 
-fn slot_ranges(command: &str, words: &[&[u8]]) -> Result<Vec<(u16, u16)>, CommandError> {
+pub(super) fn slot_ranges(command: &str, words: &[&[u8]]) -> Result<Vec<(u16, u16)>, CommandError> {
     let (pairs, odd) = words.as_chunks::<2>();
     if !odd.is_empty() {
         return Err(CommandError::text(format!(
@@ -175,6 +178,14 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     }
     s.parts.keyspace.effects.nothing();
+    let ledger = cluster(s)?.ledger_mut();
+    if ledger
+        .of_slot(slot)
+        .is_some_and(|record| record.stage == Stage::Importing)
+    {
+        // That import is no longer whole, and fails.
+        ledger.forget_slot(slot);
+    }
     for db in 0..s.parts.keyspace.store.databases().len() {
         let keys = s.parts.keyspace.store.some_slot_keys(db, slot, usize::MAX);
         migrate::delete_moved(s.parts, db, &keys);
@@ -382,8 +393,41 @@ pub(crate) fn myshardid(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `CLUSTER INFO`. <https://redis.io/commands/cluster-info/>
 pub(crate) fn info(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let now = s.now;
-    let (cluster, session) = cluster_and_session(s)?;
-    session.out.verbatim(cluster.info(now).as_bytes());
+    let (cluster, _) = cluster_and_session(s)?;
+    let (mut text, decider) = (cluster.info(now), rebalance::decider(cluster));
+    let (reports, forwarding) = (s.parts.moves.reports.iter(), &s.parts.forwarding);
+    let running = reports.filter(|report| report.is_running()).count();
+    if running > 0 {
+        text += &format!("cluster_slot_migration_active_tasks:{running}\r\n");
+    }
+    if let Some(id) = decider {
+        text += &format!("cluster_rebalance_decider:{id}\r\n");
+    }
+    if forwarding.commands > 0 {
+        text += &format!("cluster_forwarded_commands:{}\r\n", forwarding.commands);
+        text += &format!("cluster_forward_retries:{}\r\n", forwarding.retries);
+    }
+    s.session.out.verbatim(text.as_bytes());
+    Ok(())
+}
+
+/// `CLUSTER IMPORT-FROM host port [DB db] [AUTH password | AUTH2 user password] [REPLACE]`, of Reprise.
+pub(crate) fn import_from(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    cluster_and_session(s)?;
+    super::cluster_moves::must_be_alone(s)?;
+    super::cluster_moves::must_be_operator(s)?;
+    key_import::begin(s, args)
+}
+
+/// `CLIENT FORWARD ON | OFF`, of Reprise: `cluster-forward` for this connection.
+pub(crate) fn client_forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let (_, session) = cluster_and_session(s)?;
+    session.forwards = match args[2].to_ascii_lowercase().as_slice() {
+        b"on" => Some(true),
+        b"off" => Some(false),
+        _ => return Err(CommandError::SYNTAX),
+    };
+    session.out.ok();
     Ok(())
 }
 

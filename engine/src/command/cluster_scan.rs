@@ -20,12 +20,10 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::object::type_name;
 use crate::data::scan::Options;
 use crate::exec::parts::Server;
-use crate::store::{Hasher, POSITION_ZEROS};
+use crate::store::{Hasher, POSITION_ZEROS, SLOT_SHIFT};
+use crate::value::slot::hash_tag;
 
 const INVALID: CommandError = CommandError::fixed("ERR Invalid cursor");
-
-/// A position begins with the slot.
-const SLOT_SHIFT: u32 = 50;
 
 /// Most steps for each element that COUNT asks for, as in SCAN.
 const STEPS_PER_ELEMENT: u64 = 10;
@@ -149,35 +147,4 @@ fn parse(cursor: &[u8], hasher: &Hasher) -> Result<u64, CommandError> {
 
 fn fingerprint(hasher: &Hasher) -> String {
     format!("{:08x}", hasher.hash(b"CLUSTERSCAN") as u32)
-}
-
-/// A short text with this slot, the same as Valkey's: one, two or three letters and digits.
-pub(crate) fn hash_tag(slot: u16) -> String {
-    const FIRST: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
-    // The checksum is linear: that of a text is the XOR of its characters' checksums, each with zeros behind it.
-    let checksums = |zeros: usize| {
-        FIRST.iter().map(move |&byte| {
-            let padded = [byte, 0, 0];
-            (byte, slot_of(&padded[..=zeros]))
-        })
-    };
-    let ends: Vec<(u8, u16)> = checksums(0).collect();
-    let end = |wanted: u16| ends.iter().find(|(_, sum)| *sum == wanted).map(|e| e.0);
-    let middles: Vec<(u8, u16)> = checksums(1).collect();
-    let two = |wanted: u16| {
-        let mut all = middles.iter();
-        all.find_map(|(byte, sum)| Some([*byte, end(wanted ^ sum)?]))
-    };
-    let tag: Vec<u8> = if let Some(one) = end(slot) {
-        alloc::vec![one]
-    } else if let Some(two) = two(slot) {
-        two.to_vec()
-    } else {
-        let three = checksums(2).find_map(|(byte, sum)| {
-            let [second, third] = two(slot ^ sum)?;
-            Some(alloc::vec![byte, second, third])
-        });
-        three.unwrap_or_default()
-    };
-    tag.into_iter().map(char::from).collect()
 }

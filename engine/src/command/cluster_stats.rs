@@ -5,7 +5,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::cluster::{SLOTS, slot_of};
+use crate::cluster::SLOTS;
 use crate::config::SlotStatsEnabled;
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::Server;
@@ -109,30 +109,20 @@ fn parse_options(mut options: &[&[u8]]) -> Result<(usize, bool), CommandError> {
 
 /// The statistics of those of these slots that lie between two others.
 fn figures(s: &Server<'_>, slots: Vec<u16>, first: u16, last: u16) -> Vec<(u16, Figures)> {
-    let used = |slot: u16| {
+    let figures = |slot: u16| {
+        let size = s.parts.keyspace.store.slot_usage(slot);
         let used = s.parts.stats.slots.get(usize::from(slot));
         let used = used.copied().unwrap_or_default();
-        [0, 0, used.cpu_us, used.bytes_in, used.bytes_out]
+        let (keys, bytes) = (size.keys as u64, size.bytes as u64);
+        (
+            slot,
+            [keys, bytes, used.cpu_us, used.bytes_in, used.bytes_out],
+        )
     };
     let wanted = slots
         .into_iter()
         .filter(|slot| (first..=last).contains(slot));
-    let mut found: Vec<(u16, Figures)> = wanted.map(|slot| (slot, used(slot))).collect();
-    // In cluster mode the keys of a slot are adjacent.
-    let end = (u64::from(last) + 1) << 50;
-    for database in s.parts.keyspace.store.databases() {
-        let mut at = Some(u64::from(first) << 50);
-        while let Some(position) = at.filter(|&position| position < end || last == SLOTS - 1) {
-            at = database.table().walk(position, |_, entry| {
-                let slot = slot_of(entry.key());
-                if let Ok(at) = found.binary_search_by_key(&slot, |(slot, _)| *slot) {
-                    found[at].1[0] += 1;
-                    found[at].1[1] += entry.memory() as u64;
-                }
-            });
-        }
-    }
-    found
+    wanted.map(figures).collect()
 }
 
 fn reply(out: &mut Output, enabled: SlotStatsEnabled, slots: &[(u16, Figures)]) {

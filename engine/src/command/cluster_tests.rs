@@ -4,7 +4,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::cluster_scan::hash_tag;
 use crate::cluster::{SLOTS, slot_of};
 use crate::config::{AppendFsync, Config, SlotStatsEnabled};
 use crate::face::{
@@ -13,6 +12,7 @@ use crate::face::{
 };
 use crate::resp::write_command;
 use crate::testing::{NOW, conn, join, shown};
+use crate::value::slot::hash_tag;
 use crate::{Engine, resp};
 
 /// How the disk behaves.

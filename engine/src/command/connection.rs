@@ -164,6 +164,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.skip_next = false;
     session.no_touch = false;
     session.dirty_reads = false;
+    session.forwards = None;
     session.imports = false;
     session.no_evict = false;
     session.goes_elsewhere = false;

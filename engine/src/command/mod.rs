@@ -8,6 +8,7 @@ mod client_filter;
 #[cfg(test)]
 mod client_tests;
 mod cluster;
+mod cluster_moves;
 mod cluster_scan;
 mod cluster_stats;
 #[cfg(test)]

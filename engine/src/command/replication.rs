@@ -5,9 +5,11 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::client::{Blocked, WaitWish, alert};
+use crate::cluster::ledger;
 use crate::config::Config;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
+use crate::exec::moves;
 use crate::exec::parts::Server;
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
@@ -153,6 +155,10 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         parts.replication.apply_mark(text, false);
         return Ok(());
     }
+    if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        moves::load_ledger(parts, text);
+        return Ok(());
+    }
     if let Some(status) = (parts.replication).group_report(s.now, (conn, &s.session.peer), args) {
         s.session.out.simple(&status.map_err(CommandError::fixed)?);
         return Ok(());
@@ -260,8 +266,7 @@ pub(crate) fn wait(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         on_disk: None,
     };
     let until_us = crate::data::waiting::timeout_milliseconds(args[2], s.now)?;
-    wait_for(s, wish, until_us);
-    Ok(())
+    wait_for(s, wish, until_us)
 }
 
 /// `WAITAOF numlocal numreplicas timeout`. <https://redis.io/commands/waitaof/>
@@ -294,20 +299,26 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(error) = wish.vain(&s.parts.config) {
         return Err(CommandError::fixed(error));
     }
-    wait_for(s, wish, until_us);
-    Ok(())
+    wait_for(s, wish, until_us)
 }
 
-fn wait_for(s: &mut Server<'_>, wish: WaitWish, until_us: Option<u64>) {
+fn wait_for(s: &mut Server<'_>, wish: WaitWish, until_us: Option<u64>) -> Outcome {
+    if core::mem::take(&mut s.session.has_forwarded_writes) {
+        return Err(CommandError::fixed(
+            "ERR This node cannot wait for writes that it has forwarded: use min-replicas-to-ack",
+        ));
+    }
     let state = wish.state(&s.parts.replication, &s.parts.persistence);
     // Blocking in a transaction or script would block all other clients.
     let may_wait = s.session.alerts & (alert::MULTI | alert::TRUSTED) == 0;
     if wish.fulfilled(state) || !may_wait {
-        return wish.answer(state, &mut s.session.out);
+        wish.answer(state, &mut s.session.out);
+        return Ok(());
     }
     s.parts.replication.request_acks();
     s.session.blocked = Some(Box::new(Blocked::Wait { wish, until_us }));
     s.parts.sessions.blocked.push(s.session.conn);
+    Ok(())
 }
 
 impl WaitWish {

@@ -7,8 +7,8 @@ mod sentinel;
 use alloc::vec::Vec;
 
 use super::{
-    acl, client, cluster, cluster_scan, cluster_stats, config, connection, debug, info,
-    introspection, lolwut, memory, module, persistence, replication,
+    acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, config, connection, debug,
+    info, introspection, lolwut, memory, module, persistence, replication,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -148,6 +148,7 @@ static CLIENT: &[Command] = &commands! {
     "client|capa" -3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::capa);
     "client|import-source" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::import_source);
     "client|dirty-reads" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(replication::dirty_reads);
+    "client|forward" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(cluster::client_forward);
     "client|no-touch" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::no_touch);
     "client|caching" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::caching);
     "client|getredir" 2 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(tracking::getredir);
@@ -441,6 +442,14 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|shards" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::shards);
     "cluster|slaves" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::slaves);
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(cluster_stats::slot_stats);
+    "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots);
+    "cluster|getslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster_moves::getslotmigrations);
+    "cluster|cancelslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::cancelslotmigrations);
+    "cluster|migration" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migration);
+    "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain);
+    "cluster|import-from" -4 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::import_from);
+    "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer);
+    "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::transfer);
     "cluster|slots" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::slots);
 };
 

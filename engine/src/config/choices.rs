@@ -77,6 +77,9 @@ choices! {
     /// Which address nodes tell clients to connect to.
     ClusterPreferredEndpointType { Ip = "ip", Hostname = "hostname", UnknownEndpoint = "unknown-endpoint", }
 
+    /// What the shards of a cluster are to have equal amounts of.
+    ClusterRebalance { No = "no", Slots = "slots", Memory = "memory", Load = "load", }
+
     /// What a failed save of nodes.conf means.
     ClusterConfigSaveBehavior {
         /// Everything that depends on it waits until it succeeds.

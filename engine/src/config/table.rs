@@ -10,7 +10,7 @@
 use super::checks;
 use super::choices::{
     AclPubsubDefault, AppendFsync, ClusterConfigSaveBehavior, ClusterPreferredEndpointType,
-    LogFormat, LogLevel, LogTimestampFormat, MaxmemoryPolicy, OomScoreAdj,
+    ClusterRebalance, LogFormat, LogLevel, LogTimestampFormat, MaxmemoryPolicy, OomScoreAdj,
     PropagationErrorBehavior, ProtectedAction, RdbCompatibility, ReplDisklessLoad,
     SanitizeDumpPayload, Supervised, SyslogFacility, TlsAuthClients, TlsAuthClientsUser,
     VersionCheck,
@@ -18,6 +18,7 @@ use super::choices::{
 use super::file::SentinelLine;
 use super::included::Included;
 use super::networks::Networks;
+use super::seeds::Seeds;
 use super::setting::{Rule, Setting, Unit};
 use super::slot_stats::SlotStatsEnabled;
 use super::special::{
@@ -457,6 +458,23 @@ directives! {
     cluster_slot_migration_log_max_len: u64 = 1000, "cluster-slot-migration-log-max-len" => LONG, [UNLISTED];
     slot_migration_max_failover_repl_bytes: i64 = 0, "slot-migration-max-failover-repl-bytes"
         => Rule::range(-1, LONG_MAX), [UNLISTED];
+    /// Bytes. (Redis 8.)
+    cluster_slot_migration_handoff_max_lag_bytes: u64 = 1 << 20, "cluster-slot-migration-handoff-max-lag-bytes"
+        => Rule::memory(0, LONG_MAX as _), [UNLISTED];
+    /// Milliseconds. (Redis 8.)
+    cluster_slot_migration_write_pause_timeout: u64 = 10_000, "cluster-slot-migration-write-pause-timeout"
+        => LONG, [UNLISTED];
+    cluster_rebalance: ClusterRebalance = ClusterRebalance::No, "cluster-rebalance", [UNLISTED];
+    /// Slots per second.
+    cluster_rebalance_rate: u32 = 512, "cluster-rebalance-rate" => Rule::range(1, INT_MAX), [UNLISTED];
+    cluster_rebalance_replicas: u32 = 0, "cluster-rebalance-replicas" => COUNT, [UNLISTED];
+    cluster_forward: bool = false, "cluster-forward", [UNLISTED];
+    /// Milliseconds.
+    cluster_forward_timeout: u32 = 20_000, "cluster-forward-timeout" => Rule::range(1, INT_MAX), [UNLISTED];
+    cluster_allow_cross_slot: bool = false, "cluster-allow-cross-slot", [UNLISTED];
+    cluster_shard_failover: bool = false, "cluster-shard-failover", [UNLISTED];
+    cluster_seeds: Seeds = Seeds::default(), "cluster-seeds", [MULTI | UNLISTED];
+    cluster_drop_foreign_keys: bool = false, "cluster-drop-foreign-keys", [UNLISTED];
     /// Percent of the commands, outside of cluster mode. (Redis 8.)
     cluster_compatibility_sample_ratio: u32 = 0, "cluster-compatibility-sample-ratio"
         => Rule::range(0, 100);

@@ -367,8 +367,8 @@ fn config_get_matches_names_and_patterns() {
 }
 
 #[test]
-fn valkeys_directives_for_moving_whole_slots_are_accepted_without_effect() {
-    let text = "cluster-slot-migration-log-max-len 5\nslot-migration-max-failover-repl-bytes -1\n";
+fn directives_for_the_lag_of_a_migration_are_accepted_without_effect() {
+    let text = "cluster-slot-migration-handoff-max-lag-bytes 5mb\nslot-migration-max-failover-repl-bytes -1\n";
     assert_eq!(load(text).unwrap().idle().count(), 2);
 }
 

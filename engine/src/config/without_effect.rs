@@ -7,7 +7,7 @@ use super::{Config, Directive};
 const NO_FORK: &str = "there are no child processes";
 const NO_DEFRAG: &str = "live allocations are not moved about";
 const NO_ARRAYS: &str = "the data type array is not supported";
-const NO_MIGRATESLOTS: &str = "CLUSTER MIGRATESLOTS is not supported";
+const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
 const READ_AHEAD: &str = "up to 32 requests are read ahead, and their keys prefetched";
 const FREED_IN_STEPS: &str = "memory is always freed in small steps";
@@ -39,7 +39,7 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("array-sparse-kmax", NO_ARRAYS),
     ("array-sparse-kmin", NO_ARRAYS),
     ("bgsave-cpulist", NO_FORK),
-    ("cluster-slot-migration-log-max-len", NO_MIGRATESLOTS),
+    ("cluster-slot-migration-handoff-max-lag-bytes", WITHOUT_LAG),
     (
         "crash-memcheck-enabled",
         "the report of a crash tests no memory: use memtest86 for that",
@@ -91,7 +91,7 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "sanitize-dump-payload",
         "what comes from outside is always checked in full",
     ),
-    ("slot-migration-max-failover-repl-bytes", NO_MIGRATESLOTS),
+    ("slot-migration-max-failover-repl-bytes", WITHOUT_LAG),
     (
         "tls-dh-params-file",
         "no suite with finite-field Diffie-Hellman is supported",

@@ -9,6 +9,7 @@ use super::object::type_name;
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::store::{Deadline, Key, Parts, Place};
+use crate::value::slot::SLOTS;
 
 const SAME_OBJECT: CommandError =
     CommandError::fixed("ERR source and destination objects are the same");
@@ -90,7 +91,14 @@ pub(crate) fn randomkey(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
     loop {
         let Keyspace { store, random, .. } = &mut *d.keyspace;
         let table = store.database(d.db).table();
-        let Some(place) = table.sample(|| random.word()) else {
+        let drawn = table.sample(|| random.word()).and_then(|place| {
+            if !store.hides(store.entry(d.db, place).key()) {
+                return Some(place);
+            }
+            let key = store.visible_key(d.db, random.below(u64::from(SLOTS)) as u16)?;
+            store.find(d.db, store.hasher().key(&key))
+        });
+        let Some(place) = drawn else {
             d.out.null();
             return Ok(());
         };
@@ -248,7 +256,7 @@ pub(crate) fn copy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `DBSIZE`. <https://redis.io/commands/dbsize/>
 pub(crate) fn dbsize(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
-    d.out.int(d.keyspace.store.database(d.db).len() as i64);
+    d.out.int(d.keyspace.store.visible_len(d.db) as i64);
     Ok(())
 }
 

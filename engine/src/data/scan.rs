@@ -142,7 +142,7 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     while let Some(at) = position {
         position = table.walk(at, |place, entry| {
             met += 1;
-            if !o.matches(entry.key()) {
+            if !o.matches(entry.key()) || d.keyspace.store.hides(entry.key()) {
                 return;
             }
             if d.is_due(entry.deadline()) {
@@ -185,7 +185,7 @@ pub(crate) fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     while let Some(at) = position {
         position = table.walk(at, |place, entry| {
             let matches = pattern == b"*" || glob_match(pattern, entry.key(), false);
-            if matches && !d.is_due(entry.deadline()) {
+            if matches && !d.is_due(entry.deadline()) && !d.keyspace.store.hides(entry.key()) {
                 found.push(place);
             }
         });

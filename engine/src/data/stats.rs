@@ -177,6 +177,13 @@ impl Rate {
 }
 
 impl Stats {
+    /// What requests have used of a cluster slot.
+    pub fn of_slot(&mut self, slot: u16) -> &mut SlotUsage {
+        let slots = usize::from(crate::value::slot::SLOTS);
+        self.slots.resize(slots, SlotUsage::default());
+        &mut self.slots[usize::from(slot)]
+    }
+
     /// Counters for a table of `commands` commands.
     pub fn new(commands: usize) -> Stats {
         Stats {

@@ -1,25 +1,26 @@
 //! Connects the cluster module to the rest of the engine: performs its actions and passes events to it.
 
-use crate::data::keyspace::DeletionCause;
-use crate::exec::parts::Parts;
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::ops::Bound;
 
 use super::links::LinkKind;
 use super::{DiskOwner, Engine};
 use crate::client::{Blocked, Scope};
 use crate::cluster::{
-    Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
+    Action, ClientAddress, Cluster, Decision, EndpointType, SLOTS, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
-use crate::exec::parts::condition;
-use crate::exec::{blocking, pubsub};
+use crate::exec::{blocking, moves, pubsub};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::random::Random;
 
 /// Connection numbers of the cluster begin here; replication uses those below.
 const FIRST_LINK: u64 = 1 << 32;
+
+/// How the names of the cluster's own channels begin.
+const EVENTS: &[u8] = b"__cluster__";
 
 /// The cluster's settings, from the configuration.
 pub(crate) fn settings(config: &Config) -> Settings {
@@ -64,6 +65,9 @@ pub(crate) fn settings(config: &Config) -> Settings {
         allow_reads_when_down: config.cluster_allow_reads_when_down,
         allow_pubsubshard_when_down: config.cluster_allow_pubsubshard_when_down,
         no_empty_promotion: false,
+        balances: config.cluster_rebalance != config::ClusterRebalance::No,
+        shard_failover: config.cluster_shard_failover,
+        seeds: config.cluster_seeds.bus_addresses(),
     }
 }
 
@@ -210,13 +214,34 @@ impl Engine {
                 parts.keyspace.effects.also(0, &[b"FLUSHALL"]);
                 (parts.keyspace.effects).end(&mut parts.keyspace.journal, 0, false, &[], None);
             }
-            Decision::DeleteSlotKeys { slots } => self.deleting_slots.extend(slots),
+            Decision::DeleteSlotKeys { slots } => moves::trim(parts, slots.into_iter()),
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.
             Decision::SaveFailed { message } => self.answer_config_waits(|_| true, Some(&message)),
             Decision::Saved { version } => self.release_config_waits(version),
             Decision::StateChanged { .. } => blocking::redirect_moved(parts, now),
             Decision::DropShardChannels { slots } => {
                 pubsub::drop_shard_channels(parts, |name| slots.contains(&slot_of(name)));
+            }
+            // Only if somebody asks for these channels by name: a subscriber to `*` does not expect them.
+            Decision::Event { channel, message } => {
+                let asks = |scope| {
+                    let from = parts
+                        .sessions
+                        .channels
+                        .all(scope)
+                        .range::<[u8], _>((Bound::Included(EVENTS), Bound::Unbounded));
+                    from.take(1).any(|(name, _)| name.starts_with(EVENTS))
+                };
+                if asks(Scope::Channel) || asks(Scope::Pattern) {
+                    pubsub::deliver(
+                        parts,
+                        None,
+                        now,
+                        Scope::Channel,
+                        channel.as_bytes(),
+                        message.as_bytes(),
+                    );
+                }
             }
             Decision::Publish {
                 channel,
@@ -267,54 +292,6 @@ impl Engine {
         }
     }
 
-    /// Deletes up to `most` keys of slots that moved to other nodes; true if there are more.
-    pub(super) fn delete_slot_keys(&mut self, most: usize) -> bool {
-        // (A DEL would move the replication offset, which must not change during a failover.)
-        if self.deleting_slots.is_empty() || self.parts.is(condition::PAUSED) {
-            return false;
-        }
-        let mut left = most;
-        while left > 0
-            && let Some(&slot) = self.deleting_slots.first()
-        {
-            let ours = self.parts.cluster.as_ref().is_some_and(|c| {
-                let nodes = c.nodes();
-                nodes.slots.owner(slot) == Some(nodes.my_key())
-            });
-            let mut keys = Vec::new();
-            if !ours && !self.parts.replication.following() {
-                let store = &self.parts.keyspace.store;
-                for db in 0..store.databases().len() {
-                    let names = store.some_slot_keys(db, slot, left - keys.len());
-                    keys.extend(names.into_iter().map(|name| (db, name)));
-                }
-            }
-            if keys.len() < left {
-                self.deleting_slots.remove(0);
-            }
-            left -= keys.len().max(1);
-            for (db, key) in keys {
-                let Parts {
-                    config,
-                    stats,
-                    keyspace,
-                    ..
-                } = &mut self.parts;
-                let key = keyspace.store.hasher().key(&key);
-                if let Some(place) = keyspace.store.find(db, key) {
-                    keyspace.remove_between_commands(
-                        (config, stats),
-                        db,
-                        key,
-                        place,
-                        DeletionCause::Moved,
-                    );
-                }
-            }
-        }
-        !self.deleting_slots.is_empty()
-    }
-
     /// Starts the cluster with the text of nodes.conf, if there is one.
     pub(super) fn start_cluster(&mut self, now: Now, text: Option<&str>) {
         let Some(mut cluster) = self.parts.cluster.take() else {
@@ -343,20 +320,25 @@ impl Engine {
         if self.parts.cluster.is_none() {
             return;
         }
-        let mut slots: Vec<u16> = Vec::new();
-        for database in self.parts.keyspace.store.databases() {
-            let mut at = Some(0);
-            while let Some(position) = at {
-                at = database.table().walk(position, |_, entry| {
-                    let slot = slot_of(entry.key());
-                    if slots.last() != Some(&slot) {
-                        slots.push(slot);
-                    }
-                });
+        let store = &self.parts.keyspace.store;
+        let mut slots: Vec<u16> = (0..SLOTS).filter(|s| store.slot_size(*s) > 0).collect();
+        if self.parts.config.cluster_drop_foreign_keys {
+            let cluster = self.parts.in_cluster();
+            let is_foreign = |slot: &mut u16| {
+                cluster.is_served(*slot)
+                    && !cluster.shard_slots().contains(*slot)
+                    && !cluster.is_open(*slot)
+            };
+            let foreign: Vec<u16> = slots.extract_if(.., is_foreign).collect();
+            let keys: usize = foreign.iter().map(|slot| store.slot_size(*slot)).sum();
+            if keys > 0 {
+                let text = alloc::format!(
+                    "Deleting {keys} keys that are in the slots of other nodes (cluster-drop-foreign-keys)"
+                );
+                self.parts.log(LogLevel::Notice, text);
             }
+            moves::trim(&mut self.parts, foreign.into_iter());
         }
-        slots.sort_unstable();
-        slots.dedup();
         self.with_cluster(now, |cluster| cluster.reconcile(now, &slots));
     }
 }

@@ -17,7 +17,7 @@ impl Engine {
                 config.tls_replication
             }
             // Keys are migrated to another node of the cluster.
-            LinkKind::Bus | LinkKind::Target => config.tls_cluster,
+            LinkKind::Bus | LinkKind::Target | LinkKind::Call => config.tls_cluster,
         };
         self.parts.pending.outbox.push_back(Effect::Connect {
             conn,
@@ -60,6 +60,7 @@ impl Engine {
             Some(LinkKind::Bus) => self.bus_connected(now, conn, peer, local),
             Some(LinkKind::Sentinel) => self.sentinel_connected(now, conn, peer, local),
             Some(LinkKind::Target) => self.parts.suspended.transfers.opened(conn),
+            Some(LinkKind::Call) => self.parts.calls.on_connected(conn),
         }
     }
 
@@ -72,6 +73,8 @@ impl Engine {
             self.with_sentinel(now, |sentinel| sentinel.on_closed(now, conn, reason));
         } else if kind == Some(LinkKind::Target) {
             self.parts.suspended.transfers.closed(conn);
+        } else if kind == Some(LinkKind::Call) {
+            self.parts.calls.on_closed(conn, reason);
         } else {
             self.parts
                 .replication
@@ -115,6 +118,7 @@ impl Engine {
                 .suspended
                 .transfers
                 .receive(conn, bytes, self.now),
+            Some(LinkKind::Call) => self.parts.calls.on_bytes(conn, bytes),
         }
     }
 
@@ -171,6 +175,7 @@ impl Engine {
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
         crate::exec::execute::discard(&mut self.parts, &mut session);
         crate::exec::blocking::forget(&mut self.parts, &mut session);
+        crate::exec::forward::forget(&mut self.parts, session.conn);
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
         crate::exec::monitor::forget(&mut self.parts, &mut session);
         crate::exec::tracking::forget(&mut self.parts, &mut session);

@@ -35,6 +35,8 @@ pub(crate) struct IncomingSnapshot {
     facts: Facts,
     /// The stamp of its replication group.
     stamp: Option<Vec<u8>>,
+    /// The ledger of its shard.
+    ledger: Vec<u8>,
     /// Keys loaded so far.
     keys: u64,
     /// Log lines that are still to be written.
@@ -67,6 +69,7 @@ impl IncomingSnapshot {
             applier: Applier::default(),
             facts: Facts::default(),
             stamp: None,
+            ledger: Vec::new(),
             keys: 0,
             log: Vec::new(),
             verify,
@@ -170,8 +173,11 @@ impl IncomingSnapshot {
         if self.facts.learn(rules.now, &event, log) {
             return;
         }
-        if let Event::Aux { value, .. } = &event {
-            self.stamp = Some(value.to_vec());
+        if let Event::Aux { name, value } = &event {
+            match name[..] == *crate::rdb::LEDGER_AUX.as_bytes() {
+                true => self.ledger = value.to_vec(),
+                false => self.stamp = Some(value.to_vec()),
+            }
             return;
         }
         if let Event::End { checked } = event {
@@ -260,6 +266,7 @@ impl Engine {
         crate::exec::libraries::refresh(parts);
         parts.keyspace.watches.touch_all();
         parts.replication.replace_stamp(incoming.stamp.as_deref());
+        crate::exec::moves::load_ledger(parts, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         parts

@@ -1,6 +1,5 @@
 //! Loads the data files at start-up, a part in each turn.
 
-use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,15 +7,16 @@ use alloc::vec::Vec;
 use super::Engine;
 use super::applier::{LoadRules, event_cost};
 use super::reload::Reload;
-use crate::client::{Session, alert};
+use crate::cluster::ledger;
 use crate::config::Config;
 use crate::exec::execute;
 use crate::exec::execute::Request;
+use crate::exec::moves;
 use crate::exec::parts::condition;
 use crate::exec::propagated::{Origin, fatal_error};
-use crate::face::{Address, ConnId, Listener, Now};
+use crate::face::Now;
 use crate::persistence::LoadItem;
-use crate::rdb::Event;
+use crate::rdb::{Event, LEDGER_AUX};
 use crate::replication::mark_text;
 use smallvec::SmallVec;
 
@@ -45,22 +45,6 @@ fn rules(config: &Config, now: Now, keep_expired: bool, replace_existing: bool) 
         replace_existing,
         size_known: true,
     }
-}
-
-/// A session for the commands of the AOF.
-pub(super) fn loader_session(now: Now) -> Box<Session> {
-    let nowhere = || Address::Unix(String::new());
-    let mut session = Session::new(
-        0,
-        // (Neither connections nor scripts use this ID.)
-        ConnId::outgoing(u64::MAX),
-        Listener::Tcp,
-        nowhere(),
-        nowhere(),
-        now,
-    );
-    session.set(alert::TRUSTED, true);
-    Box::new(session)
 }
 
 impl Engine {
@@ -159,8 +143,11 @@ impl Engine {
     }
 
     fn load_event(&mut self, now: Now, event: Event, base: bool) {
-        if let Event::Aux { value, .. } = &event {
-            return self.load_mark(value);
+        if let Event::Aux { name, value } = &event {
+            return match name[..] == *LEDGER_AUX.as_bytes() {
+                true => self.load_ledger(value),
+                false => self.load_mark(value),
+            };
         }
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
         let parts = &mut self.parts;
@@ -191,10 +178,20 @@ impl Engine {
         }
     }
 
+    /// Handles the ledger of a cluster's shard, which a reload does not change, either.
+    fn load_ledger(&mut self, text: &[u8]) {
+        if self.reload.is_none() {
+            moves::load_ledger(&mut self.parts, text);
+        }
+    }
+
     fn load_command(&mut self, now: Now, words: &[Vec<u8>]) {
         let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
         if let Some(text) = mark_text(&words) {
             return self.load_mark(text);
+        }
+        if let Some(text) = ledger::text_of(&words) {
+            return self.load_ledger(text);
         }
         let Some(mut session) = self.loader.take() else {
             return;

@@ -1,6 +1,7 @@
 //! The engine: owns all modules' state and routes each event to one of them.
 
 mod applier;
+mod calls;
 mod clustering;
 mod connections;
 mod disk;
@@ -29,6 +30,7 @@ mod users;
 pub use timers::Timer;
 
 use crate::data::keyspace::Keyspace;
+use crate::exec::moves::Moves;
 use crate::exec::parts::{Debug, Logs, Pauses, PendingWork, Process, Running, Sessions, Suspended};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -115,8 +117,6 @@ pub struct Engine {
     acl_file: AclFile,
     /// The shutdown in progress.
     shutdown: Option<Shutdown>,
-    /// Slots that moved to other nodes and whose keys are being deleted.
-    deleting_slots: Vec<u16>,
     /// The replication stream from our primary, while the link is up.
     primary_stream: Option<PrimaryStream>,
     /// The snapshot that is being received from our primary.
@@ -177,6 +177,10 @@ impl Engine {
             ),
             persistence: Persistence::new(persist::settings(&config, &run_id), now),
             cluster: clustering::new(&config, seed, now),
+            moves: Moves::new(seed),
+            forwarding: Default::default(),
+            key_imports: Vec::new(),
+            calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
             sessions: Sessions {
                 clients: Clients::default(),
@@ -260,7 +264,6 @@ impl Engine {
             rewrites: Rewrites::default(),
             acl_file: AclFile::default(),
             shutdown: None,
-            deleting_slots: Vec::new(),
             primary_stream: None,
             incoming: None,
             full_syncs: 0,
@@ -414,6 +417,7 @@ impl Engine {
             self.snapshot_for_replicas(now, filter, diskless);
         }
         self.reload_step(now);
+        let mut may_copy = self.step_due;
         if core::mem::take(&mut self.step_due) {
             self.load_has_more = self.load_step(now);
             self.snapshot_step(now);
@@ -441,7 +445,8 @@ impl Engine {
             let any = self.run_persistence_actions(now)
                 | self.run_replication_actions(now)
                 | self.run_cluster_actions(now)
-                | self.run_sentinel_actions(now);
+                | self.run_sentinel_actions(now)
+                | self.run_calls(now, core::mem::take(&mut may_copy));
             if !any {
                 break;
             }
@@ -464,14 +469,13 @@ impl Engine {
         self.release_replies();
         let parts = &mut self.parts;
         let replicas = parts.replication.needed_from(&parts.keyspace.journal);
-        let file = parts.persistence.needed_from();
-        parts
-            .keyspace
-            .journal
-            .retain_from(file.map_or(replicas, |file| file.min(replicas)));
+        let others = [parts.persistence.needed_from(), parts.moves.needed_from()];
+        let others = others.into_iter().flatten().min();
+        let needed = others.map_or(replicas, |others| others.min(replicas));
+        parts.keyspace.journal.retain_from(needed);
         parts.keyspace.effects.wanted = !parts.replication.following()
             && !parts.is(condition::LOADING)
-            && (parts.replication.wants_journal() || file.is_some());
+            && (parts.replication.wants_journal() || others.is_some());
     }
 
     /// Updates the condition that makes commands wait.

@@ -3,7 +3,6 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::load::loader_session;
 use super::snapshot::Reader;
 use super::{DiskOwner, Engine};
 use crate::client::Blocked;
@@ -268,7 +267,7 @@ impl Engine {
 
     /// Begins to load the data files.
     pub(super) fn begin_load(&mut self, now: Now) {
-        self.loader = Some(loader_session(now));
+        self.loader = Some(crate::client::Session::trusted(now));
         self.parts.set(condition::LOADING, true);
         self.parts.persistence.begin_load(now, Source::Configured);
     }

@@ -10,7 +10,7 @@
 
 use core::mem;
 
-use super::{Engine, load};
+use super::Engine;
 use crate::exec::libraries;
 use crate::exec::parts::condition;
 use crate::exec::requests::ReloadSource;
@@ -71,7 +71,7 @@ impl Engine {
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
             Stage::Wait => {
-                self.loader = Some(load::loader_session(now));
+                self.loader = Some(crate::client::Session::trusted(now));
                 self.parts.set(condition::LOADING, true);
                 match source {
                     ReloadSource::Snapshot { save: true, .. } => {

@@ -1,9 +1,11 @@
 //! Snapshots: at most one walk of the store is in progress, encoded in steps for one reader.
 
 use super::Engine;
+use crate::cluster::ledger::{self, Ledger};
 use crate::config::{MaxmemoryPolicy, RdbCompatibility};
 use crate::face::{LogLevel, Now};
 use crate::persistence::Walked;
+use crate::rdb::LEDGER_AUX;
 use crate::rdb::{Encoder, GROUP_AUX, Header, Options, Origin, ReplicationPoint};
 use crate::replication::{Filter, mark_command};
 use crate::snapshot::dataset::{AccessMeta, Writer};
@@ -113,10 +115,15 @@ impl Engine {
         let total = sizes.iter().flatten().map(|size| size.keys as u64).sum();
         parts.persistence.set_walked(Walked { keys: 0, total });
         let stamp = parts.replication.stamp().filter(|_| filter.data);
+        let ledger = parts.cluster.as_ref().map(|cluster| cluster.ledger());
+        let ledger = (ledger.filter(|l| filter.data && !l.is_empty())).map(Ledger::text);
         if reader == Reader::Base && parts.persistence.base_is_commands() {
             let mut writer = CommandWriter::new(&parts.keyspace.store, sizes.is_some());
             if let Some(stamp) = &stamp {
                 writer.add(&mark_command(stamp));
+            }
+            if let Some(text) = &ledger {
+                writer.add(&ledger::command(text));
             }
             self.snapshot_job = Some(SnapshotJob {
                 reader,
@@ -167,6 +174,9 @@ impl Engine {
         });
         if let Some(stamp) = &stamp {
             encoder.aux(GROUP_AUX, stamp);
+        }
+        if let Some(text) = &ledger {
+            encoder.aux(LEDGER_AUX, text);
         }
         if filter.functions {
             parts

@@ -21,7 +21,7 @@ pub enum Timer {
     Replication,
     /// Syncs, saves and retries after errors.
     Persistence,
-    /// The cluster's pings and elections.
+    /// The cluster's pings and elections, migrations of slots, and forwarded commands.
     Cluster,
     /// Sentinel's pings and failovers.
     Sentinel,
@@ -53,7 +53,11 @@ impl Engine {
             .filter_map(|&conn| sessions.clients.get(conn)?.blocked_until_us())
             .min();
         let replication = parts.replication.deadline();
-        let cluster = parts.cluster.as_ref().map(|cluster| cluster.deadline());
+        let cluster = parts.cluster.as_ref().map(|cluster| {
+            let at_once = parts.moves.can_continue(parts).then_some(0);
+            let others = [at_once, parts.forwarding.deadline()].into_iter().flatten();
+            others.fold(cluster.deadline(), u64::min)
+        });
         let sentinel = parts.sentinel.as_ref().map(|sentinel| sentinel.deadline());
         let delayed = |per_key: &KeyDelay, delay| if delay == 0 { 0 } else { per_key.next_us() };
         let incoming = self

@@ -13,9 +13,9 @@ use super::execute::Request;
 use super::gates::Verdict;
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
-use super::redirect::redirect;
 use super::table::Command;
 use super::{execute, gates, migrate, revocation};
+use super::{forward, redirect};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
@@ -129,6 +129,8 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
             parts.pauses.skipped_client = true;
             return parts.sessions.clients.put(session);
         }
+        // (See `redirect_moved`, which is about to run.)
+        Verdict::Forward => return parts.sessions.clients.put(session),
         Verdict::Redirect(error) | Verdict::Refuse(error) => {
             parts.stats.error(&error.0);
             parts.stats.commands[number].rejected += 1;
@@ -266,30 +268,41 @@ pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
         return;
     }
     for conn in parts.keyspace.watches.waits.conns() {
-        let Some(session) = parts.sessions.clients.take(conn) else {
+        let Some(session) = parts.sessions.clients.get(conn) else {
             continue;
         };
-        let error = match session.blocked.as_deref() {
-            Some(Blocked::Keys(waiting)) => {
-                let args: Vec<&[u8]> = (waiting.args.iter())
-                    .map(|a| a.of(&waiting.request))
-                    .collect();
-                let number = usize::from(waiting.number);
-                let command = parts.index.all()[number];
-                let request = Request {
-                    args: &args,
-                    raw: None,
-                    command: Some((number, command)),
-                    first_hash: None,
-                };
-                redirect(parts, &session, now, command, &request)
-            }
-            _ => None,
+        let Some(Blocked::Keys(waiting)) = session.blocked.as_deref() else {
+            continue;
         };
-        parts.sessions.clients.put(session);
-        if let Some(error) = error {
-            refuse(parts, conn, now, &error.0);
+        let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
+        let number = usize::from(waiting.number);
+        let command = parts.index.all()[number];
+        let request = Request {
+            args: &args,
+            raw: None,
+            command: Some((number, command)),
+            first_hash: None,
+        };
+        match redirect::check(parts, session, now, command, &request) {
+            Some(Verdict::Redirect(error)) => refuse(parts, conn, now, &error.0),
+            Some(Verdict::Forward) => forward_blocked(parts, conn, now, &waiting.clone()),
+            _ => {}
         }
+    }
+}
+
+/// Has a blocked command wait on the node that has its keys now. Its time-out begins anew.
+fn forward_blocked(parts: &mut Parts, conn: ConnId, now: Now, waiting: &Waiting) {
+    let Some(mut session) = parts.sessions.clients.take(conn) else {
+        return;
+    };
+    let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
+    let command = parts.index.all()[usize::from(waiting.number)];
+    let begun = forward::begin(parts, &mut session, now, command, &args);
+    parts.sessions.clients.put(session);
+    match begun {
+        Ok(()) => parts.keyspace.watches.waits.remove(conn, waiting),
+        Err(error) => refuse(parts, conn, now, &error.0),
     }
 }
 

@@ -193,8 +193,19 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
 /// one, but successive keys in it have similar deadlines, which makes a poor sample.
 const SAMPLE_TRIES: usize = 16;
 
-/// A random key of a database; with `expiring`, one that expires.
+/// A random key of a database that may be evicted; with `expiring`, one that expires.
 fn sample(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
+    for _ in 0..SAMPLE_TRIES {
+        let place = sample_any(parts, db, expiring)?;
+        let store = &parts.keyspace.store;
+        if !store.hides(store.entry(db, place).key()) {
+            return Some(place);
+        }
+    }
+    None
+}
+
+fn sample_any(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
     let Keyspace { store, random, .. } = &mut parts.keyspace;
     let pool = &mut parts.pool;
     let database = store.database(db);
@@ -247,6 +258,7 @@ fn by_score(parts: &mut Parts, now: Now, policy: MaxmemoryPolicy) -> Option<(usi
         while let Some((_, db, key)) = parts.pool.candidates.pop() {
             let hashed = parts.keyspace.store.hasher().key(&key);
             let place = parts.keyspace.store.find(db, hashed);
+            let place = place.filter(|_| !parts.keyspace.store.hides_hash(hashed.hash));
             // It may have been deleted or persisted since.
             if place.is_some_and(|place| {
                 !expiring || parts.keyspace.store.entry(db, place).deadline().is_some()

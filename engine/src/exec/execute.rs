@@ -8,7 +8,8 @@ use super::parts::{Parts, Server, condition};
 use super::table::{Command, Handler, flag};
 use super::transaction::Transaction;
 use super::{
-    blocking, gates, monitor, own_keys, propagated, pubsub, scripting, tracking, transaction,
+    blocking, forward, gates, monitor, own_keys, propagated, pubsub, scripting, tracking,
+    transaction,
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
 use crate::data::error::CommandError;
@@ -155,6 +156,12 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
             parts.sessions.blocked.push(session.conn);
             return;
         }
+        Verdict::Forward => {
+            if let Err(error) = forward::begin(parts, session, now, command, request.args) {
+                reject(parts, session, start, Some((number, command)), error);
+            }
+            return;
+        }
         Verdict::Redirect(error) if command.name == "exec" => {
             parts.stats.commands[number].rejected += 1;
             discard(parts, session);
@@ -249,7 +256,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
 }
 
 /// Commands that are executed at once between MULTI and EXEC.
-fn runs_during_multi(name: &str) -> bool {
+pub(super) fn runs_during_multi(name: &str) -> bool {
     matches!(
         name,
         "exec" | "discard" | "multi" | "watch" | "quit" | "reset"
@@ -316,6 +323,7 @@ pub fn discard(parts: &mut Parts, session: &mut Session) {
 
 /// Unwatches all keys. True if none of them has changed.
 pub fn unwatch(parts: &mut Parts, session: &mut Session) -> bool {
+    forward::unwatch(parts, session.conn);
     if session.watched.is_empty() {
         return true;
     }
@@ -455,7 +463,7 @@ fn execute_renamed(
 }
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
-fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+pub(super) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
     if !parts.is(condition::ACKNOWLEDGED) {
         finish_reply(parts, session, start);
     } else if session.is(alert::MUTED) {

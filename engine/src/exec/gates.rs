@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::execute::Request;
 use super::parts::{Parts, condition};
-use super::redirect::redirect;
+use super::redirect;
 use super::table::{Command, flag};
 use super::{compatibility, evict, migrate, permission, scripting, tracking};
 use crate::acl::Context;
@@ -24,6 +24,8 @@ pub enum Verdict {
     Later,
     /// Another cluster node serves the keys, or none does; EXEC discards its transaction.
     Redirect(CommandError),
+    /// Other cluster nodes have to execute it, and this one passes it on.
+    Forward,
     /// The command fails with this error.
     Refuse(CommandError),
 }
@@ -97,9 +99,9 @@ fn check_all(
     }
     if parts.is(condition::CLUSTER)
         && !trusted
-        && let Some(error) = redirect(parts, session, now, command, request)
+        && let Some(verdict) = redirect::check(parts, session, now, command, request)
     {
-        return Verdict::Redirect(error);
+        return verdict;
     }
     if parts.is(condition::MAXMEMORY) && !trusted {
         let fits = evict::make_room(parts, now);

@@ -29,8 +29,14 @@ impl Parts {
         for session in self.sessions.clients.iter() {
             let listed = self.sessions.blocked.iter().filter(|c| **c == session.conn);
             let blocked = session.blocked.as_deref();
-            let expected =
-                blocked.is_some_and(|why| !matches!(why, Blocked::Keys(_) | Blocked::Script));
+            // (These are known to what they wait for.)
+            let is_elsewhere = |why: &Blocked| {
+                matches!(
+                    why,
+                    Blocked::Keys(_) | Blocked::Script | Blocked::Cluster | Blocked::Forwarded
+                )
+            };
+            let expected = blocked.is_some_and(|why| !is_elsewhere(why));
             assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
             let monitors = self.sessions.monitors.contains(&session.conn);
             assert_eq!(monitors, session.is(alert::MONITORS));

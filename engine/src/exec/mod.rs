@@ -4,6 +4,7 @@
 pub(crate) mod blocking;
 #[cfg(test)]
 mod blocking_tests;
+pub mod calls;
 pub(crate) mod client_memory;
 pub(crate) mod compatibility;
 pub mod conditions;
@@ -13,11 +14,13 @@ pub mod describe;
 pub mod evict;
 pub mod execute;
 pub(crate) mod field_upkeep;
+pub mod forward;
 pub(crate) mod function;
 pub mod gates;
 pub(crate) mod hotkeys;
 pub(crate) mod http;
 mod invariants;
+pub(crate) mod key_import;
 #[cfg(test)]
 mod key_tests;
 #[cfg(test)]
@@ -27,6 +30,7 @@ pub(crate) mod libraries;
 pub mod logs;
 pub(crate) mod migrate;
 pub(crate) mod monitor;
+pub mod moves;
 pub mod nested;
 pub(crate) mod own_keys;
 pub mod parts;

@@ -8,7 +8,11 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use super::calls::Calls;
 use super::evict::Pool;
+use super::forward::Forwarding;
+use super::key_import::KeyImport;
+use super::moves::Moves;
 use super::nested::Nested;
 use super::own_keys::OwnKeys;
 use super::requests::{Pause, Told, Wish};
@@ -64,6 +68,14 @@ pub struct Parts {
     pub persistence: Persistence,
     /// The cluster; `None` outside of cluster mode.
     pub cluster: Option<Box<Cluster>>,
+    /// Slots that move as a whole.
+    pub moves: Moves,
+    /// Commands that were forwarded to other nodes.
+    pub forwarding: Forwarding,
+    /// Keys that are being copied from servers outside of the cluster.
+    pub(crate) key_imports: Vec<KeyImport>,
+    /// The connections of these three to other servers.
+    pub calls: Calls,
     /// The state of a sentinel; `None` for a data server.
     pub sentinel: Option<Box<Sentinel>>,
     /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.
@@ -197,6 +209,7 @@ impl Parts {
             },
             writes_paused: self.pauses.failover_pause_until_ms.is_some()
                 && !self.suspended.owns_data(),
+            is_loading: self.is(condition::LOADING),
         }
     }
 

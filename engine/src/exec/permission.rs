@@ -300,7 +300,7 @@ pub(crate) fn begin(acl: &Acl, session: &mut Session) {
 }
 
 /// Updates the session's conditions that depend on users and permissions.
-fn update_session(acl: &Acl, session: &mut Session) {
+pub(crate) fn update_session(acl: &Acl, session: &mut Session) {
     if !session.is(alert::TRUSTED) {
         let user = acl.user(session.user);
         let unlimited = user.is_some_and(|user| user.is_all_powerful() && user.is_enabled());

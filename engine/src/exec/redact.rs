@@ -28,9 +28,10 @@ pub fn redacted<'a>(command: &Command, words: &[&'a [u8]]) -> Vec<&'a [u8]> {
             }
         }
         "hello" => secrets_after(&mut shown, 2, "auth", 2),
-        "migrate" => {
-            secrets_after(&mut shown, 6, "auth", 1);
-            secrets_after(&mut shown, 6, "auth2", 2);
+        "migrate" | "cluster|import-from" => {
+            let from = if command.name == "migrate" { 6 } else { 4 };
+            secrets_after(&mut shown, from, "auth", 1);
+            secrets_after(&mut shown, from, "auth2", 2);
         }
         _ => {}
     }

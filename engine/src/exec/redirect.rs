@@ -1,20 +1,68 @@
 //! Cluster redirections: commands on keys of another node are sent there.
 //!
-//! All keys of a command, or of all commands of a transaction, must be in one slot. [`Cluster::route`] decides what
-//! to do with commands on that slot.
+//! All keys of a command, or of all commands of a transaction, must be in one slot, or with `cluster-allow-cross-slot`
+//! on one node. [`Cluster::route`] decides what to do with commands on a slot.
 
-use super::execute::Request;
+use super::execute::{self, Request};
+use super::forward;
+use super::gates::Verdict;
 use super::parts::Parts;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
-use crate::cluster::{ClientSide, Cluster, RouteRequest, slot_of};
+use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::face::{Address, Listener, Now};
 use crate::store::Store;
 use crate::value::number::parse_i64;
+use alloc::vec::Vec;
 
-const CROSS_SLOT: CommandError =
+pub(crate) const CROSS_SLOT: CommandError =
     CommandError::fixed("CROSSSLOT Keys in request don't hash to the same slot");
+
+/// What becomes of a command in cluster mode; `None` if that is up to the other gates.
+#[inline]
+pub(crate) fn check(
+    parts: &Parts,
+    session: &Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Verdict> {
+    let error = redirect(parts, session, now, command, request);
+    if error.is_none() && !forward::is_on(parts, session) {
+        return None;
+    }
+    let is_queued = session.is(alert::MULTI) && !execute::runs_during_multi(command.name);
+    let is_doomed =
+        session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.name == "exec";
+    let is_misplaced = session.is(alert::MULTI) && command.name == "watch";
+    let forwards = forward::is_on(parts, session);
+    let Some(error) = error else {
+        let goes_elsewhere = match command.name {
+            "exec" => !is_doomed && parts.forwarding.is_watching(session.conn),
+            _ if is_queued && forward::is_for_all_shards(command) => {
+                return Some(Verdict::Refuse(forward::not_in_transaction(command)));
+            }
+            _ => forward::is_for_all_shards(command),
+        };
+        return goes_elsewhere.then_some(Verdict::Forward);
+    };
+    let waits = is_changing_hands(&error);
+    Some(
+        match waits || forwards && forward::is_possible(command, is_queued, &error) {
+            false => Verdict::Redirect(error),
+            // Only EXEC has to know where a transaction's keys are; or the command fails wherever they are.
+            true if is_queued || is_doomed || is_misplaced => Verdict::Pass,
+            true if waits => Verdict::Later,
+            true => Verdict::Forward,
+        },
+    )
+}
+
+/// Whether an error of [`redirect`] only means that the command has to wait for a moment.
+pub(crate) fn is_changing_hands(error: &CommandError) -> bool {
+    matches!(Route::CHANGING_HANDS, Route::Down(text) if text.as_bytes() == &error.0[..])
+}
 
 /// The error that redirects the client; `None` if this node executes the command.
 pub(crate) fn redirect(
@@ -33,7 +81,7 @@ pub(crate) fn redirect(
         slot: None,
         migrating: false,
         multi_key: false,
-        cross_slot: false,
+        other_slots: Vec::new(),
         present: 0,
         missing: 0,
     };
@@ -60,7 +108,8 @@ pub(crate) fn redirect(
     }
     let (slot, _) = keys.slot?;
     // As in Redis, an unassigned slot is reported before CROSSSLOT.
-    if keys.cross_slot && cluster.is_served(slot) {
+    let cross_slot = !keys.other_slots.is_empty() && cluster.is_served(slot);
+    if cross_slot && (!parts.config.cluster_allow_cross_slot || pubsub_shard) {
         return Some(CROSS_SLOT);
     }
     // A blocked command was already accepted: it keeps waiting while its slot is being migrated.
@@ -81,7 +130,37 @@ pub(crate) fn redirect(
         },
         client: client_side(session),
     };
+    if cross_slot {
+        return route_all(cluster, now, &route, &keys.other_slots);
+    }
     cluster.route(now, &route).error().map(CommandError::text)
+}
+
+/// The error for a command on several slots; `None` if this node serves them all.
+#[cold]
+fn route_all(
+    cluster: &Cluster,
+    now: Now,
+    first: &RouteRequest,
+    others: &[u16],
+) -> Option<CommandError> {
+    let mut common = cluster.route(now, first);
+    for &slot in core::iter::once(&first.slot).chain(others) {
+        let route = match cluster.is_open(slot) {
+            true => Route::TryAgain,
+            false => cluster.route(now, &RouteRequest { slot, ..*first }),
+        };
+        match (&common, &route) {
+            (Route::Local, Route::Local) => {}
+            (Route::Moved(a), Route::Moved(b)) if (&a.host, a.port) == (&b.host, b.port) => {}
+            (_, Route::Down(_) | Route::TryAgain) => {
+                common = route;
+                break;
+            }
+            _ => return Some(CROSS_SLOT),
+        }
+    }
+    common.error().map(CommandError::text)
 }
 
 /// Whether replicas serve the command, too.
@@ -110,7 +189,8 @@ struct KeyScan<'a> {
     migrating: bool,
     /// There are at least two different keys.
     multi_key: bool,
-    cross_slot: bool,
+    /// The slots of the keys that are not in the first one.
+    other_slots: Vec<u16>,
     present: usize,
     missing: usize,
 }
@@ -140,7 +220,8 @@ impl<'a> KeyScan<'a> {
             Some((_, first)) if first == key => {}
             Some((slot, _)) => {
                 self.multi_key = true;
-                self.cross_slot |= slot_of(key) != slot;
+                self.other_slots
+                    .extend(Some(slot_of(key)).filter(|other| *other != slot));
             }
         }
         if self.migrating && self.is_here(key) {

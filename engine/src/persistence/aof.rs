@@ -172,6 +172,8 @@ pub(super) struct Aof {
     sealed: u64,
     durable: u64,
     flush_to: Option<u64>,
+    /// Up to here the journal is to be synced without delay.
+    pub urgent_to: u64,
     /// The last backoff before a rewrite: in minutes, or in seconds while writes are refused.
     backoff_steps: u64,
     pub backoff_since_ms: Option<u64>,
@@ -210,6 +212,7 @@ impl Aof {
             sealed: 0,
             durable: 0,
             flush_to: None,
+            urgent_to: 0,
             backoff_steps: 0,
             backoff_since_ms: None,
         }
@@ -378,6 +381,7 @@ impl Aof {
             fsync: settings.fsync,
             hold_sync: settings.no_fsync_on_rewrite && (snapshotting || self.rewrite.is_some()),
             hurry: self.flush_to.is_some()
+                || self.urgent_to > 0 && self.synced().is_some_and(|at| at < self.urgent_to)
                 || self.state == State::Closing
                 || draining
                 || self.completing(),

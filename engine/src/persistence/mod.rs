@@ -466,6 +466,11 @@ impl Persistence {
         self.aof.durable()
     }
 
+    /// Has the journal synced up to this offset without delay, whatever the policy; 0 ends that.
+    pub fn hurry_to(&mut self, offset: u64) {
+        self.aof.urgent_to = offset;
+    }
+
     /// Whether a sync of the append-only file is in flight; [`durable_offset`](Persistence::durable_offset) may rise
     /// when it ends.
     pub fn syncing(&self) -> bool {

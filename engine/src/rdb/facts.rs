@@ -30,7 +30,7 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Processes an event about the snapshot itself. Returns false for data, for its stamp, and for the end.
+    /// Processes an event about the snapshot itself. Returns false for data, for its stamp and ledger, and for the end.
     pub fn learn(
         &mut self,
         now: Now,
@@ -38,7 +38,13 @@ impl Facts {
         mut log: impl FnMut(LogLevel, String),
     ) -> bool {
         match event {
-            Event::Aux { name, .. } if name[..] == *super::GROUP_AUX.as_bytes() => return false,
+            Event::Aux { name, .. }
+                if [super::GROUP_AUX, super::LEDGER_AUX]
+                    .map(str::as_bytes)
+                    .contains(&&name[..]) =>
+            {
+                return false;
+            }
             Event::Aux { name, value } => {
                 let (name, value) = (
                     &String::from_utf8_lossy(name),

@@ -73,6 +73,8 @@ pub use vector::VectorPosition;
 pub const VERSION: u32 = 10;
 /// The aux field with the stamp of a replication group (`replication/group/stamp.rs`). Other servers skip it.
 pub const GROUP_AUX: &str = "reprise-group";
+/// The aux field with the slots that are changing hands (`cluster/ledger.rs`). Other servers skip it.
+pub const LEDGER_AUX: &str = "reprise-slots";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;
 /// The newest Redis version of the format that [`Decoder`] reads.

@@ -6,6 +6,7 @@ mod line;
 mod lines;
 mod output;
 mod push;
+mod reply;
 mod request;
 mod words;
 
@@ -15,5 +16,6 @@ pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};
 pub use lines::{lines, wide_encoding};
 pub use output::Output;
 pub use push::Push;
+pub use reply::{InvalidReply, RawReply, ReplyFramer};
 pub use request::{write_command, write_header, write_word};
 pub use words::{quote, split_words, word};

@@ -5,3 +5,4 @@ pub mod digest;
 pub(crate) mod dump;
 pub mod examine;
 pub(crate) mod rebuild;
+pub(crate) mod slots;

@@ -65,7 +65,7 @@ struct Job {
     value: JobValue,
 }
 
-enum JobValue {
+pub(super) enum JobValue {
     Hash(Hash, Position),
     /// With the index of the next element.
     List(Rc<List>, usize),
@@ -92,7 +92,7 @@ enum JobValue {
 /// XCFGSET key IDMP-DURATION seconds IDMP-MAXSIZE count                  if messages are remembered
 /// XIDMPRECORD key producer message id                                   for each whose entry exists
 /// ```
-struct StreamJob {
+pub(super) struct StreamJob {
     stream: Rc<Stream>,
     at: StreamPart,
 }
@@ -205,26 +205,11 @@ impl CommandWriter {
                 self.string(item, &text);
                 return None;
             }
-            ValueRef::Object(Object::Str(bytes)) if bytes.len() > STEP_BYTES => {
-                JobValue::Str(bytes.clone(), 0)
-            }
-            ValueRef::Object(Object::Str(bytes)) => {
+            ValueRef::Object(Object::Str(bytes)) if bytes.len() <= STEP_BYTES => {
                 self.string(item, bytes);
                 return None;
             }
-            ValueRef::Object(Object::Hash(hash)) => {
-                JobValue::Hash(hash.clone(), Position::default())
-            }
-            ValueRef::Object(Object::List(list)) => JobValue::List(Rc::clone(list), 0),
-            ValueRef::Object(Object::Set(set)) => JobValue::Set(set.clone(), Position::default()),
-            ValueRef::Object(Object::Stream(stream)) => JobValue::Stream(StreamJob {
-                stream: Rc::clone(stream),
-                at: StreamPart::Entries(StreamId::MIN),
-            }),
-            ValueRef::Object(Object::Vectors(set)) => {
-                JobValue::Vectors(Rc::clone(set), Box::new(VectorDump::new(true)))
-            }
-            ValueRef::Object(Object::ZSet(set)) => JobValue::ZSet(set.clone(), 0),
+            ValueRef::Object(object) => JobValue::of(object),
         })
     }
 
@@ -239,8 +224,26 @@ impl CommandWriter {
 }
 
 impl JobValue {
+    /// A value as it is now, shared with the store until that changes it.
+    pub(super) fn of(object: &Object) -> JobValue {
+        match object {
+            Object::Str(bytes) => JobValue::Str(bytes.clone(), 0),
+            Object::Hash(hash) => JobValue::Hash(hash.clone(), Position::default()),
+            Object::List(list) => JobValue::List(Rc::clone(list), 0),
+            Object::Set(set) => JobValue::Set(set.clone(), Position::default()),
+            Object::Stream(stream) => JobValue::Stream(StreamJob {
+                stream: Rc::clone(stream),
+                at: StreamPart::Entries(StreamId::MIN),
+            }),
+            Object::Vectors(set) => {
+                JobValue::Vectors(Rc::clone(set), Box::new(VectorDump::new(true)))
+            }
+            Object::ZSet(set) => JobValue::ZSet(set.clone(), 0),
+        }
+    }
+
     /// Frees a value that is no longer needed. It may hold the last reference to it, so the store frees it in steps.
-    fn discard(self, store: &mut Store) {
+    pub(super) fn discard(self, store: &mut Store) {
         store.discard_object(match self {
             JobValue::Hash(hash, _) => Object::Hash(hash),
             JobValue::List(list, _) => Object::List(list),
@@ -253,7 +256,7 @@ impl JobValue {
     }
 
     /// Writes the next commands; returns true at the end.
-    fn step(&mut self, out: &mut Vec<u8>, key: &[u8]) -> bool {
+    pub(super) fn step(&mut self, out: &mut Vec<u8>, key: &[u8]) -> bool {
         match self {
             JobValue::Hash(hash, at) => match hash.as_table() {
                 None => {
@@ -548,13 +551,13 @@ impl<'a> CommandBuilder<'a> {
     }
 }
 
-fn write_select(out: &mut Vec<u8>, db: usize) {
+pub(super) fn write_select(out: &mut Vec<u8>, db: usize) {
     let mut text = Vec::new();
     write_i64(&mut text, db as i64);
     write_command(out, &[b"SELECT", &text]);
 }
 
-fn write_pexpireat(out: &mut Vec<u8>, key: &[u8], deadline: Option<u64>) {
+pub(super) fn write_pexpireat(out: &mut Vec<u8>, key: &[u8], deadline: Option<u64>) {
     if let Some(at) = deadline {
         write_command(out, &[b"PEXPIREAT", key, format!("{at}").as_bytes()]);
     }

@@ -1,6 +1,7 @@
 //! The databases. All writes go through this module, which keeps memory accounting and expiry indexes up to date and
 //! preserves entries for a running snapshot.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Bound;
@@ -9,10 +10,10 @@ use super::entry::{Entry, EntryRef, Object, Parts, Value, ValueRef};
 use super::garbage::Garbage;
 use super::key::{Hasher, Key};
 use super::sizes::{Bin, Sizes};
+use super::slots::{SlotBits, SlotSizes};
 use super::snapshot::Walk;
 use super::table::{self, Place, Table};
 use crate::value::long_text::LongText;
-use crate::value::slot::slot_of;
 
 /// Memory of one entry in an expiry index: a pair in a B-tree that is about two thirds full.
 pub const DEADLINE_BYTES: usize = 24;
@@ -38,6 +39,7 @@ pub struct Database {
     /// Memory of the entries, their values, and the expiry indexes.
     bytes: usize,
     sizes: Sizes,
+    pub(super) slots: SlotSizes,
     /// The running snapshot's position in this table; `None` if it has passed this table or does not include it.
     pub(super) walk_from: Option<u64>,
 }
@@ -50,8 +52,16 @@ impl Database {
             field_times: BTreeSet::new(),
             bytes: 0,
             sizes: Sizes::default(),
+            slots: SlotSizes::default(),
             walk_from: None,
         }
+    }
+
+    /// Accounts for a key whose memory has changed.
+    #[inline]
+    fn resize(&mut self, hash: u64, before: usize, after: usize) {
+        self.bytes = self.bytes + after - before;
+        self.slots.resize(hash, before, after);
     }
 
     /// Number of keys.
@@ -136,6 +146,10 @@ pub struct Store {
     pub(super) hasher: Hasher,
     pub(super) walk: Option<Walk>,
     pub(super) garbage: Garbage,
+    /// See [`Store::hide_slots`].
+    pub(super) hidden: Option<Box<SlotBits>>,
+    /// How often a database was emptied or replaced.
+    flushes: u64,
     /// Function libraries in the format of snapshots. They are stored but not interpreted here.
     functions: BTreeSet<Vec<u8>>,
     /// Incremented whenever the function libraries change.
@@ -156,6 +170,8 @@ impl Store {
             hasher,
             walk: None,
             garbage: Garbage::default(),
+            hidden: None,
+            flushes: 0,
             functions: BTreeSet::new(),
             functions_version: 0,
             lent: None,
@@ -373,10 +389,9 @@ impl Store {
         let mut fresh = Entry::new(key.bytes, value, new, access);
         fresh.view_mut().mark(marked);
         let database = &mut self.databases[db];
-        database.bytes += fresh.view().memory();
-        let new_time = fresh.view().value().next_time();
+        let (memory, new_time) = (fresh.view().memory(), fresh.view().value().next_time());
         let gone = database.table.replace(place, fresh);
-        database.bytes -= gone.view().memory();
+        database.resize(key.hash, gone.view().memory(), memory);
         let old_time = gone.view().value().next_time();
         self.garbage.add_entry(gone);
         self.update_expiry_index(db, key.hash, old, new);
@@ -410,7 +425,11 @@ impl Store {
         {
             entry.view_mut().mark(true);
         }
-        database.bytes += entry.view().memory();
+        let memory = entry.view().memory();
+        database.bytes += memory;
+        if hasher.by_slot() {
+            database.slots.add(key.hash, memory);
+        }
         database.sizes.add(Bin::of(entry.view().value()));
         let time = entry.view().value().next_time();
         let place = database
@@ -437,9 +456,9 @@ impl Store {
                 fresh.view_mut().set_raw();
             }
             let database = &mut self.databases[db];
-            database.bytes += fresh.view().memory();
+            let memory = fresh.view().memory();
             let gone = database.table.replace(place, fresh);
-            database.bytes -= gone.view().memory();
+            database.resize(key.hash, gone.view().memory(), memory);
         }
         self.update_expiry_index(db, key.hash, old, deadline);
     }
@@ -461,7 +480,8 @@ impl Store {
         let result = change(object);
         database.sizes.resized(object, len);
         let new_time = ValueRef::Object(object).next_time();
-        database.bytes = database.bytes + object.memory() - before;
+        let after = object.memory();
+        database.resize(key.hash, before, after);
         self.update_field_expiry_index(db, key.hash, old_time, new_time);
         Some(result)
     }
@@ -491,15 +511,23 @@ impl Store {
         self.before_write(db, hash, place);
         let database = &mut self.databases[db];
         let entry = database.table.remove(place);
-        database.bytes -= entry.view().memory();
+        let memory = entry.view().memory();
+        database.bytes -= memory;
+        database.slots.remove(hash, memory);
         database.sizes.remove(Bin::of(entry.view().value()));
         self.update_expiry_index(db, hash, entry.view().deadline(), None);
         self.update_field_expiry_index(db, hash, entry.view().value().next_time(), None);
         entry
     }
 
+    /// A number that changes whenever a database is emptied or replaced.
+    pub fn flushes(&self) -> u64 {
+        self.flushes
+    }
+
     /// Empties a database; its table is freed in steps.
     pub fn flush(&mut self, db: usize) {
+        self.flushes += 1;
         let database = core::mem::replace(&mut self.databases[db], Database::new());
         let unneeded = match (&mut self.walk, database.walk_from) {
             (Some(walk), Some(from)) => walk.detach(db, database.table, from, database.bytes),
@@ -536,6 +564,7 @@ impl Store {
         self.discard_tables(old);
         self.garbage.append(garbage);
         self.hasher = hasher;
+        self.flushes += 1;
         self.functions = functions;
         self.functions_version += 1;
         self.walk = None;
@@ -602,48 +631,6 @@ impl Store {
         Some((at, place))
     }
 
-    /// Number of keys in a cluster slot, in all databases.
-    pub fn slot_size(&self, slot: u16) -> usize {
-        let databases = 0..self.databases.len();
-        databases.map(|db| self.slot_size_in(db, slot)).sum()
-    }
-
-    /// Number of keys in a cluster slot, in one database.
-    pub fn slot_size_in(&self, db: usize, slot: u16) -> usize {
-        let mut count = 0;
-        self.walk_slot(db, slot, |_| {
-            count += 1;
-            true
-        });
-        count
-    }
-
-    /// Up to `most` keys of a cluster slot, at a cost that does not depend on the size of the slot.
-    pub fn some_slot_keys(&self, db: usize, slot: u16, most: usize) -> Vec<Vec<u8>> {
-        let mut keys = Vec::new();
-        if most > 0 {
-            self.walk_slot(db, slot, |key| {
-                keys.push(key.to_vec());
-                keys.len() < most
-            });
-            keys.truncate(most);
-        }
-        keys
-    }
-
-    /// Passes the keys of a slot to `see` until it returns false; a few more may follow.
-    fn walk_slot(&self, db: usize, slot: u16, mut see: impl FnMut(&[u8]) -> bool) {
-        let table = &self.databases[db].table;
-        let (mut at, mut goes_on) = (Some(u64::from(slot) << 50), true);
-        while let Some(position) = at.filter(|&p| goes_on && p >> 50 == u64::from(slot)) {
-            at = table.walk(position, |_, entry| {
-                if slot_of(entry.key()) == slot {
-                    goes_on = see(entry.key());
-                }
-            });
-        }
-    }
-
     /// Checks the consistency of all data; O(n).
     ///
     /// # Panics
@@ -653,12 +640,15 @@ impl Store {
             database.table.invariants(|key| self.hasher.hash(key));
             let mut bytes = database.deadlines.len() * DEADLINE_BYTES;
             let (mut expiring, mut timed) = (0, 0);
-            let mut sizes = Sizes::default();
+            let (mut sizes, mut slots) = (Sizes::default(), SlotSizes::default());
             bytes += database.field_times.len() * DEADLINE_BYTES;
             let mut at = Some(0);
             while let Some(position) = at {
                 at = database.table.walk(position, |_, entry| {
                     bytes += entry.memory();
+                    if self.hasher.by_slot() {
+                        slots.add(self.hasher.hash(entry.key()), entry.memory());
+                    }
                     sizes.add(Bin::of(entry.value()));
                     if let Some(deadline) = entry.deadline() {
                         expiring += 1;
@@ -693,6 +683,7 @@ impl Store {
                 "the index holds no other time"
             );
             assert_eq!(database.bytes, bytes, "bytes are accounted exactly");
+            assert!(database.slots.agrees_with(&slots), "so are those of slots");
             assert_eq!(database.sizes, sizes, "each value counts where its size is");
         }
     }

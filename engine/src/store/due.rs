@@ -47,6 +47,7 @@ impl Store {
         while count < most {
             let database = &self.databases[db];
             let due = database.deadlines.iter().take_while(|d| d.0 < now_ms);
+            let due = due.filter(|d| !self.hides_hash(d.1));
             let due: SmallVec<[(u64, u64); LOOKUPS]> =
                 due.take(LOOKUPS.min(most - count)).copied().collect();
             if due.is_empty() {
@@ -71,7 +72,8 @@ impl Store {
     /// The key of `db` whose hash fields expired first before `now_ms`, with its place.
     pub fn due_fields(&self, db: usize, now_ms: u64) -> Option<(Vec<u8>, Place)> {
         let database = &self.databases[db];
-        let &(time, hash) = database.field_times.first().filter(|d| d.0 < now_ms)?;
+        let mut due = database.field_times.iter().take_while(|d| d.0 < now_ms);
+        let &(time, hash) = due.find(|d| !self.hides_hash(d.1))?;
         let place = database.table.find_by(hash, |e| {
             e.value().next_time() == Some(time) && self.hasher.hash(e.key()) == hash
         })?;

@@ -6,6 +6,7 @@ mod entry;
 mod garbage;
 mod key;
 mod sizes;
+mod slots;
 mod snapshot;
 mod table;
 
@@ -15,5 +16,6 @@ pub use entry::{
 };
 pub use key::{Hasher, Key};
 pub use sizes::Sizes;
+pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
 pub use table::{POSITION_ZEROS, Place, Table};

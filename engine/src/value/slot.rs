@@ -3,6 +3,9 @@
 //! The hash tag is the text between the first `{` and the next `}`, if it is not empty. Source: the Redis Cluster
 //! specification, "Key distribution model" and "Hash tags".
 
+use alloc::string::String;
+use alloc::vec::Vec;
+
 use crc16::{State, XMODEM};
 
 /// Number of cluster slots.
@@ -36,6 +39,37 @@ pub fn pattern_slot(pattern: &[u8]) -> Option<u16> {
     };
     let has_tag = hashed_part(plain).len() < plain.len();
     has_tag.then(|| slot_of(plain))
+}
+
+/// A short text with this slot, the same as Valkey's: one, two or three letters and digits.
+pub(crate) fn hash_tag(slot: u16) -> String {
+    const FIRST: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
+    // The checksum is linear: that of a text is the XOR of its characters' checksums, each with zeros behind it.
+    let checksums = |zeros: usize| {
+        FIRST.iter().map(move |&byte| {
+            let padded = [byte, 0, 0];
+            (byte, slot_of(&padded[..=zeros]))
+        })
+    };
+    let ends: Vec<(u8, u16)> = checksums(0).collect();
+    let end = |wanted: u16| ends.iter().find(|(_, sum)| *sum == wanted).map(|e| e.0);
+    let middles: Vec<(u8, u16)> = checksums(1).collect();
+    let two = |wanted: u16| {
+        let mut all = middles.iter();
+        all.find_map(|(byte, sum)| Some([*byte, end(wanted ^ sum)?]))
+    };
+    let tag: Vec<u8> = if let Some(one) = end(slot) {
+        alloc::vec![one]
+    } else if let Some(two) = two(slot) {
+        two.to_vec()
+    } else {
+        let three = checksums(2).find_map(|(byte, sum)| {
+            let [second, third] = two(slot ^ sum)?;
+            Some(alloc::vec![byte, second, third])
+        });
+        three.unwrap_or_default()
+    };
+    tag.into_iter().map(char::from).collect()
 }
 
 #[cfg(test)]

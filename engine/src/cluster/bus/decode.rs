@@ -111,7 +111,9 @@ fn header(head: &[u8]) -> Result<Header<'_>, FrameError> {
         ip: address(&head[2168..2168 + ADDRESS]),
         flags: Flags(u16_at(head, 2250)),
         down: head[2252] != 0,
-        message: MessageFlags(head[2253]),
+        message: MessageFlags(
+            head[2253] & MessageFlags::OF_REDIS | head[2255] & !MessageFlags::OF_REDIS,
+        ),
     })
 }
 

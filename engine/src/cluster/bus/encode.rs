@@ -42,7 +42,8 @@ pub fn encode(packet: &Packet<'_>) -> Vec<u8> {
     put16(&mut out, header.plain_port);
     put16(&mut out, header.bus_port);
     put16(&mut out, header.flags.0);
-    out.extend_from_slice(&[u8::from(header.down), message.0, 0, 0]);
+    let of_redis = message.0 & MessageFlags::OF_REDIS;
+    out.extend_from_slice(&[u8::from(header.down), of_redis, 0, message.0 ^ of_redis]);
     debug_assert_eq!(out.len(), HEADER);
     put_body(&mut out, &packet.body);
     let len = out.len() as u32;

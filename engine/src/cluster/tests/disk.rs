@@ -26,6 +26,16 @@ impl Disk {
         }
     }
 
+    pub fn with_nodes_conf(text: &str) -> Disk {
+        let names = BTreeMap::from([("nodes.conf".into(), 0)]);
+        Disk {
+            inodes: Vec::from([(text.into(), text.into())]),
+            durable_names: names.clone(),
+            names,
+            ..Disk::empty()
+        }
+    }
+
     pub fn execute(&mut self, request: DiskRequest) -> Result<DiskReply, DiskError> {
         self.requests += 1;
         if self.failing {

@@ -147,6 +147,8 @@ fn candidate(world: &mut World) -> (u64, [NodeKey; 2]) {
 #[test]
 fn votes_of_other_elections_do_not_count() {
     let mut world = World::new(6, 51);
+    // (So there is no trial, which would end the election before it begins.)
+    (1..3).for_each(|host| world.hosts[host].poses_as_redis = true);
     world.create(3);
     let (epoch, [one, two]) = candidate(&mut world);
     let mut hear = |voter, epoch| {
@@ -167,6 +169,8 @@ fn votes_of_other_elections_do_not_count() {
 #[test]
 fn each_attempt_counts_its_own_votes() {
     let mut world = World::new(6, 52);
+    // (So there is no trial, which would end the election before it begins.)
+    (1..3).for_each(|host| world.hosts[host].poses_as_redis = true);
     world.create(3);
     // The candidate never receives 2's vote: each attempt gets one of the two votes that it needs.
     world.cut_one_way(2, 3);

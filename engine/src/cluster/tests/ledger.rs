@@ -29,6 +29,7 @@ impl Ledger {
         let told = self.told.entry(sender).or_default();
         *told = (*told).max(epoch);
         if packet.body == Body::AuthAck
+            && !header.message.any(bus::MessageFlags::TRIAL)
             && let Some(to) = to
         {
             let first = *self.votes.entry((sender, epoch)).or_insert(to);

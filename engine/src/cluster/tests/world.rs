@@ -28,6 +28,8 @@ pub struct Host {
     /// Its replication makes no progress.
     pub blocked: bool,
     pub writing: bool,
+    /// Its packets lack the flags of Reprise.
+    pub poses_as_redis: bool,
     pub decisions: Vec<Decision>,
     pub log: Vec<String>,
     pub settings: Settings,
@@ -76,10 +78,43 @@ pub struct World {
     pub mtu: usize,
     /// The longest delay of a packet, in milliseconds.
     pub latency_ms: u64,
+    /// Host n has the address `10.0.subnet.n`, and the name `node-n`.
+    pub subnet: u8,
+    pub bytes_sent: u64,
 }
 
 impl World {
     pub fn new(hosts: usize, seed: u64) -> World {
+        let mut world = World::without_processes(hosts, seed);
+        (0..hosts).for_each(|host| world.start(host));
+        world
+    }
+
+    /// A cluster that starts from its files: the primaries, and then a replica for each.
+    pub fn formed(primaries: usize, seed: u64) -> World {
+        let mut world = World::without_processes(2 * primaries, seed);
+        let names: Vec<NodeId> = (0..2 * primaries)
+            .map(|_| NodeId::random(&mut world.rng))
+            .collect();
+        let line = |host: usize, flag: &str| {
+            let shard = host % primaries;
+            let (first, next) = (shard * 16384 / primaries, (shard + 1) * 16384 / primaries);
+            let role = match host < primaries {
+                true => format!("master - 0 0 {} connected {first}-{}", shard + 1, next - 1),
+                false => format!("slave {} 0 0 {} connected", names[shard], shard + 1),
+            };
+            format!("{} 10.0.0.{host}:6379@16379 {flag}{role}\n", names[host])
+        };
+        for host in 0..names.len() {
+            let lines = (0..names.len()).map(|n| line(n, if n == host { "myself," } else { "" }));
+            world.hosts[host].disk = Disk::with_nodes_conf(&lines.collect::<String>());
+            world.hosts[host].writing = host < primaries;
+            world.start(host);
+        }
+        world
+    }
+
+    fn without_processes(hosts: usize, seed: u64) -> World {
         let mut world = World {
             now_us: 1_000_000,
             hosts: Vec::new(),
@@ -94,6 +129,8 @@ impl World {
             wall_shift: 0,
             mtu: usize::MAX,
             latency_ms: 3,
+            subnet: 0,
+            bytes_sent: 0,
         };
         for _ in 0..hosts {
             world.hosts.push(Host {
@@ -107,6 +144,7 @@ impl World {
                 frozen: false,
                 blocked: false,
                 writing: false,
+                poses_as_redis: false,
                 decisions: Vec::new(),
                 log: Vec::new(),
                 settings: Settings {
@@ -118,8 +156,14 @@ impl World {
                 incarnation: 0,
             });
         }
-        (0..hosts).for_each(|host| world.start(host));
         world
+    }
+
+    /// Changes a host's settings, also for later starts.
+    pub fn configure(&mut self, host: usize, change: impl FnOnce(&mut Settings)) {
+        change(&mut self.hosts[host].settings);
+        let settings = self.hosts[host].settings.clone();
+        self.order(host, |c, now| c.set_settings(now, settings));
     }
 
     pub fn now(&self) -> Now {
@@ -237,8 +281,13 @@ impl World {
         self.events.insert((us, self.serial), event);
     }
 
-    fn host_of(ip: &str) -> Option<usize> {
-        ip.strip_prefix("10.0.0.")?.parse().ok()
+    fn host_of(&self, address: &str) -> Option<usize> {
+        let number = address.strip_prefix(&format!("10.0.{}.", self.subnet));
+        number.or(address.strip_prefix("node-"))?.parse().ok()
+    }
+
+    fn ip(&self, host: usize) -> String {
+        format!("10.0.{}.{host}", self.subnet)
     }
 
     fn view(&self, host: usize) -> View {
@@ -248,6 +297,7 @@ impl World {
             synced: h.synced,
             data_age_ms: h.heard.map(|at| (self.now_us - at) / MS),
             writes_paused: h.paused,
+            is_loading: false,
         }
     }
 
@@ -293,10 +343,14 @@ impl World {
     }
 
     fn execute(&mut self, host: usize, decision: Decision) {
+        let named = match &decision {
+            Decision::Replicate { host, .. } => self.host_of(host),
+            _ => None,
+        };
         let h = &mut self.hosts[host];
         match &decision {
-            Decision::Replicate { host: ip, .. } => {
-                h.following = Self::host_of(ip);
+            Decision::Replicate { .. } => {
+                h.following = named;
                 h.synced = false;
                 assert_ne!(h.following, Some(host), "replicates itself");
             }
@@ -312,7 +366,7 @@ impl World {
     }
 
     fn open(&mut self, host: usize, conn: ConnId, ip: &str, port: u16) {
-        let to = Self::host_of(ip).filter(|to| *to < self.hosts.len());
+        let to = self.host_of(ip).filter(|to| *to < self.hosts.len());
         match to {
             Some(to) if self.cut.contains(&(host, to)) || self.cut.contains(&(to, host)) => {} // no answer
             Some(to) if self.is_up(to) && port == 16379 => {
@@ -348,7 +402,13 @@ impl World {
         }
     }
 
-    fn send(&mut self, host: usize, conn: ConnId, bytes: Bytes) {
+    fn send(&mut self, host: usize, conn: ConnId, mut bytes: Bytes) {
+        if self.hosts[host].poses_as_redis {
+            let mut packet = bytes.to_vec();
+            packet[bus::HEADER - 1] = 0;
+            bytes = packet.into();
+        }
+        self.bytes_sent += bytes.len() as u64;
         let peer = self.ends.get(&(host, conn)).copied();
         self.ledger.enter(peer.map(|peer| peer.0), &bytes);
         let Some(peer) = peer else {
@@ -395,7 +455,7 @@ impl World {
                     ConnId::accepted(self.hosts[to].accepted, self.hosts[to].incarnation as u32);
                 self.ends.insert(from, (to, conn));
                 self.ends.insert((to, conn), from);
-                let (peer, local) = (format!("10.0.0.{}", from.0), format!("10.0.0.{to}"));
+                let (peer, local) = (self.ip(from.0), self.ip(to));
                 self.order(to, |c, now| c.on_accepted(now, conn, &peer, &local));
                 self.schedule_in(
                     1,
@@ -409,7 +469,7 @@ impl World {
                 let Some(peer) = self.ends.get(&(host, conn)).copied() else {
                     return;
                 };
-                let (peer, local) = (format!("10.0.0.{}", peer.0), format!("10.0.0.{host}"));
+                let (peer, local) = (self.ip(peer.0), self.ip(host));
                 if self.is_up(host) {
                     self.order(host, |c, now| c.on_connected(now, conn, &peer, &local));
                 }

@@ -35,7 +35,7 @@ static SENTINEL_MODE: &[Command] = &commands! {
 };
 
 /// Redis's subcommands of CLIENT there: without those at the beginning, which it lacks.
-static CLIENT_IN_SENTINEL: &[Command] = CLIENT.split_at(4).1;
+static CLIENT_IN_SENTINEL: &[Command] = CLIENT.split_at(5).1;
 
 static SENTINEL: &[Command] = &commands! {
     "sentinel|ckquorum" 3 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Server(sentinel::ckquorum);

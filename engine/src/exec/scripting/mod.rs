@@ -316,7 +316,9 @@ fn start(
         words: Vec::new(),
         read_only: call.read_only || (declared && call.flags & script::flag::NO_WRITES != 0),
         allow_oom: declared && call.flags & script::flag::ALLOW_OOM != 0,
-        cross_slot: !declared || call.flags & script::flag::ALLOW_CROSS_SLOT_KEYS != 0,
+        cross_slot: !declared
+            || parts.config.cluster_allow_cross_slot
+            || call.flags & script::flag::ALLOW_CROSS_SLOT_KEYS != 0,
         oom,
         wrote: false,
         slot: call

@@ -26,6 +26,8 @@ pub struct EndedScript {
     words: Vec<Vec<u8>>,
     /// The size of its reply.
     reply_bytes: u64,
+    /// The cluster slot of its keys.
+    slot: Option<u16>,
     /// When the script and its last step began, in monotonic microseconds.
     began_us: u64,
     step_us: u64,
@@ -103,6 +105,7 @@ pub fn finish_parked(parts: &mut Parts, mut running: Running, finished: Finished
             caller: conn,
             words: core::mem::take(&mut running.words),
             reply_bytes: 0,
+            slot: running.slot,
             began_us: running.began_us,
             step_us: running.step_us,
         }));
@@ -195,6 +198,14 @@ fn count_total_time(parts: &mut Parts, ended: EndedScript, now: Now) {
     };
     let micros = now.mono_us.saturating_sub(ended.began_us);
     parts.stats.commands[number].add_time(micros, parts.config.latency_tracking);
+    if let Some(slot) = ended
+        .slot
+        .filter(|_| parts.cluster.is_some() && parts.config.measures_slots())
+    {
+        let used = parts.stats.of_slot(slot);
+        used.cpu_us += micros;
+        used.bytes_out += ended.reply_bytes;
+    }
     let words: Vec<&[u8]> = ended.words.iter().map(Vec::as_slice).collect();
     let client = parts.sessions.clients.get(ended.caller);
     let ended = Ended {

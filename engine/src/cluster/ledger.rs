@@ -1,0 +1,264 @@
+//! The ledger: slots that are changing hands as a whole, between this shard and another one.
+//!
+//! It is a part of the data. It travels in the journal, the append-only file and snapshots, so whoever has a shard's
+//! keys, after a restart or a failover, also knows which of them it may serve. `docs/resharding.md` has the argument.
+//!
+//! ```text
+//! ledger := ['drains;'] [record {';' record}]          with `drains` the shard gives all its slots away
+//! record := stage ' ' migration ' ' node {' ' (slot | first '-' last)}
+//! ```
+//!
+//! In the journal it is the command `REPLCONF GETACK * SLOTS ledger`, of which Redis and Valkey read no more than
+//! `GETACK`. In a snapshot it is the aux field [`crate::rdb::LEDGER_AUX`].
+
+use super::node::NodeId;
+use super::slots::SlotSet;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+const COMMAND: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"SLOTS"];
+
+const DRAINS: &str = "drains;";
+
+/// How far a migration has got, on this side.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stage {
+    /// The target may have taken the slots. Nobody serves them here without knowing that it has not.
+    Offered,
+    /// Their keys are arriving. This ends with the connection that brings them.
+    Importing,
+    /// They are this shard's, whatever the source claims.
+    Taken,
+    /// The import has failed, and its keys are to be deleted.
+    Dropped,
+}
+
+const STAGES: [(Stage, &str); 4] = [
+    (Stage::Offered, "offered"),
+    (Stage::Importing, "importing"),
+    (Stage::Taken, "taken"),
+    (Stage::Dropped, "dropped"),
+];
+
+/// One migration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    /// The migration's name, which has the form of a node's.
+    pub id: NodeId,
+    /// How far it has got.
+    pub stage: Stage,
+    /// The primary on the other side when it began.
+    pub peer: NodeId,
+    /// Those of its slots that have not been moved again since.
+    pub slots: SlotSet,
+}
+
+/// See the module's documentation. No slot is in two records.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Ledger {
+    records: Vec<Record>,
+    drains: bool,
+    /// It has changed here, and the journal does not have that yet.
+    is_dirty: bool,
+    /// Counts all changes.
+    version: u64,
+}
+
+impl Ledger {
+    /// All records, the oldest first.
+    pub fn records(&self) -> &[Record] {
+        &self.records
+    }
+
+    /// The record of a migration.
+    pub fn get(&self, id: NodeId) -> Option<&Record> {
+        self.records.iter().find(|record| record.id == id)
+    }
+
+    /// The record that has a slot.
+    #[inline]
+    pub fn of_slot(&self, slot: u16) -> Option<&Record> {
+        self.records.iter().find(|r| r.slots.contains(slot))
+    }
+
+    /// Whether this shard has just taken a slot.
+    pub fn has_taken(&self, slot: u16) -> bool {
+        self.of_slot(slot).is_some_and(|r| r.stage == Stage::Taken)
+    }
+
+    /// Whether the shard gives all its slots away (CLUSTER DRAIN).
+    pub fn drains(&self) -> bool {
+        self.drains
+    }
+
+    /// Begins or ends that.
+    pub fn set_drains(&mut self, drains: bool) {
+        self.drains = drains;
+        self.touch();
+    }
+
+    /// Whether it says nothing.
+    pub fn is_empty(&self) -> bool {
+        self.records.is_empty() && !self.drains
+    }
+
+    /// A number that changes with the records.
+    pub fn version(&self) -> u64 {
+        self.version
+    }
+
+    /// Adds a record, which takes its slots from earlier ones.
+    pub fn add(&mut self, record: Record) {
+        for earlier in &mut self.records {
+            earlier.slots.subtract(&record.slots);
+        }
+        self.records.push(record);
+        self.touch();
+    }
+
+    /// Changes the stage of a migration.
+    pub fn set_stage(&mut self, id: NodeId, stage: Stage) {
+        for record in self.records.iter_mut().filter(|record| record.id == id) {
+            record.stage = stage;
+        }
+        self.touch();
+    }
+
+    /// Removes the record of a migration.
+    pub fn remove(&mut self, id: NodeId) {
+        self.records.retain(|record| record.id != id);
+        self.touch();
+    }
+
+    /// An operator has decided about a slot, which overrules any record.
+    pub fn forget_slot(&mut self, slot: u16) {
+        if self.records.iter_mut().any(|r| r.slots.remove(slot)) {
+            self.touch();
+        }
+    }
+
+    /// Forgets everything.
+    pub fn clear(&mut self) {
+        if !self.is_empty() {
+            self.records.clear();
+            self.set_drains(false);
+        }
+    }
+
+    /// Has the ledger journalled again.
+    pub fn touch(&mut self) {
+        self.is_dirty = true;
+        self.version += 1;
+    }
+
+    /// Whether the journal lacks a change.
+    pub fn is_dirty(&self) -> bool {
+        self.is_dirty
+    }
+
+    /// The text for the journal, if that lacks a change.
+    pub fn take_change(&mut self) -> Option<String> {
+        core::mem::take(&mut self.is_dirty).then(|| self.text())
+    }
+
+    /// The whole ledger as text.
+    pub fn text(&self) -> String {
+        let record = |record: &Record| {
+            let stage = STAGES.iter().find(|(stage, _)| *stage == record.stage);
+            let stage = stage.map_or("", |(_, name)| name);
+            let mut text = alloc::format!("{stage} {} {}", record.id, record.peer);
+            record.slots.write_ranges(&mut text);
+            text
+        };
+        let records: Vec<String> = self.records.iter().map(record).collect();
+        String::from(if self.drains { DRAINS } else { "" }) + &records.join(";")
+    }
+
+    /// Replaces the records by those of a text from our primary or our files. If it is not valid there are none, and
+    /// the result is false.
+    pub fn load(&mut self, text: &[u8]) -> bool {
+        let record = |text: &[u8]| {
+            let mut words = text.splitn(4, |byte| *byte == b' ');
+            let name = words.next()?;
+            Some(Record {
+                stage: STAGES.iter().find(|(_, n)| n.as_bytes() == name)?.0,
+                id: NodeId::parse(words.next()?)?,
+                peer: NodeId::parse(words.next()?)?,
+                slots: SlotSet::parse(words.next().unwrap_or_default())?,
+            })
+        };
+        let rest = text.strip_prefix(DRAINS.as_bytes());
+        self.drains = rest.is_some();
+        let texts = rest
+            .unwrap_or(text)
+            .split(|byte| *byte == b';')
+            .filter(|t| !t.is_empty());
+        let records: Option<Vec<Record>> = texts.map(record).collect();
+        let is_valid = records.is_some();
+        self.records = records.unwrap_or_default();
+        self.is_dirty = false;
+        self.version += 1;
+        is_valid
+    }
+}
+
+/// The text of a ledger, if this command carries one.
+pub fn text_of<'a>(command: &[&'a [u8]]) -> Option<&'a [u8]> {
+    let (text, words) = command.split_last()?;
+    (words == COMMAND).then_some(text)
+}
+
+/// The command that carries a ledger.
+pub fn command(text: &str) -> [&[u8]; 5] {
+    let [replconf, getack, any, slots] = COMMAND;
+    [replconf, getack, any, slots, text.as_bytes()]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record(name: u8, stage: Stage, slots: &str) -> Record {
+        let id = NodeId::parse(&[name; 40]).unwrap();
+        let slots = SlotSet::parse(slots.as_bytes()).unwrap();
+        Record {
+            id,
+            stage,
+            peer: id,
+            slots,
+        }
+    }
+
+    #[test]
+    fn a_slot_belongs_to_its_latest_record_also_after_loading() {
+        let mut ledger = Ledger::default();
+        ledger.add(record(b'a', Stage::Taken, "1-9 16383"));
+        ledger.add(record(b'b', Stage::Dropped, "20"));
+        ledger.add(record(b'c', Stage::Offered, "5-20"));
+        let mut loaded = Ledger::default();
+        assert!(loaded.load(ledger.take_change().unwrap().as_bytes()));
+        assert_eq!(ledger.take_change(), None);
+        assert_eq!(loaded.records(), ledger.records());
+        assert!(loaded.has_taken(4) && loaded.has_taken(16383) && !loaded.has_taken(5));
+        assert_eq!(loaded.of_slot(20).map(|r| r.stage), Some(Stage::Offered));
+    }
+
+    #[test]
+    fn damaged_texts_are_refused() {
+        let mut ledger = Ledger::default();
+        ledger.add(record(b'a', Stage::Taken, "1-9"));
+        let text = ledger.text();
+        for (good, bad) in [
+            ("taken", "took"),
+            ("1-9", "9-1"),
+            ("9", "16384"),
+            (" a", " "),
+        ] {
+            assert!(
+                !ledger.load(text.replacen(good, bad, 1).as_bytes()),
+                "{bad}"
+            );
+        }
+        assert!(ledger.load(b"") && ledger.records().is_empty());
+    }
+}

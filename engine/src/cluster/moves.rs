@@ -1,0 +1,151 @@
+//! The cluster's part in moving slots as a whole: who serves and claims the slots of the [ledger](super::ledger).
+
+use super::Cluster;
+use super::deferred::Deferred;
+use super::ledger::{Ledger, Stage};
+use super::node::{Node, NodeId, NodeKey};
+use super::slots::SlotSet;
+use crate::{LogLevel, Now};
+use alloc::collections::BTreeMap;
+use alloc::format;
+
+/// What happens to commands on slots that this node has offered to another one and still owns.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Offer {
+    /// They are executed: the target has not been told to take the slots yet.
+    Open,
+    /// They wait until it is known whether it has taken them.
+    #[default]
+    Undecided,
+    /// They are refused, because finding that out takes long.
+    Overdue,
+    /// They are redirected to this node, which has taken them and is about to claim them.
+    Taken(NodeId),
+}
+
+/// What this node knows about its shard's migrations.
+#[derive(Debug, Default)]
+pub(super) struct Moves {
+    pub ledger: Ledger,
+    /// By migration. Not a part of the data: who has only that must assume [`Offer::Undecided`].
+    offers: BTreeMap<NodeId, Offer>,
+    /// A former replica has taken slots of our shard, but not all.
+    replaced_by: Option<NodeKey>,
+}
+
+impl Cluster {
+    /// The shard's ledger.
+    pub fn ledger(&self) -> &Ledger {
+        &self.moves.ledger
+    }
+
+    /// The same, to change it.
+    pub fn ledger_mut(&mut self) -> &mut Ledger {
+        &mut self.moves.ledger
+    }
+
+    /// Sets what happens to commands on the slots of a migration; `None` forgets it.
+    pub fn set_offer(&mut self, id: NodeId, offer: Option<Offer>) {
+        match offer {
+            Some(offer) => self.moves.offers.insert(id, offer),
+            None => self.moves.offers.remove(&id),
+        };
+    }
+
+    /// What happens to commands on a slot, as far as migrations are concerned.
+    #[inline]
+    pub fn offer_of(&self, slot: u16) -> Offer {
+        match self.moves.ledger.of_slot(slot) {
+            Some(record)
+                if record.stage == Stage::Offered && self.nodes.me().slots.contains(slot) =>
+            {
+                let offer = self.moves.offers.get(&record.id);
+                offer.copied().unwrap_or_default()
+            }
+            _ => Offer::Open,
+        }
+    }
+
+    /// The slots of this node, or of its primary.
+    pub fn shard_slots(&self) -> &SlotSet {
+        let primary = self.nodes.primary_of(self.nodes.my_key());
+        let primary = primary.and_then(|key| self.nodes.get(key));
+        &primary.unwrap_or(self.nodes.me()).slots
+    }
+
+    /// A node by its name.
+    pub fn node_named(&self, id: NodeId) -> Option<&Node> {
+        self.nodes.get(self.nodes.find(&id)?)
+    }
+
+    /// The primary that has the data of a former one now: that node, the one that it follows, or the one that has
+    /// replaced it. `None` if it was forgotten.
+    pub fn successor_of(&self, id: NodeId) -> Option<&Node> {
+        let key = self.nodes.find(&id)?;
+        let node = self.nodes.node(key);
+        if let Some(primary) = node.primary.and_then(|key| self.nodes.get(key)) {
+            return Some(primary);
+        }
+        let heirs = self.nodes.iter().map(|(_, other)| other).filter(|other| {
+            let same_shard = node.shard.is_some() && other.shard == node.shard;
+            other.votes() && (same_shard || other.former_primary == Some(key))
+        });
+        let heir = heirs.max_by_key(|heir| heir.config_epoch);
+        Some(heir.filter(|_| node.slots.is_empty()).unwrap_or(node))
+    }
+
+    /// Claims slots that this shard has taken, under the highest epoch.
+    pub fn take_slots(&mut self, now: Now, slots: &SlotSet) {
+        let me = self.nodes.my_key();
+        for slot in slots.iter() {
+            self.nodes.assign(slot, Some(me));
+        }
+        self.bump_epoch();
+        let version = self.touch(true);
+        self.defer(version, Deferred::Pong);
+        self.todo.update_state = true;
+        self.settle(now);
+    }
+
+    /// Whether a node's claim must not make us its replica although it has left us no slot: we have just taken the
+    /// slots from its shard, or have not loaded the ledger that would say so, and our data is the only valid one.
+    pub(super) fn may_have_taken(&self, lost: &[u16]) -> bool {
+        self.view.is_loading || lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
+    }
+
+    /// A former replica of our shard has claimed its first slots, which were ours.
+    pub(super) fn note_replacement(&mut self, by: NodeKey, slots: &[u16]) {
+        if !slots.iter().any(|s| {
+            self.moves
+                .ledger
+                .of_slot(*s)
+                .is_some_and(|r| r.stage == Stage::Offered)
+        }) {
+            self.moves.replaced_by = Some(by);
+        }
+    }
+
+    /// Follows a node that has replaced our shard's primary without knowing of the slots that it had just taken. It
+    /// claims them, too, when it has the shard's data.
+    pub(super) fn follow_replacement(&mut self) {
+        if self.view.is_loading {
+            return;
+        }
+        let successor = self.moves.replaced_by.take();
+        let Some(successor) = successor.filter(|key| self.nodes.get(*key).is_some_and(Node::votes))
+        else {
+            return;
+        };
+        let me = self.nodes.my_key();
+        let rest = self.shard_slots();
+        let only_taken = !rest.is_empty() && rest.iter().all(|s| self.moves.ledger.has_taken(s));
+        if only_taken && self.nodes.primary_of(me) != Some(successor) {
+            let id = self.nodes.node(successor).id;
+            let text =
+                format!("Configuration change detected. Reconfiguring myself as a replica of {id}");
+            self.log(LogLevel::Warning, text);
+            self.nodes.unassign_all(me);
+            self.set_primary(successor);
+        }
+    }
+}

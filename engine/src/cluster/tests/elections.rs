@@ -1,0 +1,122 @@
+//! How soon elections end, trials before them, and elections by a shard's own nodes.
+
+use super::world::{TIMEOUT, World};
+use super::*;
+use alloc::vec::Vec;
+
+#[test]
+fn a_primary_is_replaced_within_a_second_of_the_timeout() {
+    for is_silent in [false, true] {
+        let time = |seed| {
+            let mut world = World::formed(3, seed);
+            world.until(10_000, "the cluster is up", World::settled);
+            world.run(TIMEOUT + seed * 70);
+            match is_silent {
+                true => world.partition(&[0]),
+                false => world.crash(0),
+            }
+            world.until(3 * TIMEOUT, "it is replaced", |w| {
+                assert!(!(w.writable(0, 0) && w.writable(3, 0)), "two primaries");
+                w.writable(3, 0)
+            })
+        };
+        let mut times: Vec<u64> = (0..5).map(time).collect();
+        times.sort_unstable();
+        assert!(times[2] <= TIMEOUT + 1000, "{times:?}");
+    }
+}
+
+#[test]
+fn several_primaries_are_replaced_at_once() {
+    let mut world = World::formed(9, 7);
+    world.until(10_000, "the cluster is up", World::settled);
+    (0..4).for_each(|host| world.crash(host));
+    world.until(TIMEOUT + 1000, "all four are replaced", |w| {
+        (0..4).all(|lost| w.writable(9 + lost, (lost * 16384 / 9) as u16))
+    });
+}
+
+#[test]
+fn a_replica_that_cannot_win_takes_no_epoch() {
+    let mut world = World::new(6, 52);
+    world.create(3);
+    let epochs = world.c(1).epochs();
+    world.cut_one_way(2, 3);
+    world.crash(0);
+    world.run(5 * TIMEOUT);
+    assert!(world.logged(3, "Start of election delayed"));
+    assert_eq!(world.c(1).epochs(), epochs);
+    world.heal();
+    world.until(TIMEOUT, "it wins at once", |w| w.writable(3, 0));
+}
+
+/// Three primaries with two replicas each, which do not migrate.
+fn three_by_three(shard_failover: bool) -> World {
+    let mut world = World::new(9, 8);
+    for host in 0..9 {
+        world.configure(host, |settings| {
+            (settings.shard_failover, settings.migration_barrier) = (shard_failover, 9);
+        });
+    }
+    world.create(3);
+    world
+}
+
+#[test]
+fn shards_replace_their_primaries_when_no_majority_of_them_is_left() {
+    for shard_failover in [false, true] {
+        let mut world = three_by_three(shard_failover);
+        (0..3).for_each(|host| world.crash(host));
+        world.run(4 * TIMEOUT);
+        let primaries: Vec<usize> = (3..9)
+            .filter(|host| world.is_primary(*host))
+            .map(|host| host % 3)
+            .collect();
+        assert_eq!(primaries.len(), if shard_failover { 3 } else { 0 });
+        assert_eq!(world.settled(), shard_failover, "{}", world.log_text());
+    }
+}
+
+/// The primary still reaches the other primaries, so only the lease from its shard stops it.
+#[test]
+fn a_primary_stops_before_its_replicas_replace_it() {
+    let mut world = three_by_three(true);
+    world.partition(&[3, 6]);
+    world.until(3 * TIMEOUT, "one of them is promoted", |w| {
+        let is_replaced = w.is_primary(3) || w.is_primary(6);
+        assert!(!(is_replaced && w.writable(0, 0)), "writes would be lost");
+        is_replaced
+    });
+    world.heal();
+    world.until(6 * TIMEOUT, "all agree", World::settled);
+    assert!(!world.is_primary(0));
+}
+
+#[test]
+fn one_replica_of_two_is_no_majority() {
+    let mut world = three_by_three(true);
+    world.partition(&[3]);
+    world.run(5 * TIMEOUT);
+    assert!(!world.is_primary(3) && world.writable(0, 0));
+}
+
+#[test]
+fn a_failover_is_published_with_its_causes() {
+    let mut world = World::new(6, 9);
+    world.create(3);
+    let [old, new] = [0, 3].map(|host| world.id(host));
+    world.hosts[1].decisions.clear();
+    world.crash(0);
+    world.run(2 * TIMEOUT);
+    let event = |decision: &Decision| match decision {
+        Decision::Event { channel, message } => Some(alloc::format!("{channel} {message}")),
+        _ => None,
+    };
+    let events: Vec<String> = world.hosts[1].decisions.iter().filter_map(event).collect();
+    let expected = [
+        alloc::format!("__cluster__:nodes failed {old} 10.0.0.0:6379"),
+        alloc::format!("__cluster__:failover {old} {new} 7"),
+        alloc::format!("__cluster__:slots {old} {new} 0-5460"),
+    ];
+    assert_eq!(events, expected);
+}

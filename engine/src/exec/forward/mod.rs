@@ -1,0 +1,174 @@
+//! `cluster-forward`: a command on keys of other nodes is sent there, and their reply is passed on to the client.
+//!
+//! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
+//! parts for one node on one connection (`pool`), and again in the next round if that node redirects or cannot serve
+//! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
+
+mod cursors;
+mod plan;
+mod pool;
+mod request;
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use super::execute;
+use super::parts::Parts;
+use super::table::Command;
+use crate::client::{Blocked, Session, alert};
+use crate::data::error::CommandError;
+use crate::face::{ConnId, Now};
+pub(crate) use plan::{is_for_all_shards, is_possible, not_in_transaction};
+use pool::{Lease, Pool};
+use request::Request;
+
+/// How often requests are looked at that wait for time, in microseconds.
+const PERIOD_US: u64 = 10_000;
+
+/// All forwarded commands.
+#[derive(Default)]
+pub struct Forwarding {
+    /// By the client's connection.
+    requests: BTreeMap<ConnId, Request>,
+    /// Clients whose requests have yet to be sent.
+    new: Vec<ConnId>,
+    /// The client for which each connection to a node works.
+    owners: BTreeMap<ConnId, ConnId>,
+    /// Clients that watch keys on other nodes.
+    watches: BTreeMap<ConnId, Watch>,
+    pool: Pool,
+    cursors: cursors::Cursors,
+    /// When requests are next looked at, in monotonic microseconds.
+    next_us: u64,
+    /// Some request waits for its next round.
+    has_retries: bool,
+    /// Commands that were forwarded, and rounds after the first.
+    pub(crate) commands: u64,
+    pub(crate) retries: u64,
+}
+
+/// Keys that a client watches on another node.
+struct Watch {
+    slot: u16,
+    /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
+    lease: Option<Lease>,
+}
+
+impl Forwarding {
+    /// Whether a client watches keys on another node.
+    pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
+        self.watches.contains_key(&conn)
+    }
+
+    /// When [`advance`] is due, if that is before the cluster's timer.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.has_retries.then_some(self.next_us)
+    }
+}
+
+/// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
+/// cache, which other nodes would not invalidate.
+#[inline]
+pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
+    session.forwards.unwrap_or(parts.config.cluster_forward)
+        && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
+        && session.tracking.is_none()
+}
+
+/// Forwards a command, and blocks its session until the reply is there.
+///
+/// # Errors
+/// It cannot be forwarded.
+#[cold]
+pub(crate) fn begin(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    args: &[&[u8]],
+) -> Result<(), CommandError> {
+    let plan = plan::of(parts, session, command, args)?;
+    let watch = match command.name {
+        "exec" | "watch" => parts.forwarding.watches.remove(&session.conn),
+        _ => None,
+    };
+    if command.name == "exec" {
+        execute::discard(parts, session);
+    }
+    session.has_forwarded_writes |= plan.writes;
+    let request = Request::new(parts, session, now, plan, watch);
+    session.blocked = Some(Box::new(Blocked::Forwarded));
+    let forwarding = &mut parts.forwarding;
+    forwarding.commands += 1;
+    forwarding.requests.insert(session.conn, request);
+    forwarding.new.push(session.conn);
+    Ok(())
+}
+
+/// A client's keys on another node are watched no more.
+#[inline]
+pub(crate) fn unwatch(parts: &mut Parts, conn: ConnId) {
+    if !parts.forwarding.watches.is_empty()
+        && let Some(lease) = parts
+            .forwarding
+            .watches
+            .remove(&conn)
+            .and_then(|watch| watch.lease)
+    {
+        parts.calls.close(lease.call);
+    }
+}
+
+/// A client has left. Its connections to other nodes are closed, which ends a command that blocks there.
+pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
+    if let Some(request) = parts.forwarding.requests.remove(&conn) {
+        request.abandon(parts);
+    }
+}
+
+/// Sends new requests, and handles what these connections have received.
+pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
+    let forwarding = &mut parts.forwarding;
+    let mut clients = core::mem::take(&mut forwarding.new);
+    clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
+    forwarding.pool.drop_ended(&mut parts.calls, woken);
+    if now.mono_us >= forwarding.next_us {
+        forwarding.pool.drop_idle(&mut parts.calls, now);
+        forwarding.next_us = now.mono_us + PERIOD_US * 10;
+        forwarding.has_retries = false;
+        clients = forwarding.requests.keys().copied().collect();
+    }
+    for conn in clients {
+        let Some(mut request) = parts.forwarding.requests.remove(&conn) else {
+            continue;
+        };
+        if let Some(reply) = request.advance(parts, now, conn) {
+            request.abandon(parts);
+            answer(parts, conn, &reply);
+            continue;
+        }
+        let forwarding = &mut parts.forwarding;
+        if request.waits_for_retry() {
+            forwarding.has_retries = true;
+            forwarding.next_us = forwarding.next_us.min(now.mono_us + PERIOD_US);
+        }
+        forwarding.requests.insert(conn, request);
+    }
+}
+
+fn answer(parts: &mut Parts, conn: ConnId, reply: &bytes::Bytes) {
+    let Some(mut session) = parts.sessions.clients.take(conn) else {
+        return;
+    };
+    let start = session.out.position();
+    match reply.len() {
+        ..4096 => session.out.raw(reply),
+        _ => session.out.shared(reply.clone()),
+    }
+    session.blocked = None;
+    execute::finish_refusal(parts, &mut session, start);
+    parts.sessions.clients.put(session);
+    parts.sessions.clients.queue_output(conn);
+    parts.sessions.clients.resume(conn);
+}

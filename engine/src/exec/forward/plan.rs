@@ -1,0 +1,342 @@
+//! How a command is divided among the nodes, and how their replies become one.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use crate::client::{Multi, Session};
+use crate::cluster::node::NodeId;
+use crate::cluster::slot_of;
+use crate::data::error::CommandError;
+use crate::exec::parts::Parts;
+use crate::exec::redirect::CROSS_SLOT;
+use crate::exec::table::{Command, category, flag};
+use crate::resp::{RawReply, write_command, write_word};
+use crate::script;
+
+/// Who has to execute a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Target {
+    /// The owner of a slot.
+    Slot(u16),
+    /// This primary, or its successor.
+    Shard(NodeId),
+}
+
+/// Commands for one node, of which the last one has the reply.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub target: Target,
+    pub commands: Bytes,
+    pub count: usize,
+    /// What to send instead if the node lacks a script.
+    pub with_script: Option<Bytes>,
+}
+
+/// How the replies of the parts become the client's.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Merge {
+    /// There is one, or all are the same.
+    Same,
+    Sum,
+    Concatenate,
+    /// Each is an array, whose elements belong at these positions.
+    Gather(Vec<Vec<usize>>),
+    /// It is CLUSTERSCAN's, for a SCAN.
+    Scan,
+    /// It is WATCH's: the connection is kept for the transaction.
+    Watch,
+    /// The transaction fails without being sent, since a watched key has moved.
+    Abort,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Plan {
+    pub parts: Vec<Part>,
+    pub merge: Merge,
+    /// It must not be executed twice.
+    pub writes: bool,
+    /// Its reply may take any time.
+    pub blocks: bool,
+}
+
+/// Whether a command without keys concerns those of all shards.
+pub(crate) fn is_for_all_shards(command: &Command) -> bool {
+    matches!(
+        command.name,
+        "keys" | "dbsize" | "flushall" | "flushdb" | "scan"
+    )
+}
+
+/// For a command that can be divided by its keys: the words for each key, and how replies are merged.
+fn division(command: &Command) -> Option<(usize, Merge)> {
+    match command.name {
+        "mget" => Some((1, Merge::Gather(Vec::new()))),
+        "mset" => Some((2, Merge::Same)),
+        "del" | "unlink" | "exists" | "touch" => Some((1, Merge::Sum)),
+        _ => None,
+    }
+}
+
+/// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
+pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
+    !is_bound_here(command) && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
+}
+
+/// Whether a command with keys acts on its connection, or on the node that gets it.
+fn is_bound_here(command: &Command) -> bool {
+    matches!(
+        command.name,
+        "ssubscribe" | "sunsubscribe" | "migrate" | "restore-asking"
+    )
+}
+
+fn first_slot<'a>(
+    command: &Command,
+    words: usize,
+    word: impl Fn(usize) -> &'a [u8],
+) -> Option<u16> {
+    let mut slot = None;
+    // (With contradictory arguments it has no keys.)
+    let _ = command.each_key(words, &word, |i, _| {
+        slot = slot.or_else(|| Some(slot_of(word(i))))
+    });
+    slot
+}
+
+fn part(target: Target, words: &[&[u8]]) -> Part {
+    let mut commands = Vec::new();
+    write_command(&mut commands, words);
+    Part {
+        target,
+        commands: commands.into(),
+        count: 1,
+        with_script: None,
+    }
+}
+
+/// The plan for a client's command.
+pub(super) fn of(
+    parts: &Parts,
+    session: &Session,
+    command: &'static Command,
+    args: &[&[u8]],
+) -> Result<Plan, CommandError> {
+    let mut plan = Plan {
+        parts: Vec::new(),
+        merge: Merge::Same,
+        writes: command.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0,
+        blocks: command.flags & flag::BLOCKING != 0,
+    };
+    let watched = parts
+        .forwarding
+        .watches
+        .get(&session.conn)
+        .map(|watch| watch.slot);
+    let slot = first_slot(command, args.len(), |i| args[i]);
+    match (command.name, division(command)) {
+        ("exec", _) => {
+            let multi = session
+                .multi
+                .as_deref()
+                .expect("it was checked as a transaction");
+            let (part, slot) = transaction(parts, multi, watched)?;
+            if session.watched.iter().any(|key| slot_of(&key.key) != slot) {
+                return Err(CROSS_SLOT);
+            }
+            plan.writes = multi.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0;
+            match session.watched.is_empty() {
+                true => plan.parts.push(part),
+                false => plan.merge = Merge::Abort,
+            }
+        }
+        ("scan", _) => {
+            let number = core::str::from_utf8(args[1])
+                .ok()
+                .and_then(|text| text.parse().ok());
+            let cursor = number.and_then(|number| parts.forwarding.cursors.text(number));
+            let cursor = cursor.ok_or(CommandError::fixed("ERR invalid cursor"))?;
+            let words = [&[&b"CLUSTERSCAN"[..], &cursor], &args[2..]].concat();
+            plan.parts
+                .push(part(Target::Slot(slot_of(&cursor)), &words));
+            plan.merge = Merge::Scan;
+        }
+        (name, _) if is_for_all_shards(command) => {
+            let shards = parts
+                .in_cluster()
+                .nodes()
+                .by_name()
+                .filter(|node| node.votes());
+            plan.parts = shards
+                .map(|node| part(Target::Shard(node.id), args))
+                .collect();
+            if plan.parts.is_empty() {
+                return Err(CommandError::fixed("CLUSTERDOWN The cluster is down"));
+            }
+            plan.merge = match name {
+                "keys" => Merge::Concatenate,
+                "dbsize" => Merge::Sum,
+                _ => Merge::Same,
+            };
+        }
+        (_, Some((step, merge))) => {
+            if !(args.len() - 1).is_multiple_of(step) {
+                return Err(crate::exec::execute::wrong_arity(command));
+            }
+            (plan.parts, plan.merge) = divide(args, step, merge);
+        }
+        (name, None) => {
+            let slot = slot.ok_or(CommandError::SYNTAX)?;
+            if name == "watch" && watched.is_some_and(|watched| watched != slot) {
+                return Err(CROSS_SLOT);
+            }
+            let mut only = part(Target::Slot(slot), args);
+            only.with_script = with_script(parts, command, args).map(Bytes::from);
+            plan.parts.push(only);
+            plan.merge = if name == "watch" {
+                Merge::Watch
+            } else {
+                Merge::Same
+            };
+        }
+    }
+    Ok(plan)
+}
+
+/// One command for each slot.
+fn divide(args: &[&[u8]], step: usize, mut merge: Merge) -> (Vec<Part>, Merge) {
+    let mut by_slot: BTreeMap<u16, (Vec<&[u8]>, Vec<usize>)> = BTreeMap::new();
+    for (position, words) in args[1..].chunks(step).enumerate() {
+        let (command, positions) =
+            (by_slot.entry(slot_of(words[0]))).or_insert_with(|| (vec![args[0]], Vec::new()));
+        command.extend(words);
+        positions.push(position);
+    }
+    let parts = by_slot
+        .iter()
+        .map(|(slot, (words, _))| part(Target::Slot(*slot), words))
+        .collect();
+    if let Merge::Gather(all) = &mut merge {
+        all.extend(by_slot.into_values().map(|(_, positions)| positions));
+    }
+    (parts, merge)
+}
+
+/// An EVALSHA as EVAL, if this node has the script: the client has loaded it only here.
+fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
+    let name: &[u8] = match command.name {
+        "evalsha" => b"EVAL",
+        "evalsha_ro" => b"EVAL_RO",
+        _ => return None,
+    };
+    let script = parts.scripts.cache.get(&script::sha_of(args[1])?)?;
+    let mut bytes = Vec::new();
+    write_command(&mut bytes, &[&[name, &script.body], &args[2..]].concat());
+    Some(bytes)
+}
+
+/// The error for a command that does not mean the same on the one node that executes a transaction.
+pub(crate) fn not_in_transaction(command: &Command) -> CommandError {
+    let name = command.name;
+    CommandError::text(format!(
+        "ERR A transaction with '{name}' cannot be forwarded"
+    ))
+}
+
+/// A whole transaction, with its slot. `watched`: that of the keys which the client watches on another node.
+fn transaction(
+    parts: &Parts,
+    multi: &Multi,
+    watched: Option<u16>,
+) -> Result<(Part, u16), CommandError> {
+    let (mut commands, mut slot) = (Vec::new(), None);
+    write_command(&mut commands, &[b"MULTI"]);
+    for queued in &multi.queue {
+        let command = parts.index.all()[usize::from(queued.number)];
+        let words: Vec<&[u8]> = queued
+            .args
+            .iter()
+            .map(|arg| arg.of(&queued.request))
+            .collect();
+        let own = first_slot(command, words.len(), |i| words[i]);
+        let works_anywhere = matches!(
+            command.name,
+            "ping" | "echo" | "time" | "publish" | "unwatch"
+        ) || command.categories & category::SCRIPTING != 0
+            && !command.name.contains('|');
+        if own.is_none() && !works_anywhere || is_bound_here(command) {
+            return Err(not_in_transaction(command));
+        }
+        slot = slot.or(own);
+        // (A failure inside of the transaction could not be made good.)
+        commands.extend(
+            with_script(parts, command, &words)
+                .as_deref()
+                .unwrap_or(&queued.request),
+        );
+    }
+    write_command(&mut commands, &[b"EXEC"]);
+    let slot = slot
+        .or(watched)
+        .filter(|slot| watched.is_none_or(|watched| watched == *slot));
+    let slot = slot.ok_or(CROSS_SLOT)?;
+    let part = Part {
+        target: Target::Slot(slot),
+        commands: commands.into(),
+        count: multi.queue.len() + 2,
+        with_script: None,
+    };
+    Ok((part, slot))
+}
+
+/// The reply of a transaction whose watched keys have changed.
+pub(super) fn aborted(resp3: bool) -> Bytes {
+    Bytes::from_static(if resp3 { b"_\r\n" } else { b"*-1\r\n" })
+}
+
+fn array(elements: &[&[u8]]) -> Vec<u8> {
+    let mut reply = format!("*{}\r\n", elements.len()).into_bytes();
+    elements
+        .iter()
+        .for_each(|element| reply.extend_from_slice(element));
+    reply
+}
+
+/// The client's reply; `None` if those of the nodes are not what they should be.
+pub(super) fn merge(parts: &mut Parts, merge: &Merge, replies: &[Bytes]) -> Option<Bytes> {
+    let raw = || replies.iter().map(|reply| RawReply(reply));
+    if let Some(error) = raw().position(|reply| reply.error().is_some()) {
+        return Some(replies[error].clone());
+    }
+    Some(Bytes::from(match merge {
+        Merge::Same | Merge::Watch | Merge::Abort => return replies.first().cloned(),
+        Merge::Sum => {
+            let sum = raw().try_fold(0i64, |sum, reply| sum.checked_add(reply.integer()?))?;
+            format!(":{sum}\r\n").into_bytes()
+        }
+        Merge::Concatenate => {
+            let elements = raw().flat_map(RawReply::elements).map(|element| element.0);
+            array(&elements.collect::<Vec<_>>())
+        }
+        Merge::Gather(positions) => {
+            let mut all: Vec<&[u8]> = vec![&[]; positions.iter().map(Vec::len).sum()];
+            for (reply, positions) in raw().zip(positions) {
+                let elements = Some(reply.elements()).filter(|e| e.len() == positions.len())?;
+                (elements.iter().zip(positions)).for_each(|(element, at)| all[*at] = element.0);
+            }
+            array(&all)
+        }
+        Merge::Scan => {
+            let [cursor, keys] = raw().next()?.elements()[..] else {
+                return None;
+            };
+            let word = parts.keyspace.random.word();
+            let number = parts.forwarding.cursors.number(cursor.text()?, word);
+            let mut cursor = Vec::new();
+            write_word(&mut cursor, format!("{number}").as_bytes());
+            array(&[&cursor, keys.0])
+        }
+    }))
+}

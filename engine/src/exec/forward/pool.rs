@@ -1,0 +1,112 @@
+//! The connections for forwarded commands. Each serves one request at a time, so none waits behind another's.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+
+use crate::client::{Session, alert};
+use crate::exec::calls::{Calls, Greeting, Peer};
+use crate::exec::parts::Parts;
+use crate::face::{ConnId, Now};
+
+/// A connection that was not used for so many microseconds is closed.
+const IDLE_US: u64 = 30_000_000;
+
+/// What a connection has in common with the client that it works for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Identity {
+    /// The user, if that has not all rights.
+    user: Option<Box<[u8]>>,
+    db: usize,
+    pub resp3: bool,
+}
+
+impl Identity {
+    pub fn of(parts: &Parts, session: &Session) -> Identity {
+        Identity {
+            user: (session.is(alert::LIMITED)).then(|| parts.acl.name(session.user).into()),
+            db: session.db,
+            resp3: session.out.resp3,
+        }
+    }
+
+    fn greeting(&self, parts: &Parts) -> Greeting {
+        let mut greeting = Greeting::of_node(&parts.config);
+        greeting.propose(&[b"CLIENT", b"FORWARD", b"OFF"]);
+        if self.resp3 {
+            greeting.demand(&[b"HELLO", b"3"]);
+        }
+        if self.db != 0 {
+            greeting.demand(&[b"SELECT", self.db.to_string().as_bytes()]);
+        }
+        if let Some(user) = &self.user {
+            greeting.demand(&[b"CLUSTER", b"PEER", b"USER", user]);
+        }
+        greeting
+    }
+}
+
+/// A connection that is in use.
+#[derive(Debug)]
+pub(super) struct Lease {
+    pub call: ConnId,
+    pub peer: Peer,
+    identity: Identity,
+}
+
+/// The connections that are not.
+#[derive(Debug, Default)]
+pub(super) struct Pool {
+    /// With since when, in monotonic microseconds; the latest last.
+    idle: BTreeMap<(Peer, Identity), Vec<(ConnId, u64)>>,
+}
+
+impl Pool {
+    /// Keeps a connection whose replies have all been read.
+    pub fn give_back(&mut self, lease: Lease, now: Now) {
+        let idle = self.idle.entry((lease.peer, lease.identity)).or_default();
+        idle.push((lease.call, now.mono_us));
+    }
+
+    /// Closes those of these connections that are idle and have ended.
+    pub fn drop_ended(&mut self, calls: &mut Calls, woken: &[ConnId]) {
+        let ended: Vec<ConnId> = woken
+            .iter()
+            .copied()
+            .filter(|call| calls.has_ended(*call))
+            .collect();
+        if !ended.is_empty() {
+            self.drop_where(calls, |call, _| ended.contains(&call));
+        }
+    }
+
+    /// Closes the connections that have been idle for long.
+    pub fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
+        self.drop_where(calls, |_, since_us| now.mono_us - since_us > IDLE_US);
+    }
+
+    fn drop_where(&mut self, calls: &mut Calls, is_meant: impl Fn(ConnId, u64) -> bool) {
+        self.idle.retain(|_, idle| {
+            let meant = idle.extract_if(.., |(call, since_us)| is_meant(*call, *since_us));
+            meant.for_each(|(call, _)| calls.close(call));
+            !idle.is_empty()
+        });
+    }
+}
+
+/// An idle connection, or a new one.
+pub(super) fn lease(parts: &mut Parts, peer: Peer, identity: &Identity) -> Lease {
+    let key = (peer, identity.clone());
+    let idle = parts.forwarding.pool.idle.get_mut(&key).and_then(Vec::pop);
+    let (peer, identity) = key;
+    let call = match idle {
+        Some((call, _)) => call,
+        None => parts.calls.open(peer.clone(), identity.greeting(parts)),
+    };
+    Lease {
+        call,
+        peer,
+        identity,
+    }
+}

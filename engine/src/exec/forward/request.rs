@@ -1,0 +1,373 @@
+//! One forwarded command: sends its parts in rounds, until each has its reply or the time is up.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use super::Watch;
+use super::plan::{self, Merge, Part, Plan, Target};
+use super::pool::{self, Identity, Lease};
+use crate::client::Session;
+use crate::cluster::node::{Node, NodeId};
+use crate::cluster::{ClientSide, Cluster};
+use crate::exec::calls::{Ended, Peer};
+use crate::exec::parts::Parts;
+use crate::face::{ConnId, Now};
+use crate::resp::RawReply;
+
+/// So many redirections are followed at once. Then the nodes are given time to agree.
+const QUICK_ROUNDS: u32 = 3;
+
+/// Microseconds between later rounds.
+const RETRY_US: u64 = 10_000;
+
+/// Errors after which the command has not been executed, and may be a little later or elsewhere.
+const PASSING: [&[u8]; 6] = [
+    b"MOVED ",
+    b"ASK ",
+    b"TRYAGAIN ",
+    b"CLUSTERDOWN ",
+    b"LOADING ",
+    b"READONLY ",
+];
+
+const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
+
+pub(super) struct Request {
+    states: Vec<State>,
+    merge: Merge,
+    writes: bool,
+    blocks: bool,
+    identity: Identity,
+    /// The connections of this round.
+    legs: Vec<Leg>,
+    rounds: u32,
+    /// When the next round may begin, and when the client gets an error (monotonic microseconds).
+    next_us: u64,
+    deadline_us: u64,
+    /// The connection on which the client has watched keys, until it is used.
+    watch: Option<Lease>,
+    /// The command depends on that connection.
+    is_watched: bool,
+    /// Why the last round has not been enough.
+    obstacle: String,
+}
+
+/// A part, and how far it has got.
+struct State {
+    part: Part,
+    /// Where it was redirected to, and whether by ASK.
+    redirect: Option<(NodeId, bool)>,
+    reply: Option<Bytes>,
+}
+
+/// The parts that were sent to one node.
+struct Leg {
+    lease: Lease,
+    node: NodeId,
+    /// Each part with the number of replies that it still lacks.
+    waiting: VecDeque<(usize, usize)>,
+    /// An error that the first of these parts has got before its last reply.
+    early_error: Option<Bytes>,
+}
+
+fn error(text: &str) -> Bytes {
+    format!("-{}\r\n", crate::resp::one_line(text)).into()
+}
+
+impl Request {
+    pub fn new(
+        parts: &Parts,
+        session: &Session,
+        now: Now,
+        plan: Plan,
+        watch: Option<Watch>,
+    ) -> Request {
+        let state = |part| State {
+            part,
+            redirect: None,
+            reply: None,
+        };
+        Request {
+            states: plan.parts.into_iter().map(state).collect(),
+            merge: plan.merge,
+            writes: plan.writes,
+            blocks: plan.blocks,
+            identity: Identity::of(parts, session),
+            legs: Vec::new(),
+            rounds: 0,
+            next_us: 0,
+            deadline_us: deadline_us(parts, now),
+            is_watched: watch.is_some(),
+            watch: watch.and_then(|watch| watch.lease),
+            obstacle: String::new(),
+        }
+    }
+
+    pub fn waits_for_retry(&self) -> bool {
+        self.legs.is_empty()
+    }
+
+    /// Closes its connections.
+    pub fn abandon(self, parts: &mut Parts) {
+        let leases = self.legs.into_iter().map(|leg| leg.lease);
+        for lease in leases.chain(self.watch) {
+            parts.forwarding.owners.remove(&lease.call);
+            parts.calls.close(lease.call);
+        }
+    }
+
+    /// Does what can be done now; returns the client's reply in the end.
+    pub fn advance(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
+        if self.merge == Merge::Abort {
+            return Some(plan::aborted(self.identity.resp3));
+        }
+        for mut leg in core::mem::take(&mut self.legs) {
+            let result = self.read(parts, now, &mut leg);
+            if result.is_ok() && !leg.waiting.is_empty() {
+                self.legs.push(leg);
+                continue;
+            }
+            parts.forwarding.owners.remove(&leg.lease.call);
+            match result {
+                Ok(()) => self.release(parts, now, client, leg.lease),
+                Err(ended) => {
+                    parts.calls.close(leg.lease.call);
+                    if let Some(reply) = self.on_ended(now, &leg, ended) {
+                        return Some(reply);
+                    }
+                }
+            }
+        }
+        if !self.legs.is_empty() {
+            return None;
+        }
+        let replies = self.states.iter().map(|state| state.reply.clone());
+        if let Some(replies) = replies.collect::<Option<Vec<Bytes>>>() {
+            let reply = plan::merge(parts, &self.merge, &replies);
+            return Some(reply.unwrap_or_else(|| error("ERR A node's reply is not valid")));
+        }
+        if self.is_watched && self.rounds > 0 {
+            return Some(self.lose_watch(parts, client));
+        }
+        if now.mono_us >= self.deadline_us {
+            let why = &self.obstacle;
+            return Some(error(&format!(
+                "CLUSTERDOWN No node has taken the command in time: {why}"
+            )));
+        }
+        if now.mono_us >= self.next_us {
+            self.send_round(parts, now, client);
+        }
+        (self.is_watched && self.legs.is_empty()).then(|| self.lose_watch(parts, client))
+    }
+
+    /// The keys that the client has watched are elsewhere now, or their node is gone: its transaction must fail.
+    fn lose_watch(&mut self, parts: &mut Parts, client: ConnId) -> Bytes {
+        let (Merge::Watch, Target::Slot(slot)) = (&self.merge, self.states[0].part.target) else {
+            return plan::aborted(self.identity.resp3);
+        };
+        parts
+            .forwarding
+            .watches
+            .insert(client, Watch { slot, lease: None });
+        Bytes::from_static(b"+OK\r\n")
+    }
+
+    /// A connection has all its replies.
+    fn release(&mut self, parts: &mut Parts, now: Now, client: ConnId, lease: Lease) {
+        let state = &self.states[0];
+        let is_ok = state
+            .reply
+            .as_ref()
+            .is_some_and(|reply| RawReply(reply).error().is_none());
+        match (&self.merge, state.part.target) {
+            (Merge::Watch, Target::Slot(slot))
+                if is_ok || self.is_watched && state.reply.is_some() =>
+            {
+                let lease = Some(lease);
+                parts
+                    .forwarding
+                    .watches
+                    .insert(client, Watch { slot, lease });
+            }
+            // (After an error it may still watch keys.)
+            _ if self.is_watched && !is_ok || parts.calls.has_ended(lease.call) => {
+                parts.calls.close(lease.call)
+            }
+            _ => parts.forwarding.pool.give_back(lease, now),
+        }
+    }
+
+    fn send_round(&mut self, parts: &mut Parts, now: Now, client: ConnId) {
+        parts.forwarding.retries += u64::from(self.rounds > 0);
+        self.rounds += 1;
+        self.next_us = now.mono_us + RETRY_US;
+        let mut by_node: BTreeMap<(NodeId, Peer), Vec<usize>> = BTreeMap::new();
+        for (index, state) in self
+            .states
+            .iter()
+            .enumerate()
+            .filter(|(_, s)| s.reply.is_none())
+        {
+            match destination(parts.in_cluster(), state) {
+                Some(node) => by_node
+                    .entry((node.id, Peer::of(node)))
+                    .or_default()
+                    .push(index),
+                None => self.obstacle = "its keys have no working owner".into(),
+            }
+        }
+        for ((node, peer), indexes) in by_node {
+            let lease = match self
+                .watch
+                .take_if(|lease| lease.peer == peer && !parts.calls.has_ended(lease.call))
+            {
+                Some(lease) => lease,
+                None if self.is_watched => return,
+                None => pool::lease(parts, peer, &self.identity),
+            };
+            let mut waiting = VecDeque::new();
+            for index in indexes {
+                let state = &mut self.states[index];
+                let asks = state.redirect.take().is_some_and(|(_, asks)| asks);
+                if asks {
+                    parts
+                        .calls
+                        .send_encoded(lease.call, Bytes::from_static(ASKING));
+                }
+                parts
+                    .calls
+                    .send_encoded(lease.call, state.part.commands.clone());
+                waiting.push_back((index, state.part.count + usize::from(asks)));
+            }
+            parts.forwarding.owners.insert(lease.call, client);
+            self.legs.push(Leg {
+                lease,
+                node,
+                waiting,
+                early_error: None,
+            });
+        }
+    }
+
+    /// Reads the replies that have arrived on a connection.
+    fn read(&mut self, parts: &mut Parts, now: Now, leg: &mut Leg) -> Result<(), Ended> {
+        while let Some((index, lacking)) = leg.waiting.front_mut() {
+            let Some(reply) = parts.calls.reply(leg.lease.call)? else {
+                return self.check_patience(parts, now, leg);
+            };
+            *lacking -= 1;
+            if *lacking > 0 {
+                let passes = |error: &[u8]| PASSING.iter().any(|code| error.starts_with(code));
+                if RawReply(&reply).error().is_some_and(passes) {
+                    leg.early_error.get_or_insert(reply);
+                }
+                continue;
+            }
+            let index = *index;
+            leg.waiting.pop_front();
+            let reply = leg.early_error.take().unwrap_or(reply);
+            self.on_reply(parts, now, index, reply);
+        }
+        Ok(())
+    }
+
+    /// Gives up on a node that has failed, or does not answer in time.
+    fn check_patience(&mut self, parts: &Parts, now: Now, leg: &Leg) -> Result<(), Ended> {
+        let has_sent = parts.calls.has_sent(leg.lease.call);
+        if self.blocks && has_sent {
+            self.deadline_us = deadline_us(parts, now);
+        }
+        let why = match parts.in_cluster().node_named(leg.node) {
+            Some(node) if node.failed() => "the node has failed",
+            _ if now.mono_us >= self.deadline_us => "the node does not answer",
+            _ => return Ok(()),
+        };
+        Err(if has_sent {
+            Ended::Broken(why.into())
+        } else {
+            Ended::Unreachable(why.into())
+        })
+    }
+
+    fn on_reply(&mut self, parts: &Parts, now: Now, index: usize, reply: Bytes) {
+        let state = &mut self.states[index];
+        let error = RawReply(&reply).error().unwrap_or_default();
+        if error.starts_with(b"NOSCRIPT ")
+            && let Some(commands) = state.part.with_script.take()
+        {
+            (state.part.commands, self.next_us) = (commands, now.mono_us);
+            return;
+        }
+        let reason = error
+            .strip_prefix(b"EXECABORT Transaction discarded because of: ")
+            .unwrap_or(error);
+        // A script may have written something before it came to such an error, or have made it up.
+        let is_of_script = || memchr::memmem::find(reason, b" script: ").is_some();
+        let was_unblocked = self.blocks && reason.starts_with(b"UNBLOCKED force unblock");
+        if !(PASSING.iter().any(|code| reason.starts_with(code)) && !is_of_script()
+            || was_unblocked)
+        {
+            state.reply = Some(reply);
+            return;
+        }
+        self.obstacle = String::from_utf8_lossy(reason).into();
+        state.redirect = redirection(parts.in_cluster(), &self.obstacle);
+        if state.redirect.is_some() && self.rounds <= QUICK_ROUNDS {
+            self.next_us = now.mono_us;
+        }
+    }
+
+    /// A connection has ended before all its replies. Returns the client's reply if there is no way on.
+    fn on_ended(&mut self, now: Now, leg: &Leg, ended: Ended) -> Option<Bytes> {
+        let node = leg.node;
+        match ended {
+            Ended::Refused(why) if !why.starts_with("LOADING ") => Some(error(&format!(
+                "ERR Node {node} refuses forwarded commands: {why}"
+            ))),
+            Ended::Broken(why) if self.writes => Some(error(&format!(
+                "IOERR Node {node} may or may not have executed the command: {why}"
+            ))),
+            ended => {
+                (self.obstacle, self.next_us) = (ended.into(), now.mono_us + RETRY_US);
+                None
+            }
+        }
+    }
+}
+
+fn deadline_us(parts: &Parts, now: Now) -> u64 {
+    now.mono_us + u64::from(parts.config.cluster_forward_timeout) * 1000
+}
+
+/// The node to which a part is to be sent now.
+fn destination<'a>(cluster: &'a Cluster, state: &State) -> Option<&'a Node> {
+    let node = match (state.redirect, state.part.target) {
+        (Some((id, _)), _) => cluster.node_named(id),
+        (None, Target::Slot(slot)) => cluster.nodes().get(cluster.nodes().slots.owner(slot)?),
+        (None, Target::Shard(id)) => cluster.successor_of(id),
+    };
+    node.filter(|node| !node.failed())
+}
+
+/// The node that a MOVED or ASK names, and whether it is an ASK. Only members of the cluster are found.
+fn redirection(cluster: &Cluster, error: &str) -> Option<(NodeId, bool)> {
+    let mut words = error.split(' ');
+    let code = words
+        .next()
+        .filter(|code| matches!(*code, "MOVED" | "ASK"))?;
+    let (host, port) = words.nth(1)?.rsplit_once(':')?;
+    let (port, tls): (u16, bool) = (port.parse().ok()?, cluster.settings().tls_cluster);
+    let is_there = |node: &&Node, ipv6| {
+        let side = ClientSide { plain: !tls, ipv6 };
+        node.port_for(side, tls) == port && [node.ip_for(side), &node.hostname].contains(&host)
+    };
+    let node = cluster
+        .nodes()
+        .by_name()
+        .find(|node| is_there(node, false) || is_there(node, true))?;
+    Some((node.id, code == "ASK"))
+}

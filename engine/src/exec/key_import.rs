@@ -1,0 +1,231 @@
+//! `CLUSTER IMPORT-FROM`: copies the keys of this node's slots from a server that is no member of the cluster.
+//!
+//! It reads them as any client could, with SCAN, DUMP and PTTL, so the other server may be any Redis and is not changed.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use super::calls::{Greeting, Peer};
+use super::evict;
+use super::execute::{self, Request};
+use super::moves::{Caller, must_rest};
+use super::parts::{Parts, Server, condition};
+use crate::client::{Blocked, Session};
+use crate::cluster::{Offer, slot_of};
+use crate::data::error::{CommandError, Outcome};
+use crate::face::{ConnId, LogLevel, Now};
+use crate::resp::{RawReply, is_host, write_command};
+use crate::value::number::parse_i64;
+
+/// How many keys the other server is asked for at a time.
+const COUNT: &[u8] = b"256";
+
+/// An import that runs.
+pub(crate) struct KeyImport {
+    caller: Caller,
+    call: ConnId,
+    session: Box<Session>,
+    replaces: bool,
+    /// The keys whose time to live and value were asked for, the last one first, and then the next SCAN, unless it is
+    /// over.
+    keys: Vec<Vec<u8>>,
+    scans: bool,
+    /// The time to live of the next key, once that is there.
+    ttl_ms: Option<i64>,
+    imported: u64,
+    /// When the server last answered, in monotonic microseconds.
+    heard_us: u64,
+}
+
+/// `CLUSTER IMPORT-FROM host port [DB db] [AUTH password | AUTH2 user password] [REPLACE]`, of Reprise.
+pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let port = parse_i64(args[3]).and_then(|port| u16::try_from(port).ok());
+    let port = port.filter(|port| *port != 0 && !args[2].is_empty() && is_host(args[2]));
+    let port = port.ok_or(CommandError::fixed("ERR Invalid host or port"))?;
+    let (mut greeting, mut db, mut replaces) = (Greeting::default(), None, false);
+    let mut words = &args[4..];
+    while let [word, rest @ ..] = words {
+        words = match (word.to_ascii_lowercase().as_slice(), rest) {
+            (b"replace", _) => {
+                replaces = true;
+                rest
+            }
+            (b"db", [number, rest @ ..]) => {
+                db = Some(*number);
+                rest
+            }
+            (b"auth", [password, rest @ ..]) => {
+                greeting.demand(&[b"AUTH", password]);
+                rest
+            }
+            (b"auth2", [user, password, rest @ ..]) => {
+                greeting.demand(&[b"AUTH", user, password]);
+                rest
+            }
+            _ => return Err(CommandError::SYNTAX),
+        };
+    }
+    if let Some(db) = db {
+        greeting.demand(&[b"SELECT", db]);
+    }
+    let host = String::from_utf8_lossy(args[2]).into_owned();
+    s.parts.log(
+        LogLevel::Notice,
+        format!("Importing the keys of my slots from {host}:{port}"),
+    );
+    let call = s.parts.calls.open(Peer { host, port }, greeting);
+    s.parts.calls.send(call, &[b"SCAN", b"0", b"COUNT", COUNT]);
+    let mut session = Session::trusted(s.now);
+    session.db = s.session.db;
+    s.parts.key_imports.push(KeyImport {
+        caller: Caller::of(s.session),
+        call,
+        session,
+        replaces,
+        keys: Vec::new(),
+        scans: true,
+        ttl_ms: None,
+        imported: 0,
+        heard_us: s.now.mono_us,
+    });
+    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    Ok(())
+}
+
+/// Handles what the servers have sent.
+pub(crate) fn advance(parts: &mut Parts, now: Now) {
+    if must_rest(parts) {
+        return;
+    }
+    for mut import in core::mem::take(&mut parts.key_imports) {
+        let result = import.advance(parts, now);
+        if result.is_ok() && (import.scans || !import.keys.is_empty()) {
+            parts.key_imports.push(import);
+            continue;
+        }
+        parts.calls.close(import.call);
+        let count = import.imported;
+        match result {
+            Ok(()) => {
+                parts.log(LogLevel::Notice, format!("{count} keys were imported"));
+                (import.caller).answer(parts, Ok(format!(":{count}\r\n").as_bytes()));
+            }
+            Err(why) => {
+                let text = format!("The import has stopped after {count} keys: {why}");
+                import.caller.answer(parts, Err(&text));
+                parts.log(LogLevel::Warning, text);
+            }
+        }
+    }
+}
+
+impl KeyImport {
+    fn advance(&mut self, parts: &mut Parts, now: Now) -> Result<(), String> {
+        const INVALID: &str = "the server's reply is not valid";
+        if !self.caller.is_connected(parts) {
+            return Err("its client has left".into());
+        }
+        while self.scans || !self.keys.is_empty() {
+            let Some(reply) = parts.calls.success(self.call)? else {
+                let is_silent = now.mono_us - self.heard_us > parts.patience_us();
+                return if is_silent {
+                    Err("the server does not answer".into())
+                } else {
+                    Ok(())
+                };
+            };
+            self.heard_us = now.mono_us;
+            if self.keys.is_empty() {
+                self.on_scan(parts, &reply).ok_or(INVALID)?;
+            } else if let Some(ttl_ms) = self.ttl_ms.take() {
+                let key = self.keys.pop().unwrap_or_default();
+                // (Otherwise it was deleted meanwhile.)
+                if let Some(payload) = RawReply(&reply)
+                    .text()
+                    .filter(|_| ttl_ms == -1 || ttl_ms > 0)
+                {
+                    self.restore(parts, now, &key, ttl_ms.max(0), payload)?;
+                }
+            } else {
+                self.ttl_ms = Some(RawReply(&reply).integer().ok_or(INVALID)?);
+            }
+        }
+        Ok(())
+    }
+
+    fn on_scan(&mut self, parts: &mut Parts, reply: &Bytes) -> Option<()> {
+        let [cursor, keys] = RawReply(reply).elements()[..] else {
+            return None;
+        };
+        let mut commands = Vec::new();
+        for key in keys.elements() {
+            let key = key.text()?;
+            if parts.in_cluster().shard_slots().contains(slot_of(key)) {
+                write_command(&mut commands, &[b"PTTL", key]);
+                write_command(&mut commands, &[b"DUMP", key]);
+                self.keys.push(key.to_vec());
+            }
+        }
+        self.keys.reverse();
+        self.scans = cursor.text()? != b"0";
+        if self.scans {
+            write_command(&mut commands, &[b"SCAN", cursor.text()?, b"COUNT", COUNT]);
+        }
+        if !commands.is_empty() {
+            parts.calls.send_encoded(self.call, commands.into());
+        }
+        Some(())
+    }
+
+    fn restore(
+        &mut self,
+        parts: &mut Parts,
+        now: Now,
+        key: &[u8],
+        ttl_ms: i64,
+        payload: &[u8],
+    ) -> Result<(), String> {
+        let (cluster, slot) = (parts.in_cluster(), slot_of(key));
+        let is_ours = cluster.nodes().me().slots.contains(slot) && !parts.is(condition::REPLICA);
+        if !is_ours || cluster.is_open(slot) || cluster.offer_of(slot) != Offer::Open {
+            return Err(format!("slot {slot} is moving, or has moved"));
+        }
+        if let Some(gate) = parts.persistence.write_gate() {
+            return Err(gate.message());
+        }
+        if !parts.replication.writes_allowed(now) {
+            return Err("there are not enough replicas".into());
+        }
+        if !evict::make_room(parts, now) {
+            return Err("this node has reached its maxmemory".into());
+        }
+        let ttl = ttl_ms.to_string();
+        let words: [&[u8]; 5] = [b"RESTORE", key, ttl.as_bytes(), payload, b"REPLACE"];
+        let (number, command) = parts.index.find_original(words[0]).expect("a command");
+        let request = Request {
+            args: &words[..4 + usize::from(self.replaces)],
+            raw: None,
+            command: Some((number, command)),
+            first_hash: None,
+        };
+        let store = &parts.keyspace.store;
+        if !self.replaces
+            && store
+                .find(self.session.db, store.hasher().key(key))
+                .is_some()
+        {
+            // (SCAN may name a key twice, so this is no error.)
+            return Ok(());
+        }
+        execute::execute(parts, &mut self.session, now, number, command, &request);
+        let out = &mut self.session.out;
+        let error = out.whole().and_then(|reply| RawReply(reply).error());
+        let error = error.map(|error| format!("{}: {}", key.escape_ascii(), error.escape_ascii()));
+        out.advance(out.pending() as usize);
+        self.imported += u64::from(error.is_none());
+        error.map_or(Ok(()), Err)
+    }
+}

@@ -1,0 +1,347 @@
+//! The source's side of a migration: copies the slots, follows the journal, and tells the target to take them.
+
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use smallvec::SmallVec;
+
+use super::reports::{CANCELLED, Progress};
+use super::{Order, Step, is_primary, is_safe, journal_ledger, note, records, working};
+use crate::cluster::Offer;
+use crate::cluster::ledger::{Record, Stage};
+use crate::cluster::node::NodeId;
+use crate::exec::calls::Peer;
+use crate::exec::execute;
+use crate::exec::parts::Parts;
+use crate::exec::table::{flag, key};
+use crate::face::{ConnId, Now};
+use crate::planted::{self, Bug};
+use crate::resp::{Decoded, Limits, Partial, decode};
+use crate::snapshot::slots::SlotCopy;
+use crate::value::number::parse_i64;
+
+/// Bytes of keys in one batch: either side is busy with it for about a tenth of a millisecond. What clients have written
+/// since the last batch comes on top, so that the copy keeps up with any load.
+const BATCH_BYTES: usize = 8 << 10;
+
+/// The most that clients' writes add to one batch.
+const CHANGES_MAX_BYTES: usize = 8 << 20;
+
+/// How often large values may be copied anew before the migration is given up.
+const LARGE_REPEATS_MAX: u32 = 20;
+
+/// Batches that may be unanswered: the target executes one while the next is written.
+const WINDOW: usize = 2;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Request {
+    Begin,
+    Data,
+    Prepare,
+    Take,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    Beginning,
+    Copying,
+    /// The record `offered` ends at this offset of the journal.
+    Preparing(u64),
+    /// TAKE was sent then, in monotonic microseconds.
+    HandingOver(u64),
+}
+
+pub(super) struct Export {
+    call: ConnId,
+    phase: Phase,
+    unanswered: VecDeque<Request>,
+    /// When the target last answered or nothing was unanswered, and when something was last sent (monotonic
+    /// microseconds).
+    heard_us: u64,
+    sent_us: u64,
+    copy: SlotCopy,
+    /// Up to where the journal was read, and the database that it has selected there.
+    offset: u64,
+    db: usize,
+    /// The store's count of flushes when the copy began.
+    flushes: u64,
+}
+
+impl Export {
+    pub fn begin(parts: &mut Parts, now: Now, order: &Order, target: Peer) -> Export {
+        let mut export = Export {
+            call: parts.call(target),
+            phase: Phase::Beginning,
+            unanswered: VecDeque::new(),
+            heard_us: now.mono_us,
+            sent_us: now.mono_us,
+            copy: SlotCopy::new(order.slots.clone()),
+            offset: 0,
+            db: 0,
+            flushes: 0,
+        };
+        let slots = order.slots.text();
+        let words: [&[u8]; 4] = [
+            b"BEGIN",
+            order.id.as_bytes(),
+            order.source.as_bytes(),
+            slots.as_bytes(),
+        ];
+        export.send(parts, now, Request::Begin, &words);
+        export
+    }
+
+    fn send(&mut self, parts: &mut Parts, now: Now, request: Request, words: &[&[u8]]) {
+        let words = [&[&b"CLUSTER"[..], b"TRANSFER"], words].concat();
+        parts.calls.send(self.call, &words);
+        if self.unanswered.is_empty() {
+            self.heard_us = now.mono_us;
+        }
+        self.unanswered.push_back(request);
+        self.sent_us = now.mono_us;
+    }
+
+    pub fn is_handing_over(&self) -> bool {
+        matches!(self.phase, Phase::HandingOver(_))
+    }
+
+    pub fn needed_from(&self) -> Option<u64> {
+        matches!(self.phase, Phase::Copying | Phase::Preparing(_)).then_some(self.offset)
+    }
+
+    pub fn can_continue(&self, parts: &Parts) -> bool {
+        self.phase == Phase::Copying
+            && self.unanswered.len() < WINDOW
+            && !self.copy.is_complete(&parts.keyspace.store)
+    }
+
+    pub fn advance(
+        &mut self,
+        parts: &mut Parts,
+        now: Now,
+        order: &Order,
+        (is_unwanted, may_copy): (bool, bool),
+    ) -> Result<Step, String> {
+        let heard = self.read_replies(parts, now, order);
+        if let Phase::HandingOver(since_us) = self.phase {
+            if heard.is_ok() && !self.unanswered.is_empty() {
+                return Ok(Step::Running);
+            }
+            let taker = heard.ok().map(|()| order.target);
+            records::hand_over(parts, now, order.id, since_us, taker);
+            return Ok(Step::HandedOver);
+        }
+        heard?;
+        if is_unwanted {
+            return Err(CANCELLED.into());
+        }
+        check_slots(parts, order)?;
+        if self.phase == Phase::Beginning {
+            return Ok(Step::Running);
+        }
+        self.read_journal(parts)?;
+        if may_copy {
+            self.send_changes(parts, now);
+        }
+        if let Some(report) = parts.moves.reports.running(order.id) {
+            report.waiting_bytes = self.copy.waiting_bytes();
+        }
+        if self.copy.is_complete(&parts.keyspace.store) {
+            self.on_complete(parts, now, order);
+        }
+        Ok(Step::Running)
+    }
+
+    fn read_replies(&mut self, parts: &mut Parts, now: Now, order: &Order) -> Result<(), String> {
+        while !self.unanswered.is_empty() && parts.calls.success(self.call)?.is_some() {
+            self.heard_us = now.mono_us;
+            if self.unanswered.pop_front() == Some(Request::Begin) {
+                let keyspace = &mut parts.keyspace;
+                keyspace.effects.wanted = !parts.replication.following();
+                self.offset = keyspace.journal.end();
+                self.db = keyspace.journal.db().unwrap_or(0) as usize;
+                (self.phase, self.flushes) = (Phase::Copying, keyspace.store.flushes());
+            }
+            let progress = match self.phase {
+                Phase::Beginning | Phase::Copying => Progress::Copying,
+                Phase::Preparing(_) => Progress::Preparing,
+                Phase::HandingOver(_) => Progress::HandingOver,
+            };
+            note(parts, now, order.id, progress);
+        }
+        if !self.unanswered.is_empty() && now.mono_us - self.heard_us > parts.patience_us() {
+            return Err("the target does not answer".into());
+        }
+        Ok(())
+    }
+
+    /// Passes the journal's new commands to the copy.
+    fn read_journal(&mut self, parts: &mut Parts) -> Result<(), String> {
+        let journal = &mut parts.keyspace.journal;
+        let is_kept = (journal.start()..=journal.end()).contains(&self.offset);
+        if !is_kept || parts.keyspace.store.flushes() != self.flushes {
+            return Err("the source's data was flushed or reloaded".into());
+        }
+        if self.offset == journal.end() {
+            return Ok(());
+        }
+        journal.seal();
+        let mut bytes = Vec::with_capacity((journal.end() - self.offset) as usize);
+        for chunk in journal.read(self.offset, u64::MAX) {
+            bytes.extend_from_slice(&chunk);
+        }
+        self.offset = journal.end();
+        let limits = Limits {
+            bulk: u64::from(u32::MAX),
+            unauthenticated: false,
+        };
+        let (mut rest, mut args) = (&bytes[..], Vec::new());
+        while let Ok(Decoded::Command { len, .. }) =
+            decode(rest, &mut Partial::default(), &mut args, &limits)
+        {
+            let words: SmallVec<[&[u8]; 8]> = args.drain(..).map(|arg| arg.of(rest)).collect();
+            self.on_command(parts, &rest[..len], &words);
+            rest = &rest[len..];
+        }
+        assert!(rest.is_empty(), "the journal consists of commands");
+        if self.copy.large_repeats > LARGE_REPEATS_MAX {
+            return Err(
+                "a large key keeps changing by commands that also use keys which stay".into(),
+            );
+        }
+        let limit = parts.config.client_output_buffer_limit.replica.hard_bytes;
+        if limit > 0 && self.copy.waiting_bytes() as u64 > limit {
+            return Err(
+                "the target does not keep up with the writes (client-output-buffer-limit replica)"
+                    .into(),
+            );
+        }
+        Ok(())
+    }
+
+    fn on_command(&mut self, parts: &Parts, bytes: &[u8], words: &[&[u8]]) {
+        let found = parts.index.find_original(words[0]);
+        let Ok((_, command)) = execute::resolve(parts, words, found) else {
+            return;
+        };
+        if command.name == "select" {
+            self.db = parse_i64(words[1]).unwrap_or(0) as usize;
+        }
+        if !changes_keys(command.name, command.flags) || planted::is(Bug::MovesWithoutChanges) {
+            return;
+        }
+        let store = &parts.keyspace.store;
+        let (mut keys, mut changed) =
+            (SmallVec::<[&[u8]; 4]>::new(), SmallVec::<[&[u8]; 4]>::new());
+        // (A command with contradictory arguments is not journalled.)
+        let _ = command.each_key(
+            words.len(),
+            |i| words[i],
+            |i, flags| {
+                keys.push(words[i]);
+                changed.extend((flags & key::RO == 0).then_some(words[i]));
+            },
+        );
+        if changed.is_empty() {
+            // (The key of XREADGROUP counts as read.)
+            changed.clone_from(&keys);
+        }
+        let databases = match command.name {
+            "copy" | "move" if store.databases().len() > 1 => 0..store.databases().len(),
+            // (SORT may have read keys that it does not name.)
+            name if name != "sort" && self.copy.pass_on(store, self.db, bytes, &keys) => return,
+            _ => self.db..self.db + 1,
+        };
+        for db in databases {
+            changed
+                .iter()
+                .for_each(|key| self.copy.on_change(store, db, key));
+        }
+    }
+
+    /// Sends the next batch, if there is room for one.
+    fn send_changes(&mut self, parts: &mut Parts, now: Now) {
+        // In the end one at a time: what is left for the pause is then what clients write in one round trip.
+        let window = if self.phase == Phase::Copying {
+            WINDOW
+        } else {
+            1
+        };
+        if self.unanswered.len() >= window {
+            return;
+        }
+        let bytes = BATCH_BYTES + self.copy.waiting_bytes().min(CHANGES_MAX_BYTES);
+        let batch = (self.copy).take(&mut parts.keyspace.store, &parts.config, bytes);
+        // (The target gives up on a source that is silent.)
+        if !batch.is_empty() || now.mono_us - self.sent_us > parts.patience_us() / 4 {
+            self.send(parts, now, Request::Data, &[b"DATA", &batch]);
+        }
+    }
+
+    /// The target is going to have the slots as they are now.
+    fn on_complete(&mut self, parts: &mut Parts, now: Now, order: &Order) {
+        match self.phase {
+            Phase::Copying if parts.replication.writes_allowed(now) => {
+                let cluster = parts.in_cluster_mut();
+                cluster.set_offer(order.id, Some(Offer::Open));
+                cluster.ledger_mut().add(Record {
+                    id: order.id,
+                    stage: Stage::Offered,
+                    peer: order.target,
+                    slots: order.slots.clone(),
+                });
+                self.phase = Phase::Preparing(journal_ledger(parts));
+                self.send(parts, now, Request::Prepare, &[b"PREPARE"]);
+            }
+            Phase::Preparing(offset) => {
+                let is_offered = is_safe(parts, offset, true);
+                let has_caught_up = self.unanswered.iter().all(|r| *r == Request::Data)
+                    && self.unanswered.len() <= 1;
+                if is_offered && has_caught_up && parts.in_cluster().is_settled(now) {
+                    if !planted::is(Bug::ServesOfferedSlots) {
+                        parts
+                            .in_cluster_mut()
+                            .set_offer(order.id, Some(Offer::Undecided));
+                    }
+                    self.phase = Phase::HandingOver(now.mono_us);
+                    self.send(parts, now, Request::Take, &[b"TAKE"]);
+                }
+            }
+            _ => {}
+        }
+    }
+
+    pub fn end(mut self, parts: &mut Parts, id: NodeId) {
+        parts.calls.close(self.call);
+        self.copy.abandon(&mut parts.keyspace.store);
+        if let Phase::Preparing(_) = self.phase {
+            // TAKE was never sent, and cannot be on another connection.
+            let is_ours = is_primary(parts);
+            let cluster = parts.in_cluster_mut();
+            cluster.set_offer(id, None);
+            if is_ours {
+                cluster.ledger_mut().remove(id);
+            }
+        }
+    }
+}
+
+/// Whether a command of the journal changes keys. (PFCOUNT writes its cache.)
+pub(super) fn changes_keys(name: &str, flags: u32) -> bool {
+    flags & flag::WRITE != 0 || name == "pfcount"
+}
+
+/// Checks that the slots can still move.
+fn check_slots(parts: &Parts, order: &Order) -> Result<(), String> {
+    working(parts, order.target)?;
+    let nodes = parts.in_cluster().nodes();
+    if !is_primary(parts) || !order.slots.is_subset(&nodes.me().slots) {
+        return Err("the source has lost the slots".into());
+    }
+    let mut open = nodes.slots.migrating.keys();
+    match open.find(|slot| order.slots.contains(**slot)) {
+        Some(slot) => Err(format!("slot {slot} is being moved by CLUSTER SETSLOT")),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,384 @@
+//! Migrations: slots move to another shard as a whole, while clients go on using them.
+//!
+//! ```text
+//! source (`export`)                                target (`import`)
+//!   CLUSTER TRANSFER BEGIN id source slots  ──▶    ledger: importing
+//!   CLUSTER TRANSFER DATA commands …        ──▶    executed and journalled, but hidden
+//!   ledger: offered
+//!   CLUSTER TRANSFER PREPARE                ──▶    answered when its replicas and its disk have all that
+//!   commands on the slots wait from here on
+//!   CLUSTER TRANSFER TAKE                   ──▶    ledger: taken. When that is safe, it claims the slots and answers
+//! ```
+//!
+//! The target decides, by the record `taken`. A source that has not heard its answer, or has only inherited the record
+//! `offered`, asks for it (`CLUSTER TRANSFER OUTCOME`); `records` does that, and all else that follows from the
+//! [ledger](crate::cluster::ledger). With Redis or Valkey on either side, slots move key by key (`by_keys`).
+
+mod by_keys;
+mod export;
+pub(crate) mod import;
+pub(crate) mod rebalance;
+mod records;
+pub(crate) mod reports;
+mod trim;
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::calls::Peer;
+use super::parts::{Parts, condition};
+use crate::client::{Blocked, Session};
+use crate::cluster::bus::MessageFlags;
+use crate::cluster::node::{Node, NodeId};
+use crate::cluster::slots::SlotSet;
+use crate::cluster::{Cluster, ledger};
+use crate::face::{ConnId, LogLevel, Now};
+use crate::random::Random;
+use by_keys::ByKeys;
+use export::Export;
+use reports::{Progress, Report, Reports};
+pub(crate) use trim::{trim, trim_step};
+
+/// How often everything is looked at that waits for time or for other nodes, in microseconds.
+const PERIOD_US: u64 = 100_000;
+
+/// The migrations in which this node has a part.
+pub struct Moves {
+    /// Those that were ordered here, until they have ended or the ledger has taken over.
+    jobs: Vec<Job>,
+    /// Those whose keys arrive here.
+    imports: Vec<import::Import>,
+    /// What this primary does about each record of the ledger.
+    watches: BTreeMap<NodeId, records::Watch>,
+    /// Slots of other shards whose keys are being deleted.
+    trimming: SlotSet,
+    pub(crate) reports: Reports,
+    pub(crate) rebalancer: rebalance::Rebalancer,
+    /// The versions of the ledger and of the cluster's state when the records were last looked at.
+    seen: Option<(u64, u64)>,
+    next_period_us: u64,
+    random: Random,
+}
+
+/// A migration that was ordered here.
+struct Job {
+    order: Order,
+    work: Work,
+}
+
+/// What is to move.
+#[derive(Clone, Debug)]
+pub(crate) struct Order {
+    pub id: NodeId,
+    pub slots: SlotSet,
+    pub source: NodeId,
+    pub target: NodeId,
+}
+
+enum Work {
+    /// It is not known yet what kind of server the nodes are.
+    Waiting,
+    /// This node is the source.
+    Export(Box<Export>),
+    /// The source was asked on this connection, and answers at the end.
+    Request(ConnId),
+    ByKeys(Box<ByKeys>),
+}
+
+/// What has become of a job.
+enum Step {
+    Running,
+    Done,
+    /// The target has been told to take the slots: the ledger has the rest.
+    HandedOver,
+}
+
+/// A client that waits for a reply.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Caller {
+    conn: ConnId,
+    id: u64,
+}
+
+impl Caller {
+    pub fn of(session: &Session) -> Caller {
+        Caller {
+            conn: session.conn,
+            id: session.id,
+        }
+    }
+
+    pub fn is_connected(self, parts: &Parts) -> bool {
+        (parts.sessions.clients.get(self.conn)).is_some_and(|session| session.id == self.id)
+    }
+
+    /// Answers the command for which it is [blocked](Blocked::Cluster), with a reply in RESP or an error.
+    pub fn answer(self, parts: &mut Parts, reply: Result<&[u8], &str>) {
+        let session = parts.sessions.clients.get_mut(self.conn);
+        let waits =
+            |s: &&mut Session| s.id == self.id && s.blocked.as_deref() == Some(&Blocked::Cluster);
+        match (session.filter(waits), reply) {
+            (None, _) => {}
+            (Some(session), Ok(reply)) => {
+                session.out.raw(reply);
+                parts.unblock(self.conn);
+            }
+            (Some(_), Err(why)) => parts.fail(self.conn, format!("ERR {why}")),
+        }
+    }
+}
+
+const OK: Result<&[u8], &str> = Ok(b"+OK\r\n");
+
+impl Moves {
+    pub(crate) fn new(seed: [u8; 32]) -> Moves {
+        Moves {
+            jobs: Vec::new(),
+            imports: Vec::new(),
+            watches: BTreeMap::new(),
+            trimming: SlotSet::new(),
+            reports: Reports::default(),
+            rebalancer: rebalance::Rebalancer::default(),
+            seen: None,
+            next_period_us: 0,
+            random: Random::new(seed, "migrations"),
+        }
+    }
+
+    /// A name for a new migration.
+    pub(crate) fn new_id(&mut self) -> NodeId {
+        NodeId::parse(&self.random.hex40()).expect("40 hexadecimal digits")
+    }
+
+    /// Has the records of the ledger looked at in this turn.
+    fn look_at_records(&mut self) {
+        self.seen = None;
+    }
+
+    /// From which offset on the journal is needed.
+    pub(crate) fn needed_from(&self) -> Option<u64> {
+        self.exports().filter_map(Export::needed_from).min()
+    }
+
+    fn exports(&self) -> impl Iterator<Item = &Export> {
+        self.jobs.iter().filter_map(|job| match &job.work {
+            Work::Export(export) => Some(&**export),
+            _ => None,
+        })
+    }
+
+    /// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
+    pub(crate) fn can_continue(&self, parts: &Parts) -> bool {
+        !self.jobs.is_empty()
+            && !must_rest(parts)
+            && self.exports().any(|export| export.can_continue(parts))
+    }
+}
+
+impl Parts {
+    /// The cluster, in code that runs only in cluster mode.
+    pub(crate) fn in_cluster(&self) -> &Cluster {
+        self.cluster.as_deref().expect("cluster mode")
+    }
+
+    /// The same, to change it.
+    pub(crate) fn in_cluster_mut(&mut self) -> &mut Cluster {
+        self.cluster.as_deref_mut().expect("cluster mode")
+    }
+
+    /// The time, in microseconds, for which another node may leave a command unanswered.
+    pub(crate) fn patience_us(&self) -> u64 {
+        (self.config.cluster_node_timeout.max(2000)).saturating_mul(1000)
+    }
+}
+
+/// Whether neither the data nor the journal may be touched now.
+pub(crate) fn must_rest(parts: &Parts) -> bool {
+    parts.is(condition::LOADING | condition::PAUSED | condition::REHEARSAL)
+        || parts.debug.reloading
+        || parts.suspended.owns_data()
+}
+
+/// Whether this node may change its shard's data on its own.
+fn is_primary(parts: &Parts) -> bool {
+    !parts.in_cluster().is_replica() && !parts.replication.following()
+}
+
+/// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
+/// replicas follow it.
+fn leads(parts: &Parts, now: Now) -> bool {
+    parts.config.min_replicas_to_ack == 0 || parts.replication.writes_allowed(now)
+}
+
+/// Orders a migration. `caller` is answered at its end, and cancels it by leaving.
+pub(crate) fn start(parts: &mut Parts, now: Now, order: Order, caller: Option<Caller>) {
+    let text = format!(
+        "Migration {} begins: slots {} from {} to {}",
+        order.id,
+        order.slots.text(),
+        order.source,
+        order.target
+    );
+    parts.log(LogLevel::Notice, text);
+    (parts.moves.reports).add(Report::new(order.clone(), now, caller));
+    let work = Work::Waiting;
+    parts.moves.jobs.push(Job { order, work });
+}
+
+/// Cancels a migration, unless its slots are changing hands already; whether it was cancelled.
+pub(crate) fn cancel(parts: &mut Parts, id: NodeId) -> bool {
+    let can_stop = |job: &Job| match &job.work {
+        Work::Export(export) => !export.is_handing_over(),
+        _ => true,
+    };
+    let moves = &mut parts.moves;
+    let has_job = (moves.jobs.iter()).any(|job| job.order.id == id && can_stop(job));
+    let has_import = moves.imports.iter().any(|import| import.id == id);
+    let taken = parts.in_cluster().ledger().get(id);
+    let taken = taken.is_some_and(|record| record.stage == ledger::Stage::Taken);
+    let report = parts.moves.reports.running(id);
+    let report = report.filter(|report| (has_job || has_import) && !taken && !report.is_cancelled);
+    report.map(|report| report.is_cancelled = true).is_some()
+}
+
+/// Takes the ledger that our primary or our files have.
+pub(crate) fn load_ledger(parts: &mut Parts, text: &[u8]) {
+    if let Some(cluster) = &mut parts.cluster
+        && !cluster.ledger_mut().load(text)
+    {
+        let text = "The data has an invalid list of the slots that are changing hands";
+        parts.log(LogLevel::Warning, text);
+    }
+}
+
+/// Journals the ledger if it has changed. Returns the offset that has to be [safe](is_safe) for it.
+pub(crate) fn journal_ledger(parts: &mut Parts) -> u64 {
+    let change = parts.in_cluster_mut().ledger_mut().take_change();
+    if let Some(text) = change.filter(|_| parts.keyspace.effects.wanted) {
+        let journal = &mut parts.keyspace.journal;
+        journal.append_command(&ledger::command(&text));
+        parts.replication.request_acks();
+    }
+    parts.keyspace.journal.data_end()
+}
+
+/// Whether the journal up to an offset survives this node: it is on the disk if there is an append-only file, and
+/// acknowledged as `min-replicas-to-ack` demands. With `by_all`, every replica that is online has it, too.
+fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
+    let (persistence, replication) = (&mut parts.persistence, &parts.replication);
+    let is_synced = !persistence.settings().append_only
+        || persistence.synced_offset().is_some_and(|at| at >= offset);
+    if !is_synced {
+        persistence.hurry_to(offset);
+    }
+    let has_group =
+        parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0;
+    let all_have_it = || replication.acked_replicas(offset) >= replication.acked_replicas(0);
+    is_synced && replication.allowed_replies() >= offset && (!by_all || has_group || all_have_it())
+}
+
+/// Does all that can be done now. `may_copy`: also one step of each copy.
+pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
+    if must_rest(parts) {
+        return;
+    }
+    let is_period = now.mono_us >= parts.moves.next_period_us;
+    if is_period {
+        parts.moves.next_period_us = now.mono_us + PERIOD_US / 2;
+    }
+    if is_period || parts.moves.rebalancer.is_busy() {
+        rebalance::advance(parts, now);
+    }
+    for mut job in core::mem::take(&mut parts.moves.jobs) {
+        match advance_job(parts, now, &mut job, may_copy) {
+            Ok(Step::Running) => parts.moves.jobs.push(job),
+            ended => end_job(parts, now, job, ended),
+        }
+    }
+    import::advance(parts, now);
+    let versions = |parts: &Parts| {
+        let cluster = parts.in_cluster();
+        Some((cluster.ledger().version(), cluster.version()))
+    };
+    let waits = parts.moves.watches.values().any(records::Watch::waits);
+    if is_period || waits || versions(parts) != parts.moves.seen {
+        records::advance(parts, now);
+        trim::hide(parts);
+        parts.moves.seen = versions(parts);
+    }
+}
+
+fn advance_job(parts: &mut Parts, now: Now, job: &mut Job, may_copy: bool) -> Result<Step, String> {
+    let order = &job.order;
+    let report = parts.moves.reports.get(order.id);
+    let is_unwanted = report.is_none_or(|report| {
+        report.is_cancelled || report.caller.is_some_and(|c| !c.is_connected(parts))
+    });
+    match &mut job.work {
+        Work::Export(export) => export.advance(parts, now, order, (is_unwanted, may_copy)),
+        Work::ByKeys(by_keys) => by_keys.advance(parts, now, order, is_unwanted),
+        _ if is_unwanted => Err(reports::CANCELLED.into()),
+        Work::Request(call) => match parts.calls.success(*call)? {
+            Some(_) => Ok(Step::Done),
+            None => working(parts, order.source).map(|_| Step::Running),
+        },
+        Work::Waiting => {
+            job.work = choose_work(parts, now, order)?;
+            Ok(Step::Running)
+        }
+    }
+}
+
+/// A primary that has not failed.
+fn working(parts: &Parts, id: NodeId) -> Result<&Node, String> {
+    match parts.in_cluster().node_named(id) {
+        None => Err(format!("node {id} was forgotten")),
+        Some(node) if node.failed() || node.suspected() => Err(format!("node {id} has failed")),
+        Some(node) if !node.is_primary() => Err(format!("node {id} is a replica now")),
+        Some(node) => Ok(node),
+    }
+}
+
+fn choose_work(parts: &mut Parts, now: Now, order: &Order) -> Result<Work, String> {
+    let (source, target) = (working(parts, order.source)?, working(parts, order.target)?);
+    if source.says.is_none() || target.says.is_none() {
+        return Ok(Work::Waiting);
+    }
+    let is_whole = [source, target].map(|node| node.has_said(MessageFlags::REPRISE)) == [true; 2];
+    let (source, target) = (Peer::of(source), Peer::of(target));
+    Ok(if !is_whole {
+        Work::ByKeys(Box::new(ByKeys::begin(parts, now, order, source, target)))
+    } else if order.source == parts.in_cluster().nodes().me().id {
+        Work::Export(Box::new(Export::begin(parts, now, order, target)))
+    } else {
+        let (call, slots) = (parts.call(source), order.slots.text());
+        let (id, target) = (order.id.as_bytes(), order.target.as_bytes());
+        let words: [&[u8]; 6] = [b"CLUSTER", b"PEER", b"PUSH", id, target, slots.as_bytes()];
+        parts.calls.send(call, &words);
+        Work::Request(call)
+    })
+}
+
+fn end_job(parts: &mut Parts, now: Now, job: Job, result: Result<Step, String>) {
+    let id = job.order.id;
+    match job.work {
+        Work::Waiting => {}
+        Work::Export(export) => export.end(parts, id),
+        Work::Request(call) => parts.calls.close(call),
+        Work::ByKeys(by_keys) => by_keys.end(parts),
+    }
+    match result {
+        Ok(Step::Running | Step::HandedOver) => {}
+        Ok(Step::Done) => reports::finish(parts, now, id, Ok(())),
+        Err(why) => reports::finish(parts, now, id, Err(why)),
+    }
+}
+
+fn note(parts: &mut Parts, now: Now, id: NodeId, progress: Progress) {
+    if let Some(report) = parts.moves.reports.running(id) {
+        report.note(now, progress);
+    }
+}

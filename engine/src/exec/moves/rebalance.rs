@@ -1,0 +1,392 @@
+//! `cluster-rebalance` and `CLUSTER DRAIN`: one node at a time decides which slots move, and orders one migration after
+//! the other.
+//!
+//! That node is the working primary with slots and the lowest name among those that drain, or else among those that have
+//! `cluster-rebalance` on. It needs a majority of the primaries, and its orders end with its connections. Two nodes that
+//! both think that they decide do no harm: no slot is in two migrations.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt::Write;
+
+use super::{Order, is_primary, start};
+use crate::client::Scope;
+use crate::cluster::balance::{self, Rules, Share};
+use crate::cluster::bus::MessageFlags;
+use crate::cluster::node::{Node, NodeId};
+use crate::cluster::{Cluster, SLOTS, State};
+use crate::config::ClusterRebalance as Mode;
+use crate::exec::calls::Peer;
+use crate::exec::parts::Parts;
+use crate::exec::pubsub;
+use crate::face::{ConnId, LogLevel, Now};
+use crate::resp::RawReply;
+
+/// Where decisions are published, on all nodes.
+const CHANNEL: &[u8] = b"__cluster__:rebalance";
+
+const SECOND_US: u64 = 1_000_000;
+
+/// A primary without slots gets none for so long: it may be about to become a replica.
+const GRACE_US: u64 = 5 * SECOND_US;
+
+/// The time over which load is measured, and between two looks at the memory of a balanced cluster.
+const WINDOW_US: u64 = 3 * SECOND_US;
+
+/// The most slots in one migration.
+const MOST_SLOTS: usize = 512;
+
+/// What every slot weighs besides its memory in bytes, and besides its CPU time in microseconds per window. So a
+/// cluster that is nearly empty, or nearly idle, is balanced by slots.
+const BASE_BYTES: u64 = 256;
+const BASE_CPU_US: u64 = 16;
+
+/// What each node has reported for its slots.
+type Figures = BTreeMap<NodeId, BTreeMap<u16, u64>>;
+
+/// The state of this node's decisions.
+#[derive(Debug, Default)]
+pub(crate) struct Rebalancer {
+    activity: Activity,
+    /// Nothing new begins before this time, in monotonic microseconds.
+    next_us: u64,
+    /// Since when each primary without slots has been one.
+    empty_since_us: BTreeMap<NodeId, u64>,
+    /// For `load`: the CPU times at the beginning of the window.
+    earlier: Option<Figures>,
+}
+
+#[derive(Debug, Default)]
+enum Activity {
+    #[default]
+    None,
+    /// Nodes were asked then (monotonic microseconds) for the weights of their slots; some have answered.
+    Weighing(Vec<(NodeId, ConnId)>, Figures, u64),
+    /// A node was told then to become a replica.
+    Assigning(ConnId, u64),
+    Moving(NodeId),
+}
+
+impl Rebalancer {
+    /// Whether it waits for something other than time.
+    pub(super) fn is_busy(&self) -> bool {
+        !matches!(self.activity, Activity::None)
+    }
+}
+
+/// The node that decides, if any does.
+pub(crate) fn decider(cluster: &Cluster) -> Option<NodeId> {
+    let first = |flag| {
+        let mut nodes = cluster.nodes().by_name();
+        nodes.find(|node| node.votes() && !is_failing(node) && node.has_said(flag))
+    };
+    let node = first(MessageFlags::DRAINS).or_else(|| first(MessageFlags::BALANCES));
+    node.map(|node| node.id)
+}
+
+fn is_failing(node: &Node) -> bool {
+    node.failed() || node.suspected()
+}
+
+/// The reply to `CLUSTER PEER WEIGHTS`: each of our slots that has any, and its memory or its CPU time so far.
+pub(crate) fn weights(parts: &Parts, of_load: bool) -> String {
+    let mut text = String::new();
+    for slot in parts.in_cluster().shard_slots().iter() {
+        let weight = match of_load {
+            true => (parts.stats.slots.get(usize::from(slot))).map_or(0, |used| used.cpu_us),
+            false => parts.keyspace.store.slot_usage(slot).bytes as u64,
+        };
+        if weight > 0 {
+            let _ = write!(text, "{slot}:{weight} ");
+        }
+    }
+    text
+}
+
+fn parse_weights(text: &[u8]) -> Option<BTreeMap<u16, u64>> {
+    let pair = |text: &str| {
+        let (slot, weight) = text.split_once(':')?;
+        Some((slot.parse().ok()?, weight.parse().ok()?))
+    };
+    (core::str::from_utf8(text).ok()?.split_ascii_whitespace())
+        .map(pair)
+        .collect()
+}
+
+/// Does what is due.
+pub(super) fn advance(parts: &mut Parts, now: Now) {
+    let mut state = core::mem::take(&mut parts.moves.rebalancer);
+    state.activity = match core::mem::take(&mut state.activity) {
+        Activity::None => state.begin(parts, now),
+        Activity::Weighing(calls, figures, since_us) => {
+            state.weigh(parts, now, calls, figures, since_us)
+        }
+        Activity::Assigning(call, since_us) => match parts.calls.success(call) {
+            Ok(None) if now.mono_us - since_us < parts.patience_us() => {
+                Activity::Assigning(call, since_us)
+            }
+            result => {
+                parts.calls.close(call);
+                state.pause(parts, now, result.err(), SECOND_US)
+            }
+        },
+        Activity::Moving(id) => match parts.moves.reports.get(id) {
+            Some(report) if report.is_running() => Activity::Moving(id),
+            report => {
+                let error = report
+                    .map(|report| report.error.clone())
+                    .filter(|why| !why.is_empty());
+                // (Time for the new owner's claim to get here.)
+                state.pause(parts, now, error, SECOND_US / 20)
+            }
+        },
+    };
+    parts.moves.rebalancer = state;
+}
+
+impl Rebalancer {
+    /// Ends an activity.
+    fn pause(
+        &mut self,
+        parts: &mut Parts,
+        now: Now,
+        error: Option<String>,
+        pause_us: u64,
+    ) -> Activity {
+        let pause_us = if error.is_some() { WINDOW_US } else { pause_us };
+        if let Some(why) = error {
+            announce(parts, now, &format!("pause {why}"));
+        }
+        self.next_us = self.next_us.max(now.mono_us + pause_us);
+        Activity::None
+    }
+
+    fn begin(&mut self, parts: &mut Parts, now: Now) -> Activity {
+        let cluster = parts.in_cluster();
+        let says = MessageFlags(MessageFlags::BALANCES.0 | MessageFlags::DRAINS.0);
+        if !cluster.nodes().me().has_said(says) || !decides(parts, now) {
+            (self.empty_since_us, self.earlier) = (BTreeMap::new(), None);
+            return Activity::None;
+        }
+        let is_empty = |node: &&Node| {
+            node.is_primary()
+                && node.slots.is_empty()
+                && node.says.is_some()
+                && !is_failing(node)
+                && !node.has_said(MessageFlags::DRAINS)
+        };
+        let empty = cluster.nodes().by_name().filter(is_empty);
+        let since = |node: &Node| {
+            (
+                node.id,
+                *self.empty_since_us.get(&node.id).unwrap_or(&now.mono_us),
+            )
+        };
+        self.empty_since_us = empty.map(since).collect();
+        if now.mono_us < self.next_us
+            || parts.moves.reports.iter().any(|report| report.is_running())
+        {
+            return Activity::None;
+        }
+        if let Some(activity) = self.assign_replica(parts, now) {
+            return activity;
+        }
+        let of_load = match parts.config.cluster_rebalance {
+            Mode::No | Mode::Slots => return self.decide(parts, now, None),
+            mode => mode == Mode::Load,
+        };
+        // Redis and Valkey cannot tell, and keep their slots.
+        let nodes = self
+            .shards(parts, now)
+            .filter(|node| node.has_said(MessageFlags::REPRISE));
+        let peers: Vec<(NodeId, Peer)> = nodes.map(|node| (node.id, Peer::of(node))).collect();
+        let ask = |(id, peer)| {
+            let (call, measure) = (parts.call(peer), if of_load { "LOAD" } else { "MEMORY" });
+            (parts.calls).send(call, &[b"CLUSTER", b"PEER", b"WEIGHTS", measure.as_bytes()]);
+            (id, call)
+        };
+        Activity::Weighing(
+            peers.into_iter().map(ask).collect(),
+            Figures::new(),
+            now.mono_us,
+        )
+    }
+
+    /// The primaries that have slots or may get some.
+    fn shards<'a>(&self, parts: &'a Parts, now: Now) -> impl Iterator<Item = &'a Node> {
+        let balances = parts.config.cluster_rebalance != Mode::No;
+        let has_waited = move |since_us: &u64| balances && now.mono_us - since_us >= GRACE_US;
+        let nodes = parts.in_cluster().nodes().by_name();
+        nodes.filter(move |node| {
+            node.votes() || self.empty_since_us.get(&node.id).is_some_and(has_waited)
+        })
+    }
+
+    /// Makes an empty primary the replica of one that has fewer than `cluster-rebalance-replicas`.
+    fn assign_replica(&mut self, parts: &mut Parts, now: Now) -> Option<Activity> {
+        let nodes = parts.in_cluster().nodes();
+        let replicas = |node: &Node| {
+            let replicas = node.replicas.iter().filter_map(|key| nodes.get(*key));
+            replicas.filter(|replica| !replica.failed()).count()
+        };
+        let spare = self
+            .shards(parts, now)
+            .filter(|node| !node.votes() && node.replicas.is_empty())
+            .last()?;
+        let wanted = parts.config.cluster_rebalance_replicas as usize;
+        let lacking = (self.shards(parts, now)).filter(|node| {
+            node.id != spare.id && replicas(node) < wanted && !node.has_said(MessageFlags::DRAINS)
+        });
+        let primary = lacking.min_by_key(|node| {
+            (
+                !node.votes(),
+                node.replicas.is_empty() && !node.votes(),
+                replicas(node),
+            )
+        })?;
+        let (primary, replica, peer) = (primary.id, spare.id, Peer::of(spare));
+        announce(parts, now, &format!("replicate {replica} {primary}"));
+        let call = parts.call(peer);
+        (parts.calls).send(call, &[b"CLUSTER", b"REPLICATE", primary.as_bytes()]);
+        Some(Activity::Assigning(call, now.mono_us))
+    }
+
+    fn weigh(
+        &mut self,
+        parts: &mut Parts,
+        now: Now,
+        mut calls: Vec<(NodeId, ConnId)>,
+        mut figures: Figures,
+        since_us: u64,
+    ) -> Activity {
+        let mut error =
+            (now.mono_us - since_us > parts.patience_us()).then(|| "a node does not answer".into());
+        calls.retain(|(id, call)| {
+            let weights = match parts.calls.success(*call) {
+                Ok(None) => return true,
+                Ok(Some(reply)) => RawReply(&reply)
+                    .text()
+                    .and_then(parse_weights)
+                    .ok_or("its reply is not valid".into()),
+                Err(why) => Err(why),
+            };
+            match weights {
+                Ok(weights) => drop(figures.insert(*id, weights)),
+                Err(why) => error = Some(format!("node {id} does not tell its weights: {why}")),
+            }
+            parts.calls.close(*call);
+            false
+        });
+        if error.is_some() {
+            calls.iter().for_each(|(_, call)| parts.calls.close(*call));
+            self.earlier = None;
+            return self.pause(parts, now, error, 0);
+        }
+        if !calls.is_empty() {
+            return Activity::Weighing(calls, figures, since_us);
+        }
+        if parts.config.cluster_rebalance != Mode::Load {
+            return self.decide(parts, now, Some(figures));
+        }
+        let Some(earlier) = self.earlier.replace(figures.clone()) else {
+            return self.pause(parts, now, None, WINDOW_US);
+        };
+        for (id, times) in &mut figures {
+            for (slot, time) in times {
+                let before = earlier.get(id).and_then(|times| times.get(slot));
+                *time = time.saturating_sub(before.copied().unwrap_or(0));
+            }
+        }
+        self.decide(parts, now, Some(figures))
+    }
+
+    /// Orders the next migration, if one is needed. Without `figures` all slots weigh the same.
+    fn decide(&mut self, parts: &mut Parts, now: Now, figures: Option<Figures>) -> Activity {
+        let (base, tolerance_percent, name) = match (parts.config.cluster_rebalance, &figures) {
+            (Mode::Load, Some(_)) => (BASE_CPU_US, 25, "load"),
+            (_, Some(_)) => (BASE_BYTES, 5, "memory"),
+            (_, None) => (1, 0, "slots"),
+        };
+        let rate = u64::from(parts.config.cluster_rebalance_rate);
+        let rules = Rules {
+            tolerance_percent,
+            heaviest_first: name == "load",
+            most_slots: MOST_SLOTS.min(rate as usize),
+        };
+        let none = BTreeMap::new();
+        let share = |node: &Node| {
+            let weights = figures
+                .as_ref()
+                .map_or(Some(&none), |all| all.get(&node.id))?;
+            let weight = |slot| {
+                (
+                    slot,
+                    base.saturating_add(weights.get(&slot).copied().unwrap_or(0)),
+                )
+            };
+            let share = Share {
+                slots: node.slots.iter().map(weight).collect(),
+                drains: node.has_said(MessageFlags::DRAINS),
+            };
+            Some((node.id, share))
+        };
+        let (ids, shares): (Vec<NodeId>, Vec<Share>) =
+            self.shards(parts, now).filter_map(share).unzip();
+        let Some(next) = balance::next_move(&shares, rules).filter(|_| decides(parts, now)) else {
+            return self.pause(
+                parts,
+                now,
+                None,
+                if figures.is_some() {
+                    WINDOW_US
+                } else {
+                    SECOND_US
+                },
+            );
+        };
+        let (from, to) = (&shares[next.from], &shares[next.to]);
+        let (source, target, id) = (ids[next.from], ids[next.to], parts.moves.new_id());
+        let why = if from.drains { "drain" } else { name };
+        let text = format!(
+            "move {source} {target} {why} {} {} {}",
+            from.weight(),
+            to.weight(),
+            next.slots.text()
+        );
+        announce(parts, now, &text);
+        self.next_us = now.mono_us + u64::from(next.slots.len()) * SECOND_US / rate;
+        self.earlier = None;
+        let order = Order {
+            id,
+            slots: next.slots,
+            source,
+            target,
+        };
+        start(parts, now, order, None);
+        Activity::Moving(id)
+    }
+}
+
+/// Whether this node decides, and the cluster is healthy enough for that.
+fn decides(parts: &Parts, now: Now) -> bool {
+    let cluster = parts.in_cluster();
+    let nodes = cluster.nodes();
+    let working = nodes.iter().filter(|(_, node)| !is_failing(node));
+    let served: u32 = working.map(|(_, node)| u32::from(node.slots.len())).sum();
+    is_primary(parts)
+        && cluster.state(now) == State::Ok
+        && served == u32::from(SLOTS)
+        && nodes.slots.migrating.is_empty()
+        && nodes.slots.importing.is_empty()
+        && decider(cluster) == Some(nodes.me().id)
+}
+
+fn announce(parts: &mut Parts, now: Now, text: &str) {
+    parts.log(LogLevel::Notice, format!("Rebalancing: {text}"));
+    parts
+        .in_cluster_mut()
+        .publish(CHANNEL, text.as_bytes(), false);
+    pubsub::deliver(parts, None, now, Scope::Channel, CHANNEL, text.as_bytes());
+}

@@ -1,0 +1,349 @@
+//! What a primary does about the records of its ledger, whether it wrote them itself or has found them in its data.
+//!
+//! | record | |
+//! |---|---|
+//! | `importing` without a connection | becomes `dropped` |
+//! | `dropped` | its keys are deleted, then it is removed |
+//! | `taken` | the slots are claimed, and claimed again if the source's shard outbids us |
+//! | `offered` | the target is asked whether it has taken the slots. If not, it is removed |
+//!
+//! The last two stay for a while after the slots have changed hands, since elections that were under way on either side
+//! may still end with the old map.
+
+use alloc::vec::Vec;
+
+use super::reports;
+use super::{import, is_primary, is_safe, journal_ledger, leads, trim};
+use crate::client::Blocked;
+use crate::cluster::Offer;
+use crate::cluster::ledger::{Record, Stage};
+use crate::cluster::node::NodeId;
+use crate::cluster::slots::SlotSet;
+use crate::exec::blocking;
+use crate::exec::calls::Peer;
+use crate::exec::parts::Parts;
+use crate::face::{ConnId, LogLevel, Now};
+use crate::planted::{self, Bug};
+use crate::resp::RawReply;
+
+/// For so long the slots of both sides wait for a replica that does not acknowledge `taken`, in microseconds.
+const REPLICA_PATIENCE_US: u64 = 1_000_000;
+
+/// Microseconds between two questions for the outcome: while commands wait, and while they are redirected.
+const ASK_AGAIN_US: u64 = 50_000;
+const CONFIRM_US: u64 = 1_000_000;
+
+/// How often the node that has taken slots claims them without being asked by their source.
+const OWN_CLAIMS: u32 = 16;
+
+/// What is known about a record beyond the data. Times are monotonic microseconds.
+#[derive(Debug)]
+pub(super) struct Watch {
+    /// Since when the record has been in its stage, as far as this primary is concerned.
+    since_us: u64,
+    /// Since when the map of slots has agreed with it.
+    calm_since_us: Option<u64>,
+    /// `taken`: the journal has to be safe up to here before the slots are claimed.
+    unsafe_to: Option<u64>,
+    /// A record that was found in the data may be outdated, as in a backup, and must not take slots from a node that
+    /// serves them. So it has no claims of its own: the source has to ask for the outcome first.
+    own_claims: u32,
+    is_asked: bool,
+    /// `offered`: what happens to commands, the question that is under way, and when the last one began or ended.
+    offer: Offer,
+    question: Option<(ConnId, NodeId)>,
+    asked_us: Option<u64>,
+}
+
+impl Watch {
+    fn new(parts: &Parts, now: Now, id: NodeId) -> Watch {
+        let is_own = parts.moves.imports.iter().any(|import| import.id == id);
+        Watch {
+            since_us: now.mono_us,
+            calm_since_us: None,
+            unsafe_to: None,
+            own_claims: if is_own { OWN_CLAIMS } else { 0 },
+            is_asked: false,
+            offer: Offer::Undecided,
+            question: None,
+            asked_us: None,
+        }
+    }
+
+    /// Whether it waits for something other than time.
+    pub fn waits(&self) -> bool {
+        self.unsafe_to.is_some() || self.question.is_some()
+    }
+
+    /// The source has asked for the outcome, so it still waits for our claim.
+    pub fn on_question(&mut self) {
+        self.is_asked = true;
+    }
+
+    /// Whether the map of slots has agreed with the record for so long that no election can undo that.
+    fn is_over(&mut self, parts: &Parts, now: Now, is_calm: bool) -> bool {
+        if !is_calm || !parts.in_cluster().is_settled(now) {
+            self.calm_since_us = None;
+            return false;
+        }
+        let since_us = *self.calm_since_us.get_or_insert(now.mono_us);
+        now.mono_us - since_us > parts.patience_us().saturating_mul(2)
+    }
+
+    /// Claims the slots of a record `taken` that we do not own. Returns whether it is still needed.
+    fn claim(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
+        let by_all = now.mono_us - self.since_us < REPLICA_PATIENCE_US;
+        let is_safe = |offset: &mut u64| {
+            is_safe(parts, *offset, by_all) || planted::is(Bug::ClaimsUnsafeSlots)
+        };
+        self.unsafe_to.take_if(is_safe);
+        let cluster = parts.in_cluster();
+        let mut lacking = record.slots.clone();
+        lacking.subtract(&cluster.nodes().me().slots);
+        let nodes = cluster.nodes();
+        let is_vacant = |slot| {
+            let owner = nodes.slots.owner(slot);
+            owner.is_none() || nodes.slots.is_unclaimed(slot) || owner == nodes.me().former_primary
+        };
+        if !lacking.is_empty()
+            && (self.own_claims > 0 || self.is_asked || lacking.iter().all(is_vacant))
+        {
+            if self.unsafe_to.is_none() && cluster.is_settled(now) {
+                (self.own_claims, self.is_asked) = (self.own_claims.saturating_sub(1), false);
+                parts.in_cluster_mut().take_slots(now, &lacking);
+                trim::hide(parts);
+                import::advance(parts, now);
+            }
+            return !self.is_over(parts, now, false);
+        }
+        // A source that is away may come back with a higher epoch.
+        let source = cluster.successor_of(record.peer);
+        let is_calm = source.is_none_or(|node| !node.failed() && !node.suspected());
+        if self.is_over(parts, now, is_calm) {
+            trim(parts, lacking.iter());
+            return false;
+        }
+        true
+    }
+
+    /// Finds out what has become of a record `offered`. Returns whether it is still needed.
+    fn resolve(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
+        if !record
+            .slots
+            .overlaps(&parts.in_cluster().nodes().me().slots)
+        {
+            self.end_question(parts, now);
+            if self.calm_since_us.is_none() {
+                trim(parts, record.slots.iter());
+                self.finish(parts, now, record);
+            }
+            return !self.is_over(parts, now, !record.slots.overlaps(&parts.moves.trimming));
+        }
+        self.calm_since_us = None;
+        let pause_us = parts
+            .config
+            .cluster_slot_migration_write_pause_timeout
+            .saturating_mul(1000);
+        if self.offer == Offer::Undecided && now.mono_us - self.since_us > pause_us {
+            let text = alloc::format!(
+                "Slots {} are not served until node {} or its successor says whether it has taken them. \
+                 If its shard is gone for good, use CLUSTER FORGET",
+                record.slots.text(),
+                record.peer
+            );
+            parts.log(LogLevel::Warning, text);
+            self.set_offer(parts, now, record.id, Offer::Overdue);
+        }
+        match self.ask(parts, now, record) {
+            Some(Some(taker)) => self.set_offer(parts, now, record.id, Offer::Taken(taker)),
+            Some(None) => {
+                self.set_offer(parts, now, record.id, Offer::Open);
+                let why = "the target has not taken the slots".into();
+                reports::finish(parts, now, record.id, Err(why));
+                return false;
+            }
+            None => {}
+        }
+        true
+    }
+
+    /// The slots of a record `offered` have another owner.
+    fn finish(&mut self, parts: &mut Parts, now: Now, record: &Record) {
+        let target = parts.in_cluster().successor_of(record.peer);
+        let result = match target.is_some_and(|node| record.slots.overlaps(&node.slots)) {
+            true => Ok(()),
+            false if matches!(self.offer, Offer::Taken(_)) => Ok(()),
+            false => Err("the source has lost the slots".into()),
+        };
+        self.set_offer(parts, now, record.id, Offer::Taken(record.peer));
+        reports::finish(parts, now, record.id, result);
+    }
+
+    /// Asks the target's shard, from time to time. When there is an answer: who has taken the slots, if anybody has.
+    fn ask(&mut self, parts: &mut Parts, now: Now, record: &Record) -> Option<Option<NodeId>> {
+        let cluster = parts.in_cluster();
+        let me = cluster.nodes().me().id;
+        let Some(target) = cluster
+            .successor_of(record.peer)
+            .filter(|node| node.id != me)
+        else {
+            return Some(None);
+        };
+        let (id, peer) = (target.id, Peer::of(target));
+        let waited_us = self.asked_us.map_or(u64::MAX, |at| now.mono_us - at);
+        let Some((call, asked)) = self.question else {
+            let pause_us = if matches!(self.offer, Offer::Taken(_)) {
+                CONFIRM_US
+            } else {
+                ASK_AGAIN_US
+            };
+            if waited_us >= pause_us {
+                let (call, slots) = (parts.call(peer), record.slots.text());
+                let words: [&[u8]; 5] = [
+                    b"CLUSTER",
+                    b"TRANSFER",
+                    b"OUTCOME",
+                    record.id.as_bytes(),
+                    slots.as_bytes(),
+                ];
+                parts.calls.send(call, &words);
+                (self.question, self.asked_us) = (Some((call, id)), Some(now.mono_us));
+            }
+            return None;
+        };
+        let reply = parts.calls.success(call);
+        if reply == Ok(None) && asked == id && waited_us < parts.patience_us() {
+            return None;
+        }
+        self.end_question(parts, now);
+        let is_unknown = |why: &alloc::string::String| why.starts_with("ERR unknown subcommand");
+        match &reply {
+            Ok(Some(reply)) if RawReply(reply).text() == Some(b"TAKEN") => Some(Some(asked)),
+            Ok(Some(reply)) if RawReply(reply).text() == Some(b"DROPPED") => Some(None),
+            // A Redis has replaced the target. It knows no ledger, so it claims nothing that it has not heard of.
+            Err(why) if is_unknown(why) => Some(None),
+            _ => None,
+        }
+    }
+
+    fn end_question(&mut self, parts: &mut Parts, now: Now) {
+        if let Some((call, _)) = self.question.take() {
+            parts.calls.close(call);
+            self.asked_us = Some(now.mono_us);
+        }
+    }
+
+    /// Changes what happens to commands on the slots, also to those that have waited.
+    fn set_offer(&mut self, parts: &mut Parts, now: Now, id: NodeId, offer: Offer) {
+        let before = core::mem::replace(&mut self.offer, offer);
+        if before == offer {
+            return;
+        }
+        if let Some(report) = parts.moves.reports.running(id)
+            && matches!(before, Offer::Undecided | Offer::Overdue)
+        {
+            report.paused_us = now.mono_us - self.since_us;
+        }
+        parts.in_cluster_mut().set_offer(id, Some(offer));
+        release_clients(parts, now);
+    }
+}
+
+/// Lets commands try again that wait for slots.
+fn release_clients(parts: &mut Parts, now: Now) {
+    parts.unblock_all(&Blocked::Paused, |_| {});
+    blocking::redirect_moved(parts, now);
+    parts.keyspace.watches.waits.touch_database(None);
+}
+
+/// An export has sent TAKE at `since_us`, and ends. `taker` has answered it, if anybody has.
+pub(super) fn hand_over(
+    parts: &mut Parts,
+    now: Now,
+    id: NodeId,
+    since_us: u64,
+    taker: Option<NodeId>,
+) {
+    let mut watch = Watch::new(parts, now, id);
+    watch.since_us = since_us;
+    if let Some(taker) = taker {
+        watch.set_offer(parts, now, id, Offer::Taken(taker));
+        watch.asked_us = Some(now.mono_us);
+    }
+    parts.moves.watches.insert(id, watch);
+    parts.moves.look_at_records();
+}
+
+/// Does what the records ask for.
+pub(super) fn advance(parts: &mut Parts, now: Now) {
+    let mut watches = core::mem::take(&mut parts.moves.watches);
+    if is_primary(parts) {
+        if !leads(parts, now) {
+            // A primary that does not lead its replication group yet may have an outdated ledger.
+            parts.moves.watches = watches;
+            return;
+        }
+        let records: Vec<Record> = parts.in_cluster().ledger().records().into();
+        for record in &records {
+            let mut watch = watches.remove(&record.id);
+            if !advance_record(parts, now, record, &mut watch) {
+                parts.in_cluster_mut().ledger_mut().remove(record.id);
+                watches.extend(watch.take().map(|watch| (record.id, watch)));
+            }
+            (parts.moves.watches).extend(watch.map(|watch| (record.id, watch)));
+        }
+        journal_ledger(parts);
+    } else {
+        parts.moves.trimming = SlotSet::new();
+    }
+    // The rest has no record any more, or is our primary's business.
+    for (id, mut watch) in watches {
+        watch.end_question(parts, now);
+        let report = parts.moves.reports.get(id).map(|report| &report.order);
+        let target =
+            report.and_then(|order| Some((parts.in_cluster().successor_of(order.target)?, order)));
+        let result = match target.is_some_and(|(node, order)| order.slots.overlaps(&node.slots)) {
+            true => Ok(()),
+            false => Err("this node no longer has a say in it".into()),
+        };
+        reports::finish(parts, now, id, result);
+        parts.in_cluster_mut().set_offer(id, None);
+        release_clients(parts, now);
+    }
+    if !parts.moves.watches.values().any(Watch::waits)
+        && parts.moves.jobs.is_empty()
+        && parts.moves.imports.is_empty()
+    {
+        parts.persistence.hurry_to(0);
+    }
+}
+
+/// Returns whether the record is still needed.
+fn advance_record(parts: &mut Parts, now: Now, record: &Record, watch: &mut Option<Watch>) -> bool {
+    let (id, moves) = (record.id, &parts.moves);
+    match record.stage {
+        Stage::Importing if moves.imports.iter().any(|import| import.id == id) => true,
+        Stage::Offered if moves.jobs.iter().any(|job| job.order.id == id) => true,
+        Stage::Importing | Stage::Dropped => {
+            if record.stage == Stage::Importing {
+                parts
+                    .in_cluster_mut()
+                    .ledger_mut()
+                    .set_stage(id, Stage::Dropped);
+            }
+            trim(parts, record.slots.iter());
+            record.slots.overlaps(&parts.moves.trimming)
+        }
+        Stage::Taken => {
+            let watch = watch.get_or_insert_with(|| Watch {
+                unsafe_to: Some(parts.keyspace.journal.data_end()),
+                ..Watch::new(parts, now, id)
+            });
+            watch.claim(parts, now, record)
+        }
+        Stage::Offered => {
+            let watch = watch.get_or_insert_with(|| Watch::new(parts, now, id));
+            watch.resolve(parts, now, record)
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! What operators are told about migrations that run, and about the last ones that have ended.
+
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::String;
+
+use super::{Caller, OK, Order};
+use crate::cluster::node::NodeId;
+use crate::cluster::slots::SlotSet;
+use crate::exec::parts::Parts;
+use crate::face::{LogLevel, Now};
+
+/// Why a migration ends that an operator has cancelled.
+pub(super) const CANCELLED: &str = "it was cancelled";
+
+/// How far a migration has got.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Connecting,
+    Copying,
+    /// Key by key, because one side is no Reprise.
+    MovingKeys,
+    /// All is copied, and the replicas of both sides catch up.
+    Preparing,
+    HandingOver,
+    Succeeded,
+    Failed,
+    Cancelled,
+}
+
+/// One migration. Times are Unix milliseconds.
+#[derive(Clone, Debug)]
+pub(crate) struct Report {
+    pub order: Order,
+    pub progress: Progress,
+    /// Why it has failed.
+    pub error: String,
+    pub created_ms: u64,
+    /// When its progress last changed.
+    pub changed_ms: u64,
+    /// When the other side was last heard.
+    pub heard_ms: u64,
+    /// For how long commands on its slots had to wait, in microseconds.
+    pub paused_us: u64,
+    /// Bytes of changes that the source has yet to send.
+    pub waiting_bytes: usize,
+    /// It is to stop.
+    pub(super) is_cancelled: bool,
+    pub(super) caller: Option<Caller>,
+}
+
+impl Report {
+    pub(super) fn new(order: Order, now: Now, caller: Option<Caller>) -> Report {
+        Report {
+            order,
+            progress: Progress::Connecting,
+            error: String::new(),
+            created_ms: now.unix_ms(),
+            changed_ms: now.unix_ms(),
+            heard_ms: now.unix_ms(),
+            paused_us: 0,
+            waiting_bytes: 0,
+            is_cancelled: false,
+            caller,
+        }
+    }
+
+    pub fn is_running(&self) -> bool {
+        use Progress::{Cancelled, Failed, Succeeded};
+        !matches!(self.progress, Succeeded | Failed | Cancelled)
+    }
+
+    /// The other side was heard.
+    pub(super) fn note(&mut self, now: Now, progress: Progress) {
+        self.heard_ms = now.unix_ms();
+        if core::mem::replace(&mut self.progress, progress) != progress {
+            self.changed_ms = now.unix_ms();
+        }
+    }
+}
+
+/// All reports, the newest first.
+#[derive(Debug, Default)]
+pub(crate) struct Reports(VecDeque<Report>);
+
+impl Reports {
+    pub fn iter(&self) -> impl Iterator<Item = &Report> {
+        self.0.iter()
+    }
+
+    pub fn get(&self, id: NodeId) -> Option<&Report> {
+        self.0.iter().find(|report| report.order.id == id)
+    }
+
+    pub(super) fn running(&mut self, id: NodeId) -> Option<&mut Report> {
+        let report = self.0.iter_mut().find(|report| report.order.id == id);
+        report.filter(|report| report.is_running())
+    }
+
+    pub(super) fn add(&mut self, report: Report) {
+        if self.get(report.order.id).is_none() {
+            self.0.push_front(report);
+        }
+    }
+
+    /// The first of these slots that a running migration has.
+    pub fn first_moving(&self, slots: &SlotSet) -> Option<u16> {
+        let mut running = self.iter().filter(|report| report.is_running());
+        let other = running.find(|report| report.order.slots.overlaps(slots))?;
+        slots.iter().find(|slot| other.order.slots.contains(*slot))
+    }
+}
+
+/// A migration has ended, as far as this node is concerned.
+pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(), String>) {
+    let Some(report) = parts.moves.reports.running(id) else {
+        return;
+    };
+    report.changed_ms = now.unix_ms();
+    report.waiting_bytes = 0;
+    let (took_ms, caller) = (
+        now.unix_ms().saturating_sub(report.created_ms),
+        report.caller,
+    );
+    let (level, text);
+    (report.progress, level, text) = match &result {
+        Ok(()) => (
+            Progress::Succeeded,
+            LogLevel::Notice,
+            format!("has succeeded after {took_ms} ms"),
+        ),
+        Err(why) if why == CANCELLED => (
+            Progress::Cancelled,
+            LogLevel::Notice,
+            "was cancelled".into(),
+        ),
+        Err(why) => (
+            Progress::Failed,
+            LogLevel::Warning,
+            format!("has failed: {why}"),
+        ),
+    };
+    report.error = result.clone().err().unwrap_or_default();
+    parts.log(level, format!("Migration {id} {text}"));
+    if let Some(caller) = caller {
+        caller.answer(
+            parts,
+            result.as_ref().map_or_else(|why| Err(&why[..]), |()| OK),
+        );
+    }
+    let mut room = parts.config.cluster_slot_migration_log_max_len.max(1);
+    parts.moves.reports.0.retain(|report| {
+        let stays = report.is_running() || room > 0;
+        room -= u64::from(stays && !report.is_running());
+        stays
+    });
+}

@@ -1,0 +1,89 @@
+//! Keys in slots of other shards: they are hidden, and deleted in steps unless they are on their way here.
+
+use alloc::vec::Vec;
+
+use super::{is_primary, leads, must_rest};
+use crate::data::keyspace::DeletionCause;
+use crate::exec::parts::{Parts, condition};
+use crate::face::Now;
+
+/// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
+const STEP_KEYS: usize = 128;
+
+/// Has the keys of these slots deleted, as far as they are not ours when it is their turn.
+pub(crate) fn trim(parts: &mut Parts, slots: impl Iterator<Item = u16>) {
+    let (store, cluster) = (&parts.keyspace.store, parts.cluster.as_deref());
+    let is_foreign = |slot: u16| cluster.is_some_and(|c| !c.shard_slots().contains(slot));
+    let is_loading = parts.is(condition::LOADING);
+    let slots =
+        slots.filter(|slot| is_foreign(*slot) && (is_loading || store.slot_size(*slot) > 0));
+    parts.moves.trimming.extend(slots);
+    hide(parts);
+}
+
+/// Tells the store which keys to hide.
+pub(super) fn hide(parts: &mut Parts) {
+    let cluster = parts.in_cluster();
+    let mut hidden = parts.moves.trimming.clone();
+    for record in cluster.ledger().records() {
+        hidden.unite(&record.slots);
+    }
+    hidden.subtract(cluster.shard_slots());
+    let hidden = (!hidden.is_empty()).then(|| hidden.bitmap());
+    parts.keyspace.store.hide_slots(hidden);
+}
+
+/// Deletes some keys; true if there are more that can be deleted now.
+pub(crate) fn trim_step(parts: &mut Parts, now: Now) -> bool {
+    if parts.moves.trimming.is_empty()
+        || must_rest(parts)
+        || !is_primary(parts)
+        || !leads(parts, now)
+    {
+        return false;
+    }
+    let mut left = STEP_KEYS;
+    let slots: Vec<u16> = parts.moves.trimming.iter().take(left).collect();
+    for slot in slots {
+        let cluster = parts.in_cluster();
+        let is_wanted = cluster.shard_slots().contains(slot)
+            || cluster.ledger().has_taken(slot)
+            || cluster.is_open(slot);
+        if !is_wanted {
+            left -= delete_keys(parts, slot, left);
+        }
+        if !is_wanted && parts.keyspace.store.slot_size(slot) > 0 {
+            break;
+        }
+        parts.moves.trimming.remove(slot);
+    }
+    hide(parts);
+    !parts.moves.trimming.is_empty()
+}
+
+/// Deletes up to `most` keys of a slot; returns their number.
+fn delete_keys(parts: &mut Parts, slot: u16, most: usize) -> usize {
+    let Parts {
+        config,
+        stats,
+        keyspace,
+        ..
+    } = parts;
+    let mut deleted = 0;
+    for db in 0..keyspace.store.databases().len() {
+        for name in keyspace.store.some_slot_keys(db, slot, most - deleted) {
+            let key = keyspace.store.hasher().key(&name);
+            if let Some(place) = keyspace.store.find(db, key) {
+                keyspace.remove_between_commands(
+                    (config, stats),
+                    db,
+                    key,
+                    place,
+                    DeletionCause::Moved,
+                );
+                deleted += 1;
+            }
+        }
+    }
+    deleted
+}
