@@ -591,6 +591,8 @@ impl Client {
                 }
                 Outcome::Refused(error_text(&error))
             }
+            // (A node has lost its connection to the one to which it had forwarded the command.)
+            (None, last) if last.error_code() == Some(b"IOERR") => Outcome::Unknown,
             (None, Reply::Nil) if guarded => Outcome::Refused(b"aborted by WATCH".to_vec()),
             (None, last) if single && !script => {
                 if last

@@ -174,6 +174,17 @@ pub enum Fault {
         /// The command line.
         line: &'static str,
     },
+    /// OP-2: the operator has the slot of a key group moved to another shard.
+    Reshard {
+        /// Which group.
+        group: u16,
+        /// The target is so many shards after the owner.
+        step: u16,
+        /// So many slots on either side move with it, as far as they have the same owner.
+        around: u16,
+        /// The order goes to the target, not to the owner.
+        pulls: bool,
+    },
     /// OP-5: the operator promotes this node and makes all others its replicas.
     Promote {
         /// Which node.
@@ -359,6 +370,7 @@ impl Fault {
             Fault::Reset { .. }
             | Fault::Jump { .. }
             | Fault::Command { .. }
+            | Fault::Reshard { .. }
             | Fault::Promote { .. } => None,
         }
     }

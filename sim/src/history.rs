@@ -4,6 +4,7 @@
 //! starts a new term, which continues its parent's data up to some point (its [`Fork`]). Terms form a tree; after a
 //! split brain, two terms have the same parent.
 
+use crate::checkers::linear::reads_only;
 use crate::model::Argv;
 use crate::network::ConnRef;
 use crate::resp::Reply;
@@ -140,6 +141,55 @@ impl History {
             self.stamps.push(stamp);
         }
         self.stamps.len() as u32 - 1
+    }
+
+    /// The same history as if one server had answered everything and never lost anything: what a cluster promises whose
+    /// shards keep all that they acknowledge (M1). With `forwards`, an operation may have been executed by any node.
+    ///
+    /// Reads are left out while a shard has two primaries: the deposed one may still answer them.
+    pub fn as_one_term(&self, shard_of: fn(u16) -> u16, forwards: bool) -> History {
+        let mut rivalries = Vec::new();
+        for (at, old) in self.terms.iter().enumerate() {
+            let is_rival = |new: &&PrimaryTerm| {
+                shard_of(new.node) == shard_of(old.node) && new.node != old.node
+            };
+            for new in self.terms[at + 1..].iter().filter(is_rival) {
+                let end = old
+                    .end
+                    .unwrap_or(Micros::MAX)
+                    .min(new.end.unwrap_or(Micros::MAX));
+                rivalries.extend((new.start < end).then_some((new.start, end)));
+            }
+        }
+        let may_be_stale = |op: &Op| {
+            let overlaps = |(start, end): &(Micros, Micros)| {
+                op.invoke <= *end && op.ended.is_none_or(|at| at >= *start)
+            };
+            op.cmds.iter().all(|argv| reads_only(argv)) && rivalries.iter().any(overlaps)
+        };
+        let anywhere = |op: &Op| Op {
+            node: 0,
+            stamp: 0,
+            conn: op.conn.filter(|_| !forwards),
+            ..op.clone()
+        };
+        History {
+            ops: self
+                .ops
+                .iter()
+                .filter(|op| !may_be_stale(op))
+                .map(anywhere)
+                .collect(),
+            terms: vec![PrimaryTerm {
+                node: 0,
+                start: 0,
+                end: None,
+                parent: None,
+                held: Vec::new(),
+            }],
+            stamps: vec![Stamp::default()],
+            server_closed: self.server_closed.clone(),
+        }
     }
 
     /// The term in which an operation was answered. `None` if the node was no longer a primary: its reads may be stale,

@@ -41,6 +41,7 @@ pub mod operator;
 pub mod panics;
 pub mod plan;
 pub mod probe;
+pub mod resharding;
 pub mod resp;
 pub mod rng;
 pub mod scenario;

@@ -28,6 +28,8 @@ pub enum Kind {
     Sentinel,
     /// Three primaries, three replicas. In some worlds the replies of one shard wait for a replica.
     Cluster,
+    /// A cluster whose slots move: see [`resharding`](crate::resharding).
+    Resharding,
     /// One server at full load: see [`full_load`](crate::full_load).
     FullLoad,
     /// The toy server: a test of the simulator itself.
@@ -36,7 +38,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 10] = [
+    pub const ALL: [Kind; 11] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -45,6 +47,7 @@ impl Kind {
         Kind::Synchronous,
         Kind::Sentinel,
         Kind::Cluster,
+        Kind::Resharding,
         Kind::FullLoad,
         Kind::Toy,
     ];
@@ -60,6 +63,7 @@ impl Kind {
             Kind::Synchronous => "synchronous",
             Kind::Sentinel => "sentinel",
             Kind::Cluster => "cluster",
+            Kind::Resharding => "resharding",
             Kind::FullLoad => "full-load",
             Kind::Toy => "toy",
         }

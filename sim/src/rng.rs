@@ -46,6 +46,8 @@ pub enum Concern {
     Load,
     /// Which servers form a replication group, and its settings.
     Group,
+    /// The shards, orders and faults of a world whose slots move.
+    Resharding,
 }
 
 impl Concern {
@@ -67,6 +69,7 @@ impl Concern {
             Concern::ScriptDebugClient => (14, 0),
             Concern::Load => (15, 0),
             Concern::Group => (16, 0),
+            Concern::Resharding => (17, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -10,6 +10,7 @@ use crate::full_load;
 use crate::network::{Chop, LinkSettings, NetSettings};
 use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
+use crate::resharding;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, SEC};
 use crate::workload::Mix;
@@ -35,8 +36,10 @@ const CLUSTER_ORDERS: &[&str] = &[
 
 /// Draws the plan of a seed.
 pub fn plan(seed: u64, kind: Kind) -> Plan {
-    if kind == Kind::FullLoad {
-        return full_load::plan(seed);
+    match kind {
+        Kind::FullLoad => return full_load::plan(seed),
+        Kind::Resharding => return resharding::plan(seed),
+        _ => {}
     }
     let rng = &mut Rng::new(seed, Concern::Settings);
     let servers: u16 = match kind {
@@ -165,7 +168,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
                 Program::Engine(directives) | Program::Sentinel(directives) if sentinels > 0 => {
                     vec![(node::CONFIG_FILE, node::config_text(directives))]
                 }
-                _ => files(kind, node, layout(seed)),
+                _ if kind == Kind::Cluster => cluster_files(node, &layout(seed)),
+                _ => Vec::new(),
             })
             .collect(),
         programs,
@@ -173,9 +177,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         durability: match kind {
             Kind::Always | Kind::Synchronous | Kind::Sentinel | Kind::Toy => Durability::All,
             Kind::EverySec => Durability::TwoSeconds,
-            Kind::NoSync | Kind::Snapshots | Kind::Replicated | Kind::Cluster | Kind::FullLoad => {
-                Durability::Nothing
-            }
+            _ => Durability::Nothing,
         },
         net,
         disk,
@@ -192,7 +194,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     }
 }
 
-fn menu(rng: &mut Rng, kind: Kind, nodes: u16, clock: bool) -> Menu {
+/// Draws which faults a world may have.
+pub(crate) fn menu(rng: &mut Rng, kind: Kind, nodes: u16, clock: bool) -> Menu {
     // Each group of faults is left out in 35 % of the worlds.
     let mut has = || !rng.chance(350);
     let many = nodes > 1;
@@ -311,7 +314,7 @@ fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rng) -> Progr
     }
     match kind {
         Kind::Toy => return Program::Toy(None),
-        Kind::FullLoad => {}
+        Kind::FullLoad | Kind::Resharding => {}
         Kind::Always | Kind::EverySec | Kind::NoSync => {
             say("appendonly", "yes");
             let policy = match kind {
@@ -419,12 +422,10 @@ fn layout(seed: u64) -> [u16; 3] {
 }
 
 /// The initial `nodes.conf` of a formed cluster. Only the word `myself` differs between nodes.
-fn files(kind: Kind, node: u16, layout: [u16; 3]) -> Vec<(&'static str, String)> {
-    if kind != Kind::Cluster {
-        return Vec::new();
-    }
+/// `layout`: the primary of each replica.
+pub(crate) fn cluster_files(node: u16, layout: &[u16]) -> Vec<(&'static str, String)> {
     let mut text = String::new();
-    for other in 0..6u16 {
+    for other in 0..3 + layout.len() as u16 {
         let (ip, port, bus) = (node::ip(other), node::PORT, node::BUS_PORT);
         let myself = if other == node { "myself," } else { "" };
         let line = if other < 3 {

@@ -143,6 +143,9 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
         (Bug::ScriptsInSilence, Kind::Cluster, 60, unchanged),
+        (Bug::ClaimsUnsafeSlots, Kind::Resharding, 600, unchanged),
+        (Bug::MovesWithoutChanges, Kind::Resharding, 60, unchanged),
+        (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
         (
             Bug::TrustsLoadedTail,

@@ -131,6 +131,21 @@ fn sentinels_agree_on_a_primary_and_lose_nothing() {
 }
 
 #[test]
+fn slots_move_and_nothing_is_lost() {
+    let marks = [
+        "cluster.won",
+        "group.fetched",
+        "migration.asked-in-vain",
+        "migration.cancelled",
+        "migration.drained",
+        "migration.failed",
+        "migration.rebalanced",
+        "migration.succeeded",
+    ];
+    check_worlds(Kind::Resharding, 100, &marks);
+}
+
+#[test]
 fn cluster_recovers_and_agrees_on_slots() {
     let marks = [
         "cluster.cut-off",

@@ -42,9 +42,12 @@ const TYPE: usize = 12;
 const CURRENT_EPOCH: usize = 16;
 const CONFIG_EPOCH: usize = 24;
 const FLAGS: usize = 2250;
+const OWN_FLAGS: usize = 2255;
 const SHORTEST: usize = 2256;
 /// Bit 0 of the flags; bit 1 marks a replica.
 const PRIMARY: u16 = 1;
+/// Among Reprise's own flags: the request or vote is a trial, and binds nobody.
+const TRIAL: u8 = 8;
 const REQUEST: u16 = 5;
 const VOTE: u16 = 6;
 
@@ -179,7 +182,8 @@ fn judge(
         );
         return Some(Violation::safety("C4", at, text));
     }
-    if matches!(kind, REQUEST | VOTE) {
+    let is_trial = message[OWN_FLAGS] & TRIAL != 0;
+    if matches!(kind, REQUEST | VOTE) && !is_trial {
         now.current = now.current.max(epoch);
     }
     if flags & PRIMARY != 0 {
@@ -192,7 +196,7 @@ fn judge(
         }
         now.config = now.config.max(config);
     }
-    if kind != VOTE {
+    if kind != VOTE || is_trial {
         return None;
     }
     match votes.insert((node, epoch), peer) {

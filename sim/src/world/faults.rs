@@ -135,6 +135,12 @@ impl World<'_> {
                 (faults.slow_sync_us, faults.slow_sync_until) = (mean_us, self.now + for_us);
             }
             Fault::Command { node, line } => self.operate(node, line.to_owned()),
+            Fault::Reshard {
+                group,
+                step,
+                around,
+                pulls,
+            } => self.reshard(group, step, around, pulls),
             Fault::Promote { node } => {
                 self.intended_primary = node;
                 self.promote(node);
@@ -215,6 +221,7 @@ impl World<'_> {
             | Fault::Stall { .. }
             | Fault::Jump { .. }
             | Fault::Command { .. }
+            | Fault::Reshard { .. }
             | Fault::Promote { .. } => {}
         }
     }

@@ -20,7 +20,7 @@ use crate::marks::Marks;
 use crate::network::{NetEvent, Network};
 use crate::node::{Node, Program};
 use crate::operator::Operator;
-use crate::plan::{Kind, Plan};
+use crate::plan::{Durability, Kind, Plan};
 use crate::probe::DumpedKey;
 use crate::rng::{Concern, Rng};
 use crate::scenario;
@@ -31,6 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 mod faults;
 mod nodes;
 mod phases;
+mod resharding;
 
 /// What a run records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -474,11 +475,25 @@ impl<'p> World<'p> {
             clock_slack_us: slack,
             ..linear::Limits::default()
         };
-        let verdict = linear::check(&self.history, limits);
+        let forwards = crate::resharding::forwards(self.plan);
+        let verdict = match (self.plan.kind, self.plan.durability) {
+            (Kind::Resharding, Durability::All) => {
+                let history = self
+                    .history
+                    .as_one_term(crate::resharding::shard_of, forwards);
+                linear::check(&history, limits)
+            }
+            // What an asynchronous failover may lose is not followed from shard to shard.
+            (Kind::Resharding, _) => linear::Verdict::default(),
+            _ => linear::check(&self.history, limits),
+        };
         // If one bug broke several invariants, what the clients saw explains it best: it comes first.
         let mut violations = verdict.violations;
         violations.append(&mut self.violations);
-        violations.extend(self.minority.judge(&self.history));
+        // (A node in a minority may still forward to the others.)
+        if !forwards {
+            violations.extend(self.minority.judge(&self.history));
+        }
         if self.minority.windows() > 0 {
             self.marks.hit("cluster.cut-off");
         }

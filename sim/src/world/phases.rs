@@ -288,6 +288,11 @@ impl World<'_> {
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
             return false;
         }
+        if self.plan.kind == Kind::Resharding
+            && (Cluster::audit(self.now, &views).is_some() || !self.keys_are_in_place())
+        {
+            return false;
+        }
         for id in 0..self.nodes.len() as u16 {
             let node = &self.nodes[usize::from(id)];
             if let (Some(standing), Some(dump)) = (node.standing(), node.dump()) {

@@ -1,0 +1,198 @@
+//! Worlds of the kind `resharding`: a cluster whose slots move all the time, by orders, by `CLUSTER DRAIN` and by
+//! `cluster-rebalance`, with faults aimed at the moments in which they change hands.
+//!
+//! In most of them nothing may be lost at all, whichever node has a key: see [`History::as_one_term`].
+//!
+//! [`History::as_one_term`]: crate::history::History::as_one_term
+
+use crate::faults::{Fault, Menu};
+use crate::node::{self, Program};
+use crate::plan::{Durability, Kind, Plan};
+use crate::rng::{Concern, Rng};
+use crate::scenario;
+use crate::time::{MS, Micros, SEC};
+
+/// The first nodes are the primaries of so many shards.
+pub const SHARDS: u16 = 3;
+
+const ORDERS: &[&str] = &[
+    "BGREWRITEAOF",
+    "BGSAVE",
+    "CLUSTER CANCELSLOTMIGRATIONS",
+    "CLUSTER DRAIN",
+    "CLUSTER DRAIN CANCEL",
+    "CLUSTER DRAIN CANCEL",
+    "CLUSTER FAILOVER",
+    "CLUSTER FAILOVER",
+    "CLUSTER MIGRATION CANCEL ALL",
+];
+
+/// What keeps the data of the shards.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Keeper {
+    /// The disks of primaries without replicas.
+    Disks,
+    /// Replication groups.
+    Groups,
+    /// Asynchronous replicas, so a failover may lose writes.
+    Replicas,
+}
+
+/// The shard of a node: shards take turns in getting replicas.
+pub fn shard_of(node: u16) -> u16 {
+    node % SHARDS
+}
+
+/// Draws the plan of a seed. Its network, disks and clients are those of a world of the kind `cluster`.
+pub fn plan(seed: u64) -> Plan {
+    let mut plan = scenario::plan(seed, Kind::Cluster);
+    let rng = &mut Rng::new(seed, Concern::Resharding);
+    let (keeper, nodes) = match rng.below(10) {
+        0..=3 => (Keeper::Disks, SHARDS),
+        4..=8 => (Keeper::Groups, rng.range(6, 9) as u16),
+        _ => (Keeper::Replicas, rng.range(5, 7) as u16),
+    };
+    let directives = directives(keeper, rng);
+    let layout: Vec<u16> = (SHARDS..nodes).map(shard_of).collect();
+    plan.kind = Kind::Resharding;
+    plan.programs = vec![Program::Engine(directives); usize::from(nodes)];
+    plan.files = (0..nodes)
+        .map(|node| scenario::cluster_files(node, &layout))
+        .collect();
+    plan.clocks = (plan.clocks.iter().cycle().take(usize::from(nodes)))
+        .copied()
+        .collect();
+    plan.durability = if keeper == Keeper::Replicas {
+        Durability::Nothing
+    } else {
+        Durability::All
+    };
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.clients
+        .iter_mut()
+        .for_each(|client| client.settings.nodes = nodes);
+    plan.chaos_until = plan.chaos_until.min(14 * SEC);
+    let clock = plan.clock_slack_us == u64::MAX && rng.chance(400);
+    let menu = Menu {
+        commands: ORDERS,
+        wipe: false,
+        every_us: rng.log_range(300 * MS, 5 * SEC),
+        ..scenario::menu(rng, Kind::Cluster, nodes, clock)
+    };
+    // (A primary that has just started serves after two seconds.)
+    plan.faults = menu.schedule(rng, 2 * SEC, plan.chaos_until);
+    let moves = moves(&plan, rng);
+    plan.faults.extend(moves);
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+fn directives(keeper: Keeper, rng: &mut Rng) -> Vec<(&'static str, String)> {
+    let mut directives = vec![
+        ("save", "\"\""),
+        ("protected-mode", "no"),
+        ("cluster-enabled", "yes"),
+        ("cluster-node-timeout", "2000"),
+        ("cluster-config-file", "nodes.conf"),
+        ("cluster-forward-timeout", "3000"),
+        ("repl-diskless-sync-delay", "0"),
+        ("repl-timeout", "10"),
+        ("repl-ping-replica-period", "1"),
+        ("appendonly", "yes"),
+    ];
+    if keeper != Keeper::Replicas {
+        directives.push(("appendfsync", "always"));
+    }
+    if keeper == Keeper::Groups {
+        directives.push(("min-replicas-to-ack", "1"));
+    }
+    // (The checker knows a shard by its nodes, and a primary without replicas would become one.)
+    if keeper != Keeper::Replicas || rng.chance(500) {
+        directives.push(("cluster-allow-replica-migration", "no"));
+    }
+    let options = [
+        (300, "cluster-forward", "yes"),
+        (200, "aof-use-rdb-preamble", "no"),
+        (200, "cluster-allow-cross-slot", "yes"),
+    ];
+    let chosen = options
+        .into_iter()
+        .filter(|(per_mille, ..)| rng.chance(*per_mille));
+    directives.extend(chosen.map(|(_, name, value)| (name, value)));
+    if rng.chance(300) {
+        directives.push((
+            "cluster-rebalance",
+            *rng.pick(&["slots", "slots", "memory", "load"]),
+        ));
+        directives.push(("cluster-rebalance-rate", "100000"));
+    }
+    directives
+        .into_iter()
+        .map(|(name, value)| (name, value.into()))
+        .collect()
+}
+
+/// Orders to move slots. Many are followed by a fault, in about the time that a migration takes.
+fn moves(plan: &Plan, rng: &mut Rng) -> Vec<(Micros, Fault)> {
+    let nodes = plan.programs.len() as u64;
+    let link = plan.net.link;
+    let takes_us = 12 * (link.latency_min_us + link.latency_mean_us)
+        + 10 * (plan.disk.sync_us + plan.disk.op_us);
+    let (every_us, aimed) = (rng.log_range(150 * MS, 2 * SEC), rng.below(700));
+    let (mut faults, mut at) = (Vec::new(), 2 * SEC);
+    loop {
+        at += 1 + rng.exponential(every_us);
+        if at + takes_us >= plan.chaos_until {
+            return faults;
+        }
+        let order = Fault::Reshard {
+            group: rng.below(u64::from(plan.groups)) as u16,
+            step: rng.range(1, u64::from(SHARDS) - 1) as u16,
+            around: *rng.pick(&[0, 0, 100, 2000, 16384]),
+            pulls: rng.chance(300),
+        };
+        faults.push((at, order));
+        if rng.chance(aimed) {
+            let node = if rng.chance(700) {
+                rng.below(u64::from(SHARDS))
+            } else {
+                rng.below(nodes)
+            } as u16;
+            let when = at + rng.below(takes_us);
+            let for_us = rng.log_range(5 * MS, 6 * SEC).min(plan.chaos_until - when);
+            faults.push((when, aimed_fault(node, for_us, rng)));
+        }
+    }
+}
+
+fn aimed_fault(node: u16, for_us: u64, rng: &mut Rng) -> Fault {
+    match rng.below(6) {
+        0 => Fault::Pause { node, for_us },
+        1 => Fault::Split {
+            mask: 1 << node | u16::from(rng.chance(500)) << 15,
+            one_way: rng.chance(300),
+            for_us,
+        },
+        2 => Fault::Clog {
+            from: node,
+            to: rng.below(u64::from(SHARDS)) as u16,
+            for_us,
+        },
+        _ => Fault::Crash {
+            node,
+            power: rng.chance(500),
+            after: rng.below(6) as u32,
+            for_us,
+        },
+    }
+}
+
+/// Whether the nodes of a plan forward commands.
+pub fn forwards(plan: &Plan) -> bool {
+    let has = |directives: &[(&str, String)]| {
+        directives
+            .iter()
+            .any(|(name, _)| *name == "cluster-forward")
+    };
+    matches!(plan.programs.first(), Some(node::Program::Engine(directives)) if has(directives))
+}
