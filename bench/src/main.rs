@@ -5,6 +5,7 @@
 //! load.
 
 mod client;
+mod cluster;
 mod commands;
 mod crowd;
 mod data;
@@ -55,6 +56,8 @@ enum Measurement {
     Files(files::Options),
     /// Time of a full synchronisation and of a failover by sentinels; CPU time of writes with replicas
     Replication(replication::Options),
+    /// Time to move slots and to replace a primary in a cluster; latency of clients during the move
+    Cluster(cluster::Options),
     /// CPU time of the main thread, the busiest and all threads for each request
     Threads(threads::Options),
     /// Whether expiry, eviction and freeing keep up with clients at full load; exit code 1 if not
@@ -70,6 +73,7 @@ fn main() -> ExitCode {
         Measurement::Snapshot(options) => snapshot::run(&options),
         Measurement::Files(options) => files::run(&options),
         Measurement::Replication(options) => replication::run(&options),
+        Measurement::Cluster(options) => cluster::run(&options),
         Measurement::Threads(options) => threads::run(&options),
         Measurement::Steady(options) => steady::run(&options),
         Measurement::Stalls(options) => stalls::run(&options),

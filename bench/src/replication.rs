@@ -182,7 +182,7 @@ fn follow(replica: &Server, primary: &Server) -> Result<()> {
     })
 }
 
-fn wait_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
+pub fn wait_until(what: &str, mut holds: impl FnMut() -> Result<bool>) -> Result<()> {
     let began = Instant::now();
     while !holds()? {
         if began.elapsed() > Duration::from_secs(120) {
