@@ -339,6 +339,15 @@ fn check_slots(parts: &Parts, order: &Order) -> Result<(), String> {
     if !is_primary(parts) || !order.slots.is_subset(&nodes.me().slots) {
         return Err("the source has lost the slots".into());
     }
+    // (A slot that was offered to two targets would be taken by both.)
+    let is_rival = |record: &&Record| record.stage == Stage::Offered && record.id != order.id;
+    let records = parts.in_cluster().ledger().records().iter();
+    if let Some(rival) = records
+        .filter(is_rival)
+        .find(|record| record.slots.overlaps(&order.slots))
+    {
+        return Err(format!("migration {} has some of the slots", rival.id));
+    }
     let mut open = nodes.slots.migrating.keys();
     match open.find(|slot| order.slots.contains(**slot)) {
         Some(slot) => Err(format!("slot {slot} is being moved by CLUSTER SETSLOT")),

@@ -15,6 +15,7 @@ use super::{Order, is_primary, start};
 use crate::client::Scope;
 use crate::cluster::balance::{self, Rules, Share};
 use crate::cluster::bus::MessageFlags;
+use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
@@ -185,9 +186,7 @@ impl Rebalancer {
             )
         };
         self.empty_since_us = empty.map(since).collect();
-        if now.mono_us < self.next_us
-            || parts.moves.reports.iter().any(|report| report.is_running())
-        {
+        if now.mono_us < self.next_us || is_moving(parts) {
             return Activity::None;
         }
         if let Some(activity) = self.assign_replica(parts, now) {
@@ -334,7 +333,9 @@ impl Rebalancer {
         };
         let (ids, shares): (Vec<NodeId>, Vec<Share>) =
             self.shards(parts, now).filter_map(share).unzip();
-        let Some(next) = balance::next_move(&shares, rules).filter(|_| decides(parts, now)) else {
+        // (Either may have changed while the weights were on their way.)
+        let may_begin = decides(parts, now) && !is_moving(parts);
+        let Some(next) = balance::next_move(&shares, rules).filter(|_| may_begin) else {
             return self.pause(
                 parts,
                 now,
@@ -381,6 +382,16 @@ fn decides(parts: &Parts, now: Now) -> bool {
         && nodes.slots.migrating.is_empty()
         && nodes.slots.importing.is_empty()
         && decider(cluster) == Some(nodes.me().id)
+}
+
+/// Whether this node has a part in a migration that is not decided yet.
+fn is_moving(parts: &Parts) -> bool {
+    let cluster = parts.in_cluster();
+    let is_undecided = |record: &Record| {
+        record.stage == Stage::Offered && record.slots.overlaps(cluster.shard_slots())
+    };
+    parts.moves.reports.iter().any(|report| report.is_running())
+        || cluster.ledger().records().iter().any(is_undecided)
 }
 
 fn announce(parts: &mut Parts, now: Now, text: &str) {
