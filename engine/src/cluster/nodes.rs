@@ -240,6 +240,13 @@ impl Nodes {
         node.flags.set(Flags::PRIMARY);
         if former.is_some() && key != me {
             node.flags.set(Flags::MIGRATE_TO);
+            // What failed was a replica, which has been elected since. As a failed primary it would be replaced at
+            // once, perhaps by the node that it has replaced.
+            if node.flags.any(Flags::FAIL.with(Flags::PFAIL)) {
+                node.flags.clear(Flags::FAIL.with(Flags::PFAIL));
+                node.reports.clear();
+                node.ping_sent = None;
+            }
         }
         true
     }
