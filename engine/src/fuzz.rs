@@ -13,12 +13,13 @@ pub use text::{config, glob, libraries, patterns};
 pub use value::value;
 
 use crate::acl::Acl;
+use crate::cluster::ledger::Ledger;
 use crate::cluster::{bus, conf};
 use crate::config::Config;
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::{self, Decoder, Event};
-use crate::resp::{self, Decoded, Limits, Partial};
+use crate::resp::{self, Decoded, Limits, Partial, RawReply, ReplyFramer};
 use crate::{Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine};
 use crate::{Input, Listener, Now, OpenMode};
 use alloc::string::String;
@@ -217,6 +218,31 @@ pub fn group(data: &[u8]) {
     crate::replication::round_trips(data);
 }
 
+/// What nodes tell each other as clients. A reply ends at the same byte however it arrives, and a ledger is the same after
+/// it was written again.
+pub fn calls(data: &[u8]) {
+    let whole = ReplyFramer::default().frame(data);
+    let mut framer = ReplyFramer::default();
+    let mut in_pieces = (0..=data.len()).map(|end| framer.frame(&data[..end]));
+    assert_eq!(
+        in_pieces.find(|end| *end != Ok(None)).unwrap_or(Ok(None)),
+        whole
+    );
+    if let Ok(Some(end)) = whole {
+        let reply = RawReply(&data[..end]);
+        let _ = (reply.error(), reply.integer(), reply.text());
+        for element in reply.elements() {
+            let end = ReplyFramer::default().frame(element.0);
+            assert_eq!(end, Ok(Some(element.0.len())));
+        }
+    }
+    let (mut ledger, mut again) = (Ledger::default(), Ledger::default());
+    if ledger.load(data) {
+        assert!(again.load(ledger.text().as_bytes()));
+        assert_eq!(again, ledger);
+    }
+}
+
 /// A whole engine with two clients that take turns sending; the input also determines the sizes of the pieces.
 pub fn session(data: &[u8]) {
     converse(data);
@@ -384,6 +410,8 @@ mod tests {
         ("aof", include_bytes!("../../fuzz/seeds/aof/manifest")),
         ("bus", include_bytes!("../../fuzz/seeds/bus/conf")),
         ("bus", include_bytes!("../../fuzz/seeds/bus/ping")),
+        ("calls", include_bytes!("../../fuzz/seeds/calls/ledger")),
+        ("calls", include_bytes!("../../fuzz/seeds/calls/reply")),
         ("config", include_bytes!("../../fuzz/seeds/config/text")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/brackets")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/stars")),
@@ -434,6 +462,7 @@ mod tests {
             "acl" => acl(data),
             "aof" => aof(data),
             "bus" => bus(data),
+            "calls" => calls(data),
             "config" => config(data),
             "glob" => glob(data),
             "group" => group(data),
@@ -474,6 +503,8 @@ mod tests {
         };
         assert!(of("session").all(|data| converse(data) > 500));
         assert!(of("group").all(|data| crate::replication::round_trips(data) >= 8));
+        assert!(of("calls").any(|data| Ledger::default().load(data)));
+        assert!(of("calls").any(|data| ReplyFramer::default().frame(data) == Ok(Some(data.len()))));
         assert!(of("keys").all(|data| keys::touched(data) > 15));
         assert!(of("resp").all(|data| requests(data, 64, &limits).len() > 3));
     }
@@ -484,8 +515,8 @@ mod tests {
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
             let targets = [
-                "acl", "aof", "bus", "config", "glob", "group", "keys", "libraries", "patterns", "rdb", "resp",
-                "session", "value",
+                "acl", "aof", "bus", "calls", "config", "glob", "group", "keys", "libraries", "patterns", "rdb",
+                "resp", "session", "value",
             ];
             for target in targets {
                 run(target, &data);
