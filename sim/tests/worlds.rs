@@ -204,3 +204,17 @@ fn operator_restores_only_a_file_that_was_refused() {
     let report = fleet::run(Kind::Always, 28_203_811..28_203_812, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
+
+/// The rebalancer orders a slot away while an operator's migration has it.
+#[test]
+fn a_slot_is_not_offered_to_two_targets() {
+    let report = fleet::run(Kind::Resharding, 1468..1469, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}
+
+/// It has no slots to lose to that node, which has been drained meanwhile.
+#[test]
+fn a_returning_primary_follows_a_successor_without_slots() {
+    let report = fleet::run(Kind::Resharding, 1066..1067, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}

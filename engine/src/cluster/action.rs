@@ -89,13 +89,6 @@ pub enum Decision {
         /// Whether it was published with SPUBLISH.
         sharded: bool,
     },
-    /// Tell our subscribers of a change in the cluster.
-    Event {
-        /// The channel.
-        channel: &'static str,
-        /// The message.
-        message: String,
-    },
     /// nodes.conf is durable up to this version, see [`super::Cluster::version`].
     Saved {
         /// The version.
@@ -121,6 +114,4 @@ pub struct View {
     pub data_age_ms: Option<u64>,
     /// Writes are paused, as [`Decision::PauseWrites`] requested.
     pub writes_paused: bool,
-    /// The files are being loaded, so the ledger is not known yet.
-    pub is_loading: bool,
 }

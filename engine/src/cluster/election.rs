@@ -456,9 +456,8 @@ impl Cluster {
             }
         }
         // Only primaries with slots can vote, and only they count for the quorum; or else the shard's replicas.
-        if !self.nodes.me().votes()
-            && !(self.is_sibling(candidate) && self.shard_quorum().is_some())
-        {
+        let is_for_shard = self.is_sibling(candidate) && self.shard_quorum().is_some();
+        if !self.nodes.me().votes() && !is_for_shard {
             return;
         }
         match self.refusal(now, candidate, request) {

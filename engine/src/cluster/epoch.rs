@@ -200,18 +200,13 @@ impl Cluster {
         let emptied = shard
             .and_then(|key| self.nodes.get(key))
             .is_some_and(|node| node.slots.is_empty());
-        let id = self.nodes.node(claim.node).id;
         let replaces = claimed == ours.len() || self.nodes.node(claim.node).former_primary == shard;
         let follow = !ours.is_empty()
             && emptied
             && (replaces || !self.may_have_taken(&ours))
             && (self.settings.allow_replica_migration || claimed == ours.len());
         if follow && self.nodes.me().slots.is_empty() {
-            let text =
-                format!("Configuration change detected. Reconfiguring myself as a replica of {id}");
-            self.log(LogLevel::Warning, text);
-            self.set_primary(claim.node);
-            return;
+            return self.follow_successor(claim.node);
         }
         if !ours.is_empty() {
             self.decide(Decision::DropShardChannels { slots: ours });
@@ -222,6 +217,15 @@ impl Cluster {
         if !lost.is_empty() {
             self.decide(Decision::DeleteSlotKeys { slots: lost });
         }
+    }
+
+    /// Becomes a replica of the node that has our shard's data now.
+    pub(super) fn follow_successor(&mut self, successor: NodeKey) {
+        let id = self.nodes.node(successor).id;
+        let text =
+            format!("Configuration change detected. Reconfiguring myself as a replica of {id}");
+        self.log(LogLevel::Warning, text);
+        self.set_primary(successor);
     }
 
     /// If our primary has become a replica, follows that one's primary, unless that is us (KB-21).

@@ -2,9 +2,9 @@
 //!
 //! They come from comparing the map with an earlier one, so they do not depend on how this node has learned of a change.
 
+use super::Cluster;
 use super::node::NodeId;
 use super::slots::SlotSet;
-use super::{Cluster, Decision};
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
@@ -19,6 +19,8 @@ pub(super) struct Published {
     nodes: BTreeMap<NodeId, bool>,
     /// The ranges of slots that had an owner, in order.
     ranges: Vec<(u16, u16, NodeId)>,
+    /// How it differs from the one before, until that is taken.
+    events: Vec<(&'static str, String)>,
 }
 
 fn owner(ranges: &[(u16, u16, NodeId)], slot: u16) -> Option<NodeId> {
@@ -27,7 +29,12 @@ fn owner(ranges: &[(u16, u16, NodeId)], slot: u16) -> Option<NodeId> {
 }
 
 impl Cluster {
-    /// Publishes what has changed since the last call.
+    /// Channels and messages for what the last [`Cluster::tick`] has found changed.
+    pub fn take_events(&mut self) -> Vec<(&'static str, String)> {
+        core::mem::take(&mut self.published.events)
+    }
+
+    /// Finds out what has changed since the last call.
     pub(super) fn publish_changes(&mut self) {
         if self.published.version == Some(self.version()) {
             return;
@@ -38,14 +45,13 @@ impl Cluster {
             version: Some(self.version()),
             nodes: members.map(|node| (node.id, node.failed())).collect(),
             ranges: self.nodes.ranges().into_iter().map(name).collect(),
+            events: Vec::new(),
         };
         let before = core::mem::replace(&mut self.published, now);
         if before.version.is_some() {
             let mut events = self.changes_of_nodes(&before);
             events.extend(self.changes_of_slots(&before));
-            for (channel, message) in events {
-                self.decide(Decision::Event { channel, message });
-            }
+            self.published.events = events;
         }
     }
 

@@ -69,7 +69,7 @@ pub use announced::{ClientAddress, ClientSide};
 pub use conf::Corrupt;
 pub use describe::{Health, LinkInfo, NodeInfo, Shard, SlotRange};
 pub use faults::Direction;
-pub use moves::Offer;
+pub use moves::{DataState, Offer};
 pub use route::{Endpoint, Route, RouteRequest};
 pub use settings::{EndpointType, Settings};
 pub use state::State;

@@ -5,9 +5,8 @@ use super::deferred::Deferred;
 use super::ledger::{Ledger, Stage};
 use super::node::{Node, NodeId, NodeKey};
 use super::slots::SlotSet;
-use crate::{LogLevel, Now};
+use crate::Now;
 use alloc::collections::BTreeMap;
-use alloc::format;
 
 /// What happens to commands on slots that this node has offered to another one and still owns.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,10 +22,23 @@ pub enum Offer {
     Taken(NodeId),
 }
 
+/// How far this node's data, and so its ledger, can be relied on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DataState {
+    /// The files are being loaded.
+    Loading,
+    /// With `min-replicas-to-ack`: too few replicas follow us, so another node may have newer data.
+    Unconfirmed,
+    /// It is the shard's newest, as far as can be known.
+    #[default]
+    Current,
+}
+
 /// What this node knows about its shard's migrations.
 #[derive(Debug, Default)]
 pub(super) struct Moves {
     pub ledger: Ledger,
+    data: DataState,
     /// By migration. Not a part of the data: who has only that must assume [`Offer::Undecided`].
     offers: BTreeMap<NodeId, Offer>,
     /// A former replica has taken slots of our shard, but not all.
@@ -42,6 +54,11 @@ impl Cluster {
     /// The same, to change it.
     pub fn ledger_mut(&mut self) -> &mut Ledger {
         &mut self.moves.ledger
+    }
+
+    /// Sets the state of the data. Call it with [`Cluster::observe`].
+    pub fn set_data_state(&mut self, state: DataState) {
+        self.moves.data = state;
     }
 
     /// Sets what happens to commands on the slots of a migration; `None` forgets it.
@@ -110,7 +127,18 @@ impl Cluster {
     /// Whether a node's claim must not make us its replica although it has left us no slot: we have just taken the
     /// slots from its shard, or have not loaded the ledger that would say so, and our data is the only valid one.
     pub(super) fn may_have_taken(&self, lost: &[u16]) -> bool {
-        self.view.is_loading || lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
+        self.moves.data == DataState::Loading
+            || lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
+    }
+
+    /// Whether our data may give us slots that we do not own yet.
+    pub(super) fn may_take_slots(&self) -> bool {
+        let mut records = self.moves.ledger.records().iter();
+        match self.moves.data {
+            DataState::Loading => true,
+            DataState::Unconfirmed => false,
+            DataState::Current => records.any(|record| record.stage == Stage::Taken),
+        }
     }
 
     /// A former replica of our shard has claimed its first slots, which were ours.
@@ -128,7 +156,7 @@ impl Cluster {
     /// Follows a node that has replaced our shard's primary without knowing of the slots that it had just taken. It
     /// claims them, too, when it has the shard's data.
     pub(super) fn follow_replacement(&mut self) {
-        if self.view.is_loading {
+        if self.moves.data == DataState::Loading {
             return;
         }
         let successor = self.moves.replaced_by.take();
@@ -140,12 +168,8 @@ impl Cluster {
         let rest = self.shard_slots();
         let only_taken = !rest.is_empty() && rest.iter().all(|s| self.moves.ledger.has_taken(s));
         if only_taken && self.nodes.primary_of(me) != Some(successor) {
-            let id = self.nodes.node(successor).id;
-            let text =
-                format!("Configuration change detected. Reconfiguring myself as a replica of {id}");
-            self.log(LogLevel::Warning, text);
             self.nodes.unassign_all(me);
-            self.set_primary(successor);
+            self.follow_successor(successor);
         }
     }
 }

@@ -1,14 +1,15 @@
 //! Shard names: 40 characters that a primary shares with its replicas, and which a failover does not change.
 //!
-//! Since Redis 7.2 nodes announce the name of their shard in every ping. We base no decision on it: a node's packets
-//! say whose replica it is, and a late or missing shard name must not move a node to another shard (KB-04). Redis 7.0
+//! Since Redis 7.2 nodes announce the name of their shard in every ping. A node's packets say whose replica it is,
+//! and a late or missing shard name must not move a node to another shard (KB-04); so the name only helps to find a
+//! primary's successor where slots cannot. Redis 7.0
 //! logs unknown extensions, so it is sent our shard's name only once per connection.
 //!
 //! A replica uses the name of its primary's shard once it knows that, and announces none before. In nodes.conf it is
 //! one more of the `vars`, which Redis 7.0 ignores.
 
 use super::Cluster;
-use super::bus::{Extension, Kind};
+use super::bus::{Extension, Kind, MessageFlags};
 use super::node::{NodeId, NodeKey};
 use crate::ConnId;
 
@@ -48,6 +49,21 @@ impl Cluster {
         if self.is_replica() && self.nodes.me().primary == Some(sender) {
             self.join_shard();
         }
+        if self.has_replaced_us(sender) {
+            self.follow_successor(sender);
+        }
+    }
+
+    /// Whether a node was elected in our place, although it has none of our slots: it has given them away since.
+    fn has_replaced_us(&self, key: NodeKey) -> bool {
+        let (me, node) = (self.nodes.me(), self.nodes.node(key));
+        me.is_primary()
+            && me.slots.is_empty()
+            && !self.may_take_slots()
+            && node.is_primary()
+            && node.has_said(MessageFlags::REPRISE)
+            && node.shard == Some(self.my_shard())
+            && node.config_epoch > me.config_epoch
     }
 
     /// Takes the name of our primary's shard, if it is known.

@@ -103,8 +103,9 @@ impl Engine {
         }
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
-        let view = self.parts.view(now);
+        let (view, data) = (self.parts.view(now), moves::data_state(&self.parts, now));
         if let Some(cluster) = &mut self.parts.cluster {
+            cluster.set_data_state(data);
             event(cluster, view);
             self.run_cluster_actions(now);
         }
@@ -148,6 +149,24 @@ impl Engine {
                 cluster.tick(now, &view);
                 cluster.on_backlogs(now, &unsent);
             });
+            self.publish_cluster_events(now);
+        }
+    }
+
+    /// Only if somebody asks for these channels by name: a subscriber to `*` does not expect them.
+    fn publish_cluster_events(&mut self, now: Now) {
+        let parts = &mut self.parts;
+        let events = parts.in_cluster_mut().take_events();
+        let asks = |scope| {
+            let names = parts.sessions.channels.all(scope);
+            let from = names.range::<[u8], _>((Bound::Included(EVENTS), Bound::Unbounded));
+            from.take(1).any(|(name, _)| name.starts_with(EVENTS))
+        };
+        if asks(Scope::Channel) || asks(Scope::Pattern) {
+            for (channel, message) in events {
+                let (channel, message) = (channel.as_bytes(), message.as_bytes());
+                pubsub::deliver(parts, None, now, Scope::Channel, channel, message);
+            }
         }
     }
 
@@ -221,27 +240,6 @@ impl Engine {
             Decision::StateChanged { .. } => blocking::redirect_moved(parts, now),
             Decision::DropShardChannels { slots } => {
                 pubsub::drop_shard_channels(parts, |name| slots.contains(&slot_of(name)));
-            }
-            // Only if somebody asks for these channels by name: a subscriber to `*` does not expect them.
-            Decision::Event { channel, message } => {
-                let asks = |scope| {
-                    let from = parts
-                        .sessions
-                        .channels
-                        .all(scope)
-                        .range::<[u8], _>((Bound::Included(EVENTS), Bound::Unbounded));
-                    from.take(1).any(|(name, _)| name.starts_with(EVENTS))
-                };
-                if asks(Scope::Channel) || asks(Scope::Pattern) {
-                    pubsub::deliver(
-                        parts,
-                        None,
-                        now,
-                        Scope::Channel,
-                        channel.as_bytes(),
-                        message.as_bytes(),
-                    );
-                }
             }
             Decision::Publish {
                 channel,

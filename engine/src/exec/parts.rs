@@ -209,7 +209,6 @@ impl Parts {
             },
             writes_paused: self.pauses.failover_pause_until_ms.is_some()
                 && !self.suspended.owns_data(),
-            is_loading: self.is(condition::LOADING),
         }
     }
 

@@ -22,7 +22,7 @@ struct Arguments {
     /// The first seed; a commit hash is one, too.
     #[arg(long, default_value = "1")]
     seed: String,
-    /// always, everysec, nosync, snapshots, replicated, synchronous, sentinel, cluster, full-load or toy.
+    /// always, everysec, nosync, snapshots, replicated, synchronous, sentinel, cluster, resharding, full-load or toy.
     #[arg(long, default_value = "always")]
     kind: String,
     /// How many seeds, one after the other; more than one prints figures and failures only.

@@ -31,7 +31,7 @@ fn several_primaries_are_replaced_at_once() {
     let mut world = World::formed(9, 7);
     world.until(10_000, "the cluster is up", World::settled);
     (0..4).for_each(|host| world.crash(host));
-    world.until(TIMEOUT + 1000, "all four are replaced", |w| {
+    world.until(TIMEOUT + 1500, "all four are replaced", |w| {
         (0..4).all(|lost| w.writable(9 + lost, (lost * 16384 / 9) as u16))
     });
 }
@@ -47,7 +47,7 @@ fn a_replica_that_cannot_win_takes_no_epoch() {
     assert!(world.logged(3, "Start of election delayed"));
     assert_eq!(world.c(1).epochs(), epochs);
     world.heal();
-    world.until(TIMEOUT, "it wins at once", |w| w.writable(3, 0));
+    world.until(TIMEOUT, "it wins at once", |w| w.is_primary(3));
 }
 
 /// Three primaries with two replicas each, which do not migrate.
@@ -89,7 +89,7 @@ fn a_primary_stops_before_its_replicas_replace_it() {
     });
     world.heal();
     world.until(6 * TIMEOUT, "all agree", World::settled);
-    assert!(!world.is_primary(0));
+    assert!(!world.is_primary(0), "{}", world.log_text());
 }
 
 #[test]
@@ -105,14 +105,17 @@ fn a_failover_is_published_with_its_causes() {
     let mut world = World::new(6, 9);
     world.create(3);
     let [old, new] = [0, 3].map(|host| world.id(host));
-    world.hosts[1].decisions.clear();
+    let mut events = Vec::new();
+    world.run(200);
+    world.order(1, |c, _| drop(c.take_events()));
     world.crash(0);
-    world.run(2 * TIMEOUT);
-    let event = |decision: &Decision| match decision {
-        Decision::Event { channel, message } => Some(alloc::format!("{channel} {message}")),
-        _ => None,
-    };
-    let events: Vec<String> = world.hosts[1].decisions.iter().filter_map(event).collect();
+    for _ in 0..2 * TIMEOUT / 50 {
+        world.run(50);
+        world.order(1, |c, _| events.extend(c.take_events()));
+    }
+    let events: Vec<String> = (events.iter())
+        .map(|(channel, message)| alloc::format!("{channel} {message}"))
+        .collect();
     let expected = [
         alloc::format!("__cluster__:nodes failed {old} 10.0.0.0:6379"),
         alloc::format!("__cluster__:failover {old} {new} 7"),

@@ -173,7 +173,7 @@ fn each_attempt_counts_its_own_votes() {
     (1..3).for_each(|host| world.hosts[host].poses_as_redis = true);
     world.create(3);
     // The candidate never receives 2's vote: each attempt gets one of the two votes that it needs.
-    world.cut_one_way(2, 3);
+    world.hosts[2].loses_votes = true;
     world.crash(0);
     world.run(7 * TIMEOUT);
     let asked = world.hosts[3]
@@ -182,7 +182,7 @@ fn each_attempt_counts_its_own_votes() {
         .filter(|line| line.starts_with("Starting a failover election"));
     assert!(asked.count() >= 2);
     assert!(!world.is_primary(3), "won without a majority");
-    world.heal();
+    world.hosts[2].loses_votes = false;
     world.until(12 * TIMEOUT, "with both it wins", |w| w.writable(3, 0));
 }
 

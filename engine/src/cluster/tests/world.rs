@@ -30,6 +30,8 @@ pub struct Host {
     pub writing: bool,
     /// Its packets lack the flags of Reprise.
     pub poses_as_redis: bool,
+    /// Its votes are lost on their way.
+    pub loses_votes: bool,
     pub decisions: Vec<Decision>,
     pub log: Vec<String>,
     pub settings: Settings,
@@ -145,6 +147,7 @@ impl World {
                 blocked: false,
                 writing: false,
                 poses_as_redis: false,
+                loses_votes: false,
                 decisions: Vec::new(),
                 log: Vec::new(),
                 settings: Settings {
@@ -297,7 +300,6 @@ impl World {
             synced: h.synced,
             data_age_ms: h.heard.map(|at| (self.now_us - at) / MS),
             writes_paused: h.paused,
-            is_loading: false,
         }
     }
 
@@ -403,6 +405,11 @@ impl World {
     }
 
     fn send(&mut self, host: usize, conn: ConnId, mut bytes: Bytes) {
+        if self.hosts[host].loses_votes
+            && bytes[12..14] == (bus::Kind::AuthAck as u16).to_be_bytes()
+        {
+            return;
+        }
         if self.hosts[host].poses_as_redis {
             let mut packet = bytes.to_vec();
             packet[bus::HEADER - 1] = 0;

@@ -34,7 +34,7 @@ use crate::client::{Blocked, Session};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
-use crate::cluster::{Cluster, ledger};
+use crate::cluster::{Cluster, DataState, ledger};
 use crate::face::{ConnId, LogLevel, Now};
 use crate::random::Random;
 use by_keys::ByKeys;
@@ -211,6 +211,15 @@ fn is_primary(parts: &Parts) -> bool {
 /// replicas follow it.
 fn leads(parts: &Parts, now: Now) -> bool {
     parts.config.min_replicas_to_ack == 0 || parts.replication.writes_allowed(now)
+}
+
+/// What the cluster has to know about the data.
+pub(crate) fn data_state(parts: &Parts, now: Now) -> DataState {
+    match parts.is(condition::LOADING) {
+        true => DataState::Loading,
+        false if leads(parts, now) => DataState::Current,
+        false => DataState::Unconfirmed,
+    }
 }
 
 /// Orders a migration. `caller` is answered at its end, and cancels it by leaving.
