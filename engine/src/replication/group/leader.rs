@@ -24,8 +24,6 @@ pub struct Candidate {
     votes: BTreeMap<Id, Member>,
     /// A replica with newer data.
     pub(super) newer: Option<Source>,
-    /// A replica has been told our name.
-    pub(super) has_answered: bool,
     /// When the log is to warn, in monotonic microseconds.
     warn_us: Option<u64>,
 }
@@ -102,7 +100,6 @@ impl Candidate {
         Candidate {
             votes: BTreeMap::new(),
             newer: None,
-            has_answered: false,
             warn_us: Some(now_us + PATIENCE_US),
         }
     }

@@ -56,7 +56,9 @@ pub struct Member {
 impl Member {
     /// Whether it knows of servers that may have its group's data.
     pub fn knows_others(&self) -> bool {
-        self.leaders.is_some() || matches!(self.memory, Memory::Restarted(Some(_)))
+        let mut leaders = self.leaders.iter().flat_map(Roster::members);
+        leaders.any(|leader| *leader != self.promise.member)
+            || matches!(self.memory, Memory::Restarted(Some(_)))
     }
 }
 

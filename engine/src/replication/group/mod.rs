@@ -164,7 +164,7 @@ impl Group {
     /// members who wait for this replica's name, or data that only they have.
     fn adopt_group(&mut self, now: Now, first: &Member, out: &mut Outbox) {
         let (file, theirs) = (&self.me.file, first.promise);
-        let is_unknown = matches!(&self.role, Role::Candidate(c) if !c.has_answered);
+        let is_unknown = matches!(self.role, Role::Candidate(_)) && file.leaders().is_none();
         let knows_nothing = self.is_blank && !self.me.has_stamp() && !file.knows_others();
         let is_other = file.wanted().is_some_and(|ours| ours.group != theirs.group);
         if is_unknown && knows_nothing && is_other && first.position == Position::default() {
@@ -225,12 +225,11 @@ impl Group {
                 }
             }
         }
-        let leader = match &mut self.role {
-            Role::Leader(leader) => Some(&*leader),
-            Role::Candidate(candidate) => {
-                candidate.has_answered = true;
-                None
-            }
+        if matches!(self.role, Role::Candidate(_)) && !self.me.has_stamp() {
+            self.me.file.note_own_name();
+        }
+        let leader = match &self.role {
+            Role::Leader(leader) => Some(leader),
             _ => None,
         };
         let ours = self.me.file.wanted().unwrap_or(ours);

@@ -118,9 +118,21 @@ impl PromiseFile {
         self.leaders = Some(Roster::new(known.chain([leader]).collect(), usize::MAX));
     }
 
-    /// Whether we know of servers that may have our group's data.
+    /// Notes ourselves as a leader, if we know no other: a replica has been told our name, and may wait for it.
+    pub fn note_own_name(&mut self) {
+        if let (State::Read(saver), Some(promise), None) =
+            (&mut self.state, self.wanted, &self.leaders)
+        {
+            saver.touch(true);
+            self.add_leader(promise.member);
+        }
+    }
+
+    /// Whether we know of other servers that may have our group's data.
     pub fn knows_others(&self) -> bool {
-        self.roster.is_some() || self.leaders.is_some()
+        let own = self.wanted.map(|promise| promise.member);
+        let mut leaders = self.leaders.iter().flat_map(Roster::members);
+        self.roster.is_some() || leaders.any(|leader| Some(*leader) != own)
     }
 
     /// The servers that may have acknowledged writes of which we have never seen a mark.
