@@ -4,6 +4,7 @@
 //! node can also take one on its own: for an operator's command, or at the end of a slot's migration. Then two nodes
 //! may pick the same, and one of them must pick again.
 
+use super::bus::MessageFlags;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, bit};
 use super::state::State;
@@ -200,7 +201,12 @@ impl Cluster {
         let emptied = shard
             .and_then(|key| self.nodes.get(key))
             .is_some_and(|node| node.slots.is_empty());
-        let replaces = claimed == ours.len() || self.nodes.node(claim.node).former_primary == shard;
+        // (A node of Reprise that claims just what was ours may be one with which we are swapping slots.)
+        let node = self.nodes.node(claim.node);
+        let is_redis = node.says.is_some() && !node.has_said(MessageFlags::REPRISE);
+        let replaces = node.former_primary == shard
+            || node.shard == Some(self.my_shard())
+            || is_redis && claimed == ours.len();
         let follow = !ours.is_empty()
             && emptied
             && (replaces || !self.may_have_taken(&ours))
