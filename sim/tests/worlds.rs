@@ -218,3 +218,24 @@ fn a_returning_primary_follows_a_successor_without_slots() {
     let report = fleet::run(Kind::Resharding, 1066..1067, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
+
+/// Each then claims all that the other has, under the same epoch.
+#[test]
+fn two_primaries_can_swap_their_slots() {
+    let report = fleet::run(Kind::Resharding, 2746..2747, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}
+
+/// It is offered on at once, and its old owner outbids the new one before the next takes it.
+#[test]
+fn a_slot_is_defended_while_it_is_offered_on() {
+    let report = fleet::run(Kind::Resharding, 2326..2327, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}
+
+/// It restarts before its group has a leader, and its first replica has begun another group.
+#[test]
+fn a_founder_keeps_the_name_that_a_replica_waits_for() {
+    let report = fleet::run(Kind::Synchronous, 42_000_013..42_000_014, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}

@@ -53,7 +53,8 @@ pub struct Record {
     pub slots: SlotSet,
 }
 
-/// See the module's documentation. No slot is in two records.
+/// See the module's documentation. A slot is in one record; or in a `taken` one and a later `offered` one, until it is
+/// known that the next target has taken it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     records: Vec<Record>,
@@ -75,15 +76,23 @@ impl Ledger {
         self.records.iter().find(|record| record.id == id)
     }
 
-    /// The record that has a slot.
+    /// The latest record that has a slot.
     #[inline]
     pub fn of_slot(&self, slot: u16) -> Option<&Record> {
-        self.records.iter().find(|r| r.slots.contains(slot))
+        self.records.iter().rfind(|r| r.slots.contains(slot))
     }
 
     /// Whether this shard has just taken a slot.
     pub fn has_taken(&self, slot: u16) -> bool {
-        self.of_slot(slot).is_some_and(|r| r.stage == Stage::Taken)
+        (self.records.iter()).any(|r| r.stage == Stage::Taken && r.slots.contains(slot))
+    }
+
+    /// The slots of all records in a stage.
+    pub fn slots_in(&self, stage: Stage) -> SlotSet {
+        let mut slots = SlotSet::new();
+        let records = self.records.iter().filter(|record| record.stage == stage);
+        records.for_each(|record| slots.unite(&record.slots));
+        slots
     }
 
     /// Whether the shard gives all its slots away (CLUSTER DRAIN).
@@ -107,13 +116,28 @@ impl Ledger {
         self.version
     }
 
-    /// Adds a record, which takes its slots from earlier ones.
+    /// Adds a record, which takes its slots from earlier ones. But an offer may fail, and what was taken must then still
+    /// be defended against its source.
     pub fn add(&mut self, record: Record) {
         for earlier in &mut self.records {
-            earlier.slots.subtract(&record.slots);
+            if (earlier.stage, record.stage) != (Stage::Taken, Stage::Offered) {
+                earlier.slots.subtract(&record.slots);
+            }
         }
         self.records.push(record);
         self.touch();
+    }
+
+    /// The target of a migration has taken its slots, so earlier records no longer concern them.
+    pub fn pass_on(&mut self, id: NodeId) {
+        let Some(at) = self.records.iter().position(|record| record.id == id) else {
+            return;
+        };
+        let (earlier, rest) = self.records.split_at_mut(at);
+        if earlier.iter().any(|r| r.slots.overlaps(&rest[0].slots)) {
+            (earlier.iter_mut()).for_each(|record| record.slots.subtract(&rest[0].slots));
+            self.touch();
+        }
     }
 
     /// Changes the stage of a migration.
@@ -132,7 +156,7 @@ impl Ledger {
 
     /// An operator has decided about a slot, which overrules any record.
     pub fn forget_slot(&mut self, slot: u16) {
-        if self.records.iter_mut().any(|r| r.slots.remove(slot)) {
+        while self.records.iter_mut().any(|r| r.slots.remove(slot)) {
             self.touch();
         }
     }
@@ -239,6 +263,9 @@ mod tests {
         assert!(loaded.load(ledger.take_change().unwrap().as_bytes()));
         assert_eq!(ledger.take_change(), None);
         assert_eq!(loaded.records(), ledger.records());
+        assert_eq!(loaded.of_slot(5).map(|r| r.stage), Some(Stage::Offered));
+        assert!(loaded.has_taken(5), "the offer may fail");
+        loaded.pass_on(loaded.records()[2].id);
         assert!(loaded.has_taken(4) && loaded.has_taken(16383) && !loaded.has_taken(5));
         assert_eq!(loaded.of_slot(20).map(|r| r.stage), Some(Stage::Offered));
     }

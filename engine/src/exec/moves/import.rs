@@ -172,15 +172,22 @@ pub(crate) fn take(s: &mut Server<'_>) -> Outcome {
 pub(crate) fn outcome(s: &mut Server<'_>, id: NodeId, slots: &SlotSet) -> Outcome {
     let parts = &mut *s.parts;
     let cluster = parts.in_cluster();
-    let stage = cluster.ledger().get(id).map(|record| record.stage);
+    let taken = (cluster.ledger().get(id)).filter(|record| record.stage == Stage::Taken);
+    let mut ours = cluster.nodes().me().slots.clone();
+    if taken.is_none() {
+        // (Those that we have offered may be ours only by an outdated claim.)
+        ours.subtract(&cluster.ledger().slots_in(Stage::Offered));
+    }
     let answer = if !is_primary(parts) || !cluster.is_settled(s.now) {
         "UNDECIDED"
-    } else if slots.overlaps(&cluster.nodes().me().slots) {
-        "TAKEN"
-    } else if stage == Some(Stage::Taken) {
+    } else if let Some(record) = taken {
+        // They have been claimed if they are ours, or were passed on.
+        let is_claimed = slots.overlaps(&ours) || !slots.is_subset(&record.slots);
         parts.moves.watches.entry(id).and_modify(Watch::on_question);
         parts.moves.look_at_records();
-        "UNDECIDED"
+        if is_claimed { "TAKEN" } else { "UNDECIDED" }
+    } else if slots.overlaps(&ours) {
+        "TAKEN"
     } else {
         let ledger = parts.in_cluster_mut().ledger_mut();
         // Also if nothing changes: with `min-replicas-to-ack` the reply then waits until it is certain that this node

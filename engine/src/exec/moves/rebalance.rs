@@ -15,7 +15,7 @@ use super::{Order, is_primary, start};
 use crate::client::Scope;
 use crate::cluster::balance::{self, Rules, Share};
 use crate::cluster::bus::MessageFlags;
-use crate::cluster::ledger::{Record, Stage};
+use crate::cluster::ledger::Stage;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
@@ -387,11 +387,9 @@ fn decides(parts: &Parts, now: Now) -> bool {
 /// Whether this node has a part in a migration that is not decided yet.
 fn is_moving(parts: &Parts) -> bool {
     let cluster = parts.in_cluster();
-    let is_undecided = |record: &Record| {
-        record.stage == Stage::Offered && record.slots.overlaps(cluster.shard_slots())
-    };
+    let offered = cluster.ledger().slots_in(Stage::Offered);
     parts.moves.reports.iter().any(|report| report.is_running())
-        || cluster.ledger().records().iter().any(is_undecided)
+        || offered.overlaps(cluster.shard_slots())
 }
 
 fn announce(parts: &mut Parts, now: Now, text: &str) {

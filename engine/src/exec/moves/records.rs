@@ -100,6 +100,14 @@ impl Watch {
         let cluster = parts.in_cluster();
         let mut lacking = record.slots.clone();
         lacking.subtract(&cluster.nodes().me().slots);
+        let offered = cluster.ledger().slots_in(Stage::Offered);
+        let is_offered = record.slots.overlaps(&offered);
+        if is_offered {
+            // Whoever has them now may have got them from us.
+            lacking.subtract(&offered);
+            self.own_claims = 0;
+        }
+        self.is_asked &= !lacking.is_empty();
         let nodes = cluster.nodes();
         let is_vacant = |slot| {
             let owner = nodes.slots.owner(slot);
@@ -119,7 +127,7 @@ impl Watch {
         // A source that is away may come back with a higher epoch.
         let source = cluster.successor_of(record.peer);
         let is_calm = source.is_none_or(|node| !node.failed() && !node.suspected());
-        if self.is_over(parts, now, is_calm) {
+        if self.is_over(parts, now, is_calm && !is_offered) {
             trim(parts, lacking.iter());
             return false;
         }
@@ -128,10 +136,10 @@ impl Watch {
 
     /// Finds out what has become of a record `offered`. Returns whether it is still needed.
     fn resolve(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
-        if !record
-            .slots
-            .overlaps(&parts.in_cluster().nodes().me().slots)
-        {
+        // Slots that we have just taken may have been lost to their old owner's claim, not to the target's.
+        let mut ours = parts.in_cluster().ledger().slots_in(Stage::Taken);
+        ours.unite(&parts.in_cluster().nodes().me().slots);
+        if !record.slots.overlaps(&ours) {
             self.end_question(parts, now);
             if self.calm_since_us.is_none() {
                 trim(parts, record.slots.iter());
@@ -235,6 +243,9 @@ impl Watch {
 
     /// Changes what happens to commands on the slots, also to those that have waited.
     fn set_offer(&mut self, parts: &mut Parts, now: Now, id: NodeId, offer: Offer) {
+        if let Offer::Taken(_) = offer {
+            parts.in_cluster_mut().ledger_mut().pass_on(id);
+        }
         let before = core::mem::replace(&mut self.offer, offer);
         if before == offer {
             return;
