@@ -2,7 +2,7 @@
 
 use super::bus::Kind;
 use super::conf;
-use super::node::{Node, NodeId, NodeKey};
+use super::node::{Flags, Node, NodeId, NodeKey};
 use super::settings::EndpointType;
 use super::state::State;
 use super::{ClientSide, Cluster, Refused};
@@ -169,7 +169,39 @@ impl Cluster {
             "total_cluster_links_buffer_limit_exceeded:{}\r\n",
             self.stats.links_over_limit
         );
+        if self.nodes.len() > 1 {
+            self.write_valkeys_info(&mut text);
+        }
         text
+    }
+
+    /// The fields that Valkey adds to CLUSTER INFO, which are all about other nodes.
+    fn write_valkeys_info(&self, text: &mut String) {
+        for (prefix, only_voters) in [("", false), ("voting_", true)] {
+            for (name, flag) in [("pfail", Flags::PFAIL), ("fail", Flags::FAIL)] {
+                let counts = |node: &&Node| node.flags.any(flag) && (node.votes() || !only_voters);
+                let count = self.nodes.by_name().filter(counts).count();
+                let _ = write!(text, "cluster_{prefix}nodes_{name}:{count}\r\n");
+            }
+        }
+        let groups: [(&str, &[Kind]); 3] = [
+            ("", &Kind::ALL),
+            ("pubsub_", &[Kind::Publish, Kind::PublishShard]),
+            ("module_", &[Kind::Module]),
+        ];
+        let stats = &self.stats;
+        for (prefix, kinds) in groups {
+            for (what, bytes) in [
+                ("sent", &stats.bytes_sent),
+                ("received", &stats.bytes_received),
+            ] {
+                let sum: u64 = kinds
+                    .iter()
+                    .map(|kind| bytes[usize::from(kind.number())])
+                    .sum();
+                let _ = write!(text, "cluster_stats_{prefix}bytes_{what}:{sum}\r\n");
+            }
+        }
     }
 
     /// CLUSTER NODES.

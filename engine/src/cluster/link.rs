@@ -220,6 +220,7 @@ impl Cluster {
             let kind = u16::from_be_bytes([kind[0], kind[1]]);
             if let Some(received) = self.stats.received.get_mut(usize::from(kind)) {
                 *received += 1;
+                self.stats.bytes_received[usize::from(kind)] += bytes.len() as u64;
             }
             if self.ignores(conn, kind) {
                 return;
@@ -270,6 +271,7 @@ impl Cluster {
         };
         if link.open {
             self.stats.sent[usize::from(kind.number())] += 1;
+            self.stats.bytes_sent[usize::from(kind.number())] += bytes.len() as u64;
             self.act(Action::Send { conn, bytes });
         } else if link.waiting.len() < MAX_WAITING {
             link.waiting.push((kind, bytes));

@@ -151,6 +151,9 @@ struct Todo {
 struct Stats {
     sent: [u64; Kind::ALL.len()],
     received: [u64; Kind::ALL.len()],
+    /// The bytes of these packets.
+    bytes_sent: [u64; Kind::ALL.len()],
+    bytes_received: [u64; Kind::ALL.len()],
     links_over_limit: u64,
 }
 

@@ -129,3 +129,22 @@ fn damaged_nodes_conf_is_refused() {
         "empty lines are skipped"
     );
 }
+
+#[test]
+fn info_counts_failed_nodes_and_bytes_as_valkey_does() {
+    let mut world = super::world::World::new(5, 3);
+    world.create(3);
+    [2, 4].into_iter().for_each(|host| world.crash(host));
+    world.run(2 * super::world::TIMEOUT);
+    let info = world.c(0).info(world.now());
+    let field = |name: &str| {
+        let mut lines = info.lines();
+        let value = lines.find_map(|line| line.strip_prefix(name)?.strip_prefix(':'));
+        value.expect(name).parse::<u64>().unwrap()
+    };
+    assert_eq!(field("cluster_nodes_fail"), 2);
+    assert_eq!(field("cluster_voting_nodes_fail"), 1);
+    assert_eq!(field("cluster_nodes_pfail"), 0);
+    assert!(field("cluster_stats_bytes_sent") > 2000 * field("cluster_stats_messages_sent"));
+    assert_eq!(field("cluster_stats_pubsub_bytes_received"), 0);
+}
