@@ -84,6 +84,7 @@ pub fn plan(seed: u64) -> Plan {
         recovery_us: CLEANUP_TIME,
         planted: None,
         clock_slack_us: 0,
+        plain_nodes: Vec::new(),
     }
 }
 

@@ -39,6 +39,7 @@ pub mod network;
 pub mod node;
 pub mod operator;
 pub mod panics;
+pub mod plain_bus;
 pub mod plan;
 pub mod probe;
 pub mod resharding;

@@ -5,6 +5,7 @@
 
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
+use crate::plain_bus::PlainBus;
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, Standing};
 use crate::rng::Rng;
 use crate::time::{ActiveTime, Micros, NodeClock};
@@ -14,6 +15,7 @@ use reprise_engine::command::table::Index;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::Loader;
 use reprise_engine::{Address, ConnId, Effect, Engine, Input, Listener, LogLevel, Now};
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
@@ -85,6 +87,9 @@ pub struct Node {
     pub log: VecDeque<String>,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
+    /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
+    pub plain_nodes: Vec<u16>,
+    plain_links: BTreeMap<EndRef, PlainBus>,
     process: Option<Process>,
     seeds: Rng,
     inbox: Vec<Input>,
@@ -145,6 +150,8 @@ impl Node {
             shutdown_requested: false,
             log: VecDeque::new(),
             sentinels: 0..0,
+            plain_nodes: Vec::new(),
+            plain_links: BTreeMap::new(),
             process: None,
             seeds,
             inbox: Vec::new(),
@@ -221,6 +228,7 @@ impl Node {
         self.readable.clear();
         self.closed.clear();
         self.conns.clear();
+        self.plain_links.clear();
         self.ends.clear();
         self.writers.clear();
         self.free_slots.clear();
@@ -328,7 +336,7 @@ impl Node {
             process.handle(self.clock.now(at), Input::Tick);
         }
         let mut taken = Vec::new();
-        let mut reads: Vec<(ConnId, &[u8])> = Vec::new();
+        let mut reads: Vec<(ConnId, Cow<'_, [u8]>)> = Vec::new();
         let mut waiting = std::mem::take(&mut self.readable).into_iter();
         while let Some(end) = waiting.next() {
             let Some(&conn) = self.conns.get(&end) else {
@@ -348,7 +356,7 @@ impl Node {
                 break;
             }
             if !bytes.is_empty() {
-                reads.push((conn, bytes));
+                reads.push((conn, self.as_arrived(machine.net, end, bytes)));
                 taken.push((end, bytes.len()));
             }
             if changes_role {
@@ -356,6 +364,7 @@ impl Node {
                 break;
             }
         }
+        let reads: Vec<(ConnId, &[u8])> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
         let stall = process.receive(&reads, || {
             at += cost(machine.cpu, self.slowness);
             self.clock.now(at)
@@ -384,6 +393,18 @@ impl Node {
         let turned = self.drain(process, machine, at);
         self.busy_until = at;
         turned
+    }
+
+    /// The next bytes of a connection, as the process gets them.
+    fn as_arrived<'a>(&mut self, net: &Network, end: EndRef, bytes: &'a [u8]) -> Cow<'a, [u8]> {
+        let is_end = |node: &u16| *node == self.id || Some(*node) == net.peer_host(end);
+        if self.plain_nodes.iter().any(is_end) && net.ports(end).0 == BUS_PORT {
+            self.plain_links.entry(end).or_default();
+        }
+        match self.plain_links.get_mut(&end) {
+            Some(bus) => bus.pass(bytes).into(),
+            None => bytes.into(),
+        }
     }
 
     fn drain(
@@ -489,6 +510,7 @@ impl Node {
     fn remove_conn(&mut self, end: EndRef) -> Option<ConnId> {
         let conn = self.conns.remove(&end)?;
         self.ends.remove(&conn);
+        self.plain_links.remove(&end);
         self.readable.remove(&end);
         self.writers.remove(&conn);
         self.closed.retain(|(closed, _)| *closed != end);

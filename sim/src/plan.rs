@@ -142,6 +142,8 @@ pub struct Plan {
     pub planted: Option<Bug>,
     /// How early or late keys may expire because of wrong clocks; `u64::MAX` for no limit.
     pub clock_slack_us: u64,
+    /// The nodes that speak the [plain](crate::plain_bus) cluster bus.
+    pub plain_nodes: Vec<u16>,
 }
 
 impl Plan {

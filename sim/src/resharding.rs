@@ -55,6 +55,8 @@ pub fn plan(seed: u64) -> Plan {
     let directives = directives(keeper, rng);
     let layout: Vec<u16> = (SHARDS..nodes).map(shard_of).collect();
     plan.kind = Kind::Resharding;
+    // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)
+    plan.plain_nodes.clear();
     plan.programs = vec![Program::Engine(directives); usize::from(nodes)];
     plan.files = (0..nodes)
         .map(|node| scenario::cluster_files(node, &layout))

@@ -48,6 +48,8 @@ pub enum Concern {
     Group,
     /// The shards, orders and faults of a world whose slots move.
     Resharding,
+    /// Which nodes of a cluster are of an older version.
+    Versions,
 }
 
 impl Concern {
@@ -70,6 +72,7 @@ impl Concern {
             Concern::Load => (15, 0),
             Concern::Group => (16, 0),
             Concern::Resharding => (17, 0),
+            Concern::Versions => (18, 0),
         };
         kind << 32 | u64::from(index)
     }

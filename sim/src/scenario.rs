@@ -191,7 +191,15 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         recovery_us: 100 * SEC,
         planted: None,
         clock_slack_us,
+        plain_nodes: plain_nodes(seed, kind),
     }
+}
+
+/// In a quarter of the clusters about half of the nodes are of an older version.
+fn plain_nodes(seed: u64, kind: Kind) -> Vec<u16> {
+    let mut rng = Rng::new(seed, Concern::Versions);
+    let is_mixed = kind == Kind::Cluster && rng.chance(250);
+    (0..6).filter(|_| is_mixed && rng.chance(500)).collect()
 }
 
 /// Draws which faults a world may have.

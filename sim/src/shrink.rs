@@ -195,6 +195,7 @@ pub fn as_test(plan: &Plan, invariant: &str) -> String {
     field("chaos_until", plan.chaos_until.to_string());
     field("recovery_us", plan.recovery_us.to_string());
     field("clock_slack_us", plan.clock_slack_us.to_string());
+    field("plain_nodes", format!("vec!{:?}", plan.plain_nodes));
     field("planted", prefixed(&format!("{:?}", plan.planted), "Bug::"));
     text.push_str(
         "    };\n    assert_eq!(world::run(&plan, Options::default()).violations, []);\n}\n",

@@ -188,6 +188,7 @@ impl<'p> World<'p> {
             let clock = NodeClock::new(skew, drift);
             let mut node = Node::new(id, clock, disk, program.clone(), seeds);
             node.sentinels = servers..count as u16;
+            node.plain_nodes.clone_from(&plan.plain_nodes);
             nodes.push(node);
         }
         let clients = plan.clients.iter().enumerate().map(|(index, client)| {

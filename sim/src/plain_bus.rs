@@ -1,0 +1,53 @@
+//! Nodes of mixed versions (NODE-9): a *plain* node speaks the cluster bus as Redis does, and as Reprise did at first.
+//!
+//! All that Reprise adds to the bus hangs on one byte of flags in each packet. Between a plain node and any other that byte
+//! arrives as zero, so each takes the other for a Redis.
+
+/// Where a packet has its length, and the flags of Reprise.
+const LENGTH: std::ops::Range<u32> = 4..8;
+const OWN_FLAGS: u32 = 2255;
+
+/// Clears these flags in the bytes that arrive on one connection.
+#[derive(Debug, Default)]
+pub struct PlainBus {
+    /// How many bytes of the current packet have passed, and its length as far as that has.
+    at: u32,
+    length: u32,
+}
+
+impl PlainBus {
+    /// The next bytes, as they arrive.
+    pub fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
+        let pass = |&byte: &u8| {
+            let at = self.at;
+            if LENGTH.contains(&at) {
+                self.length = self.length << 8 | u32::from(byte);
+            }
+            self.at += 1;
+            if self.at >= LENGTH.end && self.at == self.length {
+                *self = PlainBus::default();
+            }
+            if at == OWN_FLAGS { 0 } else { byte }
+        };
+        bytes.iter().map(pass).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_byte_of_each_packet_is_cleared() {
+        let packet = |length: u32| {
+            let mut bytes = vec![1; length as usize];
+            bytes[4..8].copy_from_slice(&length.to_be_bytes());
+            bytes
+        };
+        let mut bytes = [packet(2300), packet(2256)].concat();
+        let mut bus = PlainBus::default();
+        let passed: Vec<u8> = bytes.chunks(7).flat_map(|piece| bus.pass(piece)).collect();
+        (bytes[2255], bytes[2300 + 2255]) = (0, 0);
+        assert_eq!(passed, bytes);
+    }
+}
