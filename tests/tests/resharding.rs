@@ -382,6 +382,39 @@ fn slots_move_to_and_from_redis_and_valkey_key_by_key() {
     }
 }
 
+/// A Valkey passes commands of its own migrations on to its replicas.
+#[test]
+fn replicas_follow_valkeys_that_move_slots() {
+    let Some(valkey) = peers::valkey().filter(|_| oracle().is_some() && !subject_is_oracle())
+    else {
+        return;
+    };
+    let valkey = || valkey.clone().set("repl-diskless-sync-delay", "0");
+    let nodes = vec![valkey(), valkey(), valkey(), node(), node(), node()];
+    let cluster = Cluster::create(nodes, 1);
+    let (source, target) = (&cluster.nodes[0], &cluster.nodes[1]);
+    until(SOON, "the replicas are fed", || {
+        let is_up = |node: &Server| node.conn().info("replication", "master_link_status") == "up";
+        cluster.nodes[3..].iter().all(is_up)
+    });
+    source.ok("SET b 1");
+    source.ok("CLUSTER SETSLOT 0 STABLE");
+    order(source, "0 3999", target);
+    ends(source, "success");
+    until(SOON, "the replicas have what their primaries have", || {
+        let sizes = |nodes: &[Server]| {
+            nodes
+                .iter()
+                .filter_map(|n| n.run("DBSIZE").int())
+                .sum::<i64>()
+        };
+        target.run("EXISTS b").int() == Some(1) && sizes(&cluster.nodes) == 2
+    });
+    for replica in &cluster.nodes[3..] {
+        assert!(!replica.log().contains("CRITICAL"), "{}", replica.log());
+    }
+}
+
 #[test]
 fn a_new_pair_gets_its_share_and_gives_it_back() {
     let launch = || {

@@ -204,7 +204,9 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
     let is = |name: &[u8]| args[3].eq_ignore_ascii_case(name);
     if cluster(s)?.is_replica() {
-        if args.len() == 5 && is(b"node") && cluster(s)?.ignores_setslot_node(now) {
+        // A Valkey passes the command on to its replicas. We hear on the bus what comes of it.
+        let is_passed_on = s.session.is(alert::TRUSTED);
+        if is_passed_on || args.len() == 5 && is(b"node") && cluster(s)?.ignores_setslot_node(now) {
             s.session.out.ok();
             return Ok(());
         }

@@ -436,6 +436,19 @@ fn slots(word: &[u8]) -> Result<SlotSet, CommandError> {
     (SlotSet::parse(word).filter(|slots| !slots.is_empty())).ok_or(CommandError::SYNTAX)
 }
 
+/// `CLUSTER SYNCSLOTS …`, by which Valkey and Redis move whole slots among themselves. Their replicas are told of it, but
+/// get the keys by ordinary commands.
+pub(crate) fn syncslots(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    cluster(s)?;
+    if !s.session.is(alert::TRUSTED) {
+        return Err(CommandError::fixed(
+            "ERR CLUSTER SYNCSLOTS is not supported: order the migration on this node, which is a Reprise",
+        ));
+    }
+    s.session.out.ok();
+    Ok(())
+}
+
 /// `CLUSTER TRANSFER …`, which the source of a migration sends to its target: see [`crate::exec::moves`].
 pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let target = cluster(s)?.nodes().me().id;

@@ -99,6 +99,7 @@ pub static DOCS: &[Doc] = &[
     doc("CLUSTER SLAVES", "3.0.0", "cluster", "O(N) with N nodes.", "Lists the replicas of a primary.", "node-id").deprecated("5.0.0", "`CLUSTER REPLICAS`"),
     doc("CLUSTER SLOT-STATS", "8.2.0", "cluster", "O(N) with N slots asked for; O(N) with N keys where they are to be ordered.", "Shows how many keys this shard's slots have, and what they use.", "<filter: slotsrange@[SLOTSRANGE start-slot end-slot] | orderby@[ORDERBY metric=string [LIMIT limit] [order: ASC | DESC]]>"),
     doc("CLUSTER SLOTS", "3.0.0", "cluster", "O(N) with N nodes.", "Lists ranges of slots with the nodes that serve them.", "").deprecated("7.0.0", "`CLUSTER SHARDS`"),
+    doc("CLUSTER SYNCSLOTS", "9.0.0", "cluster", "O(1)", "Used between nodes of Valkey or Redis. A replica ignores it, and a primary refuses it.", "subcommand [argument [argument ...]]"),
     doc("CLUSTER TRANSFER", "0.1.0", "cluster", "O(N) with N bytes of keys.", "Used between nodes: brings the keys of slots, and hands the slots over.", "subcommand [argument [argument ...]]"),
     doc("CLUSTERSCAN", "9.1.0", "cluster", "O(1) for each call, O(N) for all N keys.", "Walks through the keys of a whole cluster, slot by slot.", "cursor=string [MATCH match-pattern=pattern] [COUNT count=integer] [TYPE type=string] [SLOT slot=integer]"),
     doc("COMMAND", "2.8.13", "server", "O(N) with N commands.", "Describes all commands.", ""),
