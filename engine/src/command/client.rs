@@ -142,6 +142,7 @@ pub(crate) fn kill(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         if id == own {
             s.session.set(alert::CLOSING, true);
         } else {
+            s.parts.replication.condemn(s.now, conn);
             s.parts.sessions.clients.doom(conn);
         }
     }

@@ -225,6 +225,13 @@ impl Replication {
         }
     }
 
+    /// CLIENT KILL has chosen a connection, which [`Replication::closed`] hears of after the turn.
+    pub fn condemn(&mut self, now: Now, conn: ConnId) {
+        if let Some(following) = &mut self.following {
+            following.condemn(now, conn);
+        }
+    }
+
     // ── Serving replicas ────────────────────────────────────────────────────────────────────────
 
     /// REPLCONF from a client, a replica or our primary (`args[0]` is the command's name).

@@ -309,10 +309,17 @@ impl Following {
         self.cut(cx);
     }
 
+    /// A connection is going to be closed after this turn. If it is the link, that is down from now on.
+    pub fn condemn(&mut self, now: Now, conn: ConnId) {
+        if self.is_link(conn) && self.is_connected() {
+            self.down_since_us = Some(now.mono_us);
+        }
+    }
+
     /// Keeps what is needed to continue the stream later.
     fn cache_primary(&mut self, cx: &mut Context<'_>) {
         cx.out.warning("Connection with master lost.");
-        self.down_since_us = Some(cx.now.mono_us);
+        self.down_since_us.get_or_insert(cx.now.mono_us);
         if let State::Connected {
             db,
             pre_psync: false,

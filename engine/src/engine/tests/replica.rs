@@ -241,6 +241,20 @@ fn full_sync_survives_power_failures() {
     assert!(outcomes.iter().all(|count| *count > 0), "{outcomes:?}");
 }
 
+/// The link is closed after the turn, which a command may prolong.
+#[test]
+fn data_age_counts_from_client_kill() {
+    let payload = &payloads(&snapshot(&["SET a 1"]))[0];
+    let mut node = Node::start(config(""), Disk::default());
+    node.run("REPLICAOF 10.0.0.9 7000");
+    let conn = synchronised(&mut node, 7, payload);
+    node.engine.parts.replication.condemn(node.now, conn);
+    node.now.mono_us += 5_000_000;
+    node.lose(conn);
+    let age = node.engine.parts.view(node.now).data_age_ms;
+    assert!(age.is_some_and(|ms| ms >= 5000), "{age:?}");
+}
+
 /// KB-25: the age of a replica's data counts from when the link was lost, however often it fails to reconnect.
 #[test]
 fn data_age_counts_from_the_lost_link() {
