@@ -7,6 +7,7 @@ use super::execute::{self, Request};
 use super::forward;
 use super::gates::Verdict;
 use super::parts::Parts;
+use super::scripting;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
@@ -85,7 +86,11 @@ pub(crate) fn redirect(
         present: 0,
         missing: 0,
     };
-    let mut flags = command.flags;
+    let mut flags = match session.is(alert::READONLY) {
+        // A replica must not take a script that declares that it may write.
+        true => scripting::effective_flags(parts, command, request.args),
+        false => command.flags,
+    };
     let mut pubsub_shard = is_pubsub_shard(command);
     if command.name == "exec" {
         let multi = session.multi.as_ref()?;
