@@ -312,8 +312,22 @@ fn replicas_serve_reads_after_readonly() {
     assert!(conn.run("READONLY").is_ok());
     assert_eq!(conn.run("GET key"), Value::bulk("v"));
     assert_eq!(conn.run("SET key w"), moved);
+    let script = |first_line| ["EVAL", first_line, "1", "key"];
+    assert_eq!(conn.cmd(&script("#!lua\nreturn 1")), moved);
+    assert_eq!(
+        conn.cmd(&script("#!lua flags=no-writes\nreturn 1")),
+        Value::Int(1)
+    );
     assert!(conn.run("READWRITE").is_ok());
     assert_eq!(conn.run("GET key"), moved);
+    if subject_is_oracle() {
+        return;
+    }
+    // A replica that leaves its shard ends the subscriptions to its channels.
+    conn.run("SSUBSCRIBE key");
+    let other = id(&cluster.nodes[(owner + 1) % 3]);
+    cluster.nodes[replica].ok(&format!("CLUSTER REPLICATE {other}"));
+    assert_eq!(conn.reply().items()[0].text(), "sunsubscribe");
 }
 
 #[test]

@@ -381,6 +381,7 @@ impl Cluster {
             ));
         }
         let me = self.nodes.my_key();
+        self.drop_channels(self.shard_slots().iter().collect());
         if self.is_replica() || hard {
             self.leave_shard();
         }
@@ -398,8 +399,6 @@ impl Cluster {
         self.imported.clear();
         self.handovers.clear();
         self.moves.ledger.clear();
-        let mine: Vec<u16> = (0..SLOTS).filter(|slot| self.in_my_shard(*slot)).collect();
-        self.drop_channels(mine);
         for slot in 0..SLOTS {
             self.nodes.assign(slot, None);
         }
@@ -527,7 +526,7 @@ impl Cluster {
         owner.is_some() && owner == self.nodes.primary_of(self.nodes.my_key())
     }
 
-    fn drop_channels(&mut self, slots: Vec<u16>) {
+    pub(super) fn drop_channels(&mut self, slots: Vec<u16>) {
         if !slots.is_empty() {
             self.decide(Decision::DropShardChannels { slots });
         }

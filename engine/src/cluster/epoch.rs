@@ -289,7 +289,10 @@ impl Cluster {
             self.deferred
                 .retain(|(_, deferred)| !matches!(deferred, super::deferred::Deferred::Promotion));
         }
+        let mut left = self.shard_slots().clone();
         self.nodes.follow(me, Some(primary));
+        left.subtract(self.shard_slots());
+        self.drop_channels(left.iter().collect());
         self.join_shard();
         self.election.reset();
         self.reset_manual();
