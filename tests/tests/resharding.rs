@@ -385,11 +385,14 @@ fn slots_move_to_and_from_redis_and_valkey_key_by_key() {
 /// A Valkey passes commands of its own migrations on to its replicas.
 #[test]
 fn replicas_follow_valkeys_that_move_slots() {
-    let Some(valkey) = peers::valkey().filter(|_| oracle().is_some() && !subject_is_oracle())
-    else {
+    if peers::valkey().is_none() || oracle().is_none() || subject_is_oracle() {
         return;
+    }
+    let valkey = || {
+        peers::valkey()
+            .expect("a Valkey")
+            .set("repl-diskless-sync-delay", "0")
     };
-    let valkey = || valkey.clone().set("repl-diskless-sync-delay", "0");
     let nodes = vec![valkey(), valkey(), valkey(), node(), node(), node()];
     let cluster = Cluster::create(nodes, 1);
     let (source, target) = (&cluster.nodes[0], &cluster.nodes[1]);
