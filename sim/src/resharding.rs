@@ -52,7 +52,11 @@ pub fn plan(seed: u64) -> Plan {
         4..=8 => (Keeper::Groups, rng.range(6, 9) as u16),
         _ => (Keeper::Replicas, rng.range(5, 7) as u16),
     };
-    let directives = directives(keeper, rng);
+    let mut directives = directives(keeper, rng);
+    // (Only shards of three nodes can elect a primary themselves.)
+    if nodes > 2 * SHARDS && Rng::new(seed, Concern::ShardFailover).chance(300) {
+        directives.push(("cluster-shard-failover", "yes".into()));
+    }
     let layout: Vec<u16> = (SHARDS..nodes).map(shard_of).collect();
     plan.kind = Kind::Resharding;
     // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)

@@ -50,6 +50,8 @@ pub enum Concern {
     Resharding,
     /// Which nodes of a cluster are of an older version.
     Versions,
+    /// Whether shards elect their primaries themselves.
+    ShardFailover,
 }
 
 impl Concern {
@@ -73,6 +75,7 @@ impl Concern {
             Concern::Group => (16, 0),
             Concern::Resharding => (17, 0),
             Concern::Versions => (18, 0),
+            Concern::ShardFailover => (19, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -222,7 +222,13 @@ fn a_returning_primary_follows_a_successor_without_slots() {
 /// Each then claims all that the other has, under the same epoch.
 #[test]
 fn two_primaries_can_swap_their_slots() {
-    let report = fleet::run(Kind::Resharding, 2746..2747, |_| {});
+    let report = fleet::run(Kind::Resharding, 2746..2747, |plan| {
+        for program in &mut plan.programs {
+            if let Program::Engine(directives) = program {
+                directives.retain(|(name, _)| *name != "cluster-shard-failover");
+            }
+        }
+    });
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
 
