@@ -47,7 +47,7 @@ fn traffic_grows_slower_than_the_cluster_and_failovers_stay_quick() {
 
 /// The figures of `docs/cluster.md`.
 #[test]
-#[ignore = "takes minutes and 10 GB"]
+#[ignore = "takes a quarter of an hour and 17 GB"]
 fn a_thousand_nodes() {
     for nodes in [30, 100, 300, 1000] {
         let mut world = started(nodes, 3);
