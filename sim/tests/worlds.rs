@@ -245,3 +245,10 @@ fn a_founder_keeps_the_name_that_a_replica_waits_for() {
     let report = fleet::run(Kind::Synchronous, 42_000_013..42_000_014, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
+
+/// It hears of that while it loads its files. Its replica has followed the slots, so it could never lead its group.
+#[test]
+fn a_restarted_primary_follows_its_last_slots() {
+    let report = fleet::run(Kind::Resharding, 43_002_374..43_002_375, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}

@@ -209,9 +209,9 @@ impl Cluster {
             || is_redis && claimed == ours.len();
         let follow = !ours.is_empty()
             && emptied
-            && (replaces || !self.may_have_taken(&ours))
-            && (self.settings.allow_replica_migration || claimed == ours.len());
-        if follow && self.nodes.me().slots.is_empty() {
+            && (self.settings.allow_replica_migration || claimed == ours.len())
+            && self.nodes.me().slots.is_empty();
+        if follow && (replaces || self.may_leave_for(claim.node, &ours)) {
             return self.follow_successor(claim.node);
         }
         if !ours.is_empty() {

@@ -43,6 +43,8 @@ pub(super) struct Moves {
     offers: BTreeMap<NodeId, Offer>,
     /// A former replica has taken slots of our shard, but not all.
     replaced_by: Option<NodeKey>,
+    /// This node has taken the last slots of our shard while our files were being loaded.
+    emptied_by: Option<NodeKey>,
 }
 
 impl Cluster {
@@ -124,11 +126,14 @@ impl Cluster {
         self.settle(now);
     }
 
-    /// Whether a node's claim must not make us its replica although it has left us no slot: we have just taken the
-    /// slots from its shard, or have not loaded the ledger that would say so, and our data is the only valid one.
-    pub(super) fn may_have_taken(&self, lost: &[u16]) -> bool {
-        self.moves.data == DataState::Loading
-            || lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
+    /// Whether we may follow a node of another shard that has left us no slot. Not if we have just taken the slots from
+    /// it: our data is the only valid one. While the ledger that would say so is being loaded, that is decided later.
+    pub(super) fn may_leave_for(&mut self, node: NodeKey, lost: &[u16]) -> bool {
+        if self.moves.data == DataState::Loading {
+            self.moves.emptied_by = Some(node);
+            return false;
+        }
+        !lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
     }
 
     /// Whether our data may give us slots that we do not own yet.
@@ -154,10 +159,17 @@ impl Cluster {
     }
 
     /// Follows a node that has replaced our shard's primary without knowing of the slots that it had just taken. It
-    /// claims them, too, when it has the shard's data.
+    /// claims them, too, when it has the shard's data. Also makes up for what [`Cluster::may_leave_for`] has put off.
     pub(super) fn follow_replacement(&mut self) {
         if self.moves.data == DataState::Loading {
             return;
+        }
+        if let Some(heir) = self.moves.emptied_by.take()
+            && self.nodes.get(heir).is_some_and(Node::votes)
+            && self.shard_slots().is_empty()
+            && self.moves.ledger.slots_in(Stage::Taken).is_empty()
+        {
+            self.follow_successor(heir);
         }
         let successor = self.moves.replaced_by.take();
         let Some(successor) = successor.filter(|key| self.nodes.get(*key).is_some_and(Node::votes))
