@@ -246,9 +246,9 @@ fn a_founder_keeps_the_name_that_a_replica_waits_for() {
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
 
-/// It hears of that while it loads its files. Its replica has followed the slots, so it could never lead its group.
+/// With `cluster-allow-replica-migration no`. A primary whose replica had left with the slots could never lead its group.
 #[test]
-fn a_restarted_primary_follows_its_last_slots() {
+fn a_replica_does_not_take_a_migration_for_a_failover() {
     let report = fleet::run(Kind::Resharding, 43_002_374..43_002_375, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }

@@ -207,9 +207,11 @@ impl Cluster {
         let replaces = node.former_primary == shard
             || node.shard == Some(self.my_shard())
             || is_redis && claimed == ours.len();
+        // A node of an unknown shard that claims just what was ours may have been elected in our absence.
+        let may_replace = replaces || node.shard.is_none() && claimed == ours.len();
         let follow = !ours.is_empty()
             && emptied
-            && (self.settings.allow_replica_migration || claimed == ours.len())
+            && (self.settings.allow_replica_migration || may_replace)
             && self.nodes.me().slots.is_empty();
         if follow && (replaces || self.may_leave_for(claim.node, &ours)) {
             return self.follow_successor(claim.node);

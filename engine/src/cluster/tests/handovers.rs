@@ -1,5 +1,6 @@
 //! A moved slot always has an owner, whichever node crashes during the move.
 
+use super::super::DataState;
 use super::world::{TIMEOUT, World};
 
 /// Moves slot 7 from 0 to 1, as redis-cli does, without waiting for the disk.
@@ -146,4 +147,36 @@ fn a_slot_moves_on_only_after_its_new_owner_has_claimed_it() {
     assert!(!answers(&world) && !world.ledger.last_claimed(one, 8));
     world.until(TIMEOUT, "SETSLOT is answered", answers);
     assert!(world.ledger.last_claimed(one, 8));
+}
+
+/// `to` claims all slots of `from`, as at the end of a migration.
+fn take_all_slots(world: &mut World, from: usize, to: usize) {
+    let slots = world.c(from).nodes().me().slots.clone();
+    world.order(to, |c, now| c.take_slots(now, &slots));
+    world.run(2 * TIMEOUT);
+    assert!(world.c(from).nodes().me().slots.is_empty());
+}
+
+#[test]
+fn without_replica_migration_a_shard_stays_when_an_empty_one_takes_its_slots() {
+    let mut world = World::new(6, 130);
+    world.create(3);
+    for host in 0..6 {
+        world.configure(host, |s| s.allow_replica_migration = false);
+    }
+    take_all_slots(&mut world, 1, 2);
+    take_all_slots(&mut world, 0, 1);
+    assert!(world.is_primary(0));
+    assert_eq!(world.hosts[3].following, Some(0));
+}
+
+#[test]
+fn a_primary_that_loses_its_slots_while_it_loads_follows_them_afterwards() {
+    let mut world = World::new(3, 131);
+    world.create(3);
+    world.order(0, |c, _| c.set_data_state(DataState::Loading));
+    take_all_slots(&mut world, 0, 1);
+    assert!(world.is_primary(0));
+    world.order(0, |c, _| c.set_data_state(DataState::Current));
+    world.until(TIMEOUT, "0 follows 1", |w| w.hosts[0].following == Some(1));
 }
