@@ -10,7 +10,7 @@
 
 use super::Cluster;
 use super::bus::{Extension, Kind, MessageFlags};
-use super::node::{NodeId, NodeKey};
+use super::node::{Node, NodeId, NodeKey};
 use crate::ConnId;
 
 impl Cluster {
@@ -32,7 +32,13 @@ impl Cluster {
             Some(primary) if me.is_replica() => primary.shard.is_some(),
             _ => !me.is_replica(),
         };
-        let shard = me.shard.filter(|_| sure)?;
+        // A packet has the role that is saved. With the new shard's name a new replica would pass for its primary.
+        let primary = me
+            .primary
+            .and_then(|key| self.nodes.get(key))
+            .map(|node| node.id);
+        let is_saved = (self.advertised.as_ref()).is_some_and(|claims| claims.primary == primary);
+        let shard = me.shard.filter(|_| sure && is_saved)?;
         let link = self.links.get_mut(&conn)?;
         let understood = link
             .node
@@ -49,17 +55,21 @@ impl Cluster {
         if self.is_replica() && self.nodes.me().primary == Some(sender) {
             self.join_shard();
         }
-        if self.has_replaced_us(sender) {
+        if !self.may_take_slots() && self.is_replaced_by(self.nodes.node(sender)) {
             self.follow_successor(sender);
         }
     }
 
+    /// Whether this node is a primary only until it follows its successor. Until then it must not be given slots.
+    pub fn is_replaced(&self) -> bool {
+        self.nodes.iter().any(|(_, node)| self.is_replaced_by(node))
+    }
+
     /// Whether a node was elected in our place, although it has none of our slots: it has given them away since.
-    fn has_replaced_us(&self, key: NodeKey) -> bool {
-        let (me, node) = (self.nodes.me(), self.nodes.node(key));
+    fn is_replaced_by(&self, node: &Node) -> bool {
+        let me = self.nodes.me();
         me.is_primary()
             && me.slots.is_empty()
-            && !self.may_take_slots()
             && node.is_primary()
             && node.has_said(MessageFlags::REPRISE)
             && node.shard == Some(self.my_shard())

@@ -225,3 +225,26 @@ fn a_restarted_replica_has_no_epoch_of_its_own() {
         w.settled() && w.owner(1, 0) == Some(3)
     });
 }
+
+/// Until its new role is saved, its packets say that it is a primary, and its epoch may be the higher one.
+#[test]
+fn an_empty_primary_does_not_follow_its_new_replica() {
+    for (replica, primary) in [(1, 2), (2, 1)] {
+        let mut world = World::new(3, 132);
+        world.create(3);
+        for host in [1, 2] {
+            world.configure(host, |s| s.allow_replica_migration = false);
+            let slots = world.c(host).nodes().me().slots.clone();
+            world.order(0, |c, now| c.take_slots(now, &slots));
+            world.run(2 * TIMEOUT);
+        }
+        world.hosts[replica].disk.slow_ms = TIMEOUT / 4;
+        let id = world.id(primary);
+        world
+            .order(replica, |c, now| c.replicate(now, id.as_bytes(), 0))
+            .unwrap();
+        world.run(4 * TIMEOUT);
+        assert!(world.is_primary(primary));
+        assert_eq!(world.hosts[replica].following, Some(primary));
+    }
+}

@@ -60,7 +60,7 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
     let cluster = parts.in_cluster();
     let owner = cluster.node_named(order.source);
     let is_busy = |import: &Import| import.source == source || import.slots.overlaps(&order.slots);
-    if !is_primary(parts) || cluster.ledger().drains() {
+    if !is_primary(parts) || cluster.is_replaced() || cluster.ledger().drains() {
         return Err(refusal("The target is a replica, or is being drained"));
     }
     if !owner.is_some_and(|owner| order.slots.is_subset(&owner.slots))
