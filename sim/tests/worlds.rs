@@ -252,3 +252,18 @@ fn a_replica_does_not_take_a_migration_for_a_failover() {
     let report = fleet::run(Kind::Resharding, 43_002_374..43_002_375, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
+
+/// Its ledger keeps it from following its successor at once, and the balancer takes it for a new shard.
+#[test]
+fn a_replaced_primary_imports_no_slots() {
+    let report = fleet::run(Kind::Resharding, 44_007_083..44_007_084, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}
+
+/// The source has a slow disk and an epoch that the target has not heard of. The slot moves on, and its next owner
+/// restarts.
+#[test]
+fn a_source_does_not_win_back_a_slot_that_has_moved_on() {
+    let report = fleet::run(Kind::Resharding, 44_009_634..44_009_635, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}

@@ -192,7 +192,9 @@ impl Cluster {
             && owner.config_epoch == claim.epoch
             && claim.serving
             && self.health.state() == State::Fail;
-        owner.config_epoch < claim.epoch || yields
+        owner.config_epoch < claim.epoch
+            || yields
+            || self.has_handed_over(slot, claim.node, claim.epoch)
     }
 
     fn after_claim(&mut self, claim: &Claim<'_>, claimed: usize, ours: Vec<u16>, lost: Vec<u16>) {

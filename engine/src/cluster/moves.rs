@@ -4,9 +4,9 @@ use super::Cluster;
 use super::deferred::Deferred;
 use super::ledger::{Ledger, Stage};
 use super::node::{Node, NodeId, NodeKey};
-use super::slots::SlotSet;
+use super::slots::{Bitmap, SlotSet, bit};
 use crate::Now;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 
 /// What happens to commands on slots that this node has offered to another one and still owns.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,6 +41,8 @@ pub(super) struct Moves {
     data: DataState,
     /// By migration. Not a part of the data: who has only that must assume [`Offer::Undecided`].
     offers: BTreeMap<NodeId, Offer>,
+    /// The records `taken` whose source has since sent a claim without their slots.
+    released: BTreeSet<NodeId>,
     /// A former replica has taken slots of our shard, but not all.
     replaced_by: Option<NodeKey>,
     /// This node has taken the last slots of our shard while our files were being loaded.
@@ -124,6 +126,43 @@ impl Cluster {
         self.defer(version, Deferred::Pong);
         self.todo.update_state = true;
         self.settle(now);
+    }
+
+    /// Whether a slot of ours has been taken by the target of a migration, and this claim is the target's or that of a
+    /// later owner. It wins whatever our epoch is: the target may not have heard of that yet.
+    pub(super) fn has_handed_over(&self, slot: u16, claimant: NodeKey, epoch: u64) -> bool {
+        let Offer::Taken(taker) = self.offer_of(slot) else {
+            return false;
+        };
+        let is_later = |taker: &Node| taker.config_epoch < epoch;
+        self.nodes.node(claimant).id == taker || self.node_named(taker).is_some_and(is_later)
+    }
+
+    /// A primary has claimed these slots itself: notes which of those that we have taken from it are not among them.
+    pub(super) fn note_released(&mut self, by: NodeKey, claimed: &Bitmap) {
+        let id = self.nodes.node(by).id;
+        let records = self.moves.ledger.records().iter();
+        let released = records.filter(|record| {
+            record.stage == Stage::Taken
+                && match self.successor_of(record.peer) {
+                    Some(source) if source.id == id => {
+                        !record.slots.iter().any(|s| bit(claimed, s))
+                    }
+                    _ => self.moves.released.contains(&record.id),
+                }
+        });
+        self.moves.released = released.map(|record| record.id).collect();
+    }
+
+    /// The node from which we have taken some of these slots, if it may still claim them. Then they must not move on:
+    /// only this shard's ledger defends them against that claim.
+    pub fn contender(&self, slots: &SlotSet) -> Option<&Node> {
+        let records = self.moves.ledger.records().iter();
+        records
+            .filter(|record| record.stage == Stage::Taken && record.slots.overlaps(slots))
+            .filter(|record| !self.moves.released.contains(&record.id))
+            .filter_map(|record| self.successor_of(record.peer))
+            .find(|source| source.id != self.my_id())
     }
 
     /// Whether we may follow a node of another shard that has left us no slot. Not if we have just taken the slots from

@@ -432,6 +432,7 @@ impl Cluster {
     fn on_slots(&mut self, sender: NodeKey, header: &Header<'_>) {
         if header.primary.is_none() {
             self.on_slots_claimed(sender, header.slots);
+            self.note_released(sender, header.slots);
         }
         let Some(speaker) = self
             .nodes

@@ -282,6 +282,7 @@ impl Export {
     /// The target is going to have the slots as they are now.
     fn on_complete(&mut self, parts: &mut Parts, now: Now, order: &Order) {
         match self.phase {
+            Phase::Copying if parts.in_cluster().contender(&order.slots).is_some() => {}
             Phase::Copying if parts.replication.writes_allowed(now) => {
                 let cluster = parts.in_cluster_mut();
                 cluster.set_offer(order.id, Some(Offer::Open));
@@ -347,6 +348,13 @@ fn check_slots(parts: &Parts, order: &Order) -> Result<(), String> {
         .find(|record| record.slots.overlaps(&order.slots))
     {
         return Err(format!("migration {} has some of the slots", rival.id));
+    }
+    let contender = parts.in_cluster().contender(&order.slots);
+    if let Some(node) = contender.filter(|node| node.failed()) {
+        return Err(format!(
+            "node {} has failed, and may still claim some of the slots",
+            node.id
+        ));
     }
     let mut open = nodes.slots.migrating.keys();
     match open.find(|slot| order.slots.contains(**slot)) {
