@@ -13,13 +13,9 @@
 //! Differences to OpenSSL: there is no TLS 1.0 and 1.1, and there are no cipher suites without forward secrecy or with
 //! finite-field Diffie-Hellman (so `tls-dh-params-file` has no effect).
 
-mod files;
 mod names;
 mod sessions;
 mod stream;
-mod suites;
-mod verify;
-mod version1;
 mod watch;
 
 pub use stream::TlsStream;
@@ -27,6 +23,7 @@ pub use watch::FileWatch;
 
 use crate::log::Logger;
 use reprise_engine::config::{Config, TlsAuthClients};
+use reprise_tls::{files, suites, verify};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;

@@ -1,6 +1,6 @@
 //! Reads certificates and keys from PEM files.
 
-use crate::log::words;
+use crate::words;
 use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
 use rustls::RootCertStore;
 use rustls::pki_types::pem::{Error as PemError, PemObject};

@@ -1,0 +1,20 @@
+//! The tools that talk to a server, with the options and the output of Redis's: [`cli`] with its cluster manager, and
+//! [`benchmark`]. They do not depend on the engine, and work with Redis and Valkey as well.
+
+pub mod benchmark;
+pub mod cli;
+mod cluster;
+mod connection;
+mod resp;
+mod slot;
+mod target;
+mod tls;
+
+/// The version of Redis whose tools these replace.
+pub const REDIS_VERSION: &str = "8.0.6";
+
+/// The output of `--version`. As in Redis, the version comes first, because programs look for it there.
+fn version(tool: &str) -> String {
+    let own = env!("CARGO_PKG_VERSION");
+    format!("{tool} {REDIS_VERSION} (compatible: Reprise {own})")
+}
