@@ -1,14 +1,79 @@
-//! `reprise cli`.
+//! `reprise cli`: sends commands and prints replies, with the options, output and exit codes of `redis-cli`.
+//!
+//! [`arguments`] reads the command line. What follows is the cluster manager, one of the [`modes`], a
+//! [single command](single), a [script](eval), or commands line by line from the [`prompt`]. The last three send their
+//! commands through a [`session`].
 
+mod arguments;
+mod eval;
+mod failure;
+mod format;
+mod interrupt;
+mod keyspace;
+mod modes;
+mod options;
+mod output;
+mod prompt;
+mod quoting;
+mod session;
+mod single;
+mod words;
+
+use arguments::{Invocation, Request};
+use clap::CommandFactory;
+use failure::Result;
 use std::ffi::OsString;
+use std::os::unix::ffi::OsStringExt;
 use std::process::ExitCode;
 
 /// The options, for help, manual pages and completions.
 pub fn command() -> clap::Command {
-    clap::Command::new("reprise-cli")
+    options::Options::command()
 }
 
 /// Runs the tool with the arguments after the program's name.
-pub fn run(_args: Vec<OsString>) -> ExitCode {
-    ExitCode::FAILURE
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    try_run(args).unwrap_or_else(|failure| {
+        failure.report();
+        failure.exit_code()
+    })
+}
+
+fn try_run(args: Vec<OsString>) -> Result<ExitCode> {
+    match arguments::parse(args)? {
+        Request::Help => output::print(command().render_help().to_string())?,
+        Request::Version => output::print_line(crate::version("redis-cli"))?,
+        Request::Work(invocation) if invocation.options.cluster.cluster_command.is_some() => {
+            return manage_cluster(&invocation);
+        }
+        Request::Work(invocation) => work(&invocation)?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn manage_cluster(invocation: &Invocation) -> Result<ExitCode> {
+    let Invocation {
+        options, target, ..
+    } = invocation;
+    let words = single::with_stdin(invocation.words.clone(), &options.commands)?;
+    let args: Vec<OsString> = words.into_iter().map(OsString::from_vec).collect();
+    let verbose = options.verbose;
+    Ok(crate::cluster::run(
+        &options.cluster,
+        &args,
+        target,
+        verbose,
+    ))
+}
+
+fn work(invocation: &Invocation) -> Result {
+    if let Some(result) = modes::run(invocation) {
+        result
+    } else if let Some(path) = &invocation.options.scripts.eval {
+        eval::run(invocation, path)
+    } else if invocation.words.is_empty() {
+        prompt::run(invocation)
+    } else {
+        single::run(invocation)
+    }
 }

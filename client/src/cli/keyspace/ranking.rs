@@ -1,0 +1,35 @@
+//! The keys with the highest scores so far.
+
+/// Scores with a label each, highest first. Of equal scores, the earlier ranks higher.
+pub struct Ranking {
+    places: usize,
+    entries: Vec<(u64, String)>,
+}
+
+impl Ranking {
+    /// A ranking that keeps so many entries.
+    pub fn new(places: usize) -> Ranking {
+        let entries = Vec::new();
+        Ranking { places, entries }
+    }
+
+    /// How many entries it keeps.
+    pub fn places(&self) -> usize {
+        self.places
+    }
+
+    /// Its entries.
+    pub fn entries(&self) -> &[(u64, String)] {
+        &self.entries
+    }
+
+    /// Adds an entry if its score earns a place, and returns whether it does.
+    pub fn offer(&mut self, score: u64, label: impl FnOnce() -> String) -> bool {
+        let place = self.entries.partition_point(|(other, _)| *other >= score);
+        if place < self.places {
+            self.entries.insert(place, (score, label()));
+            self.entries.truncate(self.places);
+        }
+        place < self.places
+    }
+}

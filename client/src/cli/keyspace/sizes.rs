@@ -1,0 +1,163 @@
+//! Asks for the types and sizes of keys, and sums them up by type.
+
+use crate::cli::failure::{Failure, Result};
+use crate::cli::output;
+use crate::cli::quoting::printable;
+use crate::cli::words::Word;
+use crate::connection::{Connection, Error};
+
+/// Each type with the command for its length and the unit of that, in the order in which redis-cli reports them.
+const TYPES: [(&str, &str, &str); 6] = [
+    ("list", "LLEN", "items"),
+    ("hash", "HLEN", "fields"),
+    ("stream", "XLEN", "entries"),
+    ("string", "STRLEN", "bytes"),
+    ("set", "SCARD", "members"),
+    ("zset", "ZCARD", "members"),
+];
+
+/// What the size of a key is.
+#[derive(Clone, Copy)]
+pub enum Measure {
+    /// Its elements, or the bytes of a string.
+    Length,
+    /// Its memory, estimated from so many elements or from the server's default number.
+    Memory(Option<u64>),
+}
+
+impl Measure {
+    /// The unit for this type; `None` if its keys cannot be measured so.
+    pub fn unit(self, kind: &str) -> Option<&'static str> {
+        match self {
+            Measure::Length => TYPES
+                .iter()
+                .find(|known| known.0 == kind)
+                .map(|known| known.2),
+            Measure::Memory(_) => Some("bytes"),
+        }
+    }
+
+    fn command(self, key: &Key) -> Option<Vec<Word>> {
+        let mut command: Vec<Word> = match self {
+            Measure::Length => vec![TYPES.iter().find(|known| known.0 == key.kind)?.1.into()],
+            Measure::Memory(_) => vec!["MEMORY".into(), "USAGE".into()],
+        };
+        command.push(key.name.clone());
+        if let Measure::Memory(Some(samples)) = self {
+            command.extend(["SAMPLES".into(), samples.to_string().into()]);
+        }
+        Some(command)
+    }
+}
+
+/// A key that exists.
+pub struct Key {
+    /// Its name.
+    pub name: Word,
+    /// Its type.
+    pub kind: String,
+}
+
+/// Those of the keys that still exist, with their types.
+pub fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Key>> {
+    for name in &names {
+        connection.send(&[b"TYPE", &name[..]]);
+    }
+    let mut keys = Vec::new();
+    for name in names {
+        let reply = (connection.result()).map_err(Failure::refused("TYPE returned an error"))?;
+        let kind = printable(reply.bytes().ok_or("TYPE returned no type")?);
+        if kind != "none" {
+            keys.push(Key { name, kind });
+        }
+    }
+    Ok(keys)
+}
+
+/// The size of each key; 0 where there is none.
+pub fn ask_sizes(connection: &mut Connection, keys: &[Key], measure: Measure) -> Result<Vec<u64>> {
+    let commands: Vec<_> = keys.iter().map(|key| measure.command(key)).collect();
+    for command in commands.iter().flatten() {
+        connection.send(command);
+    }
+    let receive = |(key, command): (&Key, &Option<Vec<Word>>)| {
+        let Some(command) = command else {
+            return Ok(0);
+        };
+        let size = match connection.result() {
+            Ok(reply) => reply.integer().and_then(|size| size.try_into().ok()),
+            Err(Error::Server(_)) => None,
+            Err(error) => return Err(error.into()),
+        };
+        if size.is_none() {
+            let (command, key) = (printable(&command[0]), printable(&key.name));
+            output::warn(format!(
+                "Warning:  {command} on '{key}' failed (may have changed type)"
+            ));
+        }
+        Ok(size.unwrap_or(0))
+    };
+    keys.iter().zip(&commands).map(receive).collect()
+}
+
+/// The sums for one type.
+#[derive(Default)]
+pub struct Total {
+    /// The type.
+    pub kind: String,
+    /// How many keys have it.
+    pub keys: u64,
+    /// Their sizes together.
+    pub size: u64,
+    /// The first of its biggest keys, with its size, unless that is 0.
+    pub biggest: Option<(Word, u64)>,
+}
+
+/// The sums for the built-in types, and for each other type that has occurred.
+pub struct Totals(Vec<Total>);
+
+impl Totals {
+    /// No keys yet.
+    pub fn new() -> Totals {
+        Totals(TYPES.iter().map(|known| Total::new(known.0)).collect())
+    }
+
+    /// Counts a key, and returns whether it is the biggest of its type so far.
+    pub fn add(&mut self, key: &Key, size: u64) -> bool {
+        let known = self.0.iter().position(|total| total.kind == key.kind);
+        let index = known.unwrap_or_else(|| {
+            self.0.push(Total::new(&key.kind));
+            self.0.len() - 1
+        });
+        let total = &mut self.0[index];
+        total.keys += 1;
+        total.size = total.size.saturating_add(size);
+        let is_biggest = size > total.biggest.as_ref().map_or(0, |(_, size)| *size);
+        if is_biggest {
+            total.biggest = Some((key.name.clone(), size));
+        }
+        is_biggest
+    }
+
+    /// The sums, by type.
+    pub fn iter(&self) -> impl Iterator<Item = &Total> {
+        self.0.iter()
+    }
+
+    /// The type, name and size of each type's biggest key.
+    pub fn biggest(&self) -> impl Iterator<Item = (&str, &[u8], u64)> {
+        self.iter().filter_map(|total| {
+            let (name, size) = total.biggest.as_ref()?;
+            Some((total.kind.as_str(), name.as_slice(), *size))
+        })
+    }
+}
+
+impl Total {
+    fn new(kind: &str) -> Total {
+        Total {
+            kind: kind.into(),
+            ..Total::default()
+        }
+    }
+}
