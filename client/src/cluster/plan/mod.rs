@@ -1,0 +1,8 @@
+//! Decisions, as pure functions. Nodes are indices into what the caller passes.
+//!
+//! Shares of slots are computed with 32-bit floats, as redis-cli does, so that both tools round the same way.
+
+pub mod balance;
+pub mod layout;
+pub mod repair;
+pub mod reshard;
