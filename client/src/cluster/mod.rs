@@ -1,18 +1,64 @@
-//! The cluster manager.
+//! The cluster manager: `reprise cli --cluster COMMAND`, with the output and the exit codes of redis-cli.
+//!
+//! [`commands`] lists the commands, each of which has a module. They talk to [`node::Node`]s, which
+//! [`members::Cluster`] finds. What to do is decided in [`plan`], without any I/O, and [`moves`] moves the slots.
+
+mod arguments;
+mod backup;
+mod broadcast;
+mod check;
+mod commands;
+mod console;
+mod create;
+mod failure;
+mod fix;
+mod import;
+mod link;
+mod members;
+mod membership;
+mod moves;
+mod node;
+mod options;
+mod plan;
+mod rebalance;
+mod reshard;
+mod slots;
+mod snapshot;
+mod view;
+mod wait;
+
+pub use options::Options;
 
 use crate::target::Target;
+use arguments::Invocation;
 use std::ffi::OsString;
 use std::process::ExitCode;
+use std::time::Duration;
 
-/// Its options.
-#[derive(Debug, Default, clap::Args)]
-pub struct Options {
-    /// Run a command of the cluster manager; `--cluster help` lists them
-    #[arg(long = "cluster", value_name = "COMMAND")]
-    pub cluster_command: Option<String>,
-}
+/// Unless the user gives one. The system's own limit is minutes for each host that is down.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Runs the command in the options with these arguments.
-pub fn run(_options: &Options, _args: &[OsString], _target: &Target, _verbose: bool) -> ExitCode {
-    ExitCode::FAILURE
+/// Runs the command in the options with these arguments. Of the target, only the login and the way to connect count.
+pub fn run(options: &Options, args: &[OsString], target: &Target, verbose: bool) -> ExitCode {
+    let target = Target {
+        db: 0,
+        resp3: false,
+        connect_timeout: target.connect_timeout.or(Some(CONNECT_TIMEOUT)),
+        ..target.clone()
+    };
+    let mut args = args.to_vec();
+    args.extend(options.arguments_after_weights());
+    let invocation = Invocation {
+        options,
+        args: &args,
+        target: &target,
+        verbose,
+    };
+    match commands::run(&invocation) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            failure.report();
+            ExitCode::FAILURE
+        }
+    }
 }

@@ -1,0 +1,154 @@
+//! The connection to one server. Each reply has a time limit, and each error names the server.
+
+use super::arguments::Endpoint;
+use super::failure::{Failure, Outcome};
+use crate::connection::{self, Connection};
+use crate::resp::Value;
+use crate::target::Target;
+use std::cell::{Cell, RefCell};
+use std::time::{Duration, Instant};
+
+/// For commands that a working server answers at once.
+pub const REPLY_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A connection that was not used for so long, as during a question, is replaced: the server may have closed it.
+const MAX_IDLE: Duration = Duration::from_secs(5);
+
+/// It connects when it is first used, and again after a failure. No command is sent twice.
+pub struct Link {
+    pub endpoint: Endpoint,
+    target: Target,
+    db: Cell<u32>,
+    /// With the time of its last use.
+    connection: RefCell<Option<(Connection, Instant)>>,
+}
+
+impl Link {
+    pub fn new(endpoint: &Endpoint, settings: &Target) -> Link {
+        Link {
+            endpoint: endpoint.clone(),
+            target: settings.at(endpoint.address()),
+            db: Cell::new(0),
+            connection: RefCell::new(None),
+        }
+    }
+
+    /// Its address and login.
+    pub fn target(&self) -> &Target {
+        &self.target
+    }
+
+    /// A further connection, for the caller alone.
+    pub fn connect(&self) -> Result<Connection, connection::Error> {
+        let mut connection = Connection::open(&self.target)?;
+        connection.socket().set_read_timeout(Some(REPLY_TIMEOUT))?;
+        connection.socket().set_write_timeout(Some(REPLY_TIMEOUT))?;
+        connection.begin_session(&Target {
+            db: self.db.get(),
+            ..self.target.clone()
+        })?;
+        Ok(connection)
+    }
+
+    /// Lends the connection. `talk` must read all replies to what it sends, unless it fails with other than a reply.
+    pub fn exchange<T>(
+        &self,
+        timeout: Option<Duration>,
+        talk: impl FnOnce(&mut Connection) -> Result<T, connection::Error>,
+    ) -> Outcome<T> {
+        let attempt = || {
+            let mut connection = match self.connection.take() {
+                Some((connection, used)) if used.elapsed() < MAX_IDLE => connection,
+                _ => self.connect()?,
+            };
+            connection.socket().set_read_timeout(timeout)?;
+            let result = talk(&mut connection);
+            if matches!(result, Ok(_) | Err(connection::Error::Server(_))) {
+                self.connection.replace(Some((connection, Instant::now())));
+            }
+            result
+        };
+        attempt().map_err(|error| Failure::of(&self.endpoint, error))
+    }
+
+    pub fn query(&self, args: &[impl AsRef<[u8]>]) -> Outcome<Value> {
+        self.exchange(Some(REPLY_TIMEOUT), |connection| connection.query(args))
+    }
+
+    /// A command whose words are separated by spaces.
+    pub fn run(&self, line: &str) -> Outcome<Value> {
+        self.query(&words(line))
+    }
+
+    /// Several such commands in one round trip. Error replies are among the values.
+    pub fn pipeline(&self, lines: &[String]) -> Outcome<Vec<Value>> {
+        self.exchange(Some(REPLY_TIMEOUT), |connection| {
+            lines.iter().for_each(|line| connection.send(&words(line)));
+            lines.iter().map(|_| connection.receive()).collect()
+        })
+    }
+
+    pub fn text(&self, line: &str) -> Outcome<String> {
+        self.run(line)?.text().ok_or_else(|| self.odd_reply(line))
+    }
+
+    pub fn count(&self, line: &str) -> Outcome<u64> {
+        self.as_count(&self.run(line)?, line)
+    }
+
+    /// A reply to this command that must be a number.
+    pub fn as_count(&self, reply: &Value, command: &str) -> Outcome<u64> {
+        self.accepted(reply)?;
+        let count = reply.integer().and_then(|count| count.try_into().ok());
+        count.ok_or_else(|| self.odd_reply(command))
+    }
+
+    /// A reply to this command that must be a list of strings.
+    pub fn as_strings(&self, reply: &Value, command: &str) -> Outcome<Vec<Vec<u8>>> {
+        let strings = |items: &[Value]| items.iter().map(|i| Some(i.bytes()?.to_vec())).collect();
+        (reply.items().and_then(strings)).ok_or_else(|| self.odd_reply(command))
+    }
+
+    /// Fails for an error reply.
+    pub fn accepted(&self, reply: &Value) -> Outcome {
+        match reply {
+            Value::Error(text) => Err(Failure::Refused {
+                node: self.endpoint.clone(),
+                reply: String::from_utf8_lossy(text).into_owned(),
+            }),
+            _ => Ok(()),
+        }
+    }
+
+    pub fn odd_reply(&self, command: &str) -> Failure {
+        Failure::Broken {
+            node: self.endpoint.clone(),
+            reason: format!("Unexpected reply to {command}"),
+        }
+    }
+
+    /// Does some work in another database than 0.
+    pub fn in_database<T>(&self, db: u32, work: impl FnOnce() -> Outcome<T>) -> Outcome<T> {
+        self.select(db)?;
+        let result = work();
+        let back = self.select(0);
+        result.and_then(|value| back.map(|()| value))
+    }
+
+    fn select(&self, db: u32) -> Outcome {
+        if self.db.get() != db {
+            self.run(&format!("SELECT {db}"))?;
+            self.db.set(db);
+        }
+        Ok(())
+    }
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+/// A field in the reply to INFO or CLUSTER INFO.
+pub fn info_field<'a>(info: &'a str, name: &str) -> Option<&'a str> {
+    (info.lines()).find_map(|line| line.strip_prefix(name)?.strip_prefix(':'))
+}
