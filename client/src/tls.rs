@@ -3,7 +3,7 @@
 use reprise_tls::verify::ServerVerifier;
 use reprise_tls::{files, suites};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_name;
+use rustls::client::{Resumption, verify_server_name};
 use rustls::crypto::{CryptoProvider, ring};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
@@ -81,10 +81,12 @@ impl Tls {
             .map_err(|error| error.to_string())?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(Verifier { issuer, check }));
-        let config = match options.cert.as_ref().zip(options.key.as_ref()) {
+        let mut config = match options.cert.as_ref().zip(options.key.as_ref()) {
             Some((cert, key)) => builder.with_client_cert_resolver(Arc::new(identity(cert, key)?)),
             None => builder.with_no_client_auth(),
         };
+        // As with Redis's tools, each connection costs a full handshake, which `benchmark -k 0` measures.
+        config.resumption = Resumption::disabled();
         Ok(Tls {
             config: Arc::new(config),
             name: options.sni.clone(),
