@@ -1,0 +1,168 @@
+//! One connection of a test: it writes a pipeline, counts the replies, and follows the slots of a cluster.
+
+use super::error::Error;
+use super::link::{Link, lost, not_connected};
+use super::nodes::{Node, Tag};
+use super::pipeline::{Pipeline, Variant};
+use super::replies::ReplyCounter;
+use super::server::Server;
+use mio::event::Event;
+use mio::{Registry, Token};
+use std::sync::Arc;
+
+/// A connection to a node.
+pub struct Client<'a> {
+    /// Counts the connections of the test, in all threads.
+    pub number: usize,
+    server: &'a Server,
+    node: Arc<Node>,
+    /// The version of the nodes that `node` is from.
+    version: u64,
+    link: Link,
+    replies: ReplyCounter,
+    /// What is left to send of the greeting of a new connection, and how many of its replies to skip.
+    greeting: (&'a [u8], u64),
+    /// The pipeline that is not all written, and how many bytes are.
+    writing: Option<(Variant, usize)>,
+}
+
+/// What a read has brought.
+#[derive(Default)]
+pub struct Received {
+    /// The replies to requests of the test, with the redirections.
+    pub replies: u64,
+    /// MOVED, ASK and TRYAGAIN.
+    pub redirections: u64,
+    /// Whether one was MOVED.
+    pub moved: bool,
+}
+
+impl<'a> Client<'a> {
+    /// Connects, and waits until the session has begun.
+    pub fn connect(server: &'a Server, number: usize) -> Result<Client<'a>, Error> {
+        let (node, version) = server.node_for(number);
+        let link = Link::new(server.connect(&node.address)?, &node.address).map_err(lost)?;
+        Ok(Client {
+            number,
+            server,
+            node,
+            version,
+            link,
+            replies: ReplyCounter::default(),
+            greeting: (&[], 0),
+            writing: None,
+        })
+    }
+
+    /// Begins a new connection without waiting; its first event is for [`Client::handle_connected`].
+    pub fn reconnect(&mut self) -> Result<(), Error> {
+        let (address, greeting) = (&self.node.address, &self.server.greeting);
+        let begun = self.link.reconnect(&self.server.target, address);
+        begun.map_err(|error| not_connected(address, &error))?;
+        self.replies = ReplyCounter::default();
+        self.greeting = (&greeting.bytes, greeting.commands.len() as u64);
+        Ok(())
+    }
+
+    /// Fails if the new connection was not made.
+    pub fn handle_connected(&mut self, event: &Event) -> Result<(), Error> {
+        let made = self.link.connected(event);
+        made.map_err(|error| not_connected(&self.node.address, &error))
+    }
+
+    /// Between pipelines: takes the slots that were fetched last, and moves to another node if they say so.
+    pub fn follow_slots(&mut self) -> Result<(), Error> {
+        if self.version != self.server.version() {
+            let (node, version) = self.server.node_for(self.number);
+            match node.address == self.node.address {
+                true => (self.node, self.version) = (node, version),
+                false => *self = Client::connect(self.server, self.number)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Has the slots fetched again, after MOVED.
+    pub fn refresh_slots(&self) -> Result<(), Error> {
+        self.server.refresh(&self.node.address, self.version)
+    }
+
+    /// To be called after connecting and after writing.
+    pub fn watch(&mut self, registry: &Registry, token: Token) -> Result<(), Error> {
+        self.link.watch(registry, token).map_err(Error::System)
+    }
+
+    /// Makes the pipeline with this number the one to [write](Client::write).
+    pub fn begin(&mut self, pipeline: &Pipeline, number: u64) {
+        let tag = match self.node.tags.as_slice() {
+            [] => Tag::default(),
+            tags => tags[pipeline.slot_choice(number).usize(..tags.len())],
+        };
+        self.writing = Some((Variant { number, tag }, 0));
+    }
+
+    /// Whether a part of the pipeline is not written.
+    pub fn is_writing(&self) -> bool {
+        self.writing.is_some()
+    }
+
+    /// Whether a part of a reply has come.
+    pub fn is_inside_reply(&self) -> bool {
+        self.replies.is_inside_reply()
+    }
+
+    /// Writes as much as the socket takes; makes no system call if there is nothing to write.
+    pub fn write(&mut self, pipeline: &mut Pipeline) -> Result<(), Error> {
+        while let Some((variant, sent)) = &mut self.writing {
+            let greeting = &mut self.greeting.0;
+            let bytes = match greeting.is_empty() {
+                true => pipeline.unsent(*variant, *sent),
+                false => greeting,
+            };
+            match self.link.write(bytes).map_err(lost)? {
+                0 => return Ok(()),
+                len if greeting.is_empty() => *sent += len,
+                len => *greeting = &greeting[len..],
+            }
+            if *sent == pipeline.len() {
+                self.writing = None;
+                return Ok(());
+            }
+        }
+        self.link.flush().map_err(lost)
+    }
+
+    /// Reads what has arrived, and adds it to `received` even if the connection ends then. An error reply is a
+    /// failure, unless it is a redirection and those are `expected`.
+    pub fn read(
+        &mut self,
+        buffer: &mut [u8],
+        closing: bool,
+        expected: bool,
+        received: &mut Received,
+    ) -> Result<(), Error> {
+        self.link.read(buffer, closing, |bytes| {
+            let replies = self.replies.count(bytes, |error| {
+                let code = error.split(|&byte| byte == b' ').next().unwrap_or(error);
+                if !(expected && matches!(code, b"MOVED" | b"ASK" | b"TRYAGAIN")) {
+                    return Err(error_reply(self.server, &self.node, error));
+                }
+                received.redirections += 1;
+                received.moved |= code == b"MOVED";
+                Ok(())
+            })?;
+            let to_greeting = replies.min(self.greeting.1);
+            self.greeting.1 -= to_greeting;
+            received.replies += replies - to_greeting;
+            Ok(())
+        })
+    }
+}
+
+fn error_reply(server: &Server, node: &Node, text: &[u8]) -> Error {
+    let text = String::from_utf8_lossy(text).into_owned();
+    match server.is_cluster() {
+        true => Error::NodeReply(node.address.clone(), text),
+        false => Error::Reply(text),
+    }
+}

@@ -1,0 +1,187 @@
+//! `--compare`: each test on two servers, A and B, in rounds. They take turns to go first, so that what else happens on
+//! the machines, and what one run leaves behind for the next, falls on both.
+
+use super::error::Error;
+use super::options::{Format, Options};
+use super::output::{print, warn};
+use super::server::Server;
+use super::suite::{Suite, Test};
+use super::{cpu, measure, report};
+use comfy_table::{CellAlignment, Table, presets};
+
+/// What is compared: the name in the table, the name in CSV, and the decimal places.
+const FIGURES: [(&str, &str, usize); 4] = [
+    ("requests/s", "rps", 2),
+    ("p50 ms", "p50_latency_ms", 3),
+    ("p99 ms", "p99_latency_ms", 3),
+    ("CPU us/request", "cpu_us_per_request", 3),
+];
+
+/// In the order of [`FIGURES`]; `None` for what a server does not tell.
+type Figures = [Option<f64>; 4];
+
+/// A test's medians on both servers.
+struct Row {
+    title: String,
+    sides: [Figures; 2],
+}
+
+/// Runs the tests, and prints a line of CSV after each, or a table after all.
+pub fn run(options: &Options, mut suite: Suite, servers: [&Server; 2]) -> Result<(), Error> {
+    let csv = options.output.format() == Format::Csv;
+    let mut seeds = options.seeds();
+    let [a, b] = servers.map(|server| &server.target.address);
+    let rounds = options.comparison.rounds;
+    print(match csv {
+        true => csv_header(),
+        false => format!("A: {a}\nB: {b}\nRounds: {rounds}\n"),
+    })?;
+    loop {
+        let mut rows = Vec::new();
+        for test in suite.next_pass() {
+            let row = compare(options, servers, &test, &mut seeds)?;
+            match csv {
+                true => print(row.csv())?,
+                false => rows.push(row),
+            }
+        }
+        if !csv {
+            print(table(&rows))?;
+        }
+        if !options.forever {
+            return Ok(());
+        }
+    }
+}
+
+fn compare(
+    options: &Options,
+    servers: [&Server; 2],
+    test: &Test,
+    seeds: &mut fastrand::Rng,
+) -> Result<Row, Error> {
+    let mut rounds = [Vec::new(), Vec::new()];
+    for round in 0..options.comparison.rounds as usize {
+        let seed = seeds.u64(..);
+        for side in [round % 2, 1 - round % 2] {
+            let address = &servers[side].target.address;
+            let figures = run_round(options, servers[side], test, seed);
+            let named = |error| Error::Compared(address.clone(), Box::new(error));
+            rounds[side].push(figures.map_err(named)?);
+        }
+    }
+    Ok(Row {
+        title: String::from_utf8_lossy(&test.title).into_owned(),
+        sides: rounds.map(|rounds| medians(&rounds)),
+    })
+}
+
+fn run_round(options: &Options, server: &Server, test: &Test, seed: u64) -> Result<Figures, Error> {
+    let clients = measure::connect(options, server)?;
+    let before = cpu::seconds(server);
+    let result = measure::run(options, server, clients, test, seed)?;
+    let cpu = before.and_then(|before| Some(cpu::seconds(server)? - before));
+    for text in report::warnings(test, options, &result) {
+        warn(format!("{}: {text}", server.target.address));
+    }
+    let cpu = cpu.filter(|&seconds| seconds >= 0.0 && result.answered > 0);
+    Ok([
+        Some(result.throughput()),
+        Some(result.percentile_ms(50.0)),
+        Some(result.percentile_ms(99.0)),
+        cpu.map(|seconds| seconds * 1e6 / result.answered as f64),
+    ])
+}
+
+fn medians(rounds: &[Figures]) -> Figures {
+    std::array::from_fn(|figure| {
+        let mut values: Vec<f64> = rounds.iter().filter_map(|round| round[figure]).collect();
+        values.sort_by(f64::total_cmp);
+        let upper = values.get(values.len() / 2)?;
+        Some((values[(values.len() - 1) / 2] + upper) / 2.0)
+    })
+}
+
+impl Row {
+    /// For each figure: A, B, and A divided by B.
+    fn cells(&self, unknown: &str) -> [[String; 3]; 4] {
+        let show = |value: Option<f64>, places: usize| {
+            value.map_or(unknown.into(), |value| format!("{value:.places$}"))
+        };
+        std::array::from_fn(|figure| {
+            let ([a, b], places) = (self.sides.map(|side| side[figure]), FIGURES[figure].2);
+            let ratio = a
+                .zip(b)
+                .map(|(a, b)| a / b)
+                .filter(|ratio| ratio.is_finite());
+            [show(a, places), show(b, places), show(ratio, 3)]
+        })
+    }
+
+    fn csv(&self) -> String {
+        let cells = self.cells("").concat().join("\",\"");
+        format!("\"{}\",\"{cells}\"\n", self.title.replace('"', "\"\""))
+    }
+}
+
+fn csv_header() -> String {
+    let columns =
+        FIGURES.map(|(_, name, _)| format!(",\"{name}_a\",\"{name}_b\",\"{name}_ratio\""));
+    format!("\"test\"{}\n", columns.concat())
+}
+
+fn table(rows: &[Row]) -> String {
+    let mut table = Table::new();
+    table.load_style(presets::ASCII_MARKDOWN);
+    table.set_header(["test", "figure", "A", "B", "A/B"]);
+    for row in rows {
+        let mut title = row.title.as_str();
+        for ([a, b, ratio], (name, ..)) in row.cells("-").iter().zip(FIGURES) {
+            table.add_row([std::mem::take(&mut title), name, a, b, ratio]);
+        }
+    }
+    for column in table.column_iter_mut().skip(2) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    format!("\n{table}\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row() -> Row {
+        let a = [Some(300.0), Some(0.1), Some(1.0), Some(2.0)];
+        let b = [Some(200.0), Some(0.4), Some(0.0), None];
+        Row {
+            title: "echo \"a\"".into(),
+            sides: [a, b],
+        }
+    }
+
+    #[test]
+    fn each_figure_has_its_own_median() {
+        let rounds = [
+            [Some(9.0), Some(1.0), Some(1.0), None],
+            [Some(1.0), Some(2.0), None, None],
+            [Some(2.0), Some(7.0), Some(2.0), None],
+        ];
+        assert_eq!(medians(&rounds), [Some(2.0), Some(2.0), Some(1.5), None]);
+    }
+
+    #[test]
+    fn what_is_unknown_has_no_ratio() {
+        let line = r#""echo ""a""","300.00","200.00","1.500","0.100","0.400","0.250","1.000","0.000","","2.000","","""#;
+        assert_eq!(row().csv(), format!("{line}\n"));
+        assert_eq!(csv_header().split(',').count(), line.split(',').count());
+        let expected = r#"
+| test     | figure         |      A |      B |   A/B |
+|----------|----------------|--------|--------|-------|
+| echo "a" | requests/s     | 300.00 | 200.00 | 1.500 |
+|          | p50 ms         |  0.100 |  0.400 | 0.250 |
+|          | p99 ms         |  1.000 |  0.000 |     - |
+|          | CPU us/request |  2.000 |      - |     - |
+"#;
+        assert_eq!(table(&[row()]), expected);
+    }
+}

@@ -1,0 +1,192 @@
+//! A non-blocking socket in a poll, with or without TLS. A request and its reply take one write and one read: the poll is
+//! told of a wish to write only while the socket is full, and a short read is taken to have emptied it.
+
+use super::error::Error;
+use crate::connection::{self, Stream};
+use crate::target::{Address, Target};
+use mio::event::Event;
+use mio::unix::SourceFd;
+use mio::{Interest, Registry, Token};
+use reprise_tls::words;
+use rustix::io::{Errno, ioctl_fionbio};
+use rustls::ClientConnection;
+use socket2::{SockAddr, Socket, Type};
+use std::io::{self, BufRead, ErrorKind, Read, Write};
+use std::os::fd::AsRawFd;
+
+/// The size of the buffer that [`Link::read`] is best given.
+pub const READ_BYTES: usize = 64 << 10;
+
+/// The bytes of a connection.
+pub struct Link {
+    stream: Stream,
+    /// So that connecting again needs no lookup.
+    peer: SockAddr,
+    /// The socket takes no bytes: it is full, or still connecting.
+    blocked: bool,
+    /// What the poll was told last.
+    interest: Option<Interest>,
+}
+
+impl Link {
+    /// Takes over a connection to this address.
+    pub fn new(stream: Stream, address: &Address) -> io::Result<Link> {
+        let peer = match address {
+            Address::Tcp(..) => stream.socket.peer_addr()?,
+            Address::Unix(path) => SockAddr::unix(path)?,
+        };
+        ioctl_fionbio(&stream.socket, true)?;
+        Ok(Link {
+            stream,
+            peer,
+            blocked: false,
+            interest: None,
+        })
+    }
+
+    /// Replaces the connection by a new one to the same address, whose first event says that it is made or has failed.
+    pub fn reconnect(&mut self, target: &Target, address: &Address) -> io::Result<()> {
+        let socket = Socket::new(self.peer.domain(), Type::STREAM, None)?;
+        let host = match address {
+            Address::Tcp(host, _) => {
+                ioctl_fionbio(&socket, true)?;
+                socket.set_tcp_nodelay(true)?;
+                match socket.connect(&self.peer) {
+                    Err(error) if Errno::from_io_error(&error) == Some(Errno::INPROGRESS) => {}
+                    other => other?,
+                }
+                host
+            }
+            // If the server's backlog is full, a Unix socket that must not block fails instead of waiting.
+            Address::Unix(_) => {
+                socket.connect(&self.peer)?;
+                ioctl_fionbio(&socket, true)?;
+                "localhost"
+            }
+        };
+        let session = target.tls.as_ref().map(|tls| tls.begin(host));
+        let tls = session.transpose().map_err(io::Error::other)?.map(Box::new);
+        self.stream = Stream { socket, tls };
+        (self.blocked, self.interest) = (true, None);
+        Ok(())
+    }
+
+    /// Whether the first event of a new connection says that it is made.
+    pub fn connected(&self, event: &Event) -> io::Result<()> {
+        match event.is_error() || event.is_write_closed() {
+            true => self.stream.socket.take_error()?.map_or(Ok(()), Err),
+            false => Ok(()),
+        }
+    }
+
+    /// Tells the poll what to wait for, if that has changed.
+    pub fn watch(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
+        let interest = match self.blocked {
+            true => Interest::READABLE | Interest::WRITABLE,
+            false => Interest::READABLE,
+        };
+        let mut source = SourceFd(&self.stream.socket.as_raw_fd());
+        match self.interest.replace(interest) {
+            None => registry.register(&mut source, token, interest),
+            Some(old) if old != interest => registry.reregister(&mut source, token, interest),
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// Returns how many of the bytes were taken; after 0, the next event is the time to try again.
+    pub fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        // What TLS still holds goes first. Then it has room, except during a handshake, which ends with an event too.
+        self.flush()?;
+        if self.blocked {
+            return Ok(0);
+        }
+        let Some(tls) = &mut self.stream.tls else {
+            let written = without_blocking(|| (&self.stream.socket).write(bytes))?;
+            self.blocked = written.is_none();
+            return Ok(written.unwrap_or(0));
+        };
+        let taken = tls.writer().write(bytes)?;
+        self.flush()?;
+        Ok(taken)
+    }
+
+    /// Writes what TLS holds, as far as the socket takes it.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.blocked = false;
+        if let Some(tls) = &mut self.stream.tls {
+            while tls.wants_write() && !self.blocked {
+                let written = without_blocking(|| tls.write_tls(&mut &self.stream.socket))?;
+                self.blocked = written.is_none();
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes on all that has arrived. If the peer is `closing`, no further event will come, so the end is read too.
+    pub fn read(
+        &mut self,
+        buffer: &mut [u8],
+        closing: bool,
+        mut consume: impl FnMut(&[u8]) -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let Stream { socket, tls } = &mut self.stream;
+        while let Some(len) = without_blocking(|| socket.read(buffer)).map_err(lost)? {
+            match tls {
+                _ if len == 0 => return Err(connection::Error::Closed.into()),
+                Some(tls) => decrypt(tls, &buffer[..len], &mut consume)?,
+                None => consume(&buffer[..len])?,
+            }
+            if len < buffer.len() && !closing {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The error of a connection that was made.
+pub fn lost(error: io::Error) -> Error {
+    Error::Connection(error.into())
+}
+
+/// The error of a connection that was not made.
+pub fn not_connected(address: &Address, error: &io::Error) -> Error {
+    Error::Connect(connection::Error::Connect {
+        address: address.clone(),
+        reason: words(error),
+    })
+}
+
+fn decrypt(
+    tls: &mut ClientConnection,
+    mut bytes: &[u8],
+    consume: &mut impl FnMut(&[u8]) -> Result<(), Error>,
+) -> Result<(), Error> {
+    while !bytes.is_empty() {
+        tls.read_tls(&mut bytes).map_err(lost)?;
+        let processed = tls.process_new_packets();
+        processed.map_err(|error| lost(io::Error::other(error)))?;
+        let mut reader = tls.reader();
+        loop {
+            let len = match reader.fill_buf() {
+                Ok([]) => return Err(connection::Error::Closed.into()),
+                Ok(plain) => consume(plain).map(|()| plain.len())?,
+                Err(error) if error.kind() == ErrorKind::WouldBlock => break,
+                Err(error) => return Err(lost(error)),
+            };
+            reader.consume(len);
+        }
+    }
+    Ok(())
+}
+
+/// `None` if the call would block.
+fn without_blocking(mut call: impl FnMut() -> io::Result<usize>) -> io::Result<Option<usize>> {
+    loop {
+        match call() {
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(None),
+            other => return other.map(Some),
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! The requests that a connection sends together, encoded once; their placeholders are overwritten in place.
+//!
+//! All connections of a thread send from the same bytes, so memory does not grow with their number. That works because
+//! a random number depends only on the seed, the number of the pipeline and the place in it: a connection whose write
+//! was cut short gets the same digits again when it goes on.
+
+use super::nodes::Tag;
+use memchr::memmem;
+
+const NUMBER: &[u8] = b"__rand_int__";
+const TAG: &[u8] = b"{tag}";
+
+/// At most so many placeholders are filled for one write, because the socket may take only a part.
+const PLACES_PER_WRITE: usize = 2_048;
+
+/// The bytes of a pipeline, and where its placeholders are.
+#[derive(Clone)]
+pub struct Pipeline {
+    bytes: Vec<u8>,
+    /// In the order of their offsets.
+    places: Vec<Place>,
+    keyspace: u64,
+    seed: u64,
+}
+
+/// What distinguishes one sending of the pipeline from the others.
+#[derive(Clone, Copy)]
+pub struct Variant {
+    /// Counts the pipelines of a test.
+    pub number: u64,
+    /// For all keys.
+    pub tag: Tag,
+}
+
+/// The bytes from `start` to `end` are overwritten: by a tag or by a number, according to their length.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Place {
+    start: usize,
+    end: usize,
+}
+
+impl Pipeline {
+    /// A request, so many times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
+    pub fn new(
+        request: &[u8],
+        times: usize,
+        keyspace: Option<u64>,
+        cluster: bool,
+        seed: u64,
+    ) -> Pipeline {
+        let bytes = request.repeat(times);
+        let place = |start, len| Place {
+            start,
+            end: start + len,
+        };
+        let mut places = Vec::new();
+        if keyspace.is_some() {
+            places.extend(memmem::find_iter(&bytes, NUMBER).map(|at| place(at, NUMBER.len())));
+        }
+        if cluster {
+            places.extend(memmem::find_iter(&bytes, TAG).map(|at| place(at + 1, size_of::<Tag>())));
+        }
+        places.sort_unstable();
+        Pipeline {
+            bytes,
+            places,
+            keyspace: keyspace.unwrap_or(0).max(1),
+            seed,
+        }
+    }
+
+    /// The number of bytes.
+    pub fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// Whether its keys follow the slots of the node that they are sent to.
+    pub fn has_tags(&self) -> bool {
+        self.places.iter().any(Place::is_tag)
+    }
+
+    /// A random number for choosing the slot of a pipeline.
+    pub fn slot_choice(&self, number: u64) -> fastrand::Rng {
+        random(!self.seed, number)
+    }
+
+    /// The bytes to write after the first `sent`: all that are left, or a large part.
+    pub fn unsent(&mut self, variant: Variant, sent: usize) -> &[u8] {
+        let first = self.places.partition_point(|place| place.end <= sent);
+        let last = self.places.len().min(first + PLACES_PER_WRITE);
+        let earlier = variant.number.wrapping_mul(self.places.len() as u64);
+        for (place, index) in self.places[first..last].iter().zip(first as u64..) {
+            let bytes = &mut self.bytes[place.start..place.end];
+            if place.is_tag() {
+                bytes.copy_from_slice(&variant.tag);
+            } else {
+                let mut random = random(self.seed, earlier.wrapping_add(index));
+                write_digits(bytes, random.u64(..self.keyspace));
+            }
+        }
+        let end = self.places.get(last).map_or(self.len(), |next| next.start);
+        &self.bytes[sent..end]
+    }
+}
+
+impl Place {
+    fn is_tag(&self) -> bool {
+        self.end - self.start == size_of::<Tag>()
+    }
+}
+
+/// The generator for one position in a sequence. The odd factor spreads neighbouring positions over all states.
+fn random(seed: u64, position: u64) -> fastrand::Rng {
+    fastrand::Rng::with_seed(seed.wrapping_add(position.wrapping_mul(0x9e37_79b9_7f4a_7c15)))
+}
+
+fn write_digits(digits: &mut [u8], mut number: u64) {
+    for digit in digits.iter_mut().rev() {
+        *digit = b'0' + (number % 10) as u8;
+        number /= 10;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    const REQUEST: &[u8] = b"k:{tag}:__rand_int__\n";
+
+    fn variant(number: u64) -> Variant {
+        let tag = *b"ab}";
+        Variant { number, tag }
+    }
+
+    #[test]
+    fn placeholders_are_replaced_only_if_asked_for() {
+        let sent = |keyspace, cluster| {
+            let mut pipeline = Pipeline::new(REQUEST, 1, keyspace, cluster, 1);
+            pipeline.unsent(variant(0), 0).to_vec()
+        };
+        assert_eq!(sent(None, false), REQUEST);
+        assert_eq!(sent(Some(0), false), b"k:{tag}:000000000000\n");
+        assert_eq!(sent(None, true), b"k:{ab}}:__rand_int__\n");
+    }
+
+    #[test]
+    fn numbers_cover_the_keyspace() {
+        let mut pipeline = Pipeline::new(NUMBER, 2, Some(50), false, 7);
+        let mut seen = BTreeSet::new();
+        for number in 0..500 {
+            let numbers = pipeline.unsent(variant(number), 0).chunks(NUMBER.len());
+            seen.extend(numbers.map(|digits| String::from_utf8(digits.into()).unwrap()));
+        }
+        assert_eq!(seen, (0..50).map(|key| format!("{key:012}")).collect());
+    }
+
+    #[test]
+    fn a_short_write_goes_on_with_the_same_bytes_after_other_connections() {
+        let send = |piece: usize| {
+            let mut pipeline = Pipeline::new(REQUEST, 1_500, Some(1 << 39), true, 7);
+            let mut sent = Vec::new();
+            while sent.len() < pipeline.len() {
+                sent.extend(pipeline.unsent(variant(1), sent.len()).iter().take(piece));
+                pipeline.unsent(variant(2), sent.len().saturating_sub(30));
+            }
+            sent
+        };
+        let whole = send(usize::MAX);
+        assert!(!whole.contains(&b'_'));
+        assert_eq!(send(1_000), whole);
+    }
+}
