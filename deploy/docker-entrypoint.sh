@@ -1,25 +1,54 @@
 #!/bin/sh
-# Starts the server in a container, open to connections from outside. Arguments are those of the Redis image:
-#   [redis-server] [FILE.conf] [--option value]...      or another program with its arguments
-set -e
-case "${1-}" in
-    redis-server | reprise-server) shift ;;
-    '' | -* | *.conf) ;;
-    *) exec "$@" ;;
+# Starts a server or a sentinel in a container, open to connections from outside. Arguments are those of the Redis image:
+#   [redis-server | redis-sentinel] [FILE] [--option value]...      or another program with its arguments
+set -eu
+lib=$(dirname "$(readlink -f "$0")")/image
+
+mode=
+case ${1-} in
+    -*) ;;
+    reprise) case ${2-} in server | sentinel) mode=$2 && shift 2 ;; *) exec "$@" ;; esac ;;
+    /opt/bitnami/scripts/*-sentinel/run.sh) mode=sentinel && shift ;;
+    /opt/bitnami/scripts/*/run.sh) mode=server && shift ;;
+    '' | *.conf) ;;
+    *) case ${1##*/} in
+        reprise-server | redis-server | valkey-server) mode=server && shift ;;
+        reprise-sentinel | redis-sentinel | valkey-sentinel) mode=sentinel && shift ;;
+        *) exec "$@" ;;
+    esac ;;
 esac
 file=
-case "${1-}" in
+case ${1-} in
+    -v | --version | -h | --help | --check-system | --test-memory) exec reprise-server "$@" ;;
     '' | -*) ;;
-    *)
-        file=$1
-        shift
-        ;;
+    /*) file=$1 && shift ;;
+    *) file=$PWD/$1 && shift ;;
 esac
 
-# Options override the file, so these are added only if the file does not set them.
-leaves_open() {
-    [ -z "$file" ] || ! tr '\r' '\n' <"$file" | grep -Eqi "^[[:space:]]*($1|include)[[:space:]]"
-}
-if leaves_open protected-mode; then set -- --protected-mode no "$@"; fi
-if leaves_open metrics-bind; then set -- --metrics-bind 0.0.0.0 "$@"; fi
-exec reprise-server ${file:+"$file"} "$@"
+# Process 1 ignores signals that it does not handle, and this script may wait for sentinels.
+trap 'exit 143' TERM INT
+. "$lib/common.sh"
+. "$lib/environment.sh"
+. "$lib/configure.sh"
+
+for word; do
+    if [ "$word" = --sentinel ]; then mode=sentinel; fi
+done
+if [ -z "$mode" ]; then mode=$(mode_from_environment); fi
+if [ -z "$file" ]; then file=$(bitnami_file "$mode"); fi
+[ -z "$file" ] || [ -r "$file" ] || fail "cannot read the configuration file $file"
+enter_directories
+options=$(arguments_as_lines "$@")
+settings=$(set -e && "${mode}_environment") # Busybox turns -e off in a substitution.
+if [ "$mode" = sentinel ]; then sentinel=--sentinel; else sentinel=; fi
+
+if [ -z "$settings" ] && ! get SENTINEL_HOST && is_replaceable "$file"; then
+    configure_in_place
+    # shellcheck disable=SC2086 # The defaults are plain words.
+    exec reprise-server "$file" $default_options "$@" $sentinel
+fi
+
+if [ "${1-}" = - ] || [ "${word-}" = - ]; then options=$(cat && echo && printf '%s\n' "$options"); fi
+configure_on_volume
+if [ "$mode" = server ] && creates_cluster; then "$lib/create-cluster" & fi
+exec reprise-server "$config_dir/$mode.conf" $sentinel

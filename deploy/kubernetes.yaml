@@ -42,22 +42,16 @@ spec:
       # during the shutdown, so it must be longer than the largest snapshot takes.
       terminationGracePeriodSeconds: 3600
       securityContext: {runAsNonRoot: true, runAsUser: 999, fsGroup: 999}
+      enableServiceLinks: false
       containers:
         - name: reprise
           image: reprise:latest
-          command: [reprise-server, /etc/reprise/reprise.conf]
-          args:
-            - --bind
-            - "*"
-            - --dir
-            - /data
-            - --requirepass
-            - $(PASSWORD)
-            - --metrics-bind
-            - 0.0.0.0
+          # The entrypoint includes this file in one on the volume, which CONFIG REWRITE can change.
+          args: [/etc/reprise/reprise.conf]
           env:
             - name: PASSWORD
               valueFrom: {secretKeyRef: {name: reprise, key: password}}
+            - {name: REPRISE_PASSWORD, value: $(PASSWORD)}
           ports:
             - {name: redis, containerPort: 6379}
             - {name: metrics, containerPort: 9121}
@@ -72,15 +66,12 @@ spec:
             timeoutSeconds: 5
           readinessProbe:
             exec:
-              # Sends AUTH and PING in RESP. The password is sent with its length in bytes, so it may contain any
-              # characters.
+              # The password goes through the environment, so it may contain any characters.
               command:
-                - bash
+                - sh
                 - -c
                 - >-
-                  exec 3<>/dev/tcp/127.0.0.1/6379 && LC_ALL=C &&
-                  printf '*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\nPING\r\n' "${#PASSWORD}" "$PASSWORD" >&3 &&
-                  read -t 2 -r ok <&3 && read -t 2 -r pong <&3 && [[ $pong == +PONG* ]]
+                  REDISCLI_AUTH="$PASSWORD" redis-cli -p 6379 PING | grep -qx PONG
             periodSeconds: 5
             timeoutSeconds: 3
           resources:

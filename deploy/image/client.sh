@@ -1,0 +1,127 @@
+# shellcheck shell=sh
+# Commands to servers and sentinels, with the passwords and certificates of the flattened $config.
+
+# Sets $config to that of the server in this container; to nothing if the entrypoint has not started it.
+read_running_config() {
+    running=$(config_directories | while read -r directory; do
+        if [ -r "$directory/running.conf" ]; then echo "$directory/running.conf" && break; fi
+    done)
+    config=
+    if [ -n "$running" ]; then config=$(flatten "$running"); fi
+}
+
+# call PASSWORD yes|no [ARGUMENT]...: runs the client, with TLS or without. Prints errors among the replies.
+call() (
+    unset REDISCLI_AUTH VALKEYCLI_AUTH
+    if [ -n "$1" ]; then export REDISCLI_AUTH="$1"; fi
+    tls=$2
+    shift 2
+    if [ "$tls" = yes ]; then
+        setting dir .
+        cd "$value" || exit
+        # Like the servers among themselves, it checks who has signed a certificate, but not the names in it.
+        set -- --tls --sni localhost "$@"
+        setting tls-auth-clients yes
+        if [ "$value" != no ]; then
+            setting tls-cert-file && setting tls-client-cert-file "$value" && set -- --cert "$value" "$@"
+            setting tls-key-file && setting tls-client-key-file "$value" && set -- --key "$value" "$@"
+        fi
+        setting tls-ca-cert-file && if [ -n "$value" ]; then set -- --cacert "$value" "$@"; fi
+        setting tls-ca-cert-dir && if [ -n "$value" ]; then set -- --cacertdir "$value" "$@"; fi
+    fi
+    # shellcheck disable=SC2086 # It is a command with its argument, or nothing.
+    ${time_limit-} reprise-cli -t 3 --raw "$@" 2>&1 | tr -d '\r'
+)
+
+# call_peer PASSWORD HOST:PORT [ARGUMENT]...
+call_peer() (
+    password=$1 address=$2
+    shift 2
+    setting tls-replication no
+    call "$password" "$value" -h "${address%:*}" -p "${address##*:}" "$@"
+)
+
+# ask_server HOST:PORT COMMAND...
+ask_server() (
+    address=$1
+    shift
+    setting masteruser
+    if [ -n "$value" ]; then set -- --user "$value" "$@"; fi
+    setting masterauth
+    call_peer "$value" "$address" "$@"
+)
+
+# ask_sentinel HOST:PORT COMMAND...
+ask_sentinel() (
+    get SENTINEL_PASSWORD || value=
+    call_peer "$value" "$@"
+)
+
+# ask_here COMMAND...: asks the server or sentinel in this container, at `own_address`.
+ask_here() (
+    own_address
+    setting requirepass
+    case $own_port in
+        /*) call "$value" no -s "$own_port" "$@" ;;
+        *) if [ "$own_tls" = yes ]; then set -- --insecure "$@"; fi && call "$value" "$own_tls" -h "$own_host" -p "$own_port" "$@" ;;
+    esac
+)
+
+# Sets $own_host, $own_port (or the path of a socket) and $own_tls.
+own_address() {
+    setting bind '*'
+    own_host=${value#-} own_tls=no
+    setting port
+    own_port=$value
+    if [ -z "$own_port" ]; then
+        # The default, or set where these scripts do not see it: the title of the process has it.
+        title=$(ps -o args | awk '$1 ~ /(reprise|-server|-sentinel)$/ && $2 ~ /:[0-9]+$/ { print $2; exit }')
+        title=${title:-$own_host:6379}
+        own_host=${title%:*} own_port=${title##*:}
+    elif [ "$own_port" = 0 ]; then
+        setting tls-port 0
+        if [ "$value" = 0 ]; then setting unixsocket; else own_tls=yes; fi
+        own_port=$value
+    fi
+    case $own_host in '*' | 0.0.0.0) own_host=127.0.0.1 ;; '::*' | ::) own_host=::1 ;; esac
+}
+
+# field NAME TEXT: the value in a reply of INFO.
+field() { printf '%s\n' "$2" | sed -n "s/^$1://p"; }
+
+# pair NAME TEXT: the values in a reply whose lines are names and values in turn.
+pair() { printf '%s\n' "$2" | awk -v name="$1" 'wanted { print } { wanted = !wanted && $0 == name }'; }
+
+# waiting REASON: logs the reason if it is new, and pauses.
+waiting() {
+    if [ "$1" != "${last_reason-}" ]; then log "waiting: $1"; fi
+    last_reason=$1
+    sleep 0.5
+}
+
+# Sets $group and $sentinels from the environment.
+read_sentinels() {
+    group=$(group_name)
+    port=$(sentinel_port)
+    sentinels=$(hosts SENTINEL_HOST "$port")
+}
+
+# Asks the $sentinels. Sets $answers to how many know $group, and takes the newest view among them:
+# $primary (HOST:PORT), $epoch, $view (the reply of SENTINEL MASTER) and $witness, the sentinel that has it.
+ask_sentinels() {
+    answers=0 epoch=-1 failing_over=no refusal=
+    for sentinel in $sentinels; do
+        # In this order: during a failover the epoch is new before the address in the first reply is.
+        reply=$(printf 'SENTINEL MASTER %s\nSENTINEL GET-MASTER-ADDR-BY-NAME %s\n' "$group" "$group" | ask_sentinel "$sentinel")
+        its_epoch=$(pair config-epoch "$reply")
+        its_primary=$(printf '%s\n' "$reply" | tail -n 2 | sed 'N; s/\n/:/')
+        case $its_epoch/${its_primary##*:} in /* | */ | *[!0-9/]*)
+            refusal="$sentinel: ${reply%%"$newline"*}"
+            continue
+            ;;
+        esac
+        answers=$((answers + 1))
+        case $(pair flags "$reply") in *failover_in_progress*) failing_over=yes ;; esac
+        if [ "$its_epoch" -gt "$epoch" ]; then epoch=$its_epoch primary=$its_primary view=$reply witness=$sentinel; fi
+    done
+}
