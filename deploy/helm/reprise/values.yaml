@@ -1,0 +1,132 @@
+# standalone: one server. replication: a primary with replicas, and sentinels if enabled below. cluster: shards.
+architecture: standalone
+
+image:
+  registry: ""
+  repository: reprise
+  tag: latest
+  # sha256:…; wins over the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+  # Names of secrets.
+  pullSecrets: []
+
+auth:
+  enabled: true
+  # Whether the sentinels ask for the password, too.
+  sentinel: true
+  # Empty: a password is generated at the installation, and kept by upgrades.
+  password: ""
+  existingSecret: ""
+  existingSecretPasswordKey: redis-password
+
+tls:
+  # TLS for clients, replication, sentinels and the cluster bus. There is then no port without it.
+  enabled: false
+  # Whether clients need a certificate.
+  authClients: true
+  existingSecret: ""
+  certFilename: tls.crt
+  certKeyFilename: tls.key
+  certCAFilename: ca.crt
+
+# Lines of redis.conf for all servers. With a memory limit, set maxmemory to about three quarters of it.
+commonConfiguration: |-
+  appendonly yes
+
+# The values from here to `podSecurityContext` apply to all servers. `master` and `replica` may have each of them, too,
+# for their own pods. With sentinels all pods are those of `replica`.
+
+# More lines of redis.conf.
+configuration: ""
+# Options of the server, such as ["--maxmemory 1gb"].
+extraFlags: []
+# Sentinels need CONFIG, INFO, REPLICAOF and SLAVEOF; a cluster needs CLIENT and CLUSTER.
+disableCommands: []
+extraEnvVars: []
+extraVolumes: []
+extraVolumeMounts: []
+persistence:
+  enabled: true
+  # Empty: the default class. "-": none.
+  storageClass: ""
+  accessModes: [ReadWriteOnce]
+  size: 8Gi
+  annotations: {}
+resources: {}
+nodeSelector: {}
+tolerations: []
+# Wins over podAntiAffinityPreset.
+affinity: {}
+# soft: pods prefer different nodes. hard: they demand them. "": neither.
+podAntiAffinityPreset: soft
+topologySpreadConstraints: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+# A maximum: a pod ends as soon as its replicas have caught up and its last snapshot is written.
+terminationGracePeriodSeconds: 3600
+containerSecurityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 999
+  runAsGroup: 999
+  fsGroup: 999
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+
+master: {}
+
+replica:
+  # Without sentinels: replicas beside the primary. With them: all pods, at least 3.
+  replicaCount: 3
+
+sentinel:
+  # For `architecture: replication`: each pod has a server and a sentinel.
+  enabled: false
+  masterSet: mymaster
+  quorum: 2
+  downAfterMilliseconds: 5000
+  failoverTimeout: 15000
+  parallelSyncs: 1
+  # More lines of sentinel.conf.
+  configuration: ""
+  resources: {}
+
+cluster:
+  # All pods: at least 3 × (1 + replicas).
+  nodes: 6
+  # Replicas of each primary.
+  replicas: 1
+  # How nodes that are added get their share: slots, memory, load, or "no".
+  rebalance: slots
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+pdb:
+  create: true
+  maxUnavailable: 1
+
+metrics:
+  # The servers export metrics themselves, on port 9121; sentinels on 9122.
+  enabled: false
+  serviceMonitor:
+    enabled: false
+    interval: 30s
+    additionalLabels: {}
+  prometheusRule:
+    # The alerts of deploy/monitoring, for this release. Needs the ServiceMonitor.
+    enabled: false
+    additionalLabels: {}
+    # More rules.
+    rules: []
+
+nameOverride: ""
+fullnameOverride: ""
+commonLabels: {}
+clusterDomain: cluster.local
