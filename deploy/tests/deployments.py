@@ -1,0 +1,130 @@
+"""Starts the containers of Compose files and Kubernetes manifests. A member is a Compose service or a pod."""
+
+import base64
+import json
+import re
+import shutil
+import signal
+import unittest
+
+import yaml
+
+from containers import Container, Host, certificates, directory, volume
+from image import DEPLOY, run
+
+CHART = DEPLOY / "helm/reprise"
+PASSWORD = "it's \"a\" $HOME $(POD_NAME) `id` \\n \\ # é\nsecond line "
+
+
+def needs(tool):
+    return unittest.skipUnless(shutil.which(tool), f"needs {tool}")
+
+
+class Member:
+    def start(self):
+        """With a new address, as after `docker compose down` or a deleted pod."""
+        self.host = Host(self.name)
+        self.containers = self.create()
+        self.main = self.containers[0]
+
+    def remove(self, how=signal.SIGKILL):
+        for container in self.containers:
+            container.stop(how)
+        self.host.remove()
+
+    def ready(self):
+        for container, probe in zip(self.containers, self.probes):
+            container.healthy(probe)
+
+    def client(self, port=6379):
+        return self.main.client(PASSWORD, port, tls="REPRISE_TLS_ENABLED" in self.main.env)
+
+
+class Service(Member):
+    def __init__(self, name, spec, variables):
+        self.name, self.spec, self.variables = name, spec, variables
+        self.mounts = {mount.split(":")[1]: volume() for mount in spec["volumes"]}
+        self.probes = [spec.get("healthcheck", {}).get("test", [])[1:]]
+        self.start()
+
+    def expand(self, text):
+        return re.sub(r"\$\{(\w+)(?::-([^}]*)|:\?[^}]*)?\}", lambda m: self.variables.get(m[1], m[2]), text)
+
+    def create(self):
+        env = {name: self.expand(value) for name, value in self.spec["environment"].items()}
+        return [Container(self.host, map(self.expand, self.spec.get("command", [])), env, self.mounts)]
+
+
+def compose(name, **variables):
+    services = yaml.safe_load((DEPLOY / "compose" / name).read_text())["services"]
+    return [Service(name, spec, variables | {"REPRISE_PASSWORD": PASSWORD}) for name, spec in services.items()]
+
+
+class Pod(Member):
+    def __init__(self, stateful_set, index, objects):
+        spec = stateful_set["spec"]
+        self.pod_name = f"{stateful_set['metadata']['name']}-{index}"
+        self.name = f"{self.pod_name}.{spec['serviceName']}.default.svc.cluster.local"
+        self.spec, self.objects = spec["template"]["spec"], objects
+        self.labels = spec["template"]["metadata"]["labels"]
+        self.claims = {claim["metadata"]["name"]: volume() for claim in spec.get("volumeClaimTemplates", [])}
+        self.probes = [container["readinessProbe"]["exec"]["command"] for container in self.spec["containers"]]
+        headless = objects["Service", spec["serviceName"]]["spec"]
+        assert headless["clusterIP"] == "None" and self.is_selected(headless)
+        assert self.spec["securityContext"]["runAsUser"] == 999
+        self.start()
+
+    def is_selected(self, service):
+        return service["selector"].items() <= self.labels.items()
+
+    def create(self):
+        volumes = {name: ("", path) for name, path in self.claims.items()}
+        for spec in self.spec["volumes"]:
+            if "configMap" in spec:
+                volumes[spec["name"]] = ":ro", directory(self.objects["ConfigMap", spec["configMap"]["name"]]["data"])
+            else:
+                volumes[spec["name"]] = (":ro", certificates()) if "secret" in spec else ("", volume())
+        return [self.container(spec, volumes) for spec in self.spec["containers"]]
+
+    def container(self, spec, volumes):
+        assert "command" not in spec
+        env = {}
+        for variable in spec["env"]:
+            env[variable["name"]] = self.value(variable, env)
+        mounts = {mount["mountPath"] + volumes[mount["name"]][0]: volumes[mount["name"]][1] for mount in spec["volumeMounts"]}
+        return Container(self.host, spec["args"], env, mounts, spec["securityContext"]["readOnlyRootFilesystem"])
+
+    def value(self, variable, env):
+        match variable:
+            case {"value": text}:
+                return re.sub(r"\$\((\w+)\)", lambda m: env[m[1]], text)
+            case {"valueFrom": {"fieldRef": {"fieldPath": "metadata.name"}}}:
+                return self.pod_name
+            case {"valueFrom": {"secretKeyRef": {"name": name, "key": key}}}:
+                return base64.b64decode(self.objects["Secret", name]["data"][key]).decode()
+        raise AssertionError(variable)
+
+    def pre_stop(self):
+        return self.main.exec(*self.spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
+
+
+def parse(manifest):
+    return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(manifest) if item}
+
+
+def secret(name, key):
+    return {("Secret", name): {"data": {key: base64.b64encode(PASSWORD.encode())}}}
+
+
+def template(values, *options):
+    return run("helm", "template", "r", CHART, "--namespace=default", "--values=-", *options, input=json.dumps(values))
+
+
+def apply(objects, skip=0):
+    """Starts the pods, except for the first `skip` of each set."""
+    sets = [item for (kind, _), item in objects.items() if kind == "StatefulSet"]
+    return [Pod(item, index, objects) for item in sets for index in range(skip, item["spec"]["replicas"])]
+
+
+def install(skip=0, **values):
+    return apply(parse(template({"auth": {"password": PASSWORD}} | values)) | secret("mine", "key"), skip)
