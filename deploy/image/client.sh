@@ -20,7 +20,7 @@ call() (
         setting dir .
         cd "$value" || exit
         # Like the servers among themselves, it checks who has signed a certificate, but not the names in it.
-        set -- --tls --sni localhost "$@"
+        set -- --tls --no-verify-hostname "$@"
         setting tls-auth-clients yes
         if [ "$value" != no ]; then
             setting tls-cert-file && setting tls-client-cert-file "$value" && set -- --cert "$value" "$@"

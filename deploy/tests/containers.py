@@ -121,7 +121,7 @@ class Container:
         Container.started.append(self)
 
     def start(self):
-        mounts = self.mounts | {"/etc/hosts": HOSTS} | {f"{path}:ro": path for path in image.SHARED}
+        mounts = self.mounts | {"/etc/hosts": HOSTS}
         script = [["hostname", self.host.name.split(".")[0]], ["mount", "--bind", self.root, self.root]]
         for target, source in mounts.items():
             point = self.root / target.removesuffix(":ro").lstrip("/")

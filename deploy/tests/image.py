@@ -11,7 +11,6 @@ from pathlib import Path
 
 DEPLOY = Path(__file__).resolve().parent.parent
 SCRATCH = Path(os.environ["DEPLOY_SCRATCH"])
-SHARED = [path for path in os.environ["DEPLOY_SHARE"].split(":") if path]
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
