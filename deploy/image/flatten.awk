@@ -12,7 +12,8 @@ function read_file(path, depth,    status, text, lines, count, i) {
     count = 0
     while ((status = (getline text < path)) > 0) lines[++count] = text
     if (status < 0) fail("cannot read the configuration file " path)
-    close(path)
+    # An included file may be included again. The first may be standard input, which mawk cannot close.
+    if (depth > 0) close(path)
     if (substr(lines[1], 1, 3) == "\357\273\277") lines[1] = substr(lines[1], 4)
     for (i = 1; i <= count; i++) read_lines(lines[i], depth)
 }
