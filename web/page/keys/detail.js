@@ -1,0 +1,100 @@
+// One key: what is known of it, what can be done with it as a whole, and the editor of its type.
+
+import { ReplyError } from "../client/resp.js";
+import { button, facts, h, note, patch, replaceKeepingFocus } from "../ui/dom.js";
+import { count, duration, explain, keyName, size } from "../ui/format.js";
+import { CollectionEditor } from "./collection.js";
+import { deleteKey, expireKey, renameKey } from "./dialogs.js";
+import { describe } from "./tree.js";
+import { badge, typeNamed } from "./types/all.js";
+
+export class KeyDetail {
+  #key;
+  #listener;
+  #type = null;
+  #ttlMs = null;
+  #editor = null;
+  #facts = h("div");
+  #value = h("div", { class: "value", tabindex: -1 }, note("Loading…"));
+  #problem = h("p", { class: "problem", role: "alert" });
+  #actions = [
+    button("Rename", () => this.#rename()),
+    button("Expiry", () => this.#expire()),
+    button("Delete", () => this.#delete(), { class: "danger" }),
+  ];
+
+  /** The listener has `onRead(facts)` and `onRenamed(name)`. */
+  constructor(key, listener) {
+    this.#key = key;
+    this.#listener = listener;
+    const buttons = h(
+      "div",
+      { class: "buttons" },
+      button("Reload", () => this.#reload()),
+      this.#actions,
+    );
+    const title = h("div", { class: "title" }, h("h2", { class: "name" }, keyName(key.name)), buttons);
+    this.element = h("div", title, this.#facts, this.#problem, this.#value);
+    this.#reload();
+  }
+
+  #reload() {
+    return this.#attempt(async () => {
+      await this.#readFacts();
+      await this.#editor?.load();
+    });
+  }
+
+  async #attempt(work) {
+    try {
+      await work();
+      patch(this.#problem);
+    } catch (error) {
+      patch(this.#problem, explain(error));
+      if (!this.#editor) replaceKeepingFocus(this.#value);
+    }
+  }
+
+  async #readFacts() {
+    const connection = await this.#key.link();
+    const [known] = await describe(connection, [this.#key.name]);
+    if (known.error) throw known.error;
+    const type = typeNamed(known.type);
+    const [length] = type ? await connection.attempt([[type.length, this.#key.name]]) : [];
+    const entries = type && [
+      ["Type", badge(type.name)],
+      !(length instanceof ReplyError) && [type.unit, count(length)],
+      known.bytes !== null && ["Memory", size(known.bytes)],
+      known.ttlMs !== null && ["Time to live", known.ttlMs < 0 ? "no expiry" : duration(known.ttlMs)],
+    ];
+    patch(this.#facts, entries && facts(entries));
+    this.#ttlMs = known.ttlMs;
+    if (known.type !== this.#type) this.#replaceEditor(known.type, type);
+    this.#listener.onRead(known);
+  }
+
+  #replaceEditor(name, type) {
+    const host = { reload: () => this.#reload(), attempt: (work) => this.#attempt(work) };
+    const Editor = type?.Editor ?? CollectionEditor;
+    this.#type = name;
+    this.#editor = type ? new Editor(this.#key, type, host) : null;
+    const missing = name === "none" ? "This key does not exist." : `The page has no editor for the type ${name}.`;
+    replaceKeepingFocus(this.#value, this.#editor?.element ?? note(missing));
+    if (name === "none" && this.#actions.includes(document.activeElement)) this.#value.focus();
+    for (const action of this.#actions) action.hidden = name === "none";
+  }
+
+  async #rename() {
+    const name = await renameKey(this.#key);
+    if (name) this.#listener.onRenamed(name);
+  }
+
+  async #expire() {
+    // Only the facts are read again: the editor may hold text that is not saved yet.
+    if (await expireKey(this.#key, this.#ttlMs)) this.#attempt(() => this.#readFacts());
+  }
+
+  async #delete() {
+    if (await deleteKey(this.#key)) this.#reload();
+  }
+}

@@ -1,0 +1,45 @@
+// The latest commands that were slow (SLOWLOG), or had a large request or reply (COMMANDLOG).
+
+import { toText } from "../client/bytes.js";
+import { note, numeric, table, wide } from "../ui/dom.js";
+import { dateTime, microseconds, preview, size } from "../ui/format.js";
+import { Panel } from "../ui/panel.js";
+
+const ENTRIES = 20;
+const WORDS_SHOWN = 8;
+
+export function slowPanel(session) {
+  return new Panel({ title: "Slow commands", everyMs: 3000, width: "half" }, async () => {
+    const entries = await session.call("SLOWLOG", "GET", ENTRIES);
+    if (entries.length === 0) return note("No command has taken longer than slowlog-log-slower-than.");
+    return entryTable(
+      "Took",
+      entries.map((entry) => ({ entry, amount: microseconds(entry[2]) })),
+    );
+  });
+}
+
+export function largePanel(session) {
+  const read = async (kind) => {
+    const entries = await session.call("COMMANDLOG", "GET", ENTRIES, `large-${kind}`);
+    return entries.map((entry) => ({ entry, amount: `${size(entry[2])} ${kind}` }));
+  };
+  return new Panel({ title: "Large commands", everyMs: 3000, width: "half" }, async () => {
+    const rows = [...(await read("request")), ...(await read("reply"))].sort((a, b) => b.entry[1] - a.entry[1]);
+    if (rows.length === 0)
+      return note(
+        "No request or reply has been larger than commandlog-request-larger-than or commandlog-reply-larger-than.",
+      );
+    return entryTable("Size", rows.slice(0, ENTRIES));
+  });
+}
+
+function entryTable(title, rows) {
+  const cells = ({ entry: [, time, , words, address, name], amount }) => [
+    dateTime(1000 * time).slice("2000-".length),
+    amount,
+    words.slice(0, WORDS_SHOWN).map(preview).join(" ") + (words.length > WORDS_SHOWN ? " …" : ""),
+    toText(name) || toText(address),
+  ];
+  return table("Latest commands", ["When", numeric(title), wide("Command"), "Client"], rows.map(cells));
+}

@@ -1,0 +1,142 @@
+// A cluster as this node sees it: who has which slots, each shard with its replicas, and the slots that are moving.
+
+import { toText } from "../client/bytes.js";
+import { parseFields } from "../client/info.js";
+import { toObject, toTextObject } from "../client/resp.js";
+import { facts, h, note, table, wide } from "../ui/dom.js";
+import { count, counted } from "../ui/format.js";
+import { picture } from "./picture.js";
+import { lag } from "./replication.js";
+import { RING_WIDTH, slotRing } from "./ring.js";
+
+const COLORS = 7;
+const ENDED = ["success", "failed", "cancelled"];
+const MOVES_LISTED = 20;
+
+export async function drawCluster(session, width) {
+  const ask = (command) => session.call("CLUSTER", command);
+  const [list, state, shards, migrations] = await Promise.all([
+    ask("NODES"),
+    ask("INFO"),
+    optional(ask("SHARDS")),
+    optional(ask("GETSLOTMIGRATIONS")),
+  ]);
+  const nodes = toText(list)
+    .split("\n")
+    .slice(0, -1)
+    .map(parseNode)
+    .sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
+  const byId = new Map(nodes.map((node) => [node.id, node]));
+  const heads = nodes.filter((node) => !byId.get(node.primary)?.flags.includes("master"));
+  heads.forEach((head, index) => (head.color = index % COLORS));
+  addOffsets(byId, shards ?? []);
+  const moves = [...nodes.flatMap((node) => node.moves), ...(migrations ?? []).map(parseMigration).reverse()];
+  const running = moves.filter((move) => !ENDED.includes(move.state));
+  const room = width > 2.5 * RING_WIDTH ? width - RING_WIDTH - 40 : width;
+  const pictures = heads.map((head) =>
+    drawShard(
+      head,
+      nodes.filter((node) => node.primary === head.id),
+      running,
+      room,
+    ),
+  );
+  return [
+    summary(parseFields(toText(state), "\r\n", ":")),
+    h("div", { class: "cluster" }, slotRing(heads, running), h("div", { class: "shards" }, pictures)),
+    h("h3", "Moves of slots"),
+    migrations === null && note("You have no right to CLUSTER GETSLOTMIGRATIONS: only moves key by key are shown."),
+    movesTable([...running, ...moves.filter((move) => ENDED.includes(move.state))], byId),
+  ];
+}
+
+/** Null if the user has no right to it: the picture can do without. */
+const optional = (reply) => reply.catch((error) => (error.code === "NOPERM" ? null : Promise.reject(error)));
+const parseRange = (text) => [text.split("-")[0], text.split("-").at(-1)].map(Number);
+const rangeText = ([first, last]) => (first === last ? first : `${first}–${last}`);
+
+function parseNode(line) {
+  const [id, addresses, flags, primary, , , , link, ...slots] = line.split(" ");
+  const moves = slots.flatMap((word) => {
+    const [, slot, arrow, other] = /^\[(\d+)-([<>])-(\w+)\]$/.exec(word) ?? [];
+    const [source, target] = arrow === ">" ? [id, other] : [other, id];
+    return slot ? [{ source, target, ranges: [parseRange(slot)], state: "key by key", message: "" }] : [];
+  });
+  const ranges = slots.filter((word) => !word.startsWith("[")).map(parseRange);
+  const slotCount = ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
+  return { id, address: addresses.split("@")[0], flags: flags.split(","), primary, link, ranges, slotCount, moves };
+}
+
+function parseMigration(map) {
+  const { source_node: source, target_node: target, slot_ranges: ranges, state, message } = toTextObject(map);
+  return { source, target, ranges: ranges.split(/[ ,]+/).map(parseRange), state, message };
+}
+
+function addOffsets(byId, shards) {
+  for (const member of shards.flatMap((shard) => toObject(shard).nodes).map(toObject)) {
+    const node = byId.get(toText(member.id));
+    if (node) node.offset = member["replication-offset"];
+  }
+}
+
+function summary(info) {
+  return facts([
+    ["State", h("span", { class: info.cluster_state === "ok" ? "good" : "bad" }, info.cluster_state)],
+    ["Slots served", `${count(Number(info.cluster_slots_ok))} of 16,384`],
+    ["Nodes", info.cluster_known_nodes],
+    ["Shards", info.cluster_size],
+    ["Epoch", info.cluster_current_epoch],
+  ]);
+}
+
+function drawShard(head, replicas, moves, width) {
+  const where =
+    head.ranges.length === 1
+      ? `: ${rangeText(head.ranges[0])}`
+      : head.ranges.length > 1
+        ? ` in ${head.ranges.length} ranges`
+        : "";
+  const moving = moves.some((move) => move.source === head.id)
+    ? ", giving"
+    : moves.some((move) => move.target === head.id)
+      ? ", taking"
+      : "";
+  const progress = (replica) => (replica.offset === undefined ? "" : lag(head.offset ?? 0, replica.offset));
+  const first = { ...card(head, counted(head.slotCount, "slot") + (moving || where)), color: head.color };
+  return picture([[first], replicas.map((replica) => card(replica, progress(replica)))], width);
+}
+
+function card(node, detail) {
+  const has = (flag) => node.flags.includes(flag);
+  const doubt = has("fail?")
+    ? "suspected"
+    : has("handshake")
+      ? "joining"
+      : node.link !== "connected"
+        ? "no link"
+        : null;
+  const role = has("slave") ? "replica" : has("master") ? "primary" : "node";
+  return {
+    title: node.address,
+    role: doubt && !has("fail") ? `${role} · ${doubt}` : role,
+    detail,
+    health: has("fail") ? "failed" : doubt ? "doubtful" : "good",
+    isSelf: has("myself"),
+  };
+}
+
+function movesTable(moves, byId) {
+  if (moves.length === 0)
+    return note("This node takes part in no move. Those between other nodes show when the slots have changed hands.");
+  const name = (id) => byId.get(id)?.address ?? id.slice(0, 8);
+  const cells = (move) => [
+    name(move.source),
+    name(move.target),
+    [move.state, move.message].filter(Boolean).join(": "),
+    move.ranges.map(rangeText).join(" "),
+  ];
+  return [
+    table("Moves of slots", ["From", "To", "State", wide("Slots")], moves.slice(0, MOVES_LISTED).map(cells)),
+    moves.length > MOVES_LISTED && note(`and ${count(moves.length - MOVES_LISTED)} more`),
+  ];
+}

@@ -1,0 +1,71 @@
+// A server outside a cluster: its primary, itself and its replicas, from INFO.
+
+import { readInfo, rowsOf } from "../client/info.js";
+import { facts, note } from "../ui/dom.js";
+import { count, counted, duration, size } from "../ui/format.js";
+import { address, picture } from "./picture.js";
+
+export async function drawReplication(session, width) {
+  const info = await readInfo(session, "server", "replication");
+  const isReplica = info.role === "slave";
+  const replicas = rowsOf(info, /^slave(\d+)$/).map(([, row]) => replica(row, info.master_repl_offset));
+  const self = {
+    title: `port ${info.tcp_port}`,
+    role: isReplica ? "replica" : "primary",
+    detail: isReplica ? linkState(info) : counted(replicas.length, "replica"),
+    isSelf: true,
+    unlinked: isReplica && info.master_link_status !== "up",
+  };
+  return [
+    facts([
+      ["Offset", count(BigInt(info.master_repl_offset))],
+      ["Backlog", `${size(info.repl_backlog_histlen)} of ${size(info.repl_backlog_size)}`],
+      ["Failover", (info.master_failover_state ?? "no-failover").replace("no-failover", "none")],
+    ]),
+    picture([isReplica ? [primary(info)] : [], [self], replicas], width),
+    !isReplica && replicas.length === 0 && note("No replica is connected. Another server becomes one with REPLICAOF."),
+  ];
+}
+
+/** How far a replica is behind, from the two offsets. */
+export function lag(primaryOffset, replicaOffset) {
+  const behind = BigInt(primaryOffset) - BigInt(replicaOffset);
+  return behind > 0 ? `${size(behind)} behind` : "up to date";
+}
+
+function primary(info) {
+  const up = info.master_link_status === "up";
+  const syncing = info.master_sync_in_progress === "1";
+  return {
+    title: address(info.master_host, info.master_port),
+    role: "primary",
+    health: up ? "good" : syncing ? "doubtful" : "failed",
+    detail: up
+      ? `heard ${duration(1000 * info.master_last_io_seconds_ago)} ago`
+      : syncing
+        ? "sends its data"
+        : "not connected",
+  };
+}
+
+function linkState(info) {
+  if (info.master_sync_in_progress === "1") return `loading, ${size(info.master_sync_read_bytes ?? 0)} so far`;
+  if (info.master_link_status === "up") return "link up";
+  return info.master_link_down_since_seconds >= 0
+    ? `link down for ${duration(1000 * info.master_link_down_since_seconds)}`
+    : "link down";
+}
+
+function replica(row, primaryOffset) {
+  const online = row.state === "online";
+  // A replica acknowledges once a second.
+  const silent = row.lag > 2;
+  return {
+    title: address(row.ip, row.port),
+    role: "replica",
+    health: online && !silent ? "good" : "doubtful",
+    detail: online
+      ? lag(primaryOffset, row.offset) + (silent ? `, silent ${duration(1000 * row.lag)}` : "")
+      : `synchronising (${row.state})`,
+  };
+}

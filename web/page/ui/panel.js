@@ -1,0 +1,85 @@
+// A box that keeps itself up to date while it is seen, and says so if it cannot.
+
+import { Disconnected } from "../client/connection.js";
+import { button, h, patch } from "./dom.js";
+import { explain } from "./format.js";
+
+export class Panel {
+  #read;
+  #everyMs;
+  #body = h("div", { class: "panel-body" }, h("p", { class: "note" }, "Loading…"));
+  #retry = button("Read again", () => this.#resume(), { hidden: true });
+  #running = false;
+  #reading = false;
+  /** Whether it waits for the button. A refused command is not repeated unasked: each attempt would count in ACL LOG. */
+  #resting = false;
+  #timer;
+
+  /** `read` returns the content. Without `everyMs` it is read once, and then on request. */
+  constructor({ title, everyMs, width = "third" }, read) {
+    this.#read = read;
+    this.#everyMs = everyMs;
+    this.element = h(
+      "section",
+      { class: `panel ${width}`, "aria-label": title },
+      h("h2", title),
+      this.#body,
+      this.#retry,
+    );
+  }
+
+  /** Of the content, in pixels. */
+  get width() {
+    return this.#body.clientWidth;
+  }
+
+  start() {
+    if (this.#running) return;
+    this.#running = true;
+    this.#refresh();
+  }
+
+  stop() {
+    this.#running = false;
+    clearTimeout(this.#timer);
+  }
+
+  #resume() {
+    this.#resting = false;
+    this.#refresh();
+  }
+
+  async #refresh() {
+    if (this.#reading || this.#resting) return;
+    this.#reading = true;
+    const start = performance.now();
+    try {
+      patch(this.#body, await this.#read());
+      this.#resting = !this.#everyMs;
+    } catch (error) {
+      const refused = error.code === "NOPERM";
+      this.#resting = refused;
+      if (!(error instanceof Disconnected))
+        patch(this.#body, h("p", { class: refused ? "note" : "problem" }, explain(error)));
+    }
+    this.#reading = false;
+    this.#retry.hidden = !this.#resting && Boolean(this.#everyMs);
+    if (this.#resting || !this.#everyMs) return;
+    // What takes long, such as the list of very many clients, is asked for less often.
+    const pauseMs = Math.max(this.#everyMs, Math.min(3 * (performance.now() - start), 10 * this.#everyMs));
+    if (this.#running) this.#timer = setTimeout(() => this.#refresh(), pauseMs);
+  }
+}
+
+/** A view that consists of panels. */
+export function panelView(panels) {
+  return {
+    element: h(
+      "div",
+      { class: "panels" },
+      panels.map((panel) => panel.element),
+    ),
+    start: () => panels.forEach((panel) => panel.start()),
+    stop: () => panels.forEach((panel) => panel.stop()),
+  };
+}

@@ -1,0 +1,85 @@
+//! The page's files, compiled in. A path is only ever compared with this list, and never reaches the file system.
+
+pub(crate) struct File {
+    pub(crate) content_type: &'static str,
+    pub(crate) content: &'static str,
+}
+
+pub(crate) fn find(path: &str) -> Option<File> {
+    let name = match path.strip_prefix('/')? {
+        "" => "index.html",
+        name => name,
+    };
+    let (_, content) = FILES.iter().find(|(known, _)| *known == name)?;
+    let content_type = match name.rsplit_once('.')?.1 {
+        "css" => "text/css",
+        "html" => "text/html",
+        "js" => "text/javascript",
+        "svg" => "image/svg+xml",
+        _ => return None,
+    };
+    Some(File {
+        content_type,
+        content,
+    })
+}
+
+macro_rules! files {
+    ($($name:literal,)*) => { &[$(($name, include_str!(concat!("../page/", $name))),)*] };
+}
+
+const FILES: &[(&str, &str)] = files![
+    "client/bytes.js",
+    "client/connection.js",
+    "client/info.js",
+    "client/resp.js",
+    "client/session.js",
+    "client/words.js",
+    "icon.svg",
+    "index.html",
+    "keys/browser.js",
+    "keys/change.js",
+    "keys/collection.js",
+    "keys/detail.js",
+    "keys/dialogs.js",
+    "keys/scan.js",
+    "keys/tree.js",
+    "keys/types/all.js",
+    "keys/types/hash.js",
+    "keys/types/list.js",
+    "keys/types/paging.js",
+    "keys/types/set.js",
+    "keys/types/sorted-set.js",
+    "keys/types/stream.js",
+    "keys/types/string.js",
+    "keys/types/vector-set.js",
+    "keys/view.js",
+    "main.js",
+    "now/charts.js",
+    "now/clients.js",
+    "now/figures.js",
+    "now/latency.js",
+    "now/logs.js",
+    "now/types.js",
+    "now/view.js",
+    "prompt/hints.js",
+    "prompt/history.js",
+    "prompt/log.js",
+    "prompt/reply.js",
+    "prompt/terminal.js",
+    "prompt/view.js",
+    "style/base.css",
+    "style/views.css",
+    "topology/cluster.js",
+    "topology/picture.js",
+    "topology/replication.js",
+    "topology/ring.js",
+    "topology/sentinel.js",
+    "topology/view.js",
+    "ui/dialog.js",
+    "ui/dom.js",
+    "ui/fields.js",
+    "ui/format.js",
+    "ui/panel.js",
+    "ui/theme.js",
+];

@@ -1,0 +1,55 @@
+//! Accepts connections, up to a limit, and gives each a thread.
+
+use std::io::{self, Write};
+use std::net::{TcpListener, TcpStream};
+use std::os::fd::AsFd;
+use std::sync::Arc;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use rustix::event::PollFlags;
+
+use crate::response::Refusal;
+use crate::wait::is_transient;
+use crate::{Shared, connection};
+
+/// An open page has up to four WebSockets, and six more connections while it loads.
+const CONNECTIONS_MAX: usize = 128;
+/// Without free descriptors the listener stays readable, and trying again at once would spin.
+const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
+
+/// Returns when the server is dropped.
+pub(crate) fn run(listener: &TcpListener, shared: &Arc<Shared>) {
+    while accept_next(listener, shared).is_ok() {}
+}
+
+fn accept_next(listener: &TcpListener, shared: &Arc<Shared>) -> io::Result<()> {
+    shared
+        .waiter
+        .wait(&[(listener.as_fd(), PollFlags::IN)], None)?;
+    if let Err(error) = listener
+        .accept()
+        .and_then(|(stream, _)| admit(stream, shared))
+        && !is_transient(&error)
+    {
+        shared
+            .waiter
+            .wait(&[], Some(Instant::now() + PAUSE_AFTER_ERROR))?;
+    }
+    Ok(())
+}
+
+fn admit(mut stream: TcpStream, shared: &Arc<Shared>) -> io::Result<()> {
+    stream.set_nonblocking(true)?;
+    // This thread holds one reference, and each connection another.
+    if Arc::strong_count(shared) > CONNECTIONS_MAX {
+        let _ = stream.write(&Refusal::TooManyConnections.response().to_bytes());
+        return Ok(());
+    }
+    let shared = Arc::clone(shared);
+    thread::Builder::new().name("web".into()).spawn(move || {
+        // An error means that the browser has gone or was too slow: there is nobody to tell.
+        let _ = connection::serve(&stream, &shared);
+    })?;
+    Ok(())
+}
