@@ -1,0 +1,61 @@
+// The page's modules that need no browser.
+
+import assert from "node:assert/strict";
+import { escapeBytes, plainText, toBinary, toBytes, typedPattern, unescapeBytes } from "../../page/client/bytes.js";
+import { Decoder, STRING_BYTES_MAX, encode } from "../../page/client/resp.js";
+import { splitWords } from "../../page/client/words.js";
+import { replyLines } from "../../page/prompt/reply.js";
+
+function decode(text, pieceLength) {
+  const [replies, bytes] = [[], toBytes(text)];
+  const decoder = new Decoder((reply) => replies.push(reply));
+  for (let at = 0; at < bytes.length; at += pieceLength) decoder.feed(bytes.subarray(at, at + pieceLength));
+  return replies;
+}
+
+export default {
+  "escapes give back the same bytes"() {
+    const alphabet = [0, 10, 13, 0x5c, 0x6e, 0x78, 0x80, 0xae, 0xbb, 0xbd, 0xbf, 0xc3, 0xe2, 0xed, 0xef, 0xf0];
+    for (let number = 0; number < 16 ** 4; number++) {
+      const bytes = Uint8Array.from([0, 4, 8, 12], (shift) => alphabet[(number >> shift) & 15]);
+      assert.equal(toBinary(unescapeBytes(escapeBytes(bytes))), toBinary(bytes));
+    }
+    assert.equal(escapeBytes(toBytes("ä\u202e\\")), "ä\\xe2\\x80\\xae\\\\");
+    assert.equal(plainText(toBytes("a\r\n")), null);
+    assert.equal(toBinary(typedPattern("\\xff\\x2a\\\\x41*")), "\xff\\*\\\\x41*");
+  },
+
+  "replies are decoded however they are cut"() {
+    const text =
+      "|1\r\n+a\r\n+b\r\n%2\r\n$1\r\nk\r\n*2\r\n:9223372036854775807\r\n_\r\n+s\r\n~1\r\n,inf\r\n=6\r\ntxt:hi\r\n#t\r\n$0\r\n\r\n-ERR x\r\n*-1\r\n";
+    const lines = [
+      '1# "k" => ',
+      "   1) (integer) 9223372036854775807",
+      "   2) (nil)",
+      "2# s => 1~ (double) inf",
+      "hi",
+      "(true)",
+      '""',
+      "(error) ERR x",
+      "(nil)",
+    ];
+    for (let length = 1; length <= text.length; length++)
+      assert.deepEqual(
+        decode(text, length).flatMap((reply) => [...replyLines(reply)]),
+        lines,
+      );
+  },
+
+  "a string that was cut is never sent back"() {
+    const length = STRING_BYTES_MAX + 5;
+    const [cut, next] = decode(`$${length}\r\n${"x".repeat(length)}\r\n:1\r\n`, 65536);
+    assert.deepEqual([cut.length, cut.fullLength, next], [STRING_BYTES_MAX, length, 1]);
+    assert.throws(() => encode([["SET", "key", cut]]));
+  },
+
+  "lines are split as by redis-cli"() {
+    const words = splitWords(String.raw` set  a"b c" "\xff\n\"" 'it\'s \n' "" à`).map(toBinary);
+    assert.deepEqual(words, ["set", "ab c", '\xff\n"', "it's \\n", "", "\xc3\xa0"]);
+    for (const line of ['"open', '"a"b', "'a\\'"]) assert.throws(() => splitWords(line));
+  },
+};
