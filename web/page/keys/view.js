@@ -123,7 +123,13 @@ class KeysView {
   }
 
   #key(name) {
-    return { session: this.#session, database: this.#database, name, link: () => this.#link() };
+    const database = this.#database;
+    const link = async () => {
+      const connection = await this.#link();
+      if (database !== this.#database) throw new Error("Another database has been chosen meanwhile.");
+      return connection;
+    };
+    return { session: this.#session, database, name, link };
   }
 
   #choose(name) {
