@@ -1,12 +1,10 @@
 // The lines that were entered, for the arrow keys. They are kept in memory only.
 
-import { toText } from "../client/bytes.js";
-
 const LINES_MAX = 200;
 const WITH_SECRETS =
   /^(auth |acl setuser |(hello|migrate|cluster import-from) (.* )?auth2? |(config|sentinel( config)?) set (.* )?\S*(pass|auth) )/is;
 
-export const hasSecret = (words) => WITH_SECRETS.test(`${words.map(toText).join(" ")} `);
+export const hasSecret = (line) => WITH_SECRETS.test(line.replace(/["']/g, "").trim().replace(/\s+/g, " "));
 
 export class History {
   #lines = [];

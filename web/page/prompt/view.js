@@ -1,6 +1,5 @@
 // The view "Prompt": commands as in redis-cli.
 
-import { toText } from "../client/bytes.js";
 import { ReplyError } from "../client/resp.js";
 import { splitWords } from "../client/words.js";
 import { button, h, patch } from "../ui/dom.js";
@@ -76,21 +75,16 @@ class PromptView {
     const line = this.#input.value;
     if (this.#terminal.isWaiting || line.trim() === "") return;
     this.#setLine("");
-    try {
-      this.#run(line, splitWords(line));
-    } catch (error) {
-      this.#history.add(line);
-      this.#log.add([`${this.#prefix.textContent} ${line}`], "command");
-      this.#log.add([error.message], "bad");
-    }
-  }
-
-  #run(line, words) {
-    const secret = hasSecret(words);
+    const secret = hasSecret(line);
     this.#history.add(secret ? null : line);
     if (line.trim().toLowerCase() === "clear") return this.#log.clear();
-    this.#log.add([`${this.#prefix.textContent} ${secret ? `${toText(words[0])} (not shown)` : line}`], "command");
-    this.#terminal.run(words);
+    const shown = secret ? `${line.trim().split(/\s/)[0]} (not shown)` : line;
+    this.#log.add([`${this.#prefix.textContent} ${shown}`], "command");
+    try {
+      this.#terminal.run(splitWords(line));
+    } catch (error) {
+      this.#log.add([error.message], "bad");
+    }
   }
 
   #press(event) {
