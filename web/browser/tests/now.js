@@ -23,7 +23,7 @@ export default {
     await tab.sees(tab.panel("Memory"), "of 8 MiB");
     await tab.sees(tab.panel("Memory by type"), /string.*hash.*a sample of \d+ of 2,001 keys/);
     await tab.sees(tab.panel("Slow commands"), "ECHO <b>slow</b>");
-    await tab.sees(tab.panel("Large commands"), "195 KiB request");
+    await tab.sees(tab.panel("Large commands"), /195 KiB\s*request/);
     await tab.sees(tab.panel("Clients"), "reprise-web");
     await tab.sees(tab.panel("Commands"), /p99\.9.*hset/);
     await until(async () => {

@@ -37,7 +37,7 @@ export function requestsPanel(read, width) {
     return [
       headline(count(rate), "a second"),
       history.chart({ lines: ["requests a second"], format: count }),
-      note(`In ${traffic("input")}, out ${traffic("output")}. This page's requests count, too.`),
+      note(`In ${traffic("input")}, out ${traffic("output")}. Includes this page.`),
     ];
   });
 }

@@ -7,6 +7,7 @@ import { Panel } from "../ui/panel.js";
 
 const ENTRIES = 20;
 const WORDS_SHOWN = 8;
+const WORD_BYTES_SHOWN = 32;
 
 export function slowPanel(session) {
   return new Panel({ title: "Slow commands", everyMs: 3000, width: "half" }, async () => {
@@ -22,7 +23,7 @@ export function slowPanel(session) {
 export function largePanel(session) {
   const read = async (kind) => {
     const entries = await session.call("COMMANDLOG", "GET", ENTRIES, `large-${kind}`);
-    return entries.map((entry) => ({ entry, amount: `${size(entry[2])} ${kind}` }));
+    return entries.map((entry) => ({ entry, amount: [size(entry[2]), note(kind)] }));
   };
   return new Panel({ title: "Large commands", everyMs: 3000, width: "half" }, async () => {
     const rows = [...(await read("request")), ...(await read("reply"))].sort((a, b) => b.entry[1] - a.entry[1]);
@@ -36,10 +37,12 @@ export function largePanel(session) {
 
 function entryTable(title, rows) {
   const cells = ({ entry: [, time, , words, address, name], amount }) => [
-    dateTime(1000 * time).slice("2000-".length),
+    [dateTime(1000 * time).slice("2000-".length), note(toText(name) || toText(address))],
     amount,
-    words.slice(0, WORDS_SHOWN).map(preview).join(" ") + (words.length > WORDS_SHOWN ? " …" : ""),
-    toText(name) || toText(address),
+    words
+      .slice(0, WORDS_SHOWN)
+      .map((word) => preview(word.subarray(0, WORD_BYTES_SHOWN)) + (word.length > WORD_BYTES_SHOWN ? "…" : ""))
+      .join(" ") + (words.length > WORDS_SHOWN ? " …" : ""),
   ];
-  return table("Latest commands", ["When", numeric(title), wide("Command"), "Client"], rows.map(cells));
+  return table("Latest commands", ["When, who", numeric(title), wide("Command")], rows.map(cells));
 }

@@ -18,7 +18,8 @@ const DATABASES_MAX = 16;
 
 export function typesPanel(session, readInfo) {
   return new Panel({ title: "Memory by type" }, async () => {
-    const databases = [...keyCounts(await readInfo())].sort(([, a], [, b]) => b - a);
+    const info = await readInfo();
+    const databases = [...keyCounts(info)].sort(([, a], [, b]) => b - a);
     if (databases.length === 0) return note("There are no keys.");
     const total = databases.reduce((sum, [, keys]) => sum + keys, 0);
     const samples = await session.withConnection(0, async (connection) => {
@@ -30,7 +31,7 @@ export function typesPanel(session, readInfo) {
       sampled < total ? `a sample of ${count(sampled)} of ${count(total)} keys` : `all ${counted(total, "key")}`;
     const left = databases.length - samples.length;
     return [
-      bars(samples),
+      bars(samples, Number(info.used_memory)),
       note(
         `Estimated from ${source}, at ${dateTime(Date.now()).split(" ")[1]}.`,
         left > 0 && ` Left out: ${counted(left, "database")}.`,
@@ -75,7 +76,8 @@ async function sample(connection, keysInAll, wanted) {
   return { keys: keys.length, bytes: TYPES.map((type) => scale * bytesOf(type)) };
 }
 
-function bars(samples) {
+/** One large key in a sample is scaled up with the rest, so the sum is held to what the server uses in all. */
+function bars(samples, usedBytes) {
   const rows = TYPES.map((type, index) => ({
     type,
     index,
@@ -85,7 +87,7 @@ function bars(samples) {
   const draw = ({ type, index, bytes }) => [
     h("span", type.label),
     bar(bytes / total, index, percent(bytes / total)),
-    h("span", { class: "number" }, size(bytes)),
+    h("span", { class: "number" }, size(bytes * Math.min(1, usedBytes / total))),
   ];
   return h(
     "div",

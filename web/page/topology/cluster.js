@@ -28,7 +28,7 @@ export async function drawCluster(session, width) {
     .sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const heads = nodes.filter((node) => !byId.get(node.primary)?.flags.includes("master"));
-  heads.forEach((head, index) => (head.color = index % COLORS));
+  heads.forEach((head, index) => (head.color = head.flags.includes("fail") ? "bad" : index % COLORS));
   addOffsets(byId, shards ?? []);
   const moves = [...nodes.flatMap((node) => node.moves), ...(migrations ?? []).map(parseMigration).reverse()];
   const running = moves.filter((move) => !ENDED.includes(move.state));

@@ -39,7 +39,7 @@ export function slotRing(owners, moves) {
 }
 
 function drawOwner(owner) {
-  const kind = owner.flags.includes("fail") ? "color-bad failed" : `color-${owner.color}`;
+  const kind = `color-${owner.color}`;
   const d = owner.ranges.map((range) => arc(range, RADIUS)).join("");
   return svg("path", { class: `slots ${kind}`, d }, svg("title", `${owner.address}: ${count(owner.slotCount)} slots`));
 }
