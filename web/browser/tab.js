@@ -42,10 +42,15 @@ export class Tab {
     await this.page.goto(`${url}#${view}`);
   }
 
-  button = (name) => this.page.getByRole("button", { name, exact: true });
+  /** The page once it has drawn what it is reading. A button that is replaced during a click would not get it. */
+  settled = () => this.page.locator("body:not(:has([aria-busy=true]))");
+  button = (name) => this.settled().getByRole("button", { name, exact: true });
   panel = (name) => this.page.getByRole("region", { name, exact: true });
   field = (name) => this.page.getByLabel(name, { exact: true });
-  key = (name) => this.page.locator(".row").filter({ has: this.page.getByText(name, { exact: true }) });
+  key = (name) =>
+    this.settled()
+      .locator(".row")
+      .filter({ has: this.page.getByText(name, { exact: true }) });
   goTo = (name) => this.page.getByRole("link", { name }).click();
 
   /** Waits until the part of the page, given as a locator or a selector, has this text. */

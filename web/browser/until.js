@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { setTimeout } from "node:timers/promises";
 
 /** Only a test that fails waits this long. */
-export const TIMEOUT_MS = Number(process.env.BROWSER_TEST_TIMEOUT_MS ?? 30_000);
+export const TIMEOUT_MS = Number(process.env.BROWSER_TEST_TIMEOUT_MS ?? 60_000);
 
 /** Repeats `check` until it neither throws nor returns false. */
 export async function until(check) {

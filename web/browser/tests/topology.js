@@ -13,7 +13,7 @@ async function startCluster(servers) {
     const server = await servers.start([
       "cluster-enabled yes",
       `cluster-port ${busPort}`,
-      "cluster-node-timeout 2000",
+      "cluster-replica-no-failover yes",
       "repl-diskless-sync-delay 0",
     ]);
     nodes.push(Object.assign(server, { busPort, id: await server.call("CLUSTER", "MYID") }));
@@ -71,6 +71,8 @@ export default {
     await first.call("CLUSTER", "SETSLOT", 3300, "MIGRATING", second.id);
     await tab.sees("tr", "key by key3300");
     await untilEqual(() => tab.page.locator(".ring .arrow").count(), 1);
+    // Only now, so that no node fails because the machine is slow.
+    for (const server of [first, second]) await server.call("CONFIG", "SET", "cluster-node-timeout", 1500);
     await third.kill();
     await tab.sees(node(tab, third, ".failed"), "failed");
     await tab.look("cluster");

@@ -42,6 +42,7 @@ export class KeyBrowser {
     const tree = this.#tree;
     this.#work = this.#work.then(async () => {
       this.#problem = null;
+      this.element.ariaBusy = "true";
       try {
         await step(tree);
         await tree.describeShown();
@@ -49,6 +50,7 @@ export class KeyBrowser {
         this.#problem = error;
       }
       if (tree === this.#tree) this.#render();
+      this.element.ariaBusy = "false";
     });
   }
 

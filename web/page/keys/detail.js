@@ -38,11 +38,13 @@ export class KeyDetail {
     this.#reload();
   }
 
-  #reload() {
-    return this.#attempt(async () => {
+  async #reload({ value = true } = {}) {
+    this.element.ariaBusy = "true";
+    await this.#attempt(async () => {
       await this.#readFacts();
-      await this.#editor?.load();
+      if (value) await this.#editor?.load();
     });
+    this.element.ariaBusy = "false";
   }
 
   async #attempt(work) {
@@ -91,7 +93,7 @@ export class KeyDetail {
 
   async #expire() {
     // Only the facts are read again: the editor may hold text that is not saved yet.
-    if (await expireKey(this.#key, this.#ttlMs)) this.#attempt(() => this.#readFacts());
+    if (await expireKey(this.#key, this.#ttlMs)) this.#reload({ value: false });
   }
 
   async #delete() {
