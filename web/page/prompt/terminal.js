@@ -17,7 +17,7 @@ export class Terminal {
   #connection = null;
   /** The command that has had no reply yet. */
   #pending = null;
-  #monitoring = false;
+  #streaming = false;
   /** The server counts the subscriptions of shard channels apart from the others. */
   #subscriptions = {};
   /** What each queued command would select, or null. */
@@ -34,7 +34,7 @@ export class Terminal {
   }
 
   get isListening() {
-    return this.#monitoring || Object.values(this.#subscriptions).some((count) => count > 0);
+    return this.#streaming || Object.values(this.#subscriptions).some((count) => count > 0);
   }
 
   async run(words) {
@@ -53,7 +53,7 @@ export class Terminal {
   stop() {
     this.#connection?.close();
     this.#connection = this.#pending = null;
-    this.#monitoring = this.inTransaction = false;
+    this.#streaming = this.inTransaction = false;
     this.#subscriptions = {};
     this.#listener.onState();
   }
@@ -89,7 +89,7 @@ export class Terminal {
     else if (reply instanceof ReplyError) return;
     else if (name === "multi") [this.inTransaction, this.#queued] = [true, []];
     else if (name === "select") this.database = Number(argument);
-    else if (name === "monitor") this.#monitoring = true;
+    else if (["monitor", "psync", "sync"].includes(name)) this.#streaming = true;
     else if (name === "quit") this.stop();
     else if (name === "reset") {
       // RESET also logs out and goes back to RESP2. A new connection is what the user expects of it.
