@@ -2,7 +2,7 @@
 //!
 //! Every event is passed in by a method call together with the time; every action is returned as data. There are no
 //! sockets, files, clocks or threads here, which `#![no_std]` has the compiler verify. The same engine runs in
-//! production (`reprise-io-mio`) and in the simulator (`reprise-sim`).
+//! production (`io-mio/`) and in the simulator (`reprise-sim`).
 //!
 //! # The order of calls
 //!
@@ -19,13 +19,16 @@
 //!
 //! # The layers
 //!
-//! From the lowest to the highest; a module imports only lower ones: [`value`], [`resp`], [`acl`], [`config`],
-//! [`store`], [`journal`], [`rdb`], then the siblings [`persistence`], [`replication`], [`cluster`], [`sentinel`] and
+//! From the lowest to the highest; a module imports only lower ones: [`value`], [`resp`], [`memcached`], [`acl`],
+//! [`config`], [`store`], [`journal`], [`rdb`], then the siblings [`persistence`], [`replication`], [`cluster`], [`sentinel`] and
 //! [`script`] (none imports another), [`client`], [`data`], [`snapshot`], [`exec`], [`command`], and at the top the
 //! engine itself.
 #![no_std]
 
 extern crate alloc;
+
+// Only linked.
+use reprise_lua as _;
 
 pub mod acl;
 pub mod client;
