@@ -142,6 +142,8 @@ impl Check {
         self.item = to;
         match event {
             Event::NeedMore | Event::Part { .. } | Event::ResizeDb { .. } => {}
+            // There may be one for each key.
+            Event::Aux { name, .. } if name == reprise_engine::rdb::ITEM_AUX.as_bytes() => {}
             Event::Aux { name, value } => {
                 let (name, value) = (name.escape_ascii(), value.escape_ascii());
                 writeln!(out, "[offset {to}] AUX FIELD {name} = '{value}'")?;

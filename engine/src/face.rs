@@ -97,6 +97,8 @@ pub enum Listener {
     Unix,
     /// The cluster bus port: TLS if `tls-cluster` is on.
     Bus,
+    /// A port or socket for memcached's clients.
+    Memcached,
 }
 
 /// One end of a connection.

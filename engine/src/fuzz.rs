@@ -245,14 +245,19 @@ pub fn calls(data: &[u8]) {
 
 /// A whole engine with two clients that take turns sending; the input also determines the sizes of the pieces.
 pub fn session(data: &[u8]) {
-    converse(data);
+    converse(data, Listener::Tcp);
+}
+
+/// Like [`session`], but the first client speaks memcached's protocol.
+pub fn memcached(data: &[u8]) {
+    converse(data, Listener::Memcached);
 }
 
 /// Runs a [`session`]; returns how many bytes the clients have received.
-fn converse(data: &[u8]) -> usize {
+fn converse(data: &[u8], first: Listener) -> usize {
     let mut now = START;
     let mut world = World::new();
-    let conns = [world.join(0), world.join(1)];
+    let conns = [world.join(0, first), world.join(1, Listener::Tcp)];
     let mut rest = data;
     while let Some((&control, bytes)) = rest.split_first() {
         let (piece, after) = bytes.split_at((usize::from(control >> 1) * 4).min(bytes.len()));
@@ -306,13 +311,13 @@ impl World {
     }
 
     /// A client connects.
-    fn join(&mut self, number: u32) -> ConnId {
+    fn join(&mut self, number: u32, listener: Listener) -> ConnId {
         let conn = ConnId::accepted(number, 1);
         let peer = SocketAddr::from((Ipv4Addr::LOCALHOST, 40_000));
         let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 6379));
         let accepted = Input::Accepted {
             conn,
-            listener: Listener::Tcp,
+            listener,
             peer: Address::Ip(peer),
             local: Address::Ip(local),
         };
@@ -438,6 +443,10 @@ mod tests {
             include_bytes!("../../fuzz/seeds/patterns/items"),
         ),
         ("patterns", include_bytes!("../../fuzz/seeds/patterns/slow")),
+        (
+            "memcached",
+            include_bytes!("../../fuzz/seeds/memcached/commands"),
+        ),
         ("rdb", include_bytes!("../../fuzz/seeds/rdb/hashes")),
         ("rdb", include_bytes!("../../fuzz/seeds/rdb/strings")),
         ("resp", include_bytes!("../../fuzz/seeds/resp/inline")),
@@ -468,6 +477,7 @@ mod tests {
             "group" => group(data),
             "keys" => keys(data),
             "libraries" => libraries(data),
+            "memcached" => memcached(data),
             "patterns" => patterns(data),
             "rdb" => rdb(data),
             "resp" => resp(data),
@@ -501,7 +511,8 @@ mod tests {
             bulk: 512 << 20,
             unauthenticated: false,
         };
-        assert!(of("session").all(|data| converse(data) > 500));
+        assert!(of("session").all(|data| converse(data, Listener::Tcp) > 500));
+        assert!(of("memcached").all(|data| converse(data, Listener::Memcached) > 300));
         assert!(of("group").all(|data| crate::replication::round_trips(data) >= 8));
         assert!(of("calls").any(|data| Ledger::default().load(data)));
         assert!(of("calls").any(|data| ReplyFramer::default().frame(data) == Ok(Some(data.len()))));
@@ -515,8 +526,8 @@ mod tests {
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
             let targets = [
-                "acl", "aof", "bus", "calls", "config", "glob", "group", "keys", "libraries", "patterns", "rdb",
-                "resp", "session", "value",
+                "acl", "aof", "bus", "calls", "config", "glob", "group", "keys", "libraries", "memcached",
+                "patterns", "rdb", "resp", "session", "value",
             ];
             for target in targets {
                 run(target, &data);

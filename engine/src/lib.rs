@@ -42,6 +42,7 @@ mod face;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 pub mod journal;
+pub mod memcached;
 pub mod persistence;
 pub mod planted;
 #[cfg(feature = "verify")]

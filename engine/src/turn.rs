@@ -17,9 +17,11 @@ use crate::exec::client_memory;
 use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::logs::{Ended, is_large};
+use crate::exec::memcached;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::scripting;
 use crate::face::{ConnId, Now};
+use crate::memcached::Frame;
 use crate::resp::{Arg, ProtocolError, split_words};
 
 pub(crate) use batch::Scratch;
@@ -248,7 +250,12 @@ impl<'a> Turn<'a> {
                         inline = split_words(&bytes[..line]).unwrap_or_default();
                         inline.iter().map(Vec::as_slice).collect()
                     }
-                    RequestKind::Broken(_) => return,
+                    // (The line alone: a block may be a password.)
+                    RequestKind::Memcached {
+                        frame: Frame::Whole { line },
+                        ..
+                    } => crate::memcached::words(&bytes[..line as usize]).collect(),
+                    RequestKind::Broken(_) | RequestKind::Memcached { .. } => return,
                 };
                 (source.conn, item.len, words)
             }
@@ -354,6 +361,9 @@ impl<'a> Turn<'a> {
                 None => refuse_invalid(parts, &mut session, now, ProtocolError::UnbalancedQuotes),
             },
             RequestKind::Broken(error) => refuse_invalid(parts, &mut session, now, error),
+            RequestKind::Memcached { frame, hash } => {
+                memcached::process(parts, &mut session, now, (frame, bytes), hash);
+            }
         }
         if parts.suspended.transaction.is_some() {
             source.done = item.start + item.len;

@@ -8,6 +8,7 @@ use std::path::Path;
 const LAYERS: &[&[&str]] = &[
     &["value"],
     &["resp"],
+    &["memcached"],
     &["acl"],
     &["config"],
     &["face"],

@@ -42,6 +42,8 @@ pub mod alert {
     pub const DEBUGGING: u32 = 1 << 11;
     /// It receives all commands (MONITOR), and may not access keys.
     pub const MONITORS: u32 = 1 << 12;
+    /// It speaks memcached's protocol.
+    pub const MEMCACHED: u32 = 1 << 13;
     /// Its user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
 }
@@ -248,6 +250,8 @@ pub struct Session {
     pub has_forwarded_writes: bool,
     /// All flags of the commands in the last transaction.
     pub transaction_flags: u32,
+    /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
+    pub skip_bytes: u32,
     /// CLIENT IMPORT-SOURCE.
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
@@ -280,7 +284,12 @@ impl Session {
             local,
             since_ms: now.mono_ms(),
             active_ms: now.mono_ms(),
-            alerts: 0,
+            alerts: if listener == Listener::Memcached {
+                alert::MEMCACHED
+            } else {
+                0
+            },
+            skip_bytes: 0,
             user: UserId::DEFAULT,
             authenticated: false,
             db: 0,

@@ -17,6 +17,7 @@ use crate::replication::{
     FailoverRequest, ReplconfReply, Replication, Role, SyncReply, SyncRequest, mark_text,
 };
 use crate::resp::{Output, is_host};
+use crate::store::ItemMeta;
 use crate::value::number::parse_i64;
 
 /// `REPLICAOF host port | NO ONE`. <https://redis.io/commands/replicaof/>
@@ -157,6 +158,11 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
         moves::load_ledger(parts, text);
+        return Ok(());
+    }
+    if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
+        (parts.keyspace.store).set_item_by_name(s.session.db, key, item);
+        parts.keyspace.changes += 1;
         return Ok(());
     }
     if let Some(status) = (parts.replication).group_report(s.now, (conn, &s.session.peer), args) {

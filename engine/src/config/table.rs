@@ -260,6 +260,20 @@ directives! {
     metrics_port: u16 = 0, "metrics-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
     metrics_bind: String = text("127.0.0.1"), "metrics-bind" => MAY_BE_EMPTY, [UNLISTED | APPLIED_BY_RUNTIME];
 
+    // The web page; not in Redis.
+    /// 0 disables it.
+    http_port: u16 = 0, "http-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
+    http_bind: String = text("127.0.0.1"), "http-bind" => MAY_BE_EMPTY, [UNLISTED | APPLIED_BY_RUNTIME];
+    /// Names by which browsers may ask for it, besides addresses and `localhost`; separated by spaces or commas.
+    http_hosts: String = text(""), "http-hosts" => MAY_BE_EMPTY, [UNLISTED | APPLIED_BY_RUNTIME];
+
+    // memcached's protocol; not in Redis.
+    /// 0 disables it.
+    memcached_port: u16 = 0, "memcached-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
+    memcached_udp_port: u16 = 0, "memcached-udp-port" => PORT, [UNLISTED | IMMUTABLE];
+    memcached_unixsocket: String = text(""), "memcached-unixsocket", [UNLISTED | IMMUTABLE];
+    memcached_max_item_size: u64 = MEGABYTE as u64, "memcached-max-item-size" => Rule::memory(1024, 512 << 20), [UNLISTED];
+
     // Clients.
     maxclients: u32 = 10000, "maxclients" => Rule::range(1, u32::MAX as i128), [APPLIED_BY_RUNTIME];
     /// Bytes; negative: percent of `maxmemory`; 0: no limit.

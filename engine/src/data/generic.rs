@@ -128,9 +128,7 @@ fn insert_entry(d: &mut Data<'_>, db: usize, key: Key<'_>, parts: &Parts) {
         .keyspace
         .store
         .set(db, key, parts.value.as_value(), deadline, access);
-    if parts.raw {
-        d.keyspace.store.set_raw(db, place);
-    }
+    d.keyspace.store.restore_properties(db, key, place, parts);
 }
 
 /// Moves a key to another name or database, and publishes one event for the source and one for the destination. The

@@ -22,6 +22,7 @@ pub(crate) mod hash;
 pub(crate) mod help;
 pub mod histogram;
 pub(crate) mod hyperloglog;
+pub(crate) mod item;
 pub mod keys;
 pub mod keyspace;
 pub(crate) mod lcs;

@@ -47,6 +47,44 @@ impl CommandStats {
     }
 }
 
+/// How often a kind of request found its key.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Outcomes {
+    pub hits: u64,
+    pub misses: u64,
+}
+
+impl Outcomes {
+    pub fn count(&mut self, hit: bool) {
+        *if hit {
+            &mut self.hits
+        } else {
+            &mut self.misses
+        } += 1;
+    }
+}
+
+/// The requests of memcached's clients, for its `stats`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ItemStats {
+    pub get: Outcomes,
+    pub touch: Outcomes,
+    pub delete: Outcomes,
+    pub incr: Outcomes,
+    pub decr: Outcomes,
+    pub cas: Outcomes,
+    pub auth: Outcomes,
+    /// Writes that named another version than the item's.
+    pub cas_mismatches: u64,
+    /// Requests to store a value, and values that were stored.
+    pub sets: u64,
+    pub stored: u64,
+    pub metas: u64,
+    pub flushes: u64,
+    pub store_too_large: u64,
+    pub store_no_memory: u64,
+}
+
 /// Counters since the server started, or since CONFIG RESETSTAT.
 #[derive(Clone, Debug, Default)]
 pub struct Stats {
@@ -58,6 +96,8 @@ pub struct Stats {
     pub(crate) rdb_copied_bytes: u64,
     /// The same for the last rewrite.
     pub(crate) aof_copied_bytes: u64,
+    /// The requests of memcached's clients.
+    pub(crate) items: ItemStats,
     /// Error replies by code.
     pub errors: BTreeMap<Vec<u8>, u64>,
     /// All error replies.

@@ -11,10 +11,10 @@ use crate::config::Config;
 use crate::data::access;
 use crate::exec::libraries;
 use crate::face::Now;
-use crate::rdb::{Event, Plain};
+use crate::rdb::{Event, ITEM_AUX, Plain};
 use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
-use crate::store::Store;
+use crate::store::{ItemMeta, Store};
 
 /// The cost of one part of a large collection, in items.
 const PART_COST: usize = 64;
@@ -55,6 +55,8 @@ pub(super) struct Applier {
     building: Option<Building>,
     /// The store's function libraries by name; filled when the snapshot's first library arrives.
     libraries: Option<BTreeMap<Vec<u8>, Vec<u8>>>,
+    /// What memcached keeps with the next key.
+    item: Option<ItemMeta>,
     /// Expired keys that were dropped, with their databases.
     pub expired: Vec<(usize, Vec<u8>)>,
 }
@@ -86,7 +88,14 @@ impl Applier {
                 true
             },
         );
-        inserted.map_err(|at| duplicate_key(keys[at].db, keys[at].key))
+        inserted.map_err(|at| duplicate_key(keys[at].db, keys[at].key))?;
+        if let Some(first) = keys.first()
+            && let Some(item) = self.item.take()
+            && !rules.is_dropped(first.expire_ms)
+        {
+            store.set_item_by_name(first.db as usize, first.key, item);
+        }
+        Ok(())
     }
 
     /// Applies an event; metadata changes nothing.
@@ -129,7 +138,7 @@ impl Applier {
                 idle_s,
                 frequency,
             } => {
-                let begun = self.building.take();
+                let (begun, item) = (self.building.take(), self.item.take());
                 let database = db as usize;
                 if rules.is_dropped(expire_ms) {
                     if let Some(begun) = begun {
@@ -146,13 +155,23 @@ impl Applier {
                 match dataset::insert(
                     store, database, &key, begun, value, expire_ms, access, &limits,
                 ) {
-                    Ok(true) => Ok(()),
+                    Ok(true) => {
+                        if let Some(item) = item {
+                            store.set_item_by_name(database, &key, item);
+                        }
+                        Ok(())
+                    }
                     Ok(false) => Err(duplicate_key(db, &key)),
                     Err(why) => {
                         let key = String::from_utf8_lossy(&key);
                         Err(corrupt(&format!("key '{key}': {why}")))
                     }
                 }
+            }
+            Event::Aux { name, value } if name == ITEM_AUX.as_bytes() => {
+                let item = ItemMeta::parse(&value).ok_or_else(|| corrupt("an item's flags"))?;
+                self.item = Some(item);
+                Ok(())
             }
             Event::Function(code) => self.library(store, code, rules.replace_existing),
             _ => Ok(()),

@@ -3,6 +3,7 @@
 use super::Engine;
 use super::links::LinkKind;
 use crate::client::{Session, alert, limits};
+use crate::exec::memcached;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -144,7 +145,10 @@ impl Engine {
         match refusal {
             Some(error) => {
                 parts.stats.rejected_connections += 1;
-                session.out.error(error);
+                match listener {
+                    Listener::Memcached => memcached::refuse_connection(&mut session.out, error),
+                    _ => session.out.error(error),
+                }
                 session.set(alert::CLOSING, true);
             }
             None => {

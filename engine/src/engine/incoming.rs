@@ -173,7 +173,9 @@ impl IncomingSnapshot {
         if self.facts.learn(rules.now, &event, log) {
             return;
         }
-        if let Event::Aux { name, value } = &event {
+        if let Event::Aux { name, value } = &event
+            && name[..] != *crate::rdb::ITEM_AUX.as_bytes()
+        {
             match name[..] == *crate::rdb::LEDGER_AUX.as_bytes() {
                 true => self.ledger = value.to_vec(),
                 false => self.stamp = Some(value.to_vec()),

@@ -16,7 +16,7 @@ use crate::exec::parts::condition;
 use crate::exec::propagated::{Origin, fatal_error};
 use crate::face::Now;
 use crate::persistence::LoadItem;
-use crate::rdb::{Event, LEDGER_AUX};
+use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX};
 use crate::replication::mark_text;
 use smallvec::SmallVec;
 
@@ -143,7 +143,9 @@ impl Engine {
     }
 
     fn load_event(&mut self, now: Now, event: Event, base: bool) {
-        if let Event::Aux { name, value } = &event {
+        if let Event::Aux { name, value } = &event
+            && name[..] != *ITEM_AUX.as_bytes()
+        {
             return match name[..] == *LEDGER_AUX.as_bytes() {
                 true => self.load_ledger(value),
                 false => self.load_mark(value),

@@ -180,6 +180,7 @@ impl Engine {
             moves: Moves::new(seed),
             forwarding: Default::default(),
             key_imports: Vec::new(),
+            memcached: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
             sessions: Sessions {

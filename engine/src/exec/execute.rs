@@ -12,6 +12,7 @@ use super::{
     transaction,
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
+use crate::data::context::Data;
 use crate::data::error::CommandError;
 use crate::data::waiting::keep;
 use crate::face::{LogLevel, Now};
@@ -151,11 +152,7 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     session.last_command = Some(number as u16);
     match gates::check(parts, session, now, (number, command), &request) {
         Verdict::Pass => {}
-        Verdict::Later => {
-            session.blocked = Some(Box::new(Blocked::Paused));
-            parts.sessions.blocked.push(session.conn);
-            return;
-        }
+        Verdict::Later => return wait_for_pause(parts, session),
         Verdict::Forward => {
             if let Err(error) = forward::begin(parts, session, now, command, request.args) {
                 reject(parts, session, start, Some((number, command)), error);
@@ -182,9 +179,15 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     after_command(parts, session, now, start);
 }
 
+/// Blocks a session until the server is no longer paused.
+pub(super) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
+    session.blocked = Some(Box::new(Blocked::Paused));
+    parts.sessions.blocked.push(session.conn);
+}
+
 /// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
 #[inline(always)]
-fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+pub(super) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
     after_reply(parts, session, now, start);
     if parts.keyspace.watches.waits.any_ready() {
         blocking::serve(parts, now);
@@ -359,6 +362,36 @@ pub fn call(
     }
 }
 
+/// Like [`call`], but runs `body` in place of the command's handler. Only the effects that it names are journalled.
+pub(super) fn call_in_place(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: &Request<'_>,
+    body: impl FnOnce(&mut Data<'_>),
+) {
+    let Some((number, command)) = request.command else {
+        return;
+    };
+    session.last_command = Some(number as u16);
+    parts.process.current = Some((session.id, session.conn, command.name));
+    with_effects(
+        parts,
+        session,
+        (number, command),
+        request,
+        |parts, session| {
+            parts.keyspace.effects.nothing();
+            body(&mut parts.data(session, now, request.first_hash));
+            Ok(())
+        },
+    );
+    count(parts, session, number);
+    if !parts.sessions.monitors.is_empty() {
+        monitor::show(parts, session, now, command, request.args);
+    }
+}
+
 /// Counts an executed command: afterwards, since INFO does not count itself.
 #[inline]
 fn count(parts: &mut Parts, session: &mut Session, number: usize) {
@@ -380,6 +413,38 @@ pub(crate) fn execute(
     if parts.index.is_renamed(command, request.args[0]) {
         return execute_renamed(parts, session, now, number, command, request);
     }
+    with_effects(
+        parts,
+        session,
+        (number, command),
+        request,
+        |parts, session| match command.handler {
+            Handler::Data(handler) => handler(
+                &mut parts.data(session, now, request.first_hash),
+                request.args,
+            ),
+            Handler::Server(handler) => handler(
+                &mut Server {
+                    now,
+                    parts,
+                    session,
+                },
+                request.args,
+            ),
+            Handler::Container => Err(wrong_arity(command)),
+        },
+    );
+}
+
+/// Runs a command's handler; replies with its error, and journals and tracks what it did.
+#[inline(always)]
+fn with_effects(
+    parts: &mut Parts,
+    session: &mut Session,
+    (number, command): (usize, &'static Command),
+    request: &Request<'_>,
+    handler: impl FnOnce(&mut Parts, &mut Session) -> Result<(), CommandError>,
+) {
     let start = session.out.position();
     parts.keyspace.effects.begin();
     let db = session.db;
@@ -389,21 +454,7 @@ pub(crate) fn execute(
         true => parts.keyspace.watches.tracking.set_current(session.id),
         false => 0,
     };
-    let outcome = match command.handler {
-        Handler::Data(handler) => handler(
-            &mut parts.data(session, now, request.first_hash),
-            request.args,
-        ),
-        Handler::Server(handler) => handler(
-            &mut Server {
-                now,
-                parts,
-                session,
-            },
-            request.args,
-        ),
-        Handler::Container => Err(wrong_arity(command)),
-    };
+    let outcome = handler(parts, session);
     if let Err(error) = outcome {
         parts.stats.commands[number].failed += 1;
         session.out.truncate(start);

@@ -28,6 +28,7 @@ mod known_tests;
 pub mod latency;
 pub(crate) mod libraries;
 pub mod logs;
+pub(crate) mod memcached;
 pub(crate) mod migrate;
 pub(crate) mod monitor;
 pub mod moves;

@@ -76,6 +76,8 @@ pub struct Parts {
     pub(crate) key_imports: Vec<KeyImport>,
     /// The connections of these three to other servers.
     pub calls: Calls,
+    /// What is kept for memcached's clients.
+    pub(crate) memcached: super::memcached::State,
     /// The state of a sentinel; `None` for a data server.
     pub sentinel: Option<Box<Sentinel>>,
     /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.

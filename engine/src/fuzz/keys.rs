@@ -42,7 +42,7 @@ pub fn keys(data: &[u8]) {
 /// How many keys the commands of [`keys`] looked up.
 pub(super) fn touched(data: &[u8]) -> usize {
     let mut world = World::new();
-    let client = world.join(0);
+    let client = world.join(0, Listener::Tcp);
     for line in SETUP {
         let words = split_words(line.as_bytes()).unwrap_or_default();
         world.send(client, START, &request(&words));

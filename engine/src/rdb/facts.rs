@@ -39,7 +39,7 @@ impl Facts {
     ) -> bool {
         match event {
             Event::Aux { name, .. }
-                if [super::GROUP_AUX, super::LEDGER_AUX]
+                if [super::GROUP_AUX, super::LEDGER_AUX, super::ITEM_AUX]
                     .map(str::as_bytes)
                     .contains(&&name[..]) =>
             {

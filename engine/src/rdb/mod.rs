@@ -75,6 +75,8 @@ pub const VERSION: u32 = 10;
 pub const GROUP_AUX: &str = "reprise-group";
 /// The aux field with the slots that are changing hands (`cluster/ledger.rs`). Other servers skip it.
 pub const LEDGER_AUX: &str = "reprise-slots";
+/// The aux field with what memcached keeps with the next key (`store/item.rs`). Other servers skip it.
+pub const ITEM_AUX: &str = "reprise-item";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;
 /// The newest Redis version of the format that [`Decoder`] reads.

@@ -60,6 +60,20 @@ pub struct Partial {
 }
 
 impl Partial {
+    /// For a request of another protocol: `searched` bytes have no line end, and `more` must follow them.
+    pub(crate) fn waiting(searched: usize, more: usize) -> Partial {
+        Partial {
+            at: searched as u32,
+            bulk: more as u32,
+            ..Partial::default()
+        }
+    }
+
+    /// See [`Partial::waiting`].
+    pub(crate) fn searched(&self) -> usize {
+        self.at as usize
+    }
+
     /// Start of the incomplete element's content, if the element has at least `least` bytes.
     pub fn large_element(&self, least: usize) -> Option<usize> {
         (self.bulk as usize > least).then_some(self.at as usize)

@@ -379,10 +379,18 @@ impl Output {
             return self.bulk(value);
         }
         self.header(b'$', value.len() as i64);
+        self.raw_value(value);
+        self.raw(b"\r\n");
+    }
+
+    /// The bytes of a string alone, by reference if it is large.
+    pub fn raw_value(&mut self, value: &LongText) {
+        if value.len() < BY_REFERENCE {
+            return self.raw(value);
+        }
         self.seal();
         self.written += value.len() as u64;
         self.chunks.push_back(Chunk::Value(value.clone()));
-        self.raw(b"\r\n");
     }
 
     /// An integer as a bulk string.

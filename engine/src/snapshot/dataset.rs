@@ -18,8 +18,8 @@ use crate::rdb::{
     TextPosition, ValueView, VectorPosition,
 };
 use crate::store::{
-    Collection, DatabaseSize, INLINE_MAX, Key, Object, OwnedValue, SnapshotItem, SnapshotValue,
-    Store, Value, ValueRef,
+    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Key, Object, OwnedValue, SnapshotItem,
+    SnapshotValue, Store, Value, ValueRef,
 };
 use crate::value::hash::{self, Hash};
 use crate::value::hashtable::Position;
@@ -97,6 +97,7 @@ struct Large {
     db: usize,
     key: Vec<u8>,
     meta: KeyMeta,
+    item: Option<ItemMeta>,
     value: LargeValue,
     /// The next element; `None` if the key is not written yet.
     next: Option<Position>,
@@ -270,6 +271,7 @@ impl Writer {
                 db: item.db,
                 key: item.key.to_vec(),
                 meta,
+                item: item.item,
                 value,
                 next: None,
             });
@@ -322,6 +324,7 @@ impl Writer {
             },
         };
         self.select(item.db);
+        write_item(&mut self.encoder, item.item);
         self.encoder.key(item.key, &meta, view);
     }
 
@@ -352,6 +355,7 @@ impl Writer {
             None => {
                 self.select(large.db);
                 let large = &self.large[0];
+                write_item(&mut self.encoder, large.item);
                 large
                     .value
                     .begin(&mut self.encoder, &large.key, &large.meta);
@@ -364,6 +368,13 @@ impl Writer {
         } else if let Some(large) = self.large.pop_front() {
             large.value.discard(store);
         }
+    }
+}
+
+/// Writes what memcached keeps with the next key.
+fn write_item(encoder: &mut Encoder, item: Option<ItemMeta>) {
+    if let Some(item) = item {
+        encoder.aux(rdb::ITEM_AUX, &item.text());
     }
 }
 

@@ -8,6 +8,7 @@
 //!   zset     ZADD key score member…           stream  see `StreamJob`
 //!   vector set   RESTORE key 0 payload
 //!   PEXPIREAT key ms                          if it expires
+//!   REPLCONF GETACK * ITEM …                  if memcached's protocol wrote it: see [`ItemMeta`]
 //! ```
 //!
 //! As for a snapshot, the store is walked in steps, and a large value is written in many steps from a shared reference
@@ -26,7 +27,7 @@ use bytes::Bytes;
 
 use crate::rdb::dump::VectorDump;
 use crate::resp::{write_command, write_header, write_word};
-use crate::store::{Object, SnapshotItem, SnapshotValue, Store, ValueRef};
+use crate::store::{ItemMeta, Object, SnapshotItem, SnapshotValue, Store, ValueRef};
 use crate::value::hash::Hash;
 use crate::value::hashtable::Position;
 use crate::value::list::{End, List};
@@ -62,6 +63,7 @@ struct Job {
     db: usize,
     key: Vec<u8>,
     deadline: Option<u64>,
+    item: Option<ItemMeta>,
     value: JobValue,
 }
 
@@ -163,6 +165,7 @@ impl CommandWriter {
                     continue;
                 }
                 write_pexpireat(&mut self.out, &job.key, job.deadline);
+                write_item(&mut self.out, &job.key, job.item);
                 if let Some(job) = self.jobs.pop_front() {
                     job.value.discard(store);
                 }
@@ -188,6 +191,7 @@ impl CommandWriter {
             db: item.db,
             key: item.key.to_vec(),
             deadline: item.deadline,
+            item: item.item,
             value,
         });
     }
@@ -220,6 +224,7 @@ impl CommandWriter {
         }
         write_command(&mut self.out, &[b"SET", item.key, value]);
         write_pexpireat(&mut self.out, item.key, item.deadline);
+        write_item(&mut self.out, item.key, item.item);
     }
 }
 
@@ -337,6 +342,12 @@ impl JobValue {
                 next == set.len()
             }
         }
+    }
+}
+
+fn write_item(out: &mut Vec<u8>, key: &[u8], item: Option<ItemMeta>) {
+    if let Some(item) = item {
+        write_command(out, &ItemMeta::command(&item.text(), key));
     }
 }
 

@@ -8,6 +8,7 @@ use core::ops::Bound;
 
 use super::entry::{Entry, EntryRef, Object, Parts, Value, ValueRef};
 use super::garbage::Garbage;
+use super::item::ItemMeta;
 use super::key::{Hasher, Key};
 use super::sizes::{Bin, Sizes};
 use super::slots::{SlotBits, SlotSizes};
@@ -62,6 +63,13 @@ impl Database {
     fn resize(&mut self, hash: u64, before: usize, after: usize) {
         self.bytes = self.bytes + after - before;
         self.slots.resize(hash, before, after);
+    }
+
+    /// Replaces an entry by one with the same key and value.
+    fn replace_by_copy(&mut self, hash: u64, place: Place, fresh: Entry) {
+        let memory = fresh.view().memory();
+        let gone = self.table.replace(place, fresh);
+        self.resize(hash, gone.view().memory(), memory);
     }
 
     /// Number of keys.
@@ -446,21 +454,53 @@ impl Store {
         let mut entry = self.databases[db].table.entry_mut(place);
         let old = entry.deadline();
         if !entry.overwrite_deadline(deadline) {
-            let Parts {
-                value, access, raw, ..
-            } = entry.to_parts();
-            let marked = entry.marked();
-            let mut fresh = Entry::new(key.bytes, value.as_value(), deadline, access);
-            fresh.view_mut().mark(marked);
-            if raw {
-                fresh.view_mut().set_raw();
-            }
-            let database = &mut self.databases[db];
-            let memory = fresh.view().memory();
-            let gone = database.table.replace(place, fresh);
-            database.resize(key.hash, gone.view().memory(), memory);
+            let fresh = entry.rebuilt(deadline, entry.item());
+            self.databases[db].replace_by_copy(key.hash, place, fresh);
         }
         self.update_expiry_index(db, key.hash, old, deadline);
+    }
+
+    /// Sets what memcached keeps with a value. Values other than strings get none.
+    pub fn set_item(&mut self, db: usize, key: Key<'_>, place: Place, item: ItemMeta) {
+        let value = self.entry(db, place).value();
+        if matches!(value, ValueRef::Object(object) if !matches!(object, Object::Str(_))) {
+            return;
+        }
+        self.before_write(db, key.hash, place);
+        let mut entry = self.databases[db].table.entry_mut(place);
+        if !entry.overwrite_item(item) {
+            let fresh = entry.rebuilt(entry.deadline(), Some(item));
+            self.databases[db].replace_by_copy(key.hash, place, fresh);
+        }
+    }
+
+    /// Like [`Store::set_item`], if the key exists.
+    pub fn set_item_by_name(&mut self, db: usize, key: &[u8], item: ItemMeta) {
+        let key = self.hasher.key(key);
+        if let Some(place) = self.find(db, key) {
+            self.set_item(db, key, place, item);
+        }
+    }
+
+    /// Records that an item was read. That is no change of the data.
+    pub fn note_fetched(&mut self, db: usize, place: Place) {
+        let mut entry = self.databases[db].table.entry_mut(place);
+        if let Some(item) = entry.item().filter(|item| !item.fetched) {
+            entry.overwrite_item(ItemMeta {
+                fetched: true,
+                ..item
+            });
+        }
+    }
+
+    /// Gives an entry that was made from `parts` their encoding and metadata.
+    pub fn restore_properties(&mut self, db: usize, key: Key<'_>, place: Place, parts: &Parts) {
+        if parts.raw {
+            self.set_raw(db, place);
+        }
+        if let Some(item) = parts.item {
+            self.set_item(db, key, place, item);
+        }
     }
 
     /// Changes the object at a place; returns `None` if the value is not an object.

@@ -2,15 +2,16 @@
 //!
 //! ```text
 //!  0        3     4      5           6        7          8
-//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+
-//! | access | kind| flags| value len | (high) | key len  | deadline | key len | slot   | key | value |
-//! | 24 bits| u8  | u8   | u16       |        | u8       | u64?     | u32?    | 0/8/24 |     | bytes |
-//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+
+//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
+//! | access | kind| flags| value len | (high) | key len  | deadline | key len | slot   | key | value | item |
+//! | 24 bits| u8  | u8   | u16       |        | u8       | u64?     | u32?    | 0/8/24 |     | bytes | 16?  |
+//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
 //! ```
 //!
 //! The deadline exists only if the key expires, the 32-bit key length only for keys of 255 bytes or more. The *slot*
 //! depends on the kind: empty for a short string, whose bytes follow the key; an `i64` for an integer; otherwise an
-//! [`Object`]. A key and a value of 16 bytes each take 40 bytes in total.
+//! [`Object`]. A key and a value of 16 bytes each take 40 bytes in total. Only strings that memcached's
+//! clients have written have room for an [`ItemMeta`].
 //!
 //! The allocation's size is rounded up to the allocator's size class. So a value that grows a little is overwritten in
 //! place, and accounting matches real memory use.
@@ -24,6 +25,7 @@ use core::marker::PhantomData;
 use core::ops::Deref;
 use core::ptr::{self, NonNull};
 
+use super::item::ItemMeta;
 use crate::value::hash::Hash;
 use crate::value::hashtable::Ahead;
 use crate::value::list::List;
@@ -202,6 +204,12 @@ const FLAG_DEADLINE: u8 = 1;
 const FLAG_LONG_KEY: u8 = 2;
 const FLAG_MARK: u8 = 4;
 const FLAG_RAW: u8 = 8;
+/// There is room for an [`ItemMeta`]. The bit's value is the size of that room.
+const FLAG_ITEM_ROOM: u8 = 16;
+/// One is there.
+const FLAG_ITEM: u8 = 32;
+
+const _: () = assert!(size_of::<ItemMeta>() == FLAG_ITEM_ROOM as usize);
 
 const HEADER: usize = 8;
 
@@ -237,13 +245,24 @@ const _: () = assert!(
 impl Entry {
     /// Allocates an entry.
     pub fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
+        Entry::with_flags(key, value, deadline, access, 0)
+    }
+
+    /// Allocates an entry that has these flags besides those that follow from its content. Not [`FLAG_ITEM`].
+    #[inline]
+    fn with_flags(
+        key: &[u8],
+        value: Value<'_>,
+        deadline: Option<u64>,
+        access: u32,
+        mut flags: u8,
+    ) -> Entry {
         let (kind, bytes): (u8, &[u8]) = match &value {
             Value::Bytes(b) if b.len() <= INLINE_MAX => (KIND_INLINE, b),
             Value::Int(_) => (KIND_INT, &[]),
             _ => (KIND_OBJECT, &[]),
         };
         let long_key = key.len() >= 255;
-        let mut flags = 0;
         let mut slot_at = HEADER;
         if deadline.is_some() {
             flags |= FLAG_DEADLINE;
@@ -254,7 +273,8 @@ impl Entry {
             slot_at += 8;
         }
         let key_at = slot_at + slot_size(kind);
-        let total = size_class(key_at + key.len() + bytes.len());
+        let total =
+            size_class(key_at + key.len() + bytes.len() + usize::from(flags & FLAG_ITEM_ROOM));
         let layout = layout(total);
         // SAFETY: `total` is at least the header's 8 bytes.
         let raw = unsafe { alloc(layout) };
@@ -350,6 +370,8 @@ pub struct Parts {
     pub access: u32,
     /// See [`EntryRef::is_raw`].
     pub raw: bool,
+    /// See [`EntryRef::item`].
+    pub item: Option<ItemMeta>,
 }
 
 /// A reference to an entry that lives at least for `'a`.
@@ -468,10 +490,28 @@ impl<'a> EntryRef<'a> {
         self.header().flags & FLAG_RAW != 0
     }
 
+    #[inline]
+    fn item_at(self) -> usize {
+        self.key_at() + self.key_len() + self.value_len()
+    }
+
+    #[inline]
+    fn item_room(self) -> usize {
+        usize::from(self.header().flags & FLAG_ITEM_ROOM)
+    }
+
+    /// What memcached keeps with the value, if its protocol wrote that.
+    #[inline]
+    pub fn item(self) -> Option<ItemMeta> {
+        let is_there = self.header().flags & FLAG_ITEM != 0;
+        // SAFETY: the flag is set only by `overwrite_item`, and cleared when the value's length changes.
+        is_there.then(|| unsafe { self.at(self.item_at()).cast::<ItemMeta>().read_unaligned() })
+    }
+
     /// Size of the entry's own allocation.
     #[inline]
     pub fn size(self) -> usize {
-        size_class(self.key_at() + self.key_len() + self.value_len())
+        size_class(self.item_at() + self.item_room())
     }
 
     /// Memory of the entry and everything it owns.
@@ -490,7 +530,24 @@ impl<'a> EntryRef<'a> {
             deadline: self.deadline(),
             access: self.access(),
             raw: self.is_raw(),
+            item: self.item(),
         }
+    }
+
+    /// A copy with another expiry and metadata; objects are shared.
+    pub(super) fn rebuilt(self, deadline: Option<u64>, item: Option<ItemMeta>) -> Entry {
+        let value = match self.value() {
+            ValueRef::Inline(bytes) => Value::Bytes(bytes),
+            ValueRef::Int(n) => Value::Int(n),
+            ValueRef::Object(object) => Value::Object(object.clone()),
+        };
+        let room = if item.is_some() { FLAG_ITEM_ROOM } else { 0 };
+        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW) | room;
+        let mut entry = Entry::with_flags(self.key(), value, deadline, self.access(), flags);
+        if let Some(item) = item {
+            entry.view_mut().overwrite_item(item);
+        }
+        entry
     }
 }
 
@@ -511,23 +568,26 @@ impl<'a> EntryMut<'a> {
         unsafe { self.0.0.as_mut() }
     }
 
-    /// Mutable access to the value if it is an object.
+    /// Mutable access to the value if it is an object. It loses its [`ItemMeta`].
     #[inline]
     pub fn object_mut(&mut self) -> Option<&mut Object> {
         if self.header().kind != KIND_OBJECT {
             return None;
         }
+        self.header_mut().flags &= !FLAG_ITEM;
         // SAFETY: the kind says that an object is there; `&mut self` makes the access unique.
         Some(unsafe { &mut *self.at(self.slot_at()).cast::<Object>() })
     }
 
     /// Overwrites the value in place if kind and size class allow it; otherwise returns false and changes nothing.
+    /// The new value has no [`ItemMeta`].
     #[inline]
     pub fn overwrite(&mut self, value: &Value<'_>) -> bool {
         match *value {
             Value::Bytes(b) if self.header().kind == KIND_INLINE && b.len() <= INLINE_MAX => {
                 let value_at = self.key_at() + self.key_len();
-                if size_class(value_at + b.len()) != size_class(value_at + self.value_len()) {
+                let others = value_at + self.item_room();
+                if size_class(others + b.len()) != size_class(others + self.value_len()) {
                     return false;
                 }
                 // SAFETY: the new value ends inside the allocation, whose size is the class; `b`
@@ -535,12 +595,13 @@ impl<'a> EntryMut<'a> {
                 unsafe { ptr::copy_nonoverlapping(b.as_ptr(), self.at(value_at), b.len()) };
                 let header = self.header_mut();
                 header.value_len = (b.len() as u16).to_le_bytes();
-                header.flags &= !FLAG_RAW;
+                header.flags &= !(FLAG_RAW | FLAG_ITEM);
                 true
             }
             Value::Int(n) if self.header().kind == KIND_INT => {
                 // SAFETY: the kind says that the slot is an i64.
                 unsafe { self.at(self.slot_at()).cast::<i64>().write(n) };
+                self.header_mut().flags &= !FLAG_ITEM;
                 true
             }
             _ => false,
@@ -558,6 +619,21 @@ impl<'a> EntryMut<'a> {
             (None, None) => true,
             _ => false,
         }
+    }
+
+    /// Sets the metadata in place; returns false if there is no room for it.
+    pub(super) fn overwrite_item(&mut self, item: ItemMeta) -> bool {
+        if self.item_room() == 0 {
+            return false;
+        }
+        // SAFETY: the room is a part of the allocation, right after the value.
+        unsafe {
+            self.at(self.item_at())
+                .cast::<ItemMeta>()
+                .write_unaligned(item)
+        };
+        self.header_mut().flags |= FLAG_ITEM;
+        true
     }
 
     /// Sets the access clock.

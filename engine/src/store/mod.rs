@@ -4,6 +4,7 @@ mod database;
 mod due;
 mod entry;
 mod garbage;
+mod item;
 mod key;
 mod sizes;
 mod slots;
@@ -14,6 +15,7 @@ pub use database::{DEADLINE_BYTES, Database, Deadline, Store};
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };
+pub use item::ItemMeta;
 pub use key::{Hasher, Key};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};

@@ -15,6 +15,7 @@ use alloc::vec::Vec;
 
 use super::database::Store;
 use super::entry::{EntryRef, Object, OwnedValue, ValueRef};
+use super::item::ItemMeta;
 use super::key::Hasher;
 use super::table::{Place, Table};
 use crate::value::long_text::Held;
@@ -32,6 +33,8 @@ pub struct SnapshotItem<'a> {
     pub deadline: Option<u64>,
     /// Its access clock.
     pub access: u32,
+    /// What memcached keeps with it.
+    pub item: Option<ItemMeta>,
 }
 
 /// A value at the time when the snapshot began.
@@ -67,6 +70,7 @@ struct Saved {
     value: SavedValue,
     deadline: Option<u64>,
     access: u32,
+    item: Option<ItemMeta>,
 }
 
 #[derive(Debug)]
@@ -134,6 +138,7 @@ impl Walk {
             },
             deadline: entry.deadline(),
             access: entry.access(),
+            item: entry.item(),
         });
     }
 
@@ -267,6 +272,7 @@ impl Store {
                 value,
                 deadline: saved.deadline,
                 access: saved.access,
+                item: saved.item,
             });
         }
         if walk.is_finished() {
@@ -337,6 +343,7 @@ fn step(
                 .map_or(SnapshotValue::Plain(entry.value()), SnapshotValue::Held),
             deadline: entry.deadline(),
             access: entry.access(),
+            item: entry.item(),
         });
     });
     for place in marked {

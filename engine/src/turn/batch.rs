@@ -11,6 +11,7 @@ use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
 use crate::exec::table::{Command, Recent};
 use crate::face::ConnId;
+use crate::memcached::{self, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode};
 use crate::store::Key;
 use crate::value::hashtable::{fetch, prefetch_lines};
@@ -90,6 +91,10 @@ pub(super) enum RequestKind {
         line: usize,
     },
     Broken(ProtocolError),
+    Memcached {
+        frame: Frame,
+        hash: Option<u64>,
+    },
 }
 
 impl Turn<'_> {
@@ -202,6 +207,9 @@ impl Turn<'_> {
         {
             return Decode::EndBatch;
         }
+        if session.is(alert::MEMCACHED) {
+            return self.decode_memcached();
+        }
         let first = scratch.args.len();
         if !source.partial_args.is_empty() {
             scratch.args.append(&mut source.partial_args);
@@ -269,12 +277,63 @@ impl Turn<'_> {
         Decode::More
     }
 
+    /// Like [`Turn::decode_one`], for memcached's protocol.
+    #[inline(never)]
+    fn decode_memcached(&mut self) -> Decode {
+        let parts = &mut self.engine.parts;
+        let source = &mut self.scratch.sources[self.source];
+        let Some(session) = parts.sessions.clients.get_mut(source.conn) else {
+            return Decode::NextSource;
+        };
+        let bytes = source.origin.bytes(self.reads);
+        if session.skip_bytes > 0 {
+            // (The request that announced them ended its batch, so all before them is done.)
+            let skipped = (bytes.len() - source.decoded).min(session.skip_bytes as usize);
+            session.skip_bytes -= skipped as u32;
+            source.decoded += skipped;
+            source.done = source.decoded;
+        }
+        let (start, bytes) = (source.decoded, &bytes[source.decoded..]);
+        let limits = memcached::Limits {
+            block: parts.config.memcached_max_item_size as usize,
+            unauthenticated: session.is(alert::UNAUTHENTICATED),
+        };
+        let Some((len, frame)) = memcached::frame(bytes, &mut source.partial, &limits) else {
+            session.awaited_bytes = source.partial.wanted(0);
+            return Decode::NextSource;
+        };
+        // In most requests the second word is a key.
+        let store = &parts.keyspace.store;
+        let hash = match frame {
+            Frame::Whole { line } => memcached::words(&bytes[..line as usize]).nth(1),
+            _ => None,
+        }
+        .map(|key| store.hasher().hash(key));
+        if let Some(hash) = hash {
+            store.database(session.db).table().prefetch_segment(hash);
+        }
+        source.decoded += len;
+        self.scratch.batch.push(BatchedRequest {
+            source: self.source as u32,
+            db: session.db,
+            start,
+            len,
+            kind: RequestKind::Memcached { frame, hash },
+        });
+        match frame {
+            Frame::Oversized { .. } => Decode::EndBatch,
+            _ => Decode::More,
+        }
+    }
+
     /// Prefetches the buckets of the batch, whose segments were prefetched while decoding, and then the entries.
     fn prefetch(&self) {
         let mut last = None;
         let keys = (self.scratch.batch.iter())
             .filter_map(|item| match item.kind {
-                RequestKind::Command { hash, .. } => Some((item.db, hash?)),
+                RequestKind::Command { hash, .. } | RequestKind::Memcached { hash, .. } => {
+                    Some((item.db, hash?))
+                }
                 _ => None,
             })
             .filter(move |&key| last.replace(key) != Some(key));

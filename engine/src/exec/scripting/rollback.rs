@@ -193,7 +193,5 @@ fn put(store: &mut Store, db: usize, name: &[u8], version: Option<Version>) {
     let key = store.hasher().key(name);
     let (value, deadline) = (version.value.as_value(), version.deadline);
     let place = store.insert(db, key, value, deadline, version.access);
-    if version.raw {
-        store.set_raw(db, place);
-    }
+    store.restore_properties(db, key, place, &version);
 }

@@ -1,0 +1,191 @@
+//! What concerns both protocols. The replies alone are compared with memcached's in `tests/tests/memcached.rs`.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use crate::Engine;
+use crate::config::Config;
+use crate::face::{Address, ConnId, Input, Listener, Now};
+use crate::testing::{NOW, after_ms, engine, engine_with, run, run_at};
+
+fn client() -> ConnId {
+    ConnId::accepted(1, 0)
+}
+
+fn connect(mut engine: Engine) -> Engine {
+    let ip = || Address::Ip(([127, 0, 0, 1], 11211).into());
+    let accepted = Input::Accepted {
+        conn: client(),
+        listener: Listener::Memcached,
+        peer: ip(),
+        local: ip(),
+    };
+    engine.handle(NOW, accepted);
+    engine
+}
+
+/// Sends text in which `|` ends a line, and returns the replies in the same form.
+fn ask_at(engine: &mut Engine, now: Now, text: &str) -> String {
+    engine.handle(now, Input::Tick);
+    let bytes = text.replace('|', "\r\n");
+    let reads = [(client(), bytes.as_bytes())];
+    let mut turn = engine.receive(&reads);
+    while turn.step(now) {}
+    drop(turn);
+    while engine.poll_effect().is_some() {}
+    let reply: Vec<u8> = engine.output(client()).flatten().copied().collect();
+    engine.sent(client(), reply.len());
+    engine.parts.keyspace.store.invariants();
+    String::from_utf8_lossy(&reply).replace("\r\n", "|")
+}
+
+fn ask(engine: &mut Engine, text: &str) -> String {
+    ask_at(engine, NOW, text)
+}
+
+#[test]
+fn both_protocols_share_their_keys() {
+    let e = &mut connect(engine());
+    assert_eq!(ask(e, "set a 7 100 2|41|"), "STORED|");
+    assert_eq!(run(e, "GET a"), "$2 41 ");
+    assert_eq!(run(e, "TTL a"), ":100 ");
+    run(e, "SET b text");
+    run(e, "HSET h f v");
+    assert_eq!(ask(e, "get a h b|"), "VALUE a 7 2|41|VALUE b 0 4|text|END|");
+    assert_eq!(ask(e, "add h 0 0 1|x|mg h N9|"), "NOT_STORED|EN|");
+    assert!(ask(e, "append h 0 0 1|x|").starts_with("CLIENT_ERROR"));
+    assert_eq!(run(e, "HGET h f"), "$1 v ");
+}
+
+#[test]
+fn flags_and_version_follow_a_key_until_redis_changes_its_value() {
+    let long = "x".repeat(600);
+    for value in ["5", "five", &long] {
+        for (command, key, keeps) in [
+            ("EXPIRE k 9", "k", true),
+            ("RENAME k other", "other", true),
+            ("COPY k other", "other", true),
+            ("APPEND k 1", "k", false),
+            ("SETRANGE k 0 6", "k", false),
+            ("SET k 6", "k", false),
+            ("SET k sixx", "k", false),
+        ] {
+            let e = &mut connect(engine());
+            ask(e, &format!("ms k {} F3 E77|{value}|", value.len()));
+            run(e, command);
+            let reply = ask(e, &format!("mg {key} f c|"));
+            assert_eq!(reply == "HD f3 c77|", keeps, "{command}: {reply}");
+            assert!(keeps || reply.starts_with("HD f0 c"), "{command}: {reply}");
+        }
+    }
+}
+
+#[test]
+fn a_string_of_redis_has_a_version_that_changes_with_it() {
+    let e = &mut connect(engine());
+    run(e, "SET k 1");
+    let cas = ask(e, "mg k c|").replace("HD c", "").replace('|', "");
+    run(e, "INCR k");
+    assert_eq!(ask(e, &format!("cas k 0 0 1 {cas}|x|")), "EXISTS|");
+    run(e, "DECR k");
+    assert_eq!(ask(e, &format!("cas k 0 0 1 {cas}|x|")), "STORED|");
+}
+
+#[test]
+fn a_value_that_is_too_large_is_skipped_in_any_pieces() {
+    let config = Config {
+        memcached_max_item_size: 1024,
+        ..Config::default()
+    };
+    let text = format!(
+        "set k 0 0 1|a|set k 0 0 1400|{}|get k|",
+        "quit|".repeat(200) + &"x".repeat(200)
+    );
+    for piece in [1, 7, 500, text.len()] {
+        let e = &mut connect(engine_with(config.clone()));
+        let pieces = text.as_bytes().chunks(piece);
+        let replies: String = pieces.map(|p| ask(e, str::from_utf8(p).unwrap())).collect();
+        assert_eq!(
+            replies,
+            "STORED|SERVER_ERROR object too large for cache|END|"
+        );
+    }
+}
+
+#[test]
+fn users_log_in_and_have_their_rights() {
+    let mut e = engine();
+    run(&mut e, "ACL SETUSER web on >pw ~web:* +@all -flushdb");
+    run(&mut e, "CONFIG SET requirepass secret");
+    let e = &mut connect(e);
+    assert_eq!(ask(e, "get web:a|"), "CLIENT_ERROR unauthenticated|");
+    assert_eq!(
+        ask(e, "set x 0 0 6|web no|"),
+        "CLIENT_ERROR authentication failure|"
+    );
+    assert_eq!(
+        ask(e, "set x 0 0 6|web pw|set web:a 0 0 1|a|"),
+        "STORED|STORED|"
+    );
+    for denied in [
+        "get web:a b|",
+        "gat 9 web:a b|",
+        "md b|",
+        "flush_all|",
+        "flush_all 9|",
+    ] {
+        let reply = ask(e, denied);
+        assert!(
+            reply.starts_with("CLIENT_ERROR NOPERM"),
+            "{denied}: {reply}"
+        );
+    }
+    assert_eq!(ask(e, "mg web:a t|"), "HD t-1|");
+}
+
+#[test]
+fn writes_wait_for_the_end_of_a_pause() {
+    let e = &mut connect(engine());
+    run(e, "CLIENT PAUSE 500 WRITE");
+    assert_eq!(ask(e, "get k|set k 0 0 1|a|get k|flush_all|get k|"), "END|");
+    assert_eq!(
+        ask_at(e, after_ms(600), ""),
+        "STORED|VALUE k 0 1|a|END|OK|END|"
+    );
+}
+
+#[test]
+fn a_flush_with_a_time_waits_for_it() {
+    let e = &mut connect(engine());
+    assert_eq!(ask(e, "flush_all 2|ms k 1|a|"), "OK|HD|");
+    assert_eq!(ask_at(e, after_ms(1900), "mg k|"), "HD|");
+    assert_eq!(ask_at(e, after_ms(2100), "mg k|ms k 1|a|"), "EN|HD|");
+    assert_eq!(ask_at(e, after_ms(9000), "mg k|"), "HD|");
+}
+
+#[test]
+fn items_expire() {
+    let e = &mut connect(engine());
+    let unix = NOW.unix_ms() / 1000 + 5;
+    ask(e, &format!("ms a 1 T2|a|ms b 1 T{unix}|b|ms c 1 T-1|c|"));
+    assert_eq!(
+        ask_at(e, after_ms(1000), "mg a t|mg b t|mg c t|"),
+        "HD t1|HD t4|EN|"
+    );
+    assert_eq!(ask_at(e, after_ms(2001), "mg a|touch b 0|"), "EN|TOUCHED|");
+    assert_eq!(run_at(e, after_ms(9000), "TTL b"), ":-1 ");
+}
+
+#[test]
+fn a_full_server_does_not_keep_what_was_to_be_replaced() {
+    let e = &mut connect(engine());
+    ask(e, "ms k 1|a|ms other 1|a|");
+    run(e, "CONFIG SET maxmemory 1");
+    let full = "SERVER_ERROR out of memory storing object|";
+    assert_eq!(
+        ask(e, "set k 0 0 1|b|append other 0 0 1|b|"),
+        full.repeat(2)
+    );
+    assert_eq!(ask(e, "get k other|"), "VALUE other 0 1|a|END|");
+}

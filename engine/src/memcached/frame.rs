@@ -1,0 +1,133 @@
+//! Finds the end of a request.
+
+use super::number;
+use super::request::words;
+use crate::resp::Partial;
+
+/// The longest line, and the longest one of a request for many keys, in bytes.
+const LINE_MAX: usize = 2048;
+const KEYS_LINE_MAX: usize = 2 << 20;
+
+/// The longest block before a client has authenticated.
+const UNAUTHENTICATED_BLOCK_MAX: usize = 16 << 10;
+
+/// The first byte of each request of the binary protocol.
+const BINARY_MAGIC: u8 = 0x80;
+
+/// Limits for a client's requests.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// The longest block, in bytes.
+    pub block: usize,
+    /// Whether the client has not authenticated yet.
+    pub unauthenticated: bool,
+}
+
+/// The beginning of a connection's bytes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Frame {
+    /// A request.
+    Whole {
+        /// The length of its line, with the line's end. What follows is its block, with two more bytes.
+        line: u32,
+    },
+    /// The line of a request whose block is too long.
+    Oversized {
+        /// So many bytes follow, and are to be skipped.
+        skip: u32,
+    },
+    /// A line is too long: the connection must be closed.
+    LongLine,
+    /// It is the binary protocol: the connection must be closed.
+    Binary,
+}
+
+/// The frame at the start of `bytes` with its length; `None` if more bytes are needed. Then call again with the same
+/// `partial`.
+pub fn frame(bytes: &[u8], partial: &mut Partial, limits: &Limits) -> Option<(usize, Frame)> {
+    if *bytes.first()? == BINARY_MAGIC {
+        return Some((bytes.len(), Frame::Binary));
+    }
+    let many_keys = [&b"get "[..], b"gets ", b"gat ", b"gats "];
+    let most = match many_keys.iter().any(|name| bytes.starts_with(name)) {
+        true if !limits.unauthenticated => KEYS_LINE_MAX,
+        _ => LINE_MAX,
+    };
+    let (searched, head) = (partial.searched(), &bytes[..bytes.len().min(most)]);
+    *partial = Partial::default();
+    let Some(end) = memchr::memchr(b'\n', head.get(searched..).unwrap_or_default()) else {
+        if head.len() == most {
+            return Some((bytes.len(), Frame::LongLine));
+        }
+        *partial = Partial::waiting(head.len(), 0);
+        return None;
+    };
+    let line = searched + end + 1;
+    let whole = Frame::Whole { line: line as u32 };
+    let Some(block) = block_length(&bytes[..line]) else {
+        return Some((line, whole));
+    };
+    if limits.unauthenticated && block > UNAUTHENTICATED_BLOCK_MAX {
+        return Some((line, Frame::Oversized { skip: 0 }));
+    }
+    if block > limits.block {
+        let skip = block as u32 + 2;
+        return Some((line, Frame::Oversized { skip }));
+    }
+    if bytes.len() < line + block + 2 {
+        *partial = Partial::waiting(line - 1, block + 2);
+        return None;
+    }
+    Some((line + block + 2, whole))
+}
+
+/// The length of the block that a line announces.
+pub(super) fn block_length(line: &[u8]) -> Option<usize> {
+    let mut words = words(line);
+    let before = match words.next()? {
+        b"set" | b"add" | b"replace" | b"append" | b"prepend" | b"cas" => 3,
+        b"ms" => 1,
+        _ => return None,
+    };
+    usize::try_from(number::<i32>(words.nth(before)?)?).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMITS: Limits = Limits {
+        block: 4,
+        unauthenticated: false,
+    };
+
+    /// Offers one more byte at a time.
+    fn first(bytes: &[u8]) -> Option<(usize, Frame)> {
+        let mut partial = Partial::default();
+        (0..=bytes.len()).find_map(|len| frame(&bytes[..len], &mut partial, &LIMITS))
+    }
+
+    #[test]
+    fn a_block_belongs_to_its_line() {
+        let whole = |len, line| Some((len, Frame::Whole { line }));
+        assert_eq!(first(b"get a\nget"), whole(6, 6));
+        assert_eq!(first(b"set k 0 0 2\r\n\r\n\r\nget"), whole(17, 13));
+        assert_eq!(first(b"ms k 0\r\n\r\n"), whole(10, 8));
+        assert_eq!(first(b"set k 0 0 -1\r\n"), whole(14, 14));
+        assert_eq!(first(b"ms k 4\r\nabcd\r"), None);
+        assert_eq!(
+            first(b"ms k 5\r\n"),
+            Some((8, Frame::Oversized { skip: 7 }))
+        );
+    }
+
+    #[test]
+    fn only_lines_with_many_keys_may_be_long() {
+        let line = |name: &[u8]| [name, &b" key".repeat(1000), b"\r\n"].concat();
+        assert_eq!(first(&line(b"mg")), Some((LINE_MAX, Frame::LongLine)));
+        assert_eq!(
+            first(&line(b"get")),
+            Some((4005, Frame::Whole { line: 4005 }))
+        );
+    }
+}
