@@ -16,7 +16,7 @@ use libmimalloc_sys::{
 use std::alloc::{GlobalAlloc, Layout};
 use std::ptr;
 
-/// `MI_MAX_ALIGN_SIZE` from `.cargo/config.toml`: all block sizes are multiples of it.
+/// `MI_MAX_ALIGN_SIZE` from `build.rs`: all block sizes are multiples of it.
 const MIN_ALIGNMENT: usize = 8;
 
 /// The alignment of Lua's allocations.

@@ -1,88 +1,18 @@
-//! The command line and the configuration files.
+//! The configuration, from files and from the command line.
 
 use crate::log::{Logger, words};
 use crate::sys;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::{CommandLine, FileError, Loader, Step, check_encoding, lines};
 use reprise_engine::sentinel;
-use std::ffi::{CStr, CString, OsStr, OsString};
+use std::ffi::{CStr, CString, OsStr};
 use std::fs;
 use std::io::{self, Read};
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-/// The task that the command line asks for.
-pub enum Task {
-    /// Check an append-only file with these arguments.
-    CheckAof(Vec<String>),
-    /// Check a snapshot with these arguments.
-    CheckRdb(Vec<String>),
-    /// Check the settings of the operating system.
-    CheckSystem,
-    /// Print the usage.
-    Help,
-    /// A part of Redis that Reprise lacks, or a missing argument: print this message.
-    Missing(&'static str),
-    /// Run the server.
-    Serve {
-        /// The files and options.
-        line: CommandLine,
-        /// In Sentinel mode.
-        sentinel: bool,
-    },
-    /// Test this many megabytes of memory.
-    TestMemory(usize),
-    /// Print the version.
-    Version,
-}
-
-const NO_CLIENT: &str =
-    "There is no command-line client in Reprise yet: redis-cli and redis-benchmark work with it.";
-const NO_MEGABYTES: &str = "\
-Please specify the amount of memory to test in megabytes.
-Example: reprise-server --test-memory 4096
-";
 /// The port of a sentinel that does not set one.
 const SENTINEL_PORT: u16 = 26379;
-
-/// Parses the arguments. `program` is the name by which the program was called: a link may have the name of one of
-/// Redis's tools.
-pub fn parse(program: &str, args: Vec<OsString>) -> Task {
-    let name = Path::new(program).file_name().unwrap_or_default();
-    let name = name.to_string_lossy();
-    let is_tool = |tool: &str| name.ends_with(tool);
-    let words = || args.iter().map(|arg| arg.to_string_lossy().into_owned());
-    if is_tool("-check-aof") {
-        return Task::CheckAof(words().collect());
-    }
-    if is_tool("-check-rdb") {
-        return Task::CheckRdb(words().collect());
-    }
-    if is_tool("-cli") || is_tool("-benchmark") {
-        return Task::Missing(NO_CLIENT);
-    }
-    let sentinel = is_tool("-sentinel") || args.iter().any(|arg| arg == "--sentinel");
-    let args: Vec<Vec<u8>> = args.into_iter().map(OsString::into_vec).collect();
-    match args.first().map(Vec::as_slice) {
-        Some(b"-v" | b"--version") => Task::Version,
-        Some(b"-h" | b"--help") => Task::Help,
-        Some(b"--check-system") => Task::CheckSystem,
-        Some(b"--test-memory") => {
-            let megabytes = args
-                .get(1)
-                .and_then(|text| str::from_utf8(text).ok()?.parse().ok());
-            match megabytes {
-                Some(megabytes) if megabytes > 0 && args.len() == 2 => Task::TestMemory(megabytes),
-                _ => Task::Missing(NO_MEGABYTES),
-            }
-        }
-        _ => {
-            let args: Vec<&[u8]> = args.iter().map(Vec::as_slice).collect();
-            let line = CommandLine::parse(&args);
-            Task::Serve { line, sentinel }
-        }
-    }
-}
 
 /// Why the configuration could not be loaded. At the start, both end the process with code 1.
 #[derive(Debug)]
@@ -403,59 +333,11 @@ mod tests {
     }
 
     fn line(args: &[&str]) -> CommandLine {
-        match parse("reprise-server", args.iter().map(OsString::from).collect()) {
-            Task::Serve { line, .. } => line,
-            _ => panic!("not a wish to serve"),
-        }
+        CommandLine::parse(&args.iter().map(|arg| arg.as_bytes()).collect::<Vec<_>>())
     }
 
     fn load(line: CommandLine) -> Result<Config, LoadError> {
         Sources::new(line, false, &quiet())?.load()
-    }
-
-    #[test]
-    fn command_lines_are_parsed() {
-        let parse = |program: &str, args: &[&str]| {
-            parse(program, args.iter().map(OsString::from).collect())
-        };
-        assert!(matches!(parse("x", &["-v"]), Task::Version));
-        assert!(matches!(parse("x", &["--help"]), Task::Help));
-        assert!(matches!(parse("x", &["--check-system"]), Task::CheckSystem));
-        assert!(matches!(
-            parse("x", &["--test-memory", "7"]),
-            Task::TestMemory(7)
-        ));
-        for wrong in [
-            &["--test-memory"][..],
-            &["--test-memory", "0"],
-            &["--test-memory", "x"],
-        ] {
-            assert!(matches!(parse("x", wrong), Task::Missing(NO_MEGABYTES)));
-        }
-        assert!(matches!(
-            parse("x", &["a.conf", "--sentinel"]),
-            Task::Serve { sentinel: true, .. }
-        ));
-        for (program, tool) in [
-            ("/usr/bin/redis-check-aof", 'a'),
-            ("valkey-check-rdb", 'r'),
-            ("/opt/redis-sentinel", 's'),
-            ("redis-cli", 'c'),
-            ("/opt/redis-sentinel/redis-server", '-'),
-        ] {
-            let found = match parse(program, &["a file"]) {
-                Task::CheckAof(args) if args == ["a file"] => 'a',
-                Task::CheckRdb(args) if args == ["a file"] => 'r',
-                Task::Serve { sentinel: true, .. } => 's',
-                Task::Missing(_) => 'c',
-                _ => '-',
-            };
-            assert_eq!(found, tool, "{program}");
-        }
-        assert_eq!(
-            line(&["a.conf", "--port", "1"]).file.as_deref(),
-            Some("a.conf")
-        );
     }
 
     #[test]

@@ -41,6 +41,11 @@ impl Open {
         }
     }
 
+    /// Whether it has a port.
+    pub fn is_tcp(&self) -> bool {
+        matches!(self, Open::Tcp(_))
+    }
+
     /// Whether other machines can reach it.
     fn is_reachable(&self) -> bool {
         match self {
@@ -83,13 +88,19 @@ pub struct Failed(pub String);
 /// Opens all listeners that the configuration asks for.
 pub fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
     let mut open = Vec::new();
-    for kind in [Listener::Tcp, Listener::Tls] {
+    for kind in [Listener::Tcp, Listener::Tls, Listener::Memcached] {
         open.extend(open_clients(config, kind, log)?);
     }
     if !config.unixsocket.is_empty() {
-        open.push((Listener::Unix, unix(config)?));
+        open.push((Listener::Unix, unix(&config.unixsocket, config)?));
     }
-    if open.is_empty() {
+    if !config.memcached_unixsocket.is_empty() {
+        open.push((
+            Listener::Memcached,
+            unix(&config.memcached_unixsocket, config)?,
+        ));
+    }
+    if open.is_empty() && config.memcached_udp_port == 0 {
         return Err(Failed("Configured to not listen anywhere, exiting.".into()));
     }
     if config.cluster_enabled {
@@ -98,8 +109,7 @@ pub fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, 
     Ok(open)
 }
 
-/// Opens the clients' listeners, either those for plain text or those for TLS. Also used when a port or `bind` changes
-/// at run time.
+/// Opens the clients' TCP listeners of one kind. Also used when a port or `bind` changes at run time.
 pub fn open_clients(
     config: &Config,
     kind: Listener,
@@ -107,6 +117,7 @@ pub fn open_clients(
 ) -> Result<Vec<(Listener, Open)>, Failed> {
     let port = match kind {
         Listener::Tls => config.tls_port,
+        Listener::Memcached => memcached_port(config)?,
         _ => config.port,
     };
     if port == 0 {
@@ -114,6 +125,18 @@ pub fn open_clients(
     } else {
         tcp(config, port, kind, log)
     }
+}
+
+/// `memcached-port`, if that protocol can be spoken at all.
+fn memcached_port(config: &Config) -> Result<u16, Failed> {
+    let ports = (config.memcached_port, config.memcached_udp_port);
+    let is_wanted = ports != (0, 0) || !config.memcached_unixsocket.is_empty();
+    if is_wanted && (config.cluster_enabled || config.sentinel_mode) {
+        return Err(Failed(
+            "Neither a cluster node nor a sentinel speaks memcached's protocol.".into(),
+        ));
+    }
+    Ok(config.memcached_port)
 }
 
 /// Opens the listeners of the cluster bus. The bus has no passwords: only TLS protects it.
@@ -182,6 +205,7 @@ fn tcp(
                     let name = match kind {
                         Listener::Bus => "cluster",
                         Listener::Tls => "TLS",
+                        Listener::Memcached => "memcached",
                         _ => "TCP",
                     };
                     return Err(Failed(format!(
@@ -246,6 +270,19 @@ pub fn socket(host: &str, port: u16, config: &Config) -> io::Result<Socket> {
         }
     }
     Err(unavailable)
+}
+
+/// A UDP socket for each address of a host.
+pub fn datagram_sockets(host: &str, port: u16) -> io::Result<Vec<std::net::UdpSocket>> {
+    let bind = |address: SocketAddr| {
+        let socket = Socket::new(Domain::for_address(address), Type::DGRAM, None)?;
+        if address.is_ipv6() {
+            socket.set_only_v6(true)?;
+        }
+        socket.bind(&address.into())?;
+        Ok(socket.into())
+    };
+    addresses(host, port)?.into_iter().map(bind).collect()
 }
 
 /// Whether the machine lacks the address or its family.
@@ -316,7 +353,7 @@ fn in_order(found: impl Iterator<Item = SocketAddr>) -> Vec<SocketAddr> {
     addresses
 }
 
-fn unix(config: &Config) -> Result<Open, Failed> {
+fn unix(path: &str, config: &Config) -> Result<Open, Failed> {
     let failed = |error: io::Error| {
         Failed(format!(
             "Failed opening Unix socket: bind: {}",
@@ -324,10 +361,10 @@ fn unix(config: &Config) -> Result<Open, Failed> {
         ))
     };
     // The socket file of a process that could not remove it. If there is none, nothing is wrong.
-    let _ = fs::remove_file(&config.unixsocket);
+    let _ = fs::remove_file(path);
     let socket = Socket::new(Domain::UNIX, Type::STREAM, None).map_err(failed)?;
     socket
-        .bind(&socket2::SockAddr::unix(&config.unixsocket).map_err(failed)?)
+        .bind(&socket2::SockAddr::unix(path).map_err(failed)?)
         .map_err(failed)?;
     if !config.unixsocketgroup.is_empty() {
         let group = sys::group_id(&config.unixsocketgroup).ok_or_else(|| {
@@ -336,7 +373,7 @@ fn unix(config: &Config) -> Result<Open, Failed> {
                 config.unixsocketgroup
             ))
         })?;
-        std::os::unix::fs::chown(&config.unixsocket, None, Some(group)).map_err(|error| {
+        std::os::unix::fs::chown(path, None, Some(group)).map_err(|error| {
             Failed(format!(
                 "Failed opening Unix socket: chown: {}",
                 words(&error)
@@ -345,7 +382,7 @@ fn unix(config: &Config) -> Result<Open, Failed> {
     }
     if config.unixsocketperm != 0 {
         let mode = fs::Permissions::from_mode(config.unixsocketperm);
-        fs::set_permissions(&config.unixsocket, mode).map_err(failed)?;
+        fs::set_permissions(path, mode).map_err(failed)?;
     }
     socket
         .listen(i32::try_from(config.tcp_backlog).unwrap_or(i32::MAX))

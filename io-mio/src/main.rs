@@ -2,7 +2,7 @@
 //!
 //! One thread polls and executes ([`poll`]), others may read and write for it ([`threads`]), one executes disk requests
 //! ([`disk`]), one resolves host names ([`connect`]). All decisions are made in the engine. The start follows Redis's,
-//! with the same log lines.
+//! with the same log lines. Under other names the same program is each of the tools ([`task`]).
 
 mod allocator;
 mod args;
@@ -15,11 +15,14 @@ mod crash;
 #[cfg(test)]
 mod directives;
 mod disk;
+mod gateways;
 mod limits;
 mod listen;
 mod log;
 mod mailbox;
+mod manual;
 mod mapped;
+mod memcached;
 mod memtest;
 mod metrics;
 mod oom;
@@ -32,22 +35,25 @@ mod signals;
 mod sockets;
 mod supervise;
 mod sys;
+mod task;
 mod threads;
 mod title;
 mod tls;
 
-use args::{LoadError, Sources, Task};
+use args::{LoadError, Sources};
 use log::{Logger, words};
 use pages::Pages;
 use poll::Environment;
 use reprise_engine::LogLevel;
 use reprise_engine::config::file::CommandLine;
 use reprise_engine::config::{Config, Supervised};
+use std::ffi::OsString;
 use std::fs;
 use std::io::{IsTerminal, Read};
 use std::process::ExitCode;
 use std::sync::Arc;
 use supervise::Supervisor;
+use task::{Task, Tool};
 use title::Title;
 
 #[global_allocator]
@@ -59,18 +65,35 @@ fn main() -> ExitCode {
     let mut args = std::env::args_os();
     let program = args.next().unwrap_or_default();
     let program = program.to_string_lossy().into_owned();
+    let mut args: Vec<OsString> = args.collect();
+    let Some(tool) = task::tool(&program, &mut args) else {
+        return manual::run(args);
+    };
     let (stdin, stdout) = (std::io::stdin(), std::io::stdout());
-    match args::parse(&program, args.collect()) {
-        Task::CheckAof(args) => {
-            return reprise_cli::aof::run(&args, &mut stdin.lock(), &mut stdout.lock());
-        }
-        Task::CheckRdb(args) => return reprise_cli::rdb::run(&args, &mut stdout.lock()),
+    let words: Vec<String> = args
+        .iter()
+        .map(|arg| arg.to_string_lossy().into())
+        .collect();
+    match tool {
+        Tool::Benchmark => reprise_client::benchmark::run(args),
+        Tool::CheckAof => reprise_cli::aof::run(&words, &mut stdin.lock(), &mut stdout.lock()),
+        Tool::CheckRdb => reprise_cli::rdb::run(&words, &mut stdout.lock()),
+        Tool::Cli => reprise_client::cli::run(args),
+        Tool::Memcached => perform(program, Task::of_memcached(args)),
+        Tool::Sentinel => perform(program, Task::parse(args, true)),
+        Tool::Server => perform(program, Task::parse(args, false)),
+    }
+}
+
+fn perform(program: String, task: Task) -> ExitCode {
+    let stdout = std::io::stdout();
+    match task {
         Task::CheckSystem => return exit_code(check_system::run(&mut stdout.lock())),
         Task::TestMemory(megabytes) => {
             return exit_code(memtest::run(megabytes, &mut stdout.lock()));
         }
         Task::Help => print!("{}", args::USAGE),
-        Task::Missing(what) => {
+        Task::Invalid(what) => {
             eprintln!("{what}");
             return ExitCode::FAILURE;
         }
@@ -166,7 +189,6 @@ fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Re
     limits::check_backlog(config.tcp_backlog, log);
     log.notice("Server initialized");
 
-    let unixsocket = config.unixsocket.clone();
     let seed = seed().map_err(|error| format!("Can't read /dev/urandom: {}", words(&error)))?;
     let server = poll::Server::new(
         config.clone(),
@@ -191,8 +213,10 @@ fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Re
         log.notice("Removing the pid file.");
         let _ = fs::remove_file(pidfile);
     }
-    if !unixsocket.is_empty() {
-        let _ = fs::remove_file(unixsocket);
+    for socket in [&config.unixsocket, &config.memcached_unixsocket] {
+        if !socket.is_empty() {
+            let _ = fs::remove_file(socket);
+        }
     }
     Ok(code)
 }

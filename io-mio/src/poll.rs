@@ -18,6 +18,7 @@ use crate::connect::{self, Resolver};
 use crate::conns::{Conn, ConnectionIds, Stream};
 use crate::crash;
 use crate::disk::DiskThread;
+use crate::gateways::Gateways;
 use crate::listen::Open;
 use crate::log::{Logger, words};
 use crate::metrics::Endpoint;
@@ -99,6 +100,7 @@ pub struct Server {
     signals: Signals,
     programs: Programs,
     metrics: Endpoint,
+    gateways: Gateways,
     environment: Environment,
     arena: Arena,
     /// Reads and writes of this thread, for INFO.
@@ -153,7 +155,8 @@ impl Server {
             handshakes: 0,
             disk: DiskThread::start(Arc::clone(&waker), bio.clone())?,
             resolver: Resolver::start(Arc::clone(&waker), bio)?,
-            metrics: Endpoint::new(waker),
+            metrics: Endpoint::new(Arc::clone(&waker)),
+            gateways: Gateways::new(waker),
             environment,
             signals,
             programs: Programs::default(),
@@ -178,7 +181,10 @@ impl Server {
     /// Serves until the engine exits; returns the exit code. An error becomes the last line of the log.
     pub fn run(mut self) -> Result<i32, String> {
         crash::set_engine(&self.engine);
-        let served = self.listen_for_metrics().and_then(|()| self.serve());
+        let served = self
+            .listen_for_metrics()
+            .and_then(|()| self.gateways.open(self.engine.config()))
+            .and_then(|()| self.serve());
         crash::clear_engine();
         served
     }

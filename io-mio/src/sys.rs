@@ -283,3 +283,21 @@ pub fn group_id(name: &str) -> Option<u32> {
         (!found.is_null()).then(|| group.assume_init().gr_gid)
     }
 }
+
+/// Continues as a user, with only that user's own group, if this is root. No other thread may run.
+pub fn become_user(name: &str) -> io::Result<()> {
+    if !rustix::process::geteuid().is_root() {
+        return Ok(());
+    }
+    let name = CString::new(name)?;
+    // SAFETY: the name is a C string. The result is null, or valid until the next call, and there is no other thread.
+    let user = unsafe { libc::getpwnam(name.as_ptr()).as_ref() };
+    let user = user.ok_or_else(|| io::Error::other("there is no such user"))?;
+    // SAFETY: the list of groups is empty, and the other calls take numbers.
+    let is_done = unsafe {
+        libc::setgroups(0, std::ptr::null()) == 0
+            && libc::setgid(user.pw_gid) == 0
+            && libc::setuid(user.pw_uid) == 0
+    };
+    is_done.then_some(()).ok_or_else(io::Error::last_os_error)
+}

@@ -377,7 +377,7 @@ pub fn subject_path() -> &'static Path {
     static PATH: OnceLock<PathBuf> = OnceLock::new();
     PATH.get_or_init(|| match env::var_os("REPRISE_SERVER") {
         Some(path) => PathBuf::from(path),
-        None => build("reprise-io-mio", "reprise-server"),
+        None => build("reprise", "reprise-server"),
     })
 }
 

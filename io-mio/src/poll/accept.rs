@@ -42,6 +42,9 @@ impl Server {
     pub(super) fn accept(&mut self, now: Now) {
         self.sockets.limits = self.handshake_limits();
         self.threads.set_limits(self.sockets.limits);
+        while let Some((kind, accepted)) = self.gateways.accept() {
+            self.add_connection(kind, accepted, now);
+        }
         let config = self.engine.config();
         let keepalive_s = config.tcp_keepalive;
         let mut left = config.max_new_connections_per_cycle;

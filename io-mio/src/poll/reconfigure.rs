@@ -25,11 +25,12 @@ impl Server {
         }
         for &name in names {
             match name {
-                "port" | "tls-port" | "bind" => {
+                "port" | "tls-port" | "memcached-port" | "bind" => {
                     let kinds: &[Listener] = match name {
                         "port" => &[Listener::Tcp],
                         "tls-port" => &[Listener::Tls],
-                        _ => &[Listener::Tcp, Listener::Tls],
+                        "memcached-port" => &[Listener::Memcached],
+                        _ => &[Listener::Tcp, Listener::Tls, Listener::Memcached],
                     };
                     if let Err(failed) = self.listen_anew(kinds) {
                         self.log.warning(&failed);
@@ -40,8 +41,12 @@ impl Server {
                         return refusal(name, reason.into());
                     }
                 }
-                "metrics-port" | "metrics-bind" => {
-                    if let Err(failed) = self.listen_for_metrics() {
+                "metrics-port" | "metrics-bind" | "http-port" | "http-bind" | "http-hosts" => {
+                    let listening = match name.starts_with("http") {
+                        true => self.gateways.serve_page(self.engine.config()),
+                        false => self.listen_for_metrics(),
+                    };
+                    if let Err(failed) = listening {
                         self.log.warning(&failed);
                         let reason = "Unable to listen on this port. Check server logs.";
                         return refusal(name, reason.into());
@@ -114,7 +119,7 @@ impl Server {
     /// error.
     fn listen_anew(&mut self, kinds: &[Listener]) -> Result<(), String> {
         for slot in &mut self.listeners {
-            if let Some(old) = slot.take_if(|l| kinds.contains(&l.kind)) {
+            if let Some(old) = slot.take_if(|l| kinds.contains(&l.kind) && l.open.is_tcp()) {
                 let open = Arc::downgrade(&old.open);
                 drop(old);
                 // An I/O thread may be accepting connections on it: the port is free after that, within microseconds.
