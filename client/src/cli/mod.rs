@@ -19,11 +19,13 @@ mod session;
 mod single;
 mod words;
 
+use crate::connection::Connection;
 use arguments::{Invocation, Request};
 use clap::CommandFactory;
-use failure::Result;
+use failure::{Failure, Result};
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
+use std::path::Path;
 use std::process::ExitCode;
 
 /// The options, for help, manual pages and completions.
@@ -37,6 +39,13 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
         failure.report();
         failure.exit_code()
     })
+}
+
+/// Saves a server's snapshot as `--rdb` does, for the cluster manager; false after it has printed an error.
+pub(crate) fn save_snapshot(connection: Connection, path: &Path) -> bool {
+    modes::rdb::save(connection, path)
+        .inspect_err(Failure::report)
+        .is_ok()
 }
 
 fn try_run(args: Vec<OsString>) -> Result<ExitCode> {

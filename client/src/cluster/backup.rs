@@ -2,17 +2,17 @@
 
 use super::arguments::Invocation;
 use super::check::{self, Detail};
-use super::console::{self, commas, say};
+use super::console::{commas, say};
 use super::failure::{Failure, Outcome};
 use super::members::Cluster;
 use super::node::Node;
 use super::slots;
-use super::snapshot::{self, Length};
 use reprise_tls::words;
 use serde_json::json;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs::{self, File};
-use std::io::{self, BufReader, Write};
+use std::io::{self, Write};
 use std::path::Path;
 
 pub fn run(invocation: &Invocation<'_>) -> Outcome {
@@ -38,8 +38,7 @@ fn save_all(cluster: &Cluster, problems: usize, directory: &Path) -> Outcome {
         say!(Step, ">>> Node {node} -> Saving RDB...");
         let (endpoint, id) = (&node.link.endpoint, node.id());
         let name = format!("redis-node-{}-{}-{id}.rdb", endpoint.host, endpoint.port);
-        let path = directory.join(name);
-        replace_file(&path, |file| save_snapshot(node, file, &path))?;
+        save_snapshot(node, &directory.join(name))?;
     }
     let path = directory.join("nodes.json");
     say!(Step, "Saving cluster configuration to: {}", path.display());
@@ -51,20 +50,14 @@ fn save_all(cluster: &Cluster, problems: usize, directory: &Path) -> Outcome {
     replace_file(&path, |file| write!(file, "[\n{}\n]", nodes.join(",\n")))
 }
 
-fn save_snapshot(node: &Node, file: &mut File, path: &Path) -> io::Result<()> {
-    let mut connection = node.link.connect().map_err(io::Error::other)?;
-    snapshot::request(&mut connection).map_err(io::Error::other)?;
-    let mut input = BufReader::with_capacity(64 << 10, connection);
-    let length = snapshot::read_length(&mut input)?;
-    let amount = match length {
-        Length::Bytes(bytes) => format!("{bytes} bytes"),
-        Length::UpTo(_) => "bytes of bulk transfer until EOF marker".into(),
-    };
-    let path = path.display();
-    console::note(format!("SYNC sent to master, writing {amount} to '{path}'"));
-    snapshot::copy(&mut input, &length, file)?;
-    console::note("Transfer finished with success.");
-    Ok(())
+fn save_snapshot(node: &Node, path: &Path) -> Outcome {
+    let failure = |why: &dyn Display| Failure::Stderr(format!("No snapshot of {node}: {why}"));
+    let mut connection = node.link.connect().map_err(|error| failure(&error))?;
+    // Without it the server buffers commands that nobody will read. The form with a mark at the end is not offered,
+    // because servers delay that for further replicas.
+    let _ = connection.query(&["REPLCONF", "rdb-only", "1"]);
+    let is_saved = crate::cli::save_snapshot(connection, path);
+    is_saved.then_some(()).ok_or_else(|| failure(&"see above"))
 }
 
 /// Writes under another name first, so that a failure leaves the file of an earlier backup as it was.

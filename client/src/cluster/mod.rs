@@ -23,7 +23,6 @@ mod plan;
 mod rebalance;
 mod reshard;
 mod slots;
-mod snapshot;
 mod view;
 mod wait;
 

@@ -4,7 +4,7 @@ mod intrinsic;
 mod latency;
 mod lru;
 mod pipe;
-mod rdb;
+pub mod rdb;
 pub mod replica;
 mod sampler;
 mod snapshot;

@@ -31,6 +31,11 @@ pub fn run(target: &Target, path: &Path, content: Content) -> Result {
     {
         return Err("Failed requesting functions only RDB from server, aborting".into());
     }
+    save(connection, path)
+}
+
+/// Asks for the snapshot on a connection that is prepared for it.
+pub fn save(connection: Connection, path: &Path) -> Result {
     let summary = if path == Path::new("-") {
         download(connection, path, |bytes| output::print(bytes))?
     } else {

@@ -15,10 +15,14 @@ use crate::cli::quoting::printable;
 use crate::cli::words;
 use crate::connection::{Connection, Error};
 use std::io::{ErrorKind, Read};
+use std::time::{Duration, Instant};
 
 const MARK_BYTES: usize = 40;
 const MAX_LINE_BYTES: usize = 4_096;
 const READ_BYTES: usize = 64 << 10;
+
+/// The default of `repl-timeout`. A server that works sends something each second.
+const SILENCE: Duration = Duration::from_secs(60);
 
 /// How the end of a snapshot is known.
 pub enum Extent {
@@ -117,13 +121,15 @@ impl<'a> Transfer<'a> {
 
     /// Reads at least one byte.
     fn read(&mut self, buffer: &mut [u8]) -> Result<usize> {
+        let since = Instant::now();
         loop {
             self.interrupt.check()?;
             let error = match self.connection.read(buffer) {
                 Ok(0) => Error::Closed,
                 Ok(length) => return Ok(length),
                 Err(error)
-                    if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
+                    if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted)
+                        && since.elapsed() < SILENCE =>
                 {
                     continue;
                 }
