@@ -8,7 +8,7 @@ const FILES = ["units", "frame", "now", "keys", "values", "prompt", "topology"];
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
-  options: { bridge: { type: "string" }, only: { type: "string" }, screenshots: { type: "string" } },
+  options: { only: { type: "string" }, screenshots: { type: "string" } },
 });
 if (positionals.length !== 1) {
   console.error("usage: browser-test SERVER [--screenshots DIR] [--only TEXT]");
@@ -32,7 +32,7 @@ process.exit(failed > 0 || tests.length === 0 ? 1 : 0);
 
 async function run(name, test) {
   const start = performance.now();
-  const servers = new Servers(positionals[0], options);
+  const servers = new Servers(positionals[0]);
   const tab = new Tab(page, options.screenshots);
   try {
     await test({ servers, tab });

@@ -15,17 +15,15 @@ process.on("exit", () => running.forEach((child) => child.kill("SIGKILL")));
 
 export class Servers {
   #program;
-  #options;
   #all = [];
 
-  constructor(program, options) {
+  constructor(program) {
     this.#program = path.resolve(program);
-    this.#options = options;
   }
 
   /** `lines` go into its configuration file. */
   async start(lines = [], { sentinel = false, password } = {}) {
-    const server = new Server(this.#program, this.#options, await freePort(), await freePort(), password);
+    const server = new Server(this.#program, await freePort(), await freePort(), password);
     this.#all.push(server);
     const own = sentinel ? [] : ['save ""'];
     writeFileSync(server.file, [`port ${server.port}`, "bind 127.0.0.1", ...own, ...lines, ""].join("\n"));
@@ -47,14 +45,14 @@ class Server {
   file = path.join(this.folder, "server.conf");
   children = [];
 
-  constructor(program, options, port, httpPort, password) {
-    Object.assign(this, { program, options, port, httpPort, password });
+  constructor(program, port, httpPort, password) {
+    Object.assign(this, { program, port, httpPort, password });
     this.address = `127.0.0.1:${port}`;
     this.url = `http://127.0.0.1:${httpPort}/`;
   }
 
   async start() {
-    const child = this.spawn(this.program, [this.file, ...this.flags, ...pageArguments(this)]);
+    const child = this.spawn(this.program, [this.file, ...this.flags, "--http-port", this.httpPort]);
     let log = "";
     for (const stream of [child.stdout, child.stderr]) stream.on("data", (text) => (log += text));
     await until(() => /Ready to accept|Sentinel ID/.test(log) || child.exitCode !== null);
@@ -84,13 +82,6 @@ class Server {
     const login = this.password ? [["AUTH", this.password]] : [];
     return (await call(this.port, [...login, ...commands])).slice(login.length);
   }
-}
-
-/** The arguments with which a server serves the page. */
-function pageArguments(server) {
-  if (!server.options.bridge) return ["--http-port", server.httpPort];
-  server.spawn(path.resolve(server.options.bridge), [server.httpPort, server.port]);
-  return [];
 }
 
 export async function freePort() {
