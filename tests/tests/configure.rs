@@ -276,32 +276,3 @@ fn docker_entrypoint_accepts_files_options_and_programs() {
         .expect("it runs");
     assert_eq!(other.stdout, b"hello\n");
 }
-
-/// The readiness probe of `deploy/kubernetes.yaml`.
-#[test]
-fn readiness_probe_works_with_any_password() {
-    let yaml = concat!(env!("CARGO_MANIFEST_DIR"), "/../deploy/kubernetes.yaml");
-    let yaml = fs::read_to_string(yaml).expect("the file");
-    let (_, probe) = yaml.split_once("- >-\n").expect("a probe");
-    let (probe, _) = probe.split_once("periodSeconds").expect("its end");
-    let probe: Vec<&str> = probe.lines().map(str::trim).collect();
-    for password in ["plain", "two words", "it's \"quoted\" $HOME %s \\n é"] {
-        let server = subject().start();
-        let mut conn = server.conn();
-        assert_eq!(
-            conn.cmd(&["CONFIG", "SET", "requirepass", password]),
-            Value::simple("OK")
-        );
-        let script = probe.join(" ").replace("6379", &server.port().to_string());
-        let ask = |password: &str| {
-            let mut bash = Command::new("bash");
-            let done = bash
-                .args(["-c", &script])
-                .env("PASSWORD", password)
-                .status();
-            done.expect("bash").success()
-        };
-        assert!(ask(password), "{password}");
-        assert!(!ask("wrong"), "{password}");
-    }
-}

@@ -1,0 +1,15 @@
+/** The path of the program. */
+export const program: string;
+
+export interface Server {
+  url: string;
+  port: number;
+  /** Stops the server, and deletes its directory. */
+  close(): Promise<void>;
+}
+
+/**
+ * Runs a server on a free port of 127.0.0.1 and in a temporary directory: `server({ maxmemory: "64mb" })`.
+ * Rejects with the server's log if it does not start.
+ */
+export function server(directives?: Record<string, string | number | boolean>): Promise<Server>;

@@ -1,0 +1,72 @@
+// A Redis-compatible server for tests and scripts. index.d.ts describes the interface.
+
+const { spawn } = require("node:child_process");
+const { once } = require("node:events");
+const fs = require("node:fs");
+const net = require("node:net");
+const os = require("node:os");
+const path = require("node:path");
+
+const program = path.join(__dirname, "reprise");
+const ATTEMPTS = 5;
+
+async function server(directives = {}) {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await start({ bind: "127.0.0.1", port: await freePort(), save: "", ...directives });
+    } catch (error) {
+      // Another process may have taken the port.
+      if (attempt === ATTEMPTS || !error.message.includes("Address already in use")) throw error;
+    }
+  }
+}
+
+async function start(directives) {
+  // The log says when it is ready.
+  const chosen = { ...directives, logfile: "", loglevel: "notice", daemonize: "no" };
+  const text = (value) => (typeof value === "boolean" ? (value ? "yes" : "no") : String(value));
+  const args = Object.entries(chosen).flatMap(([name, value]) => [`--${name}`, text(value)]);
+  const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "reprise-"));
+  const child = spawn(program, ["server", ...args], { cwd, stdio: ["ignore", "pipe", "pipe"] });
+  const abandon = () => {
+    child.kill("SIGKILL");
+    fs.rmSync(cwd, { recursive: true, force: true, maxRetries: 3 });
+  };
+  process.on("exit", abandon);
+  const ended = once(child, "close").finally(() => {
+    process.off("exit", abandon);
+    abandon();
+  });
+  await ready(child, ended);
+  const login = chosen.requirepass ? `:${encodeURIComponent(chosen.requirepass)}@` : "";
+  const close = async () => {
+    child.kill();
+    await ended;
+  };
+  return { url: `redis://${login}127.0.0.1:${chosen.port}`, port: Number(chosen.port), close };
+}
+
+function ready(child, ended) {
+  return new Promise((resolve, reject) => {
+    let log = "";
+    const streams = [child.stdout, child.stderr];
+    const read = (bytes) => {
+      log += bytes;
+      if (!log.includes("Ready to accept connections")) return;
+      for (const stream of streams) stream.off("data", read).resume();
+      resolve();
+    };
+    for (const stream of streams) stream.on("data", read);
+    ended.then(() => reject(new Error(`the server did not start:\n${log}`)), reject);
+  });
+}
+
+async function freePort() {
+  const probe = net.createServer().listen(0, "127.0.0.1");
+  await once(probe, "listening");
+  const { port } = probe.address();
+  await once(probe.close(), "close");
+  return port;
+}
+
+module.exports = { program, server };
