@@ -179,10 +179,10 @@ impl Options {
         }
         lines.add_some("daemonize", self.daemon.then_some("yes"));
         lines.add_some("pidfile", self.pidfile.as_ref());
-        let level = ["notice", "verbose", "debug"]
+        let mut level = ["notice", "verbose", "debug"]
             .into_iter()
             .take(self.verbose.into());
-        lines.add_some("loglevel", level.last());
+        lines.add_some("loglevel", level.next_back());
         Ok(lines)
     }
 

@@ -4,6 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::{START, World};
+use crate::Listener;
 use crate::command::effects::encode;
 use crate::resp::split_words;
 

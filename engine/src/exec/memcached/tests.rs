@@ -48,14 +48,14 @@ fn ask(engine: &mut Engine, text: &str) -> String {
 fn both_protocols_share_their_keys() {
     let e = &mut connect(engine());
     assert_eq!(ask(e, "set a 7 100 2|41|"), "STORED|");
-    assert_eq!(run(e, "GET a"), "$2 41 ");
-    assert_eq!(run(e, "TTL a"), ":100 ");
+    assert_eq!(run(e, "GET a"), "$2 41");
+    assert_eq!(run(e, "TTL a"), ":100");
     run(e, "SET b text");
     run(e, "HSET h f v");
     assert_eq!(ask(e, "get a h b|"), "VALUE a 7 2|41|VALUE b 0 4|text|END|");
     assert_eq!(ask(e, "add h 0 0 1|x|mg h N9|"), "NOT_STORED|EN|");
     assert!(ask(e, "append h 0 0 1|x|").starts_with("CLIENT_ERROR"));
-    assert_eq!(run(e, "HGET h f"), "$1 v ");
+    assert_eq!(run(e, "HGET h f"), "$1 v");
 }
 
 #[test]
@@ -174,7 +174,7 @@ fn items_expire() {
         "HD t1|HD t4|EN|"
     );
     assert_eq!(ask_at(e, after_ms(2001), "mg a|touch b 0|"), "EN|TOUCHED|");
-    assert_eq!(run_at(e, after_ms(9000), "TTL b"), ":-1 ");
+    assert_eq!(run_at(e, after_ms(9000), "TTL b"), ":-1");
 }
 
 #[test]
