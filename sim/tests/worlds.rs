@@ -267,3 +267,10 @@ fn a_source_does_not_win_back_a_slot_that_has_moved_on() {
     let report = fleet::run(Kind::Resharding, 44_009_634..44_009_635, |_| {});
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
 }
+
+/// It is frozen while it takes some slots and offers others, and its replica is elected without knowing of either.
+#[test]
+fn a_primary_that_offers_slots_notices_its_replacement() {
+    let report = fleet::run(Kind::Resharding, 45_006_763..45_006_764, |_| {});
+    assert!(report.failures.is_empty(), "{}", report.describe_failures());
+}

@@ -185,14 +185,14 @@ impl Cluster {
         }
     }
 
-    /// A former replica of our shard has claimed its first slots, which were ours.
+    /// A former replica of our shard has claimed its first slots, which were ours. It was elected, unless they were
+    /// offered to it.
     pub(super) fn note_replacement(&mut self, by: NodeKey, slots: &[u16]) {
-        if !slots.iter().any(|s| {
-            self.moves
-                .ledger
-                .of_slot(*s)
-                .is_some_and(|r| r.stage == Stage::Offered)
-        }) {
+        let id = self.nodes.node(by).id;
+        let mut records = slots
+            .iter()
+            .filter_map(|slot| self.moves.ledger.of_slot(*slot));
+        if !records.any(|record| record.stage == Stage::Offered && record.peer == id) {
             self.moves.replaced_by = Some(by);
         }
     }
@@ -217,8 +217,21 @@ impl Cluster {
         };
         let me = self.nodes.my_key();
         let rest = self.shard_slots();
-        let only_taken = !rest.is_empty() && rest.iter().all(|s| self.moves.ledger.has_taken(s));
-        if only_taken && self.nodes.primary_of(me) != Some(successor) {
+        // (Offered slots that it does not claim have gone to their target, whose claim may come after its own.)
+        let is_sibling = self.nodes.node(successor).shard == Some(self.my_shard());
+        let is_moving = |slot| {
+            let ledger = &self.moves.ledger;
+            let is_offered = || {
+                ledger
+                    .of_slot(slot)
+                    .is_some_and(|r| r.stage == Stage::Offered)
+            };
+            ledger.has_taken(slot) || is_sibling && is_offered()
+        };
+        if !rest.is_empty()
+            && rest.iter().all(is_moving)
+            && self.nodes.primary_of(me) != Some(successor)
+        {
             self.nodes.unassign_all(me);
             self.follow_successor(successor);
         }
