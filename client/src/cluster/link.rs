@@ -47,7 +47,11 @@ impl Link {
             db: self.db.get(),
             ..self.target.clone()
         })?;
-        Ok(connection)
+        // A node that forwards would count and list the keys of the whole cluster. Other servers refuse this.
+        match connection.query(&["CLIENT", "FORWARD", "OFF"]) {
+            Ok(_) | Err(connection::Error::Server(_)) => Ok(connection),
+            Err(error) => Err(error),
+        }
     }
 
     /// Lends the connection. `talk` must read all replies to what it sends, unless it fails with other than a reply.

@@ -84,3 +84,14 @@ fn wrong_command_lines_fail_as_in_redis_cli() {
     }
     run("help").fails().says("--cluster-use-empty-masters");
 }
+
+#[test]
+fn nodes_that_forward_are_asked_for_their_own_keys() {
+    let launches = (0..3).map(|_| subject().set("cluster-forward", "yes"));
+    let cluster = Cluster::start(launches).create(0);
+    cluster.on(0, "SET key value");
+    cluster
+        .run("info @0")
+        .succeeds()
+        .says("[OK] 1 keys in 3 masters.");
+}
