@@ -2,7 +2,7 @@
 //! containers.
 
 use reprise_tests::server::{subject_is_oracle, subject_path};
-use reprise_tests::{Server, Value, subject};
+use reprise_tests::{Server, subject};
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
