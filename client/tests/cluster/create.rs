@@ -87,11 +87,12 @@ fn wrong_command_lines_fail_as_in_redis_cli() {
 
 #[test]
 fn nodes_that_forward_are_asked_for_their_own_keys() {
-    let launches = (0..3).map(|_| subject().set("cluster-forward", "yes"));
-    let cluster = Cluster::start(launches).create(0);
+    let cluster = Cluster::start((0..3).map(|_| subject()));
+    for node in 0..3 {
+        cluster.on(node, "CONFIG SET cluster-forward yes");
+    }
+    cluster.run("create @all --cluster-yes").succeeds();
     cluster.on(0, "SET key value");
-    cluster
-        .run("info @0")
-        .succeeds()
-        .says("[OK] 1 keys in 3 masters.");
+    let info = cluster.run("info @0").succeeds();
+    info.says("[OK] 1 keys in 3 masters.");
 }
