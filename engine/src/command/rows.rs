@@ -449,7 +449,7 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain);
     "cluster|import-from" -4 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::import_from);
     "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer);
-    "cluster|syncslots" -3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::syncslots);
+    "cluster|syncslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::syncslots);
     "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::transfer);
     "cluster|slots" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::slots);
 };
