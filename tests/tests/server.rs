@@ -306,7 +306,9 @@ fn client_list_setname_and_kill_work() {
             .any(|line| line.starts_with(&format!("id={id} ")) && line.contains(" name=other ")),
         "{list}"
     );
-    assert_eq!(list.lines().count(), 2);
+    until(SOON, "the connection that saw it start is gone", || {
+        one.run("CLIENT LIST").text().lines().count() == 2
+    });
     assert_eq!(one.run(&format!("CLIENT KILL ID {id}")), Value::Int(1));
     assert_eq!(two.reply(), Value::Closed);
     assert_eq!(one.run("CLIENT KILL ID 999999"), Value::Int(0));
