@@ -447,11 +447,15 @@ fn a_new_pair_gets_its_share_and_gives_it_back() {
             replica.conn().info("replication", "master_port"),
             new.port().to_string()
         );
-        assert_eq!(
-            listener.reply().items()[2].text(),
-            format!("replicate {} {}", id(replica), id(new))
-        );
-        assert!(listener.reply().items()[2].text().starts_with("move "));
+        // The first of the pair may get slots before the second has joined.
+        let (mut moves, mut others) = (0, Vec::new());
+        while moves == 0 || others.is_empty() {
+            match listener.reply().items()[2].text() {
+                decision if decision.starts_with("move ") => moves += 1,
+                decision => others.push(decision),
+            }
+        }
+        assert_eq!(others, [format!("replicate {} {}", id(replica), id(new))]);
         new.ok("CLUSTER DRAIN");
         until(SOON * 4, "it is empty", || slots_of(new) == 0);
         assert!((0..3).all(|at| (5460..=5463).contains(&slots_of(&cluster.nodes[at]))));
