@@ -11,6 +11,7 @@ use reprise_sim::faults::Fault;
 use reprise_sim::fleet;
 use reprise_sim::node::Program;
 use reprise_sim::plan::{Kind, Plan};
+use reprise_sim::resharding::shard_of;
 use reprise_sim::time::MS;
 use reprise_sim::workload::Act;
 
@@ -100,6 +101,38 @@ fn with_replicas_left_alone(plan: &mut Plan) {
     plan.faults.push((2100 * MS, Fault::Promote { node: 1 }));
 }
 
+/// Slots move to the first shard from one whose disk is slow. While they wait for that disk, the target is cut off from
+/// its replicas. It is told to take the slots, and then loses power.
+fn with_target_cut_off(plan: &mut Plan) {
+    let (order, cut, end) = (3000 * MS, 3200 * MS, 5000 * MS);
+    let slow = Fault::SlowSync {
+        node: 2,
+        mean_us: 800 * MS,
+        for_us: 500 * MS,
+    };
+    plan.faults = vec![(order, slow)];
+    for group in 0..plan.groups {
+        let reshard = Fault::Reshard {
+            group,
+            step: 1,
+            around: 0,
+            pulls: false,
+        };
+        plan.faults.push((order, reshard));
+    }
+    for to in (1..plan.programs.len() as u16).filter(|node| shard_of(*node) == 0) {
+        let (from, for_us) = (0, plan.chaos_until - cut);
+        plan.faults.push((cut, Fault::Clog { from, to, for_us }));
+    }
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: plan.chaos_until - end,
+    };
+    plan.faults.push((end, crash));
+}
+
 type Change = fn(&mut Plan);
 type Case = (Bug, Kind, u64, Change);
 
@@ -143,7 +176,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
         (Bug::ScriptsInSilence, Kind::Cluster, 60, unchanged),
-        (Bug::ClaimsUnsafeSlots, Kind::Resharding, 600, unchanged),
+        (
+            Bug::ClaimsUnsafeSlots,
+            Kind::Resharding,
+            300,
+            with_target_cut_off,
+        ),
         (Bug::MovesWithoutChanges, Kind::Resharding, 60, unchanged),
         (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
@@ -164,9 +202,10 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),
     ];
     // Without a bug, the special plans must cause no violation.
-    let special: [(Kind, Change); 4] = [
+    let special: [(Kind, Change); 5] = [
         (Kind::Always, killed_before_power_failure),
         (Kind::Always, with_script_debugger),
+        (Kind::Resharding, with_target_cut_off),
         (Kind::Synchronous, with_replicas_left_alone),
         (Kind::Synchronous, with_wavering_replicas),
     ];
