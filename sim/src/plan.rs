@@ -171,7 +171,7 @@ impl Plan {
     /// The command that replays this seed.
     pub fn replay(&self) -> String {
         format!(
-            "cargo run --profile sim -p reprise-sim -- --kind {} --seed {} --verbose",
+            "cargo run --profile sim --bin reprise-sim -- --kind {} --seed {} --verbose",
             self.kind.name(),
             self.seed
         )

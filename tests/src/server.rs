@@ -377,13 +377,29 @@ pub fn subject_path() -> &'static Path {
     static PATH: OnceLock<PathBuf> = OnceLock::new();
     PATH.get_or_init(|| match env::var_os("REPRISE_SERVER") {
         Some(path) => PathBuf::from(path),
-        None => build("reprise", "reprise-server"),
+        None => built_server().into(),
     })
 }
 
-/// One of Reprise's command-line tools; built when needed.
+fn built_server() -> &'static Path {
+    static PATH: OnceLock<PathBuf> = OnceLock::new();
+    PATH.get_or_init(|| build("reprise-server"))
+}
+
+/// One of the tools that are programs of their own; built when needed.
 pub fn tool(name: &str) -> PathBuf {
-    build("reprise-cli", name)
+    build(name)
+}
+
+/// A link to `reprise-server` under the name of a tool, as packages have them.
+pub fn link(name: &str) -> PathBuf {
+    let links = built_server().with_file_name("links");
+    std::fs::create_dir_all(&links).expect("a directory for links");
+    let link = links.join(name);
+    // (Another test may have made it.)
+    let made = std::os::unix::fs::symlink("../reprise-server", &link);
+    assert!(link.is_symlink(), "{made:?}");
+    link
 }
 
 /// The Python for client programs (`.ci/run` creates a virtual environment and sets the variable).
@@ -419,7 +435,7 @@ pub fn go_run_with(packages: &[&str]) -> Option<Command> {
 }
 
 /// Builds a program in the profile of these tests, because cargo does not build another package's programs for tests.
-fn build(package: &str, name: &str) -> PathBuf {
+fn build(name: &str) -> PathBuf {
     let this = env::current_exe().expect("the path of this test");
     // target/PROFILE/deps/TEST, or target/PROFILE/compare
     let beside = this.parent().expect("a directory");
@@ -429,7 +445,7 @@ fn build(package: &str, name: &str) -> PathBuf {
         beside
     };
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.args(["build", "--quiet", "--package", package, "--bin", name]);
+    cargo.args(["build", "--quiet", "--package", "reprise", "--bin", name]);
     cargo
         .arg("--target-dir")
         .arg(profile_dir.parent().expect("target"));

@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 /// Our tool, for a port of this machine; the words of `line` are separated by spaces.
 pub fn benchmark(port: u16, line: &str) -> Command {
     with_options(
-        Command::new(env!("CARGO_BIN_EXE_reprise-benchmark")),
+        Command::new(reprise_tests::server::link("reprise-benchmark")),
         port,
         line,
     )

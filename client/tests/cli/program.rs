@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 /// The tool under test.
 pub fn tool() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_reprise-cli"))
+    Command::new(reprise_tests::server::link("reprise-cli"))
 }
 
 /// The same without settings from the environment of the tests.

@@ -12,7 +12,7 @@ pub const KEYS: usize = 300;
 
 /// The program under test.
 pub fn tool() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_reprise-cli"));
+    let mut command = Command::new(reprise_tests::server::link("reprise-cli"));
     command.env_remove("REDISCLI_CLUSTER_YES");
     command
 }

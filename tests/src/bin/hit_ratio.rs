@@ -1,6 +1,6 @@
 //! Compares the cache hit ratio with that of a real Redis, with the same settings and requests at the same time.
 //!
-//! `cargo run --release -p reprise-tests --bin hit_ratio -- [--keys N] [--memory MB] [--seconds S] [--exponent E]
+//! `cargo run --release --bin hit_ratio -- [--keys N] [--memory MB] [--seconds S] [--exponent E]
 //! [--seed N] [--same-keys yes] [--policy allkeys-lru …]`
 //!
 //! Keys have a Zipf distribution. A missing key is set, with a time to live under the volatile policies. Counting

@@ -1,0 +1,89 @@
+//! `reprise-bench`: compares Redis-compatible servers on one machine, in one run.
+//!
+//! Each result is a ratio to the first server. Servers are measured alternately, each time freshly started with the
+//! same data, and tables show medians. So other work on the machine hardly matters. `redis-benchmark` generates the
+//! load.
+
+mod client;
+mod cluster;
+mod commands;
+mod crowd;
+mod data;
+mod files;
+mod machine;
+mod memory;
+mod paced;
+mod replication;
+mod report;
+mod schedule;
+mod server;
+mod snapshot;
+mod stalls;
+mod steady;
+mod threads;
+mod workload;
+
+use clap::{Parser, Subcommand};
+use std::process::ExitCode;
+
+/// The result of a measurement. Errors are shown to the user as they are.
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// Compares Redis-compatible servers on one machine: CPU, memory, latency, files, threads.
+///
+/// Servers are given as [NAME=]COMMAND, for example
+///
+///   reprise-bench commands redis-server 'ours=target/release/reprise-server --io-threads 1'
+///
+/// Port, directory and what a measurement needs are added to the command. Ratios are to the first server. Results are
+/// Markdown tables on standard output. Needs Linux, util-linux and redis-benchmark.
+#[derive(Parser)]
+#[command(version, verbatim_doc_comment)]
+struct Arguments {
+    #[command(subcommand)]
+    measurement: Measurement,
+}
+
+#[derive(Subcommand)]
+enum Measurement {
+    /// CPU time of the server for each operation, and throughput
+    Commands(commands::Options),
+    /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
+    Memory(memory::Options),
+    /// Latency, longest turn and peak memory during BGSAVE, BGREWRITEAOF and a full synchronisation
+    Snapshot(snapshot::Options),
+    /// CPU time of SAVE, of loading, and of SET with each policy of the append-only file
+    Files(files::Options),
+    /// Time of a full synchronisation and of a failover by sentinels; CPU time of writes with replicas
+    Replication(replication::Options),
+    /// Time to move slots and to replace a primary in a cluster; latency of clients during the move
+    Cluster(cluster::Options),
+    /// CPU time of the main thread, the busiest and all threads for each request
+    Threads(threads::Options),
+    /// Whether expiry, eviction and freeing keep up with clients at full load; exit code 1 if not
+    Steady(steady::Options),
+    /// How long other clients wait during one long command
+    Stalls(stalls::Options),
+}
+
+/// Runs the measurement that the command line names.
+pub fn run() -> ExitCode {
+    let done = match Arguments::parse().measurement {
+        Measurement::Commands(options) => commands::run(&options),
+        Measurement::Memory(options) => memory::run(&options),
+        Measurement::Snapshot(options) => snapshot::run(&options),
+        Measurement::Files(options) => files::run(&options),
+        Measurement::Replication(options) => replication::run(&options),
+        Measurement::Cluster(options) => cluster::run(&options),
+        Measurement::Threads(options) => threads::run(&options),
+        Measurement::Steady(options) => steady::run(&options),
+        Measurement::Stalls(options) => stalls::run(&options),
+    };
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("reprise-bench: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
