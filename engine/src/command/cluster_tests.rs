@@ -460,6 +460,20 @@ fn what_a_slot_uses_is_counted() {
 }
 
 #[test]
+fn help_names_every_subcommand_for_users() {
+    let mut server = Server::cluster();
+    let help = server.run("CLUSTER HELP") + " ";
+    let list = server.run("COMMAND LIST FILTERBY PATTERN cluster|*");
+    let mut missing: Vec<&str> = (list.split(' '))
+        .filter_map(|word| word.strip_prefix("cluster|"))
+        .filter(|name| !help.contains(&format!("+{} ", name.to_uppercase())))
+        .collect();
+    missing.sort_unstable();
+    // An old name, and what nodes send each other.
+    assert_eq!(missing, ["peer", "slaves", "syncslots", "transfer"]);
+}
+
+#[test]
 fn cluster_commands_fail_without_cluster_mode() {
     let mut server = Server::new(Config::default());
     for command in [
