@@ -391,8 +391,8 @@ impl Client {
         };
         let key = key.clone();
         let link = self.link(env, node);
-        resp::encode_request(&mut link.out, &[b"WATCH", key.as_slice()]);
-        resp::encode_request(&mut link.out, &[b"GET", key.as_slice()]);
+        resp::encode_request(&mut link.out, &[b"WATCH" as &[u8], key.as_slice()]);
+        resp::encode_request(&mut link.out, &[b"GET" as &[u8], key.as_slice()]);
         link.expect(Awaited::Watch { op }, 2, env.now);
         link.flush(env);
     }

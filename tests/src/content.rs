@@ -34,19 +34,22 @@ fn databases(conn: &mut Conn, count: u32) -> Content {
             conn.ok(&format!("SELECT {database}"));
         }
         for key in conn.cmd(&["KEYS", "*"]).items() {
-            let kind = conn.cmd(&[b"TYPE", key.bytes()]).text();
+            let kind = conn.cmd(&[b"TYPE" as &[u8], key.bytes()]).text();
             let mut value = match kind.as_str() {
-                "hash" => pairs(conn.cmd(&[b"HGETALL", key.bytes()])),
+                "hash" => pairs(conn.cmd(&[b"HGETALL" as &[u8], key.bytes()])),
                 "list" => conn.cmd(&[b"LRANGE" as &[u8], key.bytes(), b"0", b"-1"]),
-                "set" => conn.cmd(&[b"SMEMBERS", key.bytes()]),
+                "set" => conn.cmd(&[b"SMEMBERS" as &[u8], key.bytes()]),
                 "stream" => conn.cmd(&[b"XRANGE" as &[u8], key.bytes(), b"-", b"+"]),
                 "zset" => conn.cmd(&[b"ZRANGE" as &[u8], key.bytes(), b"0", b"-1", b"WITHSCORES"]),
-                _ => conn.cmd(&[b"GET", key.bytes()]),
+                _ => conn.cmd(&[b"GET" as &[u8], key.bytes()]),
             };
             if let (Value::Array(items), "hash" | "set") = (&mut value, kind.as_str()) {
                 items.sort();
             }
-            let expiry = conn.cmd(&[b"PEXPIRETIME", key.bytes()]).int().unwrap_or(-3);
+            let expiry = conn
+                .cmd(&[b"PEXPIRETIME" as &[u8], key.bytes()])
+                .int()
+                .unwrap_or(-3);
             // The key has expired in the meantime.
             if kind != "none" {
                 found.insert((database, key.bytes().to_vec()), (kind, value, expiry));

@@ -460,7 +460,7 @@ pub fn encodings(conn: &mut Conn) -> BTreeSet<String> {
             let ask =
                 |conn: &mut Conn, words: [&[u8]; 2]| conn.cmd(&[words[0], words[1], key.bytes()]);
             let encoding = ask(conn, [b"OBJECT", b"ENCODING"]).text();
-            let kind = conn.cmd(&[b"TYPE", key.bytes()]).text();
+            let kind = conn.cmd(&[b"TYPE" as &[u8], key.bytes()]).text();
             found.insert(format!("{kind} {encoding}"));
         }
     }

@@ -302,7 +302,10 @@ fn values_of_many_megabytes_are_unchanged() {
     let value: Vec<u8> = (0..20_000_000u32)
         .map(|n| (n.wrapping_mul(2_654_435_761) >> 24) as u8)
         .collect();
-    assert!(conn.cmd(&[b"SET", b"key", value.as_slice()]).is_ok());
+    assert!(
+        conn.cmd(&[b"SET" as &[u8], b"key", value.as_slice()])
+            .is_ok()
+    );
     assert!(
         conn.run("GET key") == Value::Bulk(value.clone()),
         "another value came back"

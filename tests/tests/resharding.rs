@@ -343,11 +343,16 @@ fn a_connection_brings_only_keys_of_its_slots() {
         assert!(conn.run("CLUSTER TRANSFER TAKE").is_error());
         conn.ok(&format!("CLUSTER TRANSFER BEGIN {n:040x} {source} {B}"));
         assert!(
-            conn.cmd(&[b"CLUSTER", &b"TRANSFER"[..], b"DATA", &encoded("SET b 1")])
-                .is_ok()
+            conn.cmd(&[
+                b"CLUSTER" as &[u8],
+                &b"TRANSFER"[..],
+                b"DATA",
+                &encoded("SET b 1")
+            ])
+            .is_ok()
         );
         assert!(
-            conn.cmd(&[b"CLUSTER", &b"TRANSFER"[..], b"DATA", &commands])
+            conn.cmd(&[b"CLUSTER" as &[u8], &b"TRANSFER"[..], b"DATA", &commands])
                 .is_error()
         );
         assert!(conn.run("CLUSTER TRANSFER TAKE").is_error());

@@ -71,7 +71,7 @@ fn threads_handle_large_values_and_slow_readers() {
     let server = with_threads("3").start();
     let mut conn = server.conn();
     let value: Vec<u8> = (0..5_000_000u32).map(|n| (n % 251) as u8).collect();
-    assert!(conn.cmd(&[b"SET", &b"k"[..], &value]).is_ok());
+    assert!(conn.cmd(&[b"SET" as &[u8], &b"k"[..], &value]).is_ok());
     // Twenty replies wait for a client that does not read; no other client has to wait.
     let mut slow = server.conn();
     slow.send_raw(&reprise_tests::resp::command(&["GET", "k"]).repeat(20));

@@ -91,7 +91,7 @@ fn import(source: &Link, cluster: &Cluster, options: &Options) -> Outcome {
 
 /// The next cursor, and some keys.
 fn scan(source: &Link, cursor: &[u8]) -> Outcome<(Vec<u8>, Vec<Vec<u8>>)> {
-    let reply = source.query(&[b"SCAN", cursor, b"COUNT", b"1000"])?;
+    let reply = source.query(&[b"SCAN" as &[u8], cursor, b"COUNT", b"1000"])?;
     let Some([cursor, keys]) = reply.items() else {
         return Err(source.odd_reply("SCAN"));
     };

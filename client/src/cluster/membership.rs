@@ -148,7 +148,10 @@ fn copy_functions(member: &Node, new: &Node) -> Outcome {
         return Err(Failure::Stdout(text.into()));
     }
     say!(Step, ">>> Send FUNCTION RESTORE to {new}");
-    match new.link.query(&[b"FUNCTION", &b"RESTORE"[..], dump]) {
+    match new
+        .link
+        .query(&[b"FUNCTION" as &[u8], &b"RESTORE"[..], dump])
+    {
         // A server refuses the dump of a newer one, even if it is empty.
         Err(Failure::Refused { .. }) if load_sources(member, new).is_ok() => Ok(()),
         Err(Failure::Refused { reply, .. }) => Err(Failure::Stdout(format!(
@@ -171,7 +174,8 @@ fn load_sources(member: &Node, new: &Node) -> Outcome {
     for library in list.items().ok_or_else(|| member.link.odd_reply(LIST))? {
         let code = library.field("library_code").and_then(|code| code.bytes());
         let code = code.ok_or_else(|| member.link.odd_reply(LIST))?;
-        new.link.query(&[b"FUNCTION", &b"LOAD"[..], code])?;
+        new.link
+            .query(&[b"FUNCTION" as &[u8], &b"LOAD"[..], code])?;
     }
     Ok(())
 }

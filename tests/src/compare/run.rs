@@ -503,7 +503,7 @@ impl Side {
                 Value::Array(keys.clone()),
             ));
             for key in &keys {
-                let kind = control.cmd(&[b"TYPE", key.bytes()]).text();
+                let kind = control.cmd(&[b"TYPE" as &[u8], key.bytes()]).text();
                 let read: (&str, &[&str]) = match kind.as_str() {
                     "hash" => ("HGETALL", &[]),
                     "list" => ("LRANGE", &["0", "-1"]),

@@ -23,7 +23,9 @@ pub fn run(invocation: &Invocation) -> Result {
     print_line(INTRODUCTION)?;
     while let Some(keys) = scanner.next_keys()? {
         for key in &keys {
-            scanner.connection.send(&[b"OBJECT", &b"FREQ"[..], key]);
+            scanner
+                .connection
+                .send(&[b"OBJECT" as &[u8], &b"FREQ"[..], key]);
         }
         for key in &keys {
             // A key that was deleted meanwhile has no counter.

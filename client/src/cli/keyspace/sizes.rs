@@ -61,7 +61,7 @@ pub struct Key {
 /// Those of the keys that still exist, with their types.
 pub fn ask_types(connection: &mut Connection, names: Vec<Word>) -> Result<Vec<Key>> {
     for name in &names {
-        connection.send(&[b"TYPE", &name[..]]);
+        connection.send(&[b"TYPE" as &[u8], &name[..]]);
     }
     let mut keys = Vec::new();
     for name in names {

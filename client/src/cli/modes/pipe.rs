@@ -67,7 +67,7 @@ fn take_input(buffer: &mut [u8], wire: &mut Wire, tally: &mut Tally) -> Result {
             .collect();
         // The line end completes an inline command that lacks one.
         wire.unsent.extend(b"\r\n");
-        resp::encode(&mut wire.unsent, &[b"ECHO", &marker[..]]);
+        resp::encode(&mut wire.unsent, &[b"ECHO" as &[u8], &marker[..]]);
         tally.last_reply = Some(marker);
         print_line("All data transferred. Waiting for the last reply...")?;
     }
