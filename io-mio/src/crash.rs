@@ -25,9 +25,9 @@ use std::ffi::{CString, c_int, c_void};
 use std::fmt::Write;
 use std::io;
 use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::ptr;
-use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicPtr, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
 /// Signals that end the process after a report.
@@ -38,6 +38,11 @@ const FATAL: [c_int; 5] = [
     libc::SIGILL,
     libc::SIGABRT,
 ];
+/// The codes of a signal from kill(2) and its like.
+#[cfg(target_os = "linux")]
+const SENT_BY_A_PROCESS: &[c_int] = &[libc::SI_USER, libc::SI_TKILL];
+#[cfg(not(target_os = "linux"))]
+const SENT_BY_A_PROCESS: &[c_int] = &[0];
 /// Size of the stack for the report.
 const STACK: usize = 512 * 1024;
 /// Time limit for writing a report, in seconds.
@@ -49,8 +54,8 @@ static LOG: OnceLock<Arc<Logger>> = OnceLock::new();
 /// The log's path as a C string; empty for standard output.
 static PATH: OnceLock<CString> = OnceLock::new();
 static ENGINE: AtomicPtr<Engine> = AtomicPtr::new(ptr::null_mut());
-/// The engine's thread, by its id in the operating system.
-static ENGINE_THREAD: AtomicU64 = AtomicU64::new(0);
+/// The engine's thread, as a `pthread_t`.
+static ENGINE_THREAD: AtomicUsize = AtomicUsize::new(0);
 static REPORTING: AtomicBool = AtomicBool::new(false);
 static EXIT_ON_PANIC: AtomicBool = AtomicBool::new(false);
 
@@ -230,7 +235,7 @@ extern "C" fn on_fatal_signal(signal: c_int, info: *mut libc::siginfo_t, _: *mut
             )
         };
         let mut details = String::new();
-        if code == libc::SI_USER || code == libc::SI_TKILL {
+        if SENT_BY_A_PROCESS.contains(&code) {
             let _ = writeln!(details, "Killed by PID: {pid}, UID: {uid}");
         } else {
             let _ = writeln!(details, "Accessing address: {address:#x}");
@@ -253,18 +258,11 @@ extern "C" fn on_alarm(signal: c_int, info: *mut libc::siginfo_t, _: *mut c_void
     if this_thread() != ENGINE_THREAD.load(Ordering::Relaxed) {
         let thread = ENGINE_THREAD.load(Ordering::Relaxed);
         // SAFETY: no pointers are passed. The engine's thread lives as long as the process.
-        unsafe {
-            libc::syscall(
-                libc::SYS_tgkill,
-                libc::getpid(),
-                thread as libc::pid_t,
-                signal,
-            )
-        };
+        unsafe { libc::pthread_kill(thread as libc::pthread_t, signal) };
         return;
     }
     // SAFETY: the kernel passes a pointer that is valid until the handler returns.
-    let by_timer = unsafe { (*info).si_code == libc::SI_KERNEL || (*info).si_pid() == 0 };
+    let by_timer = unsafe { (*info).si_pid() == 0 };
     write_raw(if by_timer {
         b"\n--- WATCHDOG TIMER EXPIRED ---\n"
     } else {
@@ -304,6 +302,7 @@ fn trace() {}
 /// Writes the addresses on the stack, with symbols as far as they can be found without allocating.
 #[cfg(target_env = "gnu")]
 fn trace() {
+    use std::os::fd::AsRawFd;
     with_log(|log| {
         let mut frames = [ptr::null_mut(); FRAMES];
         // SAFETY: the buffer has room for so many frames, and only those that were written are read.
@@ -334,8 +333,9 @@ fn with_log(write: impl FnOnce(BorrowedFd<'_>)) {
     }
 }
 
-fn this_thread() -> u64 {
-    rustix::thread::gettid().as_raw_pid() as u64
+fn this_thread() -> usize {
+    // SAFETY: this call cannot fail, and a signal handler may make it.
+    unsafe { libc::pthread_self() as usize }
 }
 
 type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);

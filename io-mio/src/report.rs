@@ -2,7 +2,7 @@
 
 use crate::sys;
 use reprise_engine::{MemoryReport, TurnReport};
-use std::fs::{self, File};
+use std::fs::File;
 use std::os::unix::fs::FileExt;
 
 /// The allocator's name in INFO.
@@ -86,22 +86,17 @@ pub struct Reporter {
 impl Reporter {
     /// Opens the files that are read for each report.
     pub fn new() -> Reporter {
-        let system_kb = fs::read_to_string("/proc/meminfo").ok().and_then(|text| {
-            let line = text
-                .lines()
-                .find_map(|line| line.strip_prefix("MemTotal:"))?;
-            line.trim().trim_end_matches(" kB").parse::<u64>().ok()
-        });
         Reporter {
             statm: File::open("/proc/self/statm").ok(),
             page_bytes: sys::page_bytes(),
-            system_bytes: system_kb.unwrap_or(0) * 1024,
+            system_bytes: sys::system_pages() * sys::page_bytes(),
         }
     }
 
     /// The current statistics, with the longest turn since the last report.
     pub fn report(&self, turns: &mut TurnMeter) -> MemoryReport {
-        let rss_bytes = self.rss_pages().unwrap_or(0) * self.page_bytes;
+        let rss_bytes = self.rss_pages().map(|pages| pages * self.page_bytes);
+        let rss_bytes = rss_bytes.or_else(sys::resident_bytes).unwrap_or(0);
         let (cpu_user, cpu_sys) = sys::process_cpu();
         MemoryReport {
             rss_bytes,

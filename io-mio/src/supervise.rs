@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use std::env;
 use std::ffi::OsStr;
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
@@ -153,6 +154,7 @@ fn systemd() -> Result<Supervisor, String> {
 /// The connection to a systemd that listens on this path.
 fn notifying(path: &OsStr) -> io::Result<Supervisor> {
     let address = match path.as_bytes() {
+        #[cfg(target_os = "linux")]
         [b'@', name @ ..] => SocketAddr::from_abstract_name(name)?,
         _ => SocketAddr::from_pathname(path)?,
     };

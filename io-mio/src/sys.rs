@@ -6,7 +6,6 @@
 
 use rustix::fs::{Access, access};
 use rustix::process::{Resource, Rlimit};
-use rustix::thread::CpuSet;
 use rustix::time::{ClockId, Timespec, clock_gettime};
 use std::ffi::{CStr, CString, OsStr};
 use std::fs::File;
@@ -121,6 +120,10 @@ pub fn collapse(range: std::ops::Range<usize>) {
     }
 }
 
+/// Other systems convert no pages.
+#[cfg(not(target_os = "linux"))]
+pub fn collapse(_range: std::ops::Range<usize>) {}
+
 /// Uses the batch scheduling policy for this thread: when it wakes, it does not interrupt other threads. (It still gets
 /// an idle CPU at once.)
 #[cfg(target_os = "linux")]
@@ -134,10 +137,12 @@ pub fn run_in_batches() {
 #[cfg(not(target_os = "linux"))]
 pub fn run_in_batches() {}
 
-/// Gives this thread the lowest priority.
+/// Gives this thread the lowest priority, on Linux. Elsewhere the call would apply to the whole process.
 pub fn yield_to_others() {
-    // On Linux this applies to the calling thread only. Errors are ignored.
-    let _ = rustix::process::setpriority_process(None, 19);
+    if cfg!(target_os = "linux") {
+        // Errors are ignored.
+        let _ = rustix::process::setpriority_process(None, 19);
+    }
 }
 
 /// A time in the local time zone, for log lines.
@@ -224,6 +229,31 @@ pub fn page_bytes() -> u64 {
     rustix::param::page_size() as u64
 }
 
+/// The machine's memory in pages; 0 if it is not known.
+pub fn system_pages() -> u64 {
+    // SAFETY: the call takes a number.
+    u64::try_from(unsafe { libc::sysconf(libc::_SC_PHYS_PAGES) }).unwrap_or(0)
+}
+
+/// The resident memory of this process, on macOS, which has no `/proc`.
+#[cfg(target_os = "macos")]
+pub fn resident_bytes() -> Option<u64> {
+    let mut task = MaybeUninit::<libc::proc_taskinfo>::zeroed();
+    let size = size_of_val(&task) as libc::c_int;
+    // SAFETY: zero is a valid value, and the call writes no more than its size.
+    unsafe {
+        let to = task.as_mut_ptr().cast();
+        let written = libc::proc_pidinfo(libc::getpid(), libc::PROC_PIDTASKINFO, 0, to, size);
+        (written == size).then(|| task.assume_init().pti_resident_size)
+    }
+}
+
+/// Other systems have no such call.
+#[cfg(not(target_os = "macos"))]
+pub fn resident_bytes() -> Option<u64> {
+    None
+}
+
 /// Opens syslog. `ident` must live as long as the process, because the C library keeps the pointer.
 pub fn open_syslog(ident: &'static CStr, facility: i32) {
     let options = libc::LOG_PID | libc::LOG_NDELAY | libc::LOG_NOWAIT;
@@ -238,12 +268,20 @@ pub fn syslog(priority: i32, text: &CStr) {
 }
 
 /// Binds this thread, and those that it starts later, to CPUs.
+#[cfg(target_os = "linux")]
 pub fn bind_to_cpus(cpus: &[usize]) -> io::Result<()> {
+    use rustix::thread::CpuSet;
     let mut set = CpuSet::new();
     for &cpu in cpus.iter().filter(|&&cpu| cpu < CpuSet::MAX_CPU) {
         set.set(cpu);
     }
     Ok(rustix::thread::sched_setaffinity(None, &set)?)
+}
+
+/// Other systems bind no threads.
+#[cfg(not(target_os = "linux"))]
+pub fn bind_to_cpus(_cpus: &[usize]) -> io::Result<()> {
+    Err(io::ErrorKind::Unsupported.into())
 }
 
 /// The paths that match a pattern, in order. This is the C library's glob(3), as in Redis, so that patterns match the

@@ -8,7 +8,10 @@ mod keyspace;
 mod measuring;
 mod mock;
 mod program;
+// These two need `setsid` of util-linux.
+#[cfg(target_os = "linux")]
 mod prompt;
+#[cfg(target_os = "linux")]
 mod terminal;
 mod tls;
 mod transfers;
