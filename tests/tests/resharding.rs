@@ -41,6 +41,14 @@ fn slots_of(node: &Server) -> i64 {
         .sum()
 }
 
+/// The two sides of a migration hear of its end one after the other.
+#[track_caller]
+fn have_slots(nodes: &[Server], counts: &[i64]) {
+    until(SOON, "each node has its number of slots", || {
+        nodes.iter().map(slots_of).eq(counts.iter().copied())
+    });
+}
+
 /// A field of the node's latest migration.
 fn latest(node: &Server, field: &str) -> String {
     let all = node.run("CLUSTER GETSLOTMIGRATIONS").items();
@@ -111,10 +119,7 @@ fn slots_move_under_load_without_ask_and_replicas_follow() {
             status[0].items().contains(&Value::bulk("completed"))
         });
     });
-    assert_eq!(
-        (slots_of(source), slots_of(target)),
-        (5461 - 3500, 5462 + 3500)
-    );
+    have_slots(&cluster.nodes[..2], &[5461 - 3500, 5462 + 3500]);
     for node in &cluster.nodes {
         let errors = node.run("INFO errorstats").text();
         assert!(
@@ -442,16 +447,16 @@ fn a_new_pair_gets_its_share_and_gives_it_back() {
         until(SOON * 4, "one of them has a quarter", || {
             pair.iter().any(|node| slots_of(node) == 4096)
         });
-        assert!((0..3).all(|at| slots_of(&cluster.nodes[at]) == 4096));
+        have_slots(&cluster.nodes[..3], &[4096; 3]);
         let (new, replica) = if slots_of(&pair[0]) > 0 {
             (&pair[0], &pair[1])
         } else {
             (&pair[1], &pair[0])
         };
-        assert_eq!(
-            replica.conn().info("replication", "master_port"),
-            new.port().to_string()
-        );
+        until(SOON, "the other one is its replica", || {
+            let line = format!("master_port:{}\r\n", new.port());
+            replica.run("INFO replication").text().contains(&line)
+        });
         // The first of the pair may get slots before the second has joined.
         let (mut moves, mut others) = (0, Vec::new());
         while moves == 0 || others.is_empty() {
