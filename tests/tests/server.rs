@@ -294,6 +294,30 @@ fn log_has_the_lines_that_test_suites_wait_for() {
 }
 
 #[test]
+fn a_server_with_little_to_load_never_says_loading() {
+    if subject_is_oracle() {
+        return;
+    }
+    // A node waits a moment for another's lock; its port is open by then.
+    let launch = subject().set("cluster-enabled", "yes");
+    let server = launch.start_with(|dir| {
+        let lock = fs::File::create(dir.join("nodes.conf.lock")).unwrap();
+        lock.lock().unwrap();
+        let log = dir.join("server.log");
+        std::thread::spawn(move || {
+            until(SOON, "the port is open", || {
+                fs::read_to_string(&log).is_ok_and(|log| log.contains("Server initialized"))
+            });
+            std::thread::sleep(Duration::from_millis(100));
+            // (A child that another test is starting may have a copy of the descriptor.)
+            lock.unlock().unwrap();
+        });
+    });
+    let errors = server.run("INFO errorstats").text();
+    assert!(!errors.contains("LOADING"), "{errors}");
+}
+
+#[test]
 fn client_list_setname_and_kill_work() {
     let server = subject().start();
     let (mut one, mut two) = (server.conn(), server.conn());

@@ -63,10 +63,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ),
     ("lazyfree-lazy-user-del", FREED_IN_STEPS),
     ("lazyfree-lazy-user-flush", FREED_IN_STEPS),
-    (
-        "loading-process-events-interval-bytes",
-        "loading goes in small steps between other events",
-    ),
     ("locale-collate", "text is ordered by its bytes"),
     ("lookahead", READ_AHEAD),
     (

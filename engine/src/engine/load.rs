@@ -48,6 +48,15 @@ fn rules(config: &Config, now: Now, keep_expired: bool, replace_existing: bool) 
 }
 
 impl Engine {
+    /// Whether the server starts, and has loaded less than `loading-process-events-interval-bytes`. A client that comes
+    /// now is better left waiting than told LOADING: Redis says so only when it has much to load.
+    pub fn is_about_to_serve(&self) -> bool {
+        let parts = &self.parts;
+        self.starting()
+            && self.reload.is_none()
+            && parts.persistence.loaded_bytes() < parts.config.loading_process_events_interval_bytes
+    }
+
     /// Loads the next part of the files; true if there is more.
     pub(super) fn load_step(&mut self, now: Now) -> bool {
         if !self.parts.persistence.loading() {

@@ -371,6 +371,11 @@ impl Persistence {
         self.load.as_ref().is_some_and(|load| !load.over())
     }
 
+    /// How many bytes of the files have been loaded.
+    pub(crate) fn loaded_bytes(&self) -> u64 {
+        (self.load.as_ref()).map_or(0, |load| load.figures.loaded_bytes)
+    }
+
     /// Ends loading with this log line, because an item could not be applied (`RDB has duplicated key …`).
     pub fn reject_load(&mut self, text: String) {
         if let Some(load) = &mut self.load {

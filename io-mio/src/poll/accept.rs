@@ -16,6 +16,9 @@ use std::time::Duration;
 const HANDSHAKE: Duration = Duration::from_secs(60);
 /// Pause before the next accept when the process has no free file descriptors.
 const ACCEPT_PAUSE_US: u64 = 100_000;
+/// For how long after the start connections may be left waiting until the server is ready, and how often that is checked.
+const START_PATIENCE_US: u64 = 10_000_000;
+const START_PAUSE_US: u64 = 1000;
 
 impl Server {
     /// The limits for handshakes by the configuration.
@@ -44,6 +47,9 @@ impl Server {
         self.threads.set_limits(self.sockets.limits);
         while let Some((kind, accepted)) = self.gateways.accept() {
             self.add_connection(kind, accepted, now);
+        }
+        if now.mono_us < START_PATIENCE_US && self.engine.is_about_to_serve() {
+            self.accept_after_us = now.mono_us + START_PAUSE_US;
         }
         let config = self.engine.config();
         let keepalive_s = config.tcp_keepalive;
