@@ -137,6 +137,10 @@ pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String,
     let mut turn = engine.receive(&reads);
     while turn.step(now) {}
     drop(turn);
+    while crate::exec::long::can_step(&engine.parts) {
+        let mut turn = engine.receive(&[]);
+        while turn.step(now) {}
+    }
     // Read before the engine notices that there is no reader, and drops it.
     let effects = journalled(engine, from);
     settle(engine);

@@ -17,6 +17,7 @@ use crate::exec::client_memory;
 use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::logs::{Ended, is_large};
+use crate::exec::long;
 use crate::exec::memcached;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::scripting;
@@ -43,7 +44,7 @@ struct Running {
     large: bool,
     /// It is blocked on keys.
     waits: bool,
-    /// It is blocked on keys, or a script that was suspended: its time is counted when it ends.
+    /// It is blocked on keys, or goes on in steps: its time is counted when it ends.
     goes_on: bool,
 }
 
@@ -64,6 +65,9 @@ pub struct Turn<'a> {
     resumes_exec: bool,
     /// The last command, which took until the next step begins.
     running: Option<Running>,
+    /// Steps of long commands in this turn, and when the last of them began, until its time is counted.
+    long_steps: u64,
+    long_since_us: Option<u64>,
     /// DEBUG SLEEP was called in this turn.
     stalled: bool,
     /// The number of commands executed before this turn.
@@ -88,6 +92,8 @@ impl<'a> Turn<'a> {
             exec: None,
             resumes_exec,
             running: None,
+            long_steps: 0,
+            long_since_us: None,
             stalled: false,
             processed,
         };
@@ -95,7 +101,7 @@ impl<'a> Turn<'a> {
         turn
     }
 
-    /// Executes the next request; false if there is none.
+    /// Executes the next request, or after the last one a step of a long command; false if there is nothing to do.
     #[inline]
     pub fn step(&mut self, now: Now) -> bool {
         // (The time of DEBUG SLEEP counts for the command.)
@@ -104,6 +110,8 @@ impl<'a> Turn<'a> {
         }
         if let Some(running) = self.running.take() {
             self.count_time(now, running);
+        } else if self.long_since_us.is_some() {
+            self.count_long_time(now);
         }
         // A running script blocks all clients until `busy-reply-threshold`; then they get BUSY.
         if self.engine.parts.is(condition::SCRIPT) {
@@ -127,7 +135,7 @@ impl<'a> Turn<'a> {
         }
         loop {
             if self.at == self.scratch.batch.len() && !self.next_batch(now) {
-                return false;
+                return long::can_step(&self.engine.parts) && self.step_long(now);
             }
             let item = &self.scratch.batch[self.at];
             self.at += 1;
@@ -135,6 +143,31 @@ impl<'a> Turn<'a> {
                 self.execute_request(now, self.at - 1);
                 return true;
             }
+        }
+    }
+
+    /// Does a step of a long command, unless this turn has had its share.
+    #[cold]
+    fn step_long(&mut self, now: Now) -> bool {
+        // (A write that has to wait at its end goes back in front of its session's requests.)
+        self.close_sources(self.stalled);
+        let parts = &mut self.engine.parts;
+        let requests = parts.stats.processed.saturating_sub(self.processed);
+        if self.long_steps >= long::steps_after(requests) {
+            return false;
+        }
+        self.long_steps += 1;
+        self.long_since_us = Some(now.mono_us);
+        long::step(parts, now);
+        true
+    }
+
+    /// Counts the time of the last step of a long command, which is now over.
+    #[cold]
+    fn count_long_time(&mut self, now: Now) {
+        if let Some(since_us) = self.long_since_us.take() {
+            let micros = now.mono_us.saturating_sub(since_us);
+            long::count_time(&mut self.engine.parts, now, micros);
         }
     }
 
@@ -405,7 +438,8 @@ impl<'a> Turn<'a> {
         if let Some(number) = ran {
             let len = item.len as u64;
             let waits = matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
-            let goes_on = waits || session.blocked.as_deref() == Some(&Blocked::Script);
+            let blocked = session.blocked.as_deref();
+            let goes_on = waits || matches!(blocked, Some(Blocked::Script | Blocked::Steps));
             let replied = session.out.position().saturating_sub(reply_from);
             self.running = Some(Running {
                 number,
@@ -510,6 +544,39 @@ impl<'a> Turn<'a> {
         !self.scratch.batch.is_empty()
     }
 
+    /// Gives the requests that were not executed back to their sessions; with `resume` they go on in the next turn.
+    #[inline]
+    fn close_sources(&mut self, resume: bool) {
+        let parts = &mut self.engine.parts;
+        for source in self.scratch.sources.drain(..) {
+            let Some(session) = parts.sessions.clients.get_mut(source.conn) else {
+                continue;
+            };
+            session.request_bytes = 0;
+            session.awaited_bytes = 0;
+            if session.is(alert::CLOSING) {
+                continue;
+            }
+            let bytes = source.origin.bytes(self.reads);
+            if source.done.max(source.decoded) >= bytes.len() && source.done == source.decoded {
+                continue;
+            }
+            if source.done == source.decoded {
+                session.awaited_bytes = source.partial.wanted(0);
+                session.partial = source.partial;
+                session.partial_args = source.partial_args;
+            }
+            session.query = match source.origin {
+                Origin::Kept(kept) if source.done == 0 => kept.into_vec(),
+                origin => origin.bytes(self.reads)[source.done..].to_vec(),
+            };
+            parts.sessions.clients.weigh(source.conn);
+            if resume {
+                parts.sessions.clients.resume(source.conn);
+            }
+        }
+    }
+
     /// Handles the bytes that links between servers have received.
     fn receive_links(&mut self) {
         if core::mem::take(&mut self.link_reads) {
@@ -536,6 +603,9 @@ fn refuse_invalid(parts: &mut Parts, session: &mut Session, now: Now, error: Pro
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
+        if self.long_since_us.is_some() {
+            self.count_long_time(self.engine.time());
+        }
         // (Nobody must see a half-executed transaction, unless a script in it is suspended or it waits for MIGRATE.)
         while self.exec_can_step() {
             self.step_exec(self.engine.time());
@@ -546,33 +616,7 @@ impl Drop for Turn<'_> {
         let parts = &mut self.engine.parts;
         let after_request = parts.stats.processed.saturating_sub(self.processed);
         parts.stats.most_commands = parts.stats.most_commands.max(after_request);
-        for source in self.scratch.sources.drain(..) {
-            let Some(session) = parts.sessions.clients.get_mut(source.conn) else {
-                continue;
-            };
-            session.request_bytes = 0;
-            session.awaited_bytes = 0;
-            if session.is(alert::CLOSING) {
-                continue;
-            }
-            let bytes = source.origin.bytes(self.reads);
-            if source.done.max(source.decoded) >= bytes.len() && source.done == source.decoded {
-                continue;
-            }
-            if source.done == source.decoded {
-                session.awaited_bytes = source.partial.wanted(0);
-                session.partial = source.partial;
-                session.partial_args = source.partial_args;
-            }
-            session.query = match source.origin {
-                Origin::Kept(kept) if source.done == 0 => kept.into_vec(),
-                origin => origin.bytes(self.reads)[source.done..].to_vec(),
-            };
-            parts.sessions.clients.weigh(source.conn);
-            if stalled {
-                parts.sessions.clients.resume(source.conn);
-            }
-        }
+        self.close_sources(stalled);
         mem::swap(&mut self.engine.scratch, &mut self.scratch);
     }
 }

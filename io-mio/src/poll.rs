@@ -111,6 +111,8 @@ pub struct Server {
     unsent: Vec<ConnId>,
     /// Inputs that arose while effects were applied; the engine gets them in the next turn.
     inputs: Vec<Input>,
+    /// Clients that have closed their side while their requests wait for a long command, with the reason.
+    leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
     rss_bytes: u64,
     oom: OomScore,
@@ -165,6 +167,7 @@ impl Server {
             written: Vec::new(),
             unsent: Vec::new(),
             inputs: Vec::new(),
+            leaving: Vec::new(),
             rss_bytes: 0,
             oom: OomScore::default(),
             reporter: Reporter::new(),
@@ -274,6 +277,7 @@ impl Server {
             || (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
             || !self.unsent.is_empty()
             || !self.inputs.is_empty()
+            || (self.leaving.iter()).any(|(conn, _)| !self.engine.works_for(*conn))
         {
             return Some(Duration::ZERO);
         }
@@ -336,9 +340,15 @@ impl Server {
         for lost in std::mem::take(&mut self.sockets.lost) {
             self.lost(lost);
         }
+        let served = (self.leaving).extract_if(.., |(conn, _)| !self.engine.works_for(*conn));
+        (self.inputs).extend(served.map(|(conn, reason)| Input::Closed { conn, reason }));
         for input in std::mem::take(&mut self.inputs) {
-            let gone = match &input {
-                Input::Closed { conn, .. } => Some(*conn),
+            let gone = match input {
+                Input::Closed { conn, reason } if self.engine.works_for(conn) => {
+                    self.leaving.push((conn, reason));
+                    continue;
+                }
+                Input::Closed { conn, .. } => Some(conn),
                 _ => None,
             };
             self.engine.handle(now, input);

@@ -205,6 +205,8 @@ impl Node {
             Program::Engine(directives) | Program::Sentinel(directives) => {
                 let defaults = Config {
                     sentinel_mode: self.is_sentinel(),
+                    // The values of a world are small: in some processes, commands on them go on in steps all the same.
+                    long_command_step: [8192, 8192, 1, 12][usize::from(seed[0] % 4)],
                     ..Config::default()
                 };
                 let config = match self.disk.visible_image().get(CONFIG_FILE) {

@@ -49,7 +49,7 @@ impl Census {
         self.largest_output = self.largest_output.max(session.out.memory());
         let subscribed = (session.subscriptions.as_ref()).is_some_and(|mine| !mine.is_empty());
         self.subscribed += usize::from(subscribed);
-        if session.blocked.is_some() {
+        if session.shows_as_blocked() {
             self.blocked += 1;
             self.timed += usize::from(session.blocked_until_us().is_some());
         }

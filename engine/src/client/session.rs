@@ -131,7 +131,7 @@ pub enum Blocked {
     /// MIGRATE waits for the target's replies.
     Migrate,
     /// Its next request waits for the end of a pause (CLIENT PAUSE, a failover, SHUTDOWN), of a SAVE, or of a
-    /// MIGRATE of its keys.
+    /// MIGRATE or a long write that needs its keys.
     Paused,
     /// DEBUG RELOAD waits until the data is loaded.
     Reload,
@@ -148,6 +148,8 @@ pub enum Blocked {
     },
     /// SHUTDOWN waits for the end of the process, or for an error.
     Shutdown,
+    /// Its command is long, and goes on in steps.
+    Steps,
 }
 
 /// A client connection. Replicas of this server have sessions, too.
@@ -252,6 +254,8 @@ pub struct Session {
     pub transaction_flags: u32,
     /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
     pub skip_bytes: u32,
+    /// It waits for a long command, its own or another's, or has not gone on yet after that.
+    pub(crate) waits_for_steps: bool,
     /// CLIENT IMPORT-SOURCE.
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
@@ -319,6 +323,7 @@ impl Session {
             forwards: None,
             has_forwarded_writes: false,
             transaction_flags: 0,
+            waits_for_steps: false,
             imports: false,
             goes_elsewhere: false,
             last_command: None,
@@ -381,6 +386,11 @@ impl Session {
     #[inline]
     pub fn runs(&self) -> bool {
         self.blocked.is_none() && !self.is(alert::CLOSING)
+    }
+
+    /// Whether it counts as blocked in INFO and CLIENT LIST: not while its own command is being executed.
+    pub(crate) fn shows_as_blocked(&self) -> bool {
+        (self.blocked.as_deref()).is_some_and(|why| *why != Blocked::Steps)
     }
 
     /// When its blocking command times out, in monotonic microseconds.

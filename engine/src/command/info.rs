@@ -50,6 +50,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("commandstats", "Commandstats", Shown::WithAll, commandstats),
     ("errorstats", "Errorstats", Shown::Always, errorstats),
     ("latencystats", "Latencystats", Shown::WithAll, latencystats),
+    ("waitstats", "Waitstats", Shown::Never, waitstats),
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
     ("keysizes", "Keysizes", Shown::Always, keysizes),
@@ -665,6 +666,16 @@ fn latencystats(s: &Report<'_>, out: &mut String) -> Result {
             write!(out, "{comma}p{percent}={micros:.3}")?;
         }
         write!(out, "\r\n")?;
+    }
+    Ok(())
+}
+
+/// For how long each command has made other clients wait, at most.
+fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
+    let all = s.parts.index.all().iter().zip(&s.parts.stats.commands);
+    for (command, stats) in all.filter(|(_, stats)| stats.calls > 0) {
+        let (name, micros) = (command.name, stats.longest_us);
+        write!(out, "longest_wait_usec_{name}:{micros}\r\n")?;
     }
     Ok(())
 }

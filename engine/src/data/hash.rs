@@ -9,6 +9,7 @@ use super::draw::Draw;
 use super::error::{CommandError, Outcome};
 use super::field_expiry::{delete_all_expired_fields, delete_expired_fields, journal_expiry};
 use super::limits::hash_limits;
+use super::long;
 use super::scan::{Options, cursor};
 use super::string::integer;
 use crate::config::NotifyEvents;
@@ -200,31 +201,47 @@ pub(crate) fn hstrlen(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `HGETALL key`. <https://redis.io/commands/hgetall/>
 pub(crate) fn hgetall(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (hash, out, _) = live(d, args[1])?;
-    out.map(hash.map_or(0, Live::len));
-    for (field, value) in hash.into_iter().flat_map(Live::iter) {
+    reply_all(d, args[1], Output::map, |out, (field, value)| {
         reply(out, field);
         reply(out, value);
-    }
-    Ok(())
+    })
 }
 
 /// `HKEYS key`. <https://redis.io/commands/hkeys/>
 pub(crate) fn hkeys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (hash, out, _) = live(d, args[1])?;
-    out.array(hash.map_or(0, Live::len));
-    for (field, _) in hash.into_iter().flat_map(Live::iter) {
-        reply(out, field);
-    }
-    Ok(())
+    reply_all(d, args[1], Output::array, |out, (field, _)| {
+        reply(out, field)
+    })
 }
 
 /// `HVALS key`. <https://redis.io/commands/hvals/>
 pub(crate) fn hvals(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (hash, out, _) = live(d, args[1])?;
-    out.array(hash.map_or(0, Live::len));
-    for (_, value) in hash.into_iter().flat_map(Live::iter) {
-        reply(out, value);
+    reply_all(d, args[1], Output::array, |out, (_, value)| {
+        reply(out, value)
+    })
+}
+
+/// Replies a `header` with the number of fields, and has `write` reply each with its value.
+#[inline]
+fn reply_all(
+    d: &mut Data<'_>,
+    key: &[u8],
+    header: fn(&mut Output, usize),
+    write: impl Fn(&mut Output, (Entry<'_>, Entry<'_>)) + 'static,
+) -> Outcome {
+    let (units, before) = (d.step_units(), d.due_before());
+    let (hash, out, _) = live(d, key)?;
+    let whole = hash.map(Live::whole);
+    if whole.is_some_and(|hash| long::exceeds(units, hash.len(), hash.len(), hash.memory_bytes())) {
+        return long::reply_from(d, key, async move |hash: &Hash, out, pace| {
+            let hash = hash.at(before);
+            header(out, hash.len());
+            pace.reply_each(out, hash.iter(), write).await;
+        });
+    }
+    header(out, hash.map_or(0, Live::len));
+    for pair in hash.into_iter().flat_map(Live::iter) {
+        write(out, pair);
     }
     Ok(())
 }

@@ -2,6 +2,7 @@
 //! and keyspace notifications.
 
 use super::effects::Effects;
+use super::long::Handover;
 use super::stats::Stats;
 use crate::client::{KeyEvents, Watches};
 use crate::config::{Config, NotifyEvents};
@@ -30,6 +31,8 @@ pub struct Keyspace {
     /// Like `changes`, but each command counts at most as many as it has arguments: FLUSHALL, for example, adds no
     /// data.
     pub capped_changes: u64,
+    /// What a long command has left to do, or has prepared.
+    pub(crate) long: Handover,
 }
 
 /// Why the server itself deletes a key.
@@ -78,6 +81,7 @@ impl Keyspace {
             random,
             changes: 0,
             capped_changes: 0,
+            long: Handover::default(),
         }
     }
 

@@ -8,6 +8,8 @@ use super::context::Data;
 use super::draw::negatable_integer;
 use super::error::{CommandError, Outcome};
 use super::limits::list_limits;
+use super::long;
+use super::pace::{BYTES_PER_UNIT, Pace};
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::resp::Output;
@@ -330,18 +332,51 @@ pub(crate) fn lindex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `LRANGE key start stop`. <https://redis.io/commands/lrange/>
 pub(crate) fn lrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, stop) = (integer(args[2])?, integer(args[3])?);
+    let units = d.step_units();
     let Reading { value, out, .. } = read::<List>(d, args[1])?;
     let Some(list) = value else {
         out.array(0);
         return Ok(());
     };
     let (start, count) = resolve_range(start, stop, list.len());
+    if long::exceeds(units, count, list.len(), list.memory_bytes()) {
+        return long::reply_from(d, args[1], async move |list: &List, out, pace| {
+            out.array(count);
+            visit(list, start..start + count, End::Front, pace, |entry| {
+                reply(out, entry)
+            })
+            .await;
+        });
+    }
     out.array(count);
     list.visit(start, count, End::Front, |entry| {
         reply(out, entry);
         true
     });
     Ok(())
+}
+
+/// Like [`List::visit`], in steps.
+pub(super) async fn visit(
+    list: &List,
+    mut indexes: core::ops::Range<usize>,
+    from: End,
+    pace: &mut Pace,
+    mut visit: impl FnMut(Entry<'_>),
+) {
+    while !indexes.is_empty() {
+        let (units, mut spent) = (pace.left(), 0);
+        list.visit(indexes.start, indexes.len(), from, |entry| {
+            indexes.start += 1;
+            spent += match entry {
+                Entry::Int(_) => 2,
+                Entry::Str(text) => 2 + text.len() / BYTES_PER_UNIT,
+            };
+            visit(entry);
+            spent <= units
+        });
+        pace.spend(spent).await;
+    }
 }
 
 /// Makes room for an element. Redis does so before it knows whether the element will be added.

@@ -32,7 +32,9 @@ pub(crate) mod list_blocking;
 pub(crate) mod list_move;
 #[cfg(test)]
 mod list_tests;
+pub(crate) mod long;
 pub(crate) mod object;
+pub(crate) mod pace;
 pub(crate) mod scan;
 pub(crate) mod set;
 pub(crate) mod set_algebra;

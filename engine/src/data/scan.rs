@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::context::Data;
 use super::error::{CommandError, Outcome};
+use super::long::Work;
 use super::object::type_name;
 use super::string::integer;
 use crate::store::{POSITION_ZEROS, Place};
@@ -178,7 +179,12 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `KEYS pattern`. <https://redis.io/commands/keys/>
 pub(crate) fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let pattern = args[1];
+    let (pattern, due_before) = (args[1], d.due_before());
+    if d.keyspace.store.is_long_to_list(d.db, d.step_units()) {
+        let id = d.keyspace.store.begin_listing(d.db, pattern, due_before);
+        d.keyspace.long.begun = Some(Work::Keys(id));
+        return Ok(());
+    }
     let mut found: Vec<Place> = Vec::new();
     let table = d.keyspace.store.database(d.db).table();
     let mut position = Some(0);

@@ -9,6 +9,7 @@ use super::collection::{Reading, find, read};
 use super::context::Data;
 use super::draw::Draw;
 use super::error::{CommandError, Outcome};
+use super::long;
 use super::scan::{Options, cursor};
 use super::texts::Texts;
 use crate::config::{Config, NotifyEvents};
@@ -142,7 +143,14 @@ pub(crate) fn smismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SMEMBERS key`. <https://redis.io/commands/smembers/>
 pub(crate) fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let units = d.step_units();
     let Reading { value, out, .. } = read::<Set>(d, args[1])?;
+    if value.is_some_and(|set| long::exceeds(units, set.len(), set.len(), set.memory_bytes())) {
+        return long::reply_from(d, args[1], async |set: &Set, out, pace| {
+            out.set(set.len());
+            pace.reply_each(out, set.iter(), reply).await;
+        });
+    }
     out.set(value.map_or(0, Set::len));
     for member in value.into_iter().flatten() {
         reply(out, member);

@@ -10,10 +10,12 @@ use smallvec::SmallVec;
 use super::collection;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
+use super::long::{self, Values};
+use super::pace::{LOOKUP, Pace};
 use super::set::{BATCH, limits, reply};
 use crate::config::NotifyEvents;
 use crate::resp::Output;
-use crate::store::Key;
+use crate::store::{Collection, Object};
 use crate::value::hashtable::fetch;
 use crate::value::hll;
 use crate::value::listpack::Entry;
@@ -25,30 +27,25 @@ const MAX_UNPREFETCHED: usize = 4096;
 
 type Sets<'d> = SmallVec<[Option<&'d Set>; 8]>;
 
-/// Looks up several keys, to read the sets there; returns the sets and the output.
-fn read_all<'d>(
-    d: &'d mut Data<'_>,
-    names: &[&[u8]],
-) -> Result<(Sets<'d>, &'d mut Output), CommandError> {
-    let mut there: SmallVec<[Option<Key<'_>>; 8]> = SmallVec::new();
-    for names in names.chunks(BATCH) {
-        let keys: SmallVec<[Key<'_>; BATCH]> = names.iter().map(|name| d.key(name)).collect();
-        d.prefetch(&keys);
-        for key in keys {
-            let found = d.look(key);
-            if let Some(place) = found {
-                collection::of::<Set>(d.value(place))?;
-            }
-            there.push(found.map(|_| key));
-        }
-    }
-    let (store, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
-    let db = *db;
-    let set_of = |key: Option<Key<'_>>| {
-        let place = store.find(db, key?)?;
-        collection::of::<Set>(store.entry(db, place).value()).ok()
-    };
-    Ok((there.into_iter().map(set_of).collect(), out))
+fn is_set(value: &Object) -> bool {
+    matches!(value, Object::Set(_))
+}
+
+fn sets_of<'a>(values: &Values<'a>) -> Sets<'a> {
+    values.iter().map(|value| value.and_then(Set::of)).collect()
+}
+
+/// Looks up keys, and has `write` reply from the sets there.
+fn reply_from(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    write: impl AsyncFnOnce(&Sets<'_>, &mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    long::look_up(d, keys, is_set)?;
+    long::reply(d, keys, async move |values, out, pace| {
+        write(&sets_of(values), out, pace).await;
+        Ok(())
+    })
 }
 
 fn same(a: &Set, b: &Set) -> bool {
@@ -65,10 +62,11 @@ fn retain(batch: &mut SmallVec<[Entry<'_>; BATCH]>, set: &Set, inside: bool) {
 
 /// Calls `emit` with the members of `first` that are in all the others (`inside`), or in none of them, until it returns
 /// `false`.
-fn select<'a>(
+async fn select<'a>(
     first: &'a Set,
     others: &[&Set],
     inside: bool,
+    pace: &mut Pace,
     mut emit: impl FnMut(Entry<'a>) -> bool,
 ) {
     let mut members = first.iter();
@@ -80,16 +78,20 @@ fn select<'a>(
             return;
         }
         for other in others {
+            pace.spend(batch.len() * LOOKUP / 2).await;
             retain(&mut batch, other, inside);
         }
-        if !batch.drain(..).all(&mut emit) {
-            return;
+        for member in batch.drain(..) {
+            if !emit(member) {
+                return;
+            }
+            pace.spend_on(LOOKUP, &member.text()).await;
         }
     }
 }
 
 /// Calls `emit` with the members that are in all sets, until it returns `false`.
-fn intersect<'a>(sets: &Sets<'a>, emit: impl FnMut(Entry<'a>) -> bool) {
+async fn intersect<'a>(sets: &Sets<'a>, pace: &mut Pace, emit: impl FnMut(Entry<'a>) -> bool) {
     let all: Option<SmallVec<[&Set; 8]>> = sets.iter().copied().collect();
     // A missing key counts as an empty set.
     let Some(mut all) = all else { return };
@@ -98,7 +100,7 @@ fn intersect<'a>(sets: &Sets<'a>, emit: impl FnMut(Entry<'a>) -> bool) {
         return;
     };
     let others: SmallVec<[&Set; 8]> = others.iter().copied().filter(|s| !same(s, first)).collect();
-    select(first, &others, true, emit);
+    select(first, &others, true, pace, emit).await;
 }
 
 /// The cheapest way to compute a difference.
@@ -131,37 +133,60 @@ fn difference<'a>(sets: &Sets<'a>) -> Difference<'a> {
 }
 
 /// Removes the members of the others.
-fn without(mut left: Set, others: &[&Set]) -> Set {
+async fn without(mut left: Set, others: &[&Set], pace: &mut Pace) -> Set {
     for member in others.iter().flat_map(|set| set.iter()) {
         if left.is_empty() {
             break;
         }
-        left.remove(&member.text());
+        let text = member.text();
+        left.remove(&text);
+        pace.spend_on(LOOKUP, &text).await;
     }
     left
 }
 
-/// The union. It gets the encoding that adding the members one by one would give, or with `large` a hash table from the
-/// start.
-fn unite(sets: &Sets<'_>, limits: &Limits, large: bool) -> Set {
-    let mut all = match large {
-        true => Set::new_table(limits.hash_key),
-        false => Set::new(),
-    };
-    for member in sets.iter().copied().flatten().flat_map(|set| set.iter()) {
+/// Adds the members of the sets to `all`, until it has `limit`, if that is not 0.
+async fn unite(mut all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
+    for member in sets.iter().flat_map(|set| set.iter()) {
         all.insert_entry(member, limits);
+        if all.len() == limit {
+            break;
+        }
+        pace.spend_on(LOOKUP, &member.text()).await;
     }
     all
 }
 
-fn reply_all(out: &mut Output, members: &[Entry<'_>]) {
-    out.set(members.len());
-    members.iter().for_each(|member| reply(out, *member));
+/// The sets that exist.
+fn existing<'a>(sets: &Sets<'a>) -> SmallVec<[&'a Set; 8]> {
+    sets.iter().copied().flatten().collect()
 }
 
-/// Stores the result, or deletes the key if the result is empty.
-fn store(d: &mut Data<'_>, name: &[u8], set: Set, event: &'static str) {
-    let key = d.first_key(name);
+async fn reply_set(out: &mut Output, set: &Set, pace: &mut Pace) {
+    out.set(set.len());
+    pace.reply_each(out, set.iter(), reply).await;
+}
+
+async fn reply_all(out: &mut Output, members: Vec<Entry<'_>>, pace: &mut Pace) {
+    out.set(members.len());
+    pace.reply_each(out, members.into_iter(), reply).await;
+}
+
+/// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty.
+fn store(
+    d: &mut Data<'_>,
+    args: &[&[u8]],
+    event: &'static str,
+    make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Pace) -> Set + 'static,
+) -> Outcome {
+    let limits = limits(d.config, &d.keyspace.store);
+    let built = long::build(d, &args[2..], is_set, async move |values, pace| {
+        Ok(make(&sets_of(values), &limits, pace).await)
+    })?;
+    let Some(set) = built else {
+        return Ok(());
+    };
+    let key = d.first_key(args[1]);
     let len = set.len();
     if len > 0 {
         collection::put(d, key, set);
@@ -171,18 +196,20 @@ fn store(d: &mut Data<'_>, name: &[u8], set: Set, event: &'static str) {
         d.clear_destination(key);
     }
     d.out.int(len as i64);
+    Ok(())
 }
 
 /// `SINTER key [key …]`. <https://redis.io/commands/sinter/>
 pub(crate) fn sinter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (sets, out) = read_all(d, &args[1..])?;
-    let mut members = Vec::new();
-    intersect(&sets, |member| {
-        members.push(member);
-        true
-    });
-    reply_all(out, &members);
-    Ok(())
+    reply_from(d, &args[1..], async |sets, out, pace| {
+        let mut members = Vec::new();
+        let emit = |member| {
+            members.push(member);
+            true
+        };
+        intersect(sets, pace, emit).await;
+        reply_all(out, members, pace).await;
+    })
 }
 
 /// The arguments of SINTERCARD and its like.
@@ -228,181 +255,196 @@ impl<'a, 'b> Counting<'a, 'b> {
             approximate,
         })
     }
+}
 
-    /// The reply for a result of this size.
-    fn limited(&self, size: usize) -> i64 {
-        match self.limit {
-            0 => size as i64,
-            limit => size.min(limit) as i64,
-        }
+/// The reply for a result of this size, with this LIMIT.
+fn limited(size: usize, limit: usize) -> i64 {
+    match limit {
+        0 => size as i64,
+        limit => size.min(limit) as i64,
     }
 }
 
 /// `SINTERCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sintercard/>
 pub(crate) fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let c = Counting::parse(&args[1..], false)?;
-    let (sets, out) = read_all(d, c.keys)?;
-    let mut members = 0;
-    intersect(&sets, |_| {
-        members += 1;
-        members != c.limit
-    });
-    out.int(members as i64);
-    Ok(())
+    let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    reply_from(d, keys, async move |sets, out, pace| {
+        let mut members = 0;
+        let emit = |_| {
+            members += 1;
+            members != limit
+        };
+        intersect(sets, pace, emit).await;
+        out.int(members as i64);
+    })
 }
 
 /// `SDIFFCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sdiffcard/>
 pub(crate) fn sdiffcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let c = Counting::parse(&args[1..], false)?;
-    let (sets, out) = read_all(d, c.keys)?;
-    let mut members = 0;
-    match difference(&sets) {
-        Difference::Empty => {}
-        Difference::Select(first, others) => select(first, &others, false, |_| {
-            members += 1;
-            members != c.limit
-        }),
-        Difference::Remove(first, others) => members = without(first.clone(), &others).len(),
-    }
-    out.int(c.limited(members));
-    Ok(())
+    let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    reply_from(d, keys, async move |sets, out, pace| {
+        let mut members = 0;
+        match difference(sets) {
+            Difference::Empty => {}
+            Difference::Select(first, others) => {
+                let emit = |_| {
+                    members += 1;
+                    members != limit
+                };
+                select(first, &others, false, pace, emit).await;
+            }
+            Difference::Remove(first, others) => {
+                let left = without(first.clone(), &others, pace).await;
+                members = left.len();
+                pace.free(left.into_object()).await;
+            }
+        }
+        out.int(limited(members, limit));
+    })
 }
 
 /// `SUNIONCARD numkeys key [key …] [APPROX] [LIMIT limit]`. <https://redis.io/commands/sunioncard/>
 pub(crate) fn sunioncard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let c = Counting::parse(&args[1..], true)?;
+    let Counting {
+        keys,
+        limit,
+        approximate,
+    } = Counting::parse(&args[1..], true)?;
     let limits = limits(d.config, &d.keyspace.store);
-    let (sets, out) = read_all(d, c.keys)?;
-    let there: SmallVec<[&Set; 8]> = sets.iter().copied().flatten().collect();
-    let all: usize = there.iter().map(|set| set.len()).sum();
-    let largest = there.iter().map(|set| set.len()).max().unwrap_or(0);
-    let size = if there.len() < 2 || (c.limit > 0 && largest >= c.limit) {
-        largest
-    } else if c.approximate && all > MIN_ESTIMATED {
-        estimate(&there).clamp(largest, all)
-    } else {
-        united_size(&there, &limits, c.limit)
-    };
-    out.int(c.limited(size));
-    Ok(())
+    reply_from(d, keys, async move |sets, out, pace| {
+        let there = existing(sets);
+        let all: usize = there.iter().map(|set| set.len()).sum();
+        let largest = there.iter().map(|set| set.len()).max().unwrap_or(0);
+        let size = if there.len() < 2 || (limit > 0 && largest >= limit) {
+            largest
+        } else if approximate && all > MIN_ESTIMATED {
+            estimate(&there, pace).await.clamp(largest, all)
+        } else {
+            let seen = unite(
+                Set::new_table(limits.hash_key),
+                &there,
+                &limits,
+                limit,
+                pace,
+            )
+            .await;
+            let size = seen.len();
+            pace.free(seen.into_object()).await;
+            size
+        };
+        out.int(limited(size, limit));
+    })
 }
 
 /// Unions of sets with fewer members altogether are counted exactly, even with APPROX.
 const MIN_ESTIMATED: usize = 4096;
 
 /// The approximate size of a union, with little memory.
-fn estimate(sets: &[&Set]) -> usize {
+async fn estimate(sets: &[&Set], pace: &mut Pace) -> usize {
     let mut seen = hll::empty();
     for member in sets.iter().flat_map(|set| set.iter()) {
+        let text = member.text();
         // What `empty` returns is valid, and stays so.
-        let _ = hll::add(&mut seen, &member.text(), 0);
+        let _ = hll::add(&mut seen, &text, 0);
+        pace.spend_on(4, &text).await;
     }
     hll::forget_count(&mut seen);
     hll::count(&seen).map_or(0, |count| count as usize)
 }
 
-/// The size of a union, counted until it reaches `limit`, if that is not 0.
-fn united_size(sets: &[&Set], limits: &Limits, limit: usize) -> usize {
-    let mut seen = Set::new_table(limits.hash_key);
-    for member in sets.iter().flat_map(|set| set.iter()) {
-        seen.insert_entry(member, limits);
-        if seen.len() == limit {
-            break;
-        }
-    }
-    seen.len()
-}
-
 /// `SINTERSTORE destination key [key …]`. <https://redis.io/commands/sinterstore/>
 pub(crate) fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let limits = limits(d.config, &d.keyspace.store);
-    let (sets, _) = read_all(d, &args[2..])?;
-    // As in Redis, the smallest set decides how the result begins. Sets of integers end as intsets all the same.
-    let smallest = sets.iter().flatten().min_by_key(|set| set.len());
-    let mut result = match smallest.and_then(|set| set.as_intset()) {
-        Some(_) => Set::new(),
-        None => Set::new_pack(),
-    };
-    intersect(&sets, |member| {
-        result.insert_entry(member, &limits);
-        true
-    });
-    result.prefer_intset(&limits);
-    drop(sets);
-    store(d, args[1], result, "sinterstore");
-    Ok(())
+    store(d, args, "sinterstore", async |sets, limits, pace| {
+        // As in Redis, the smallest set decides how the result begins. Sets of integers end as intsets all the same.
+        let smallest = sets.iter().flatten().min_by_key(|set| set.len());
+        let mut result = match smallest.and_then(|set| set.as_intset()) {
+            Some(_) => Set::new(),
+            None => Set::new_pack(),
+        };
+        let emit = |member| {
+            result.insert_entry(member, limits);
+            true
+        };
+        intersect(sets, pace, emit).await;
+        result.prefer_intset(limits);
+        result
+    })
 }
 
 /// `SUNION key [key …]`. <https://redis.io/commands/sunion/>
 pub(crate) fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let limits = limits(d.config, &d.keyspace.store);
-    let (sets, out) = read_all(d, &args[1..])?;
-    let mut there = sets.iter().copied().flatten();
-    let members: Vec<Entry<'_>>;
-    let united;
-    if let (Some(only), None) = (there.next(), there.next()) {
-        members = only.iter().collect();
-    } else {
-        let all: usize = sets.iter().copied().flatten().map(Set::len).sum();
-        united = unite(&sets, &limits, all > limits.max_listpack);
-        members = united.iter().collect();
-    }
-    reply_all(out, &members);
-    Ok(())
+    reply_from(d, &args[1..], async move |sets, out, pace| {
+        let there = existing(sets);
+        if let [only] = there[..] {
+            return reply_set(out, only, pace).await;
+        }
+        let empty = match there.iter().map(|set| set.len()).sum::<usize>() > limits.max_listpack {
+            true => Set::new_table(limits.hash_key),
+            false => Set::new(),
+        };
+        let united = unite(empty, &there, &limits, 0, pace).await;
+        reply_set(out, &united, pace).await;
+        pace.free(united.into_object()).await;
+    })
 }
 
 /// `SUNIONSTORE destination key [key …]`. <https://redis.io/commands/sunionstore/>
 pub(crate) fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let limits = limits(d.config, &d.keyspace.store);
-    let (sets, _) = read_all(d, &args[2..])?;
-    let result = unite(&sets, &limits, false);
-    drop(sets);
-    store(d, args[1], result, "sunionstore");
-    Ok(())
+    store(d, args, "sunionstore", async |sets, limits, pace| {
+        unite(Set::new(), &existing(sets), limits, 0, pace).await
+    })
 }
 
 /// `SDIFF key [key …]`. <https://redis.io/commands/sdiff/>
 pub(crate) fn sdiff(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (sets, out) = read_all(d, &args[1..])?;
-    let mut members = Vec::new();
-    let left;
-    match difference(&sets) {
-        Difference::Empty => {}
-        Difference::Select(first, others) => select(first, &others, false, |member| {
-            members.push(member);
-            true
-        }),
-        Difference::Remove(first, others) => {
-            // The clone shares what is not changed.
-            left = without(first.clone(), &others);
-            members.extend(left.iter());
+    reply_from(d, &args[1..], async |sets, out, pace| {
+        match difference(sets) {
+            Difference::Empty => out.set(0),
+            Difference::Select(first, others) => {
+                let mut members = Vec::new();
+                let emit = |member| {
+                    members.push(member);
+                    true
+                };
+                select(first, &others, false, pace, emit).await;
+                reply_all(out, members, pace).await;
+            }
+            Difference::Remove(first, others) => {
+                // The clone shares what is not changed.
+                let left = without(first.clone(), &others, pace).await;
+                reply_set(out, &left, pace).await;
+                pace.free(left.into_object()).await;
+            }
         }
-    }
-    reply_all(out, &members);
-    Ok(())
+    })
 }
 
 /// `SDIFFSTORE destination key [key …]`. <https://redis.io/commands/sdiffstore/>
 pub(crate) fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let limits = limits(d.config, &d.keyspace.store);
-    let (sets, _) = read_all(d, &args[2..])?;
-    let mut result = Set::new();
-    match difference(&sets) {
-        Difference::Empty => {}
-        Difference::Select(first, others) => select(first, &others, false, |member| {
-            result.insert_entry(member, &limits);
-            true
-        }),
-        Difference::Remove(first, others) => {
-            // A small set is built anew, which gives its copy the encoding that the limits now ask for.
-            let copy = match first.len() > limits.max_intset.max(limits.max_listpack) {
-                true => first.clone(),
-                false => unite(&[Some(first)].into_iter().collect(), &limits, false),
-            };
-            result = without(copy, &others);
-        }
-    }
-    drop(sets);
-    store(d, args[1], result, "sdiffstore");
-    Ok(())
+    store(
+        d,
+        args,
+        "sdiffstore",
+        async |sets, limits, pace| match difference(sets) {
+            Difference::Empty => Set::new(),
+            Difference::Select(first, others) => {
+                let mut result = Set::new();
+                let emit = |member| {
+                    result.insert_entry(member, limits);
+                    true
+                };
+                select(first, &others, false, pace, emit).await;
+                result
+            }
+            Difference::Remove(first, others) => {
+                // A small set is built anew, which gives its copy the encoding that the limits now ask for.
+                let copy = match first.len() > limits.max_intset.max(limits.max_listpack) {
+                    true => first.clone(),
+                    false => unite(Set::new(), &[first], limits, 0, pace).await,
+                };
+                without(copy, &others, pace).await
+            }
+        },
+    )
 }

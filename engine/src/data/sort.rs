@@ -2,6 +2,8 @@
 //!
 //! The elements are copied to one buffer, with what they are sorted by. So looking up other keys (BY, GET) cannot
 //! conflict with a borrowed collection, and sorting moves only small items.
+//!
+//! A large collection is sorted [in steps](super::long), unless other keys are looked up: those have no view.
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -13,7 +15,9 @@ use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::keys::{ParsedKeys, option_positions};
 use super::limits::{list_limits, zset_limits};
+use super::pace::{Pace, at_once};
 use super::string::integer;
+use super::{list, long};
 use crate::config::NotifyEvents;
 use crate::store::{Object, ValueRef};
 use crate::value::list::{End, List};
@@ -145,6 +149,33 @@ impl<'a> Options<'a> {
         Ok(o)
     }
 
+    /// Whether the elements keep their order: the pattern of BY has no `*`.
+    fn keeps_order(&self) -> bool {
+        self.by.is_some_and(|by| !c_str(by).contains(&b'*'))
+    }
+
+    /// The same options without a reference to the request, if they name no other keys.
+    fn without_other_keys(&self) -> Option<Options<'static>> {
+        let own = |get: &Pattern<'_>| match get {
+            Pattern::Element => Some(Pattern::Element),
+            Pattern::Nothing => Some(Pattern::Nothing),
+            Pattern::Key { .. } => None,
+        };
+        let by = match self.by {
+            None => None,
+            Some(_) if self.keeps_order() => Some(b"nosort" as &[u8]),
+            Some(_) => return None,
+        };
+        Some(Options {
+            descending: self.descending,
+            alpha: self.alpha,
+            limit: self.limit,
+            by,
+            gets: self.gets.iter().map(own).collect::<Option<_>>()?,
+            store: self.store,
+        })
+    }
+
     /// The positions that LIMIT selects from `len` elements.
     fn range(&self, len: usize) -> Range<usize> {
         let (start, count) = self.limit;
@@ -167,8 +198,6 @@ struct Item {
     score: f64,
     /// The text that it is sorted by, if BY names an existing key.
     by: Option<Range<usize>>,
-    /// Its position in the collection.
-    number: usize,
 }
 
 /// The elements to sort.
@@ -182,37 +211,17 @@ impl Items {
     fn push(&mut self, text: &[u8]) {
         let start = self.buffer.len();
         self.buffer.extend_from_slice(text);
+        // Even an empty text takes a byte, so that no two begin at the same place.
+        self.buffer.extend(text.is_empty().then_some(0));
         self.list.push(Item {
-            text: start..self.buffer.len(),
+            text: start..start + text.len(),
             score: 0.0,
             by: None,
-            number: self.list.len(),
         });
     }
 
     fn text(&self, item: &Item) -> &[u8] {
         &self.buffer[item.text.clone()]
-    }
-
-    /// Sorts just enough that the items of `range` are in their final places.
-    fn sort(&mut self, range: Range<usize>, compare: impl Fn(&[u8], &Item, &Item) -> Ordering) {
-        let buffer = &self.buffer;
-        // Equal items keep their order.
-        let compare =
-            |a: &Item, b: &Item| compare(buffer, a, b).then_with(|| a.number.cmp(&b.number));
-        if range.is_empty() {
-            return;
-        }
-        let mut items = &mut self.list[..];
-        if range.end < items.len() {
-            items.select_nth_unstable_by(range.end - 1, compare);
-            items = &mut items[..range.end];
-        }
-        if range.start > 0 {
-            items.select_nth_unstable_by(range.start, compare);
-            items = &mut items[range.start..];
-        }
-        items.sort_unstable_by(compare);
     }
 }
 
@@ -252,107 +261,102 @@ fn look_up<R>(
     emit(d, value.as_deref())
 }
 
-/// Copies the elements of the collection at `key`, in their own order. If they need no sorting, only those of the LIMIT
-/// range are copied.
-///
-/// # Errors
-/// [`CommandError::WRONG_TYPE`].
-fn collect_items(
-    d: &mut Data<'_>,
-    key: &[u8],
-    o: &mut Options<'_>,
-) -> Result<(Items, bool), CommandError> {
-    let mut sorted = o.by.is_none_or(|by| c_str(by).contains(&b'*'));
-    let mut items = Items::default();
+const NOT_A_NUMBER: CommandError =
+    CommandError::fixed("ERR One or more scores can't be converted into double");
+
+fn is_sortable(value: &Object) -> bool {
+    matches!(value, Object::List(_) | Object::Set(_) | Object::ZSet(_))
+}
+
+/// Redis converts a small sorted set to a skiplist when it sorts it.
+fn enlarge_sorted_set(d: &mut Data<'_>, key: &[u8]) {
     let key = d.first_key(key);
-    let Some(place) = d.look(key) else {
-        return Ok((items, sorted));
-    };
-    if of::<ZSet>(d.value(place)).is_ok_and(|set| set.as_pack().is_some()) {
-        // Redis converts a small sorted set to a skiplist here.
+    let is_small = |place| of::<ZSet>(d.value(place)).is_ok_and(|set| set.as_pack().is_some());
+    let found = d
+        .keyspace
+        .store
+        .find(d.db, key)
+        .filter(|place| is_small(*place));
+    if found.is_some() {
         let limits = zset_limits(d.config, &d.keyspace.store);
-        edit(d, key, Some(place), |set: &mut ZSet| {
+        edit(d, key, found, |set: &mut ZSet| {
             set.make_room(0, usize::MAX, &limits);
         });
     }
-    match d.value(place) {
-        ValueRef::Object(Object::List(list)) => {
-            let range = if sorted {
-                0..list.len()
-            } else {
-                o.range(list.len())
-            };
-            let from = if !sorted && o.descending {
-                End::Back
-            } else {
-                End::Front
-            };
-            list.visit(range.start, range.len(), from, |element| {
-                items.push(&element.text());
-                true
-            });
+}
+
+/// Copies the elements of a collection, in their own order; returns whether they have to be sorted. If not, only those
+/// of the LIMIT range are copied.
+async fn collect_items(
+    value: Option<&Object>,
+    o: &mut Options<'_>,
+    scripted: bool,
+    pace: &mut Pace,
+) -> (Items, bool) {
+    let (mut items, mut sorted) = (Items::default(), !o.keeps_order());
+    if !sorted && matches!(value, Some(Object::Set(_))) && (o.store.is_some() || scripted) {
+        // A set has no defined order. Sort it if the result is stored or returned to a script: it must be the same on
+        // every replica.
+        (sorted, o.alpha, o.by) = (true, true, None);
+    }
+    let len = value.map_or(0, Object::len);
+    let range = if sorted { 0..len } else { o.range(len) };
+    let back = !sorted && o.descending;
+    items.list.reserve_exact(range.len());
+    match value {
+        Some(Object::List(list)) => {
+            let from = if back { End::Back } else { End::Front };
+            list::visit(list, range, from, pace, |element| {
+                items.push(&element.text())
+            })
+            .await;
         }
-        ValueRef::Object(Object::Set(set)) => {
-            if !sorted && (o.store.is_some() || d.scripted) {
-                // A set has no defined order. Sort it if the result is stored or returned to a script: it must be the
-                // same on every replica.
-                (sorted, o.alpha, o.by) = (true, true, None);
-            }
-            let range = if sorted {
-                0..set.len()
-            } else {
-                o.range(set.len())
-            };
-            for member in set.iter().skip(range.start).take(range.len()) {
-                items.push(&member.text());
+        Some(Object::Set(set)) => {
+            for (at, member) in set.iter().enumerate().take(range.end) {
+                let text = member.text();
+                if at >= range.start {
+                    items.push(&text);
+                }
+                pace.spend_on(3, &text).await;
             }
         }
-        ValueRef::Object(Object::ZSet(set)) => {
-            let range = if sorted {
-                0..set.len()
-            } else {
-                o.range(set.len())
-            };
-            let back = !sorted && o.descending;
+        Some(Object::ZSet(set)) => {
             let ranks = if back {
-                set.len() - range.end..set.len() - range.start
+                len - range.end..len - range.start
             } else {
                 range
             };
             for (member, _) in set.slice(ranks, back) {
-                items.push(&member.text());
+                let text = member.text();
+                items.push(&text);
+                pace.spend_on(3, &text).await;
             }
         }
-        _ => return Err(CommandError::WRONG_TYPE),
+        _ => {}
     }
-    sorted &= !items.list.is_empty();
-    Ok((items, sorted))
+    (items, sorted)
 }
 
-/// Looks up what each element is sorted by; returns whether all weights are numbers.
-fn look_up_weights(
-    d: &mut Data<'_>,
-    items: &mut Items,
-    o: &Options<'_>,
-    by: Option<Pattern<'_>>,
-) -> bool {
+/// Takes each element itself for the number that it is sorted by.
+async fn parse_weights(items: &mut Items, pace: &mut Pace) -> Outcome {
+    for item in &mut items.list {
+        let text = &items.buffer[item.text.clone()];
+        item.score = parse_f64_bound(text).ok_or(NOT_A_NUMBER)?;
+        pace.spend_on(3, text).await;
+    }
+    Ok(())
+}
+
+/// Looks up what each element is sorted by.
+fn look_up_weights(d: &mut Data<'_>, items: &mut Items, alpha: bool, by: Pattern<'_>) -> Outcome {
     let mut all = true;
     for i in 0..items.list.len() {
-        let text = items.list[i].text.clone();
-        let Some(pattern) = by else {
-            if !o.alpha {
-                let score = parse_f64_bound(&items.buffer[text]);
-                all &= score.is_some();
-                items.list[i].score = score.unwrap_or(0.0);
-            }
-            continue;
-        };
-        let element: smallvec::SmallVec<[u8; 64]> = items.buffer[text].into();
-        look_up(d, pattern, &element, |_, value| {
+        let element: smallvec::SmallVec<[u8; 64]> = items.text(&items.list[i]).into();
+        look_up(d, by, &element, |_, value| {
             let Some(value) = value else {
                 return;
             };
-            if o.alpha {
+            if alpha {
                 let start = items.buffer.len();
                 items.buffer.extend_from_slice(value);
                 items.list[i].by = Some(start..items.buffer.len());
@@ -363,10 +367,19 @@ fn look_up_weights(
             }
         });
     }
-    all
+    all.then_some(()).ok_or(NOT_A_NUMBER)
 }
 
-fn sort_items(items: &mut Items, o: &Options<'_>, by_pattern: bool, range: Range<usize>) {
+/// Sorts the items as far as LIMIT needs them, and returns its range. Without `by_pattern` they are their own weights.
+async fn sort_items(
+    items: &mut Items,
+    o: &Options<'_>,
+    by_pattern: bool,
+    pace: &mut Pace,
+) -> Result<Range<usize>, CommandError> {
+    if !by_pattern && !o.alpha {
+        parse_weights(items, pace).await?;
+    }
     let directed = |order: Ordering| if o.descending { order.reverse() } else { order };
     // As in Redis, whole texts are compared if the result is stored, else only up to the first NUL byte.
     let stored = o.store.is_some();
@@ -377,9 +390,9 @@ fn sort_items(items: &mut Items, o: &Options<'_>, by_pattern: bool, range: Range
             c_str(a).cmp(c_str(b))
         }
     };
-    items.sort(range, |buffer, a, b| {
-        let text = |range: &Range<usize>| &buffer[range.clone()];
-        directed(match (o.alpha, by_pattern) {
+    let text = |range: &Range<usize>| &items.buffer[range.clone()];
+    let compare = |a: &Item, b: &Item| {
+        let order = match (o.alpha, by_pattern) {
             (false, _) => (a.score.partial_cmp(&b.score))
                 .unwrap_or(Ordering::Equal)
                 .then_with(|| text(&a.text).cmp(text(&b.text))),
@@ -388,65 +401,128 @@ fn sort_items(items: &mut Items, o: &Options<'_>, by_pattern: bool, range: Range
                 (Some(a), Some(b)) => texts(text(a), text(b)),
                 (a, b) => a.is_some().cmp(&b.is_some()),
             },
-        })
-    });
+        };
+        // Equal items keep their order, which is that of their texts in the buffer.
+        directed(order).then_with(|| a.text.start.cmp(&b.text.start))
+    };
+    let range = o.range(items.list.len());
+    pace.sort(&mut items.list, range.clone(), compare).await;
+    Ok(range)
+}
+
+/// The elements of a collection, and the range of them that is the result, if no other keys are looked up.
+async fn own_items(
+    value: Option<&Object>,
+    o: &mut Options<'_>,
+    scripted: bool,
+    pace: &mut Pace,
+) -> Result<(Items, Range<usize>), CommandError> {
+    let (mut items, sorted) = collect_items(value, o, scripted, pace).await;
+    let range = match sorted {
+        true => sort_items(&mut items, o, false, pace).await?,
+        false => 0..items.list.len(),
+    };
+    Ok((items, range))
 }
 
 fn execute(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     let mut o = Options::parse(args, read_only, d.config.cluster_enabled, d.reads_all_keys)?;
-    let (mut items, sorted) = collect_items(d, args[1], &mut o)?;
-    let by = o.by.map(Pattern::parse);
-    let range = if sorted {
-        let by = by.filter(|by| matches!(by, Pattern::Key { .. }));
-        if !look_up_weights(d, &mut items, &o, by) {
-            return Err(CommandError::fixed(
-                "ERR One or more scores can't be converted into double",
-            ));
-        }
-        let range = o.range(items.list.len());
-        sort_items(&mut items, &o, by.is_some(), range.clone());
-        range
-    } else {
-        0..items.list.len()
-    };
-    match o.store {
-        None => reply(d, &items, &o, range),
-        Some(at) => store_result(d, &items, &o, range, args[at]),
+    if o.gets.is_empty() {
+        o.gets.push(Pattern::Element);
     }
+    match (o.without_other_keys(), o.store) {
+        (None, _) => sort_with_other_keys(d, args, o),
+        (Some(o), None) => reply_own(d, args[1], o),
+        (Some(o), Some(at)) => store_own(d, args[1], o, args[at]),
+    }
+}
+
+fn reply_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>) -> Outcome {
+    long::look_up(d, &[key], is_sortable)?;
+    enlarge_sorted_set(d, key);
+    let scripted = d.scripted;
+    long::reply(d, &[key], async move |values, out, pace| {
+        let (items, range) = own_items(values[0], &mut o, scripted, pace).await?;
+        out.array(range.len() * o.gets.len());
+        for item in &items.list[range] {
+            for get in &o.gets {
+                match get {
+                    Pattern::Element => out.bulk(items.text(item)),
+                    _ => out.null(),
+                }
+                pace.spend_on(4, items.text(item)).await;
+            }
+        }
+        Ok(())
+    })
+}
+
+fn store_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>, destination: &[u8]) -> Outcome {
+    let limits = list_limits(d.config);
+    let built = long::build(d, &[key], is_sortable, async move |values, pace| {
+        let (items, range) = own_items(values[0], &mut o, false, pace).await?;
+        let mut list = List::new();
+        for item in &items.list[range] {
+            for get in &o.gets {
+                let is_element = matches!(get, Pattern::Element);
+                let text = if is_element { items.text(item) } else { &[] };
+                list.append(text, &limits);
+                pace.spend_on(6, text).await;
+            }
+        }
+        Ok(list)
+    });
+    let Some(built) = built.transpose() else {
+        return Ok(());
+    };
+    enlarge_sorted_set(d, key);
+    store(d, destination, built?);
     Ok(())
 }
 
-fn reply(d: &mut Data<'_>, items: &Items, o: &Options<'_>, range: Range<usize>) {
-    d.out.array(range.len() * o.gets.len().max(1));
-    for item in &items.list[range] {
-        let element = items.text(item);
-        if o.gets.is_empty() {
-            d.out.bulk(element);
+fn sort_with_other_keys(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outcome {
+    let key = d.first_key(args[1]);
+    let found = d.look(key);
+    enlarge_sorted_set(d, args[1]);
+    let value = match found.map(|place| d.value(place)) {
+        None => None,
+        Some(ValueRef::Object(object)) if is_sortable(object) => Some(object),
+        Some(_) => return Err(CommandError::WRONG_TYPE),
+    };
+    let pace = &mut Pace::endless();
+    let (mut items, sorted) = at_once(collect_items(value, &mut o, d.scripted, pace));
+    let mut range = 0..items.list.len();
+    if sorted {
+        let by = (o.by.map(Pattern::parse)).filter(|by| matches!(by, Pattern::Key { .. }));
+        if let Some(by) = by {
+            look_up_weights(d, &mut items, o.alpha, by)?;
         }
-        for get in &o.gets {
-            look_up(d, *get, element, |d, value| match value {
+        range = at_once(sort_items(&mut items, &o, by.is_some(), pace))?;
+    }
+    let results = (items.list[range].iter())
+        .flat_map(|item| o.gets.iter().map(|get| (*get, items.text(item))));
+    let Some(at) = o.store else {
+        d.out.array(results.clone().count());
+        for (get, element) in results {
+            look_up(d, get, element, |d, value| match value {
                 Some(value) => d.out.bulk(value),
                 None => d.out.null(),
             });
         }
+        return Ok(());
+    };
+    let (limits, mut list) = (list_limits(d.config), List::new());
+    for (get, element) in results {
+        look_up(d, get, element, |_, value| {
+            list.append(value.unwrap_or_default(), &limits);
+        });
     }
+    store(d, args[at], list);
+    Ok(())
 }
 
-fn store_result(d: &mut Data<'_>, items: &Items, o: &Options<'_>, range: Range<usize>, key: &[u8]) {
-    let limits = list_limits(d.config);
-    let mut list = List::new();
-    for item in &items.list[range] {
-        let element = items.text(item);
-        if o.gets.is_empty() {
-            list.append(element, &limits);
-        }
-        for get in &o.gets {
-            look_up(d, *get, element, |_, value| {
-                list.append(value.unwrap_or_default(), &limits);
-            });
-        }
-    }
-    list.settle(&limits);
+fn store(d: &mut Data<'_>, key: &[u8], mut list: List) {
+    list.settle(&list_limits(d.config));
     let key = d.key(key);
     let len = list.len();
     if len > 0 {

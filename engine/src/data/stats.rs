@@ -24,6 +24,8 @@ pub struct CommandStats {
     /// The fraction of a microsecond in the total time, in nanoseconds. It comes from several commands sharing one
     /// measured step.
     pub nanos: u16,
+    /// The longest time for which a call has made other clients wait, in microseconds.
+    pub longest_us: u64,
     /// Calls by scripts whose time was estimated, not measured.
     pub guessed_calls: u64,
     /// The estimated time of these calls.
@@ -41,6 +43,7 @@ impl CommandStats {
     #[inline]
     pub fn add_time(&mut self, micros: u64, latency_tracking: bool) {
         self.micros += micros;
+        self.longest_us = self.longest_us.max(micros);
         if latency_tracking {
             self.times.get_or_insert_default().add(micros);
         }

@@ -21,6 +21,7 @@ use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::keyspace::Keyspace;
 use super::limits::zset_limits;
+use super::pace::{LOOKUP, Pace};
 use super::texts::Texts;
 use crate::config::NotifyEvents;
 use crate::resp::Output;
@@ -64,18 +65,66 @@ fn reply_members<'a>(
     members: impl ExactSizeIterator<Item = (Entry<'a>, f64)>,
     scores: bool,
 ) {
-    let nested = scores && out.resp3;
-    let flat = scores && !nested;
-    out.array(members.len() * (1 + usize::from(flat)));
-    for (member, score) in members {
-        if nested {
-            out.array(2);
-        }
-        reply(out, member);
-        if scores {
-            out.double(score);
-        }
+    begin_members(out, members.len(), scores);
+    for member in members {
+        reply_member(out, member, scores);
     }
+}
+
+/// Like [`reply_members`], in steps.
+async fn reply_members_in_steps<'a>(
+    out: &mut Output,
+    members: impl ExactSizeIterator<Item = (Entry<'a>, f64)>,
+    scores: bool,
+    pace: &mut Pace,
+) {
+    begin_members(out, members.len(), scores);
+    for member in members {
+        reply_member(out, member, scores);
+        pace.spend_on(if scores { 6 } else { 2 }, &member.0.text())
+            .await;
+    }
+}
+
+#[inline]
+fn begin_members(out: &mut Output, count: usize, scores: bool) {
+    let flat = scores && !out.resp3;
+    out.array(count * (1 + usize::from(flat)));
+}
+
+#[inline]
+fn reply_member(out: &mut Output, (member, score): (Entry<'_>, f64), scores: bool) {
+    if scores && out.resp3 {
+        out.array(2);
+    }
+    reply(out, member);
+    if scores {
+        out.double(score);
+    }
+}
+
+/// A sorted set of distinct members that are in order, in the small encoding if they fit.
+async fn from_sorted<'a>(
+    mut members: impl ExactSizeIterator<Item = (Entry<'a>, f64)>,
+    limits: &Limits,
+    pace: &mut Pace,
+) -> ZSet {
+    let (mut set, count) = (ZSet::new(), members.len());
+    // Only in a set that may be small does the longest member matter.
+    let looked_at = if count <= limits.max_entries {
+        count
+    } else {
+        0
+    };
+    let few: Vec<_> = members.by_ref().take(looked_at).collect();
+    let longest = few.iter().map(|(member, _)| member.text().len()).max();
+    set.make_room(count, longest.unwrap_or(0), limits);
+    for (member, score) in few.into_iter().chain(members) {
+        let text = member.text();
+        set.append(&text, score);
+        pace.spend_on(LOOKUP, &text).await;
+    }
+    set
 }
 
 /// Stores the result at the destination, or deletes the destination if the result is empty.

@@ -87,6 +87,15 @@ impl Engine {
         }
     }
 
+    /// Whether requests that a client has sent are waiting for a long command, and for nothing else. If the client
+    /// closes its side of the connection, report that only afterwards: it expects them to be executed.
+    #[inline]
+    pub fn works_for(&self, conn: ConnId) -> bool {
+        let clients = &self.parts.sessions.clients;
+        (!self.parts.long.is_empty() || clients.resuming())
+            && (clients.get(conn)).is_some_and(|session| session.waits_for_steps)
+    }
+
     /// Whether a connection is a link between servers, not a client's.
     pub(crate) fn is_link(&self, conn: ConnId) -> bool {
         self.links.kind(conn).is_some()
@@ -179,6 +188,7 @@ impl Engine {
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
         crate::exec::execute::discard(&mut self.parts, &mut session);
         crate::exec::blocking::forget(&mut self.parts, &mut session);
+        crate::exec::long::forget(&mut self.parts, session.conn);
         crate::exec::forward::forget(&mut self.parts, session.conn);
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
         crate::exec::monitor::forget(&mut self.parts, &mut session);

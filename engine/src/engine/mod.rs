@@ -197,6 +197,7 @@ impl Engine {
                 reads_all_keys: false,
             },
             suspended: Suspended::default(),
+            long: Default::default(),
             pauses: Pauses {
                 pause: None,
                 failover_pause_until_ms: None,

@@ -7,7 +7,7 @@ use super::{Engine, housekeeping};
 /// Why a tick is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Timer {
-    /// Clients have requests that can continue, or a script its next step.
+    /// Clients have requests that can continue, or a script or a long command its next step.
     GoOn,
     /// A client is blocked by something other than keys: WAIT, CLIENT PAUSE, a failover.
     BlockedClient,
@@ -100,6 +100,7 @@ impl Engine {
         let suspended = &self.parts.suspended;
         let scripts = suspended.script_can_continue() || self.parts.scripts.can_continue();
         self.parts.sessions.clients.resuming()
+            || crate::exec::long::can_step(&self.parts)
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
     }

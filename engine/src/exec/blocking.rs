@@ -14,7 +14,7 @@ use super::gates::Verdict;
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
 use super::table::Command;
-use super::{execute, gates, migrate, revocation};
+use super::{execute, gates, locks, revocation};
 use super::{forward, redirect};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
@@ -113,7 +113,7 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
         (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
     let number = usize::from(waiting.number);
     let command = parts.index.all()[number];
-    if migrate::must_keep_waiting(parts, waiting.db, command, &args) {
+    if locks::must_keep_waiting(parts, waiting.db, command, &args) {
         return parts.sessions.clients.put(session);
     }
     let request = Request {

@@ -41,6 +41,10 @@ pub mod condition {
     pub const COMPATIBILITY: u32 = 1 << 15;
     /// We are to be a primary, but first get newer data from one of our replicas.
     pub const FETCHING: u32 = 1 << 16;
+    /// A long write is being prepared: writes to its sources wait.
+    pub const PREPARING: u32 = 1 << 17;
+    /// Writes to some keys wait.
+    pub const LOCKS: u32 = MIGRATING | PREPARING;
 }
 
 impl Parts {
@@ -68,7 +72,7 @@ impl Parts {
     }
 
     /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(u32, bool); 13] {
+    pub(super) fn derived_conditions(&self) -> [(u32, bool); 14] {
         let (config, replication) = (&self.config, &self.replication);
         let tracking = &self.keyspace.watches.tracking;
         let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
@@ -98,6 +102,7 @@ impl Parts {
                 self.persistence.write_gate().is_some(),
             ),
             (condition::MIGRATING, !self.suspended.transfers.is_empty()),
+            (condition::PREPARING, self.long.is_preparing()),
             (
                 condition::TRACKING_FULL,
                 tracking.exceeds(config.tracking_table_max_keys),

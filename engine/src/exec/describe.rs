@@ -37,7 +37,7 @@ pub fn write_flags(out: &mut Vec<u8>, parts: &Parts, session: &Session) {
         (session.is(alert::MONITORS), b'O'),
         (session.is(alert::SUBSCRIBED), b'P'),
         (session.is(alert::MULTI), b'x'),
-        (session.blocked.is_some(), b'b'),
+        (session.shows_as_blocked(), b'b'),
         (session.tracking.is_some(), b't'),
         (tracks(|mode| mode.broken), b'R'),
         (tracks(|mode| mode.broadcast), b'B'),

@@ -8,7 +8,7 @@ use super::parts::{Parts, Server, condition};
 use super::table::{Command, Handler, flag};
 use super::transaction::Transaction;
 use super::{
-    blocking, forward, gates, monitor, own_keys, propagated, pubsub, scripting, tracking,
+    blocking, forward, gates, long, monitor, own_keys, propagated, pubsub, scripting, tracking,
     transaction,
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
@@ -352,6 +352,9 @@ pub fn call(
 ) {
     parts.process.current = Some((session.id, session.conn, command.name));
     execute(parts, session, now, number, command, request);
+    if parts.keyspace.long.begun.is_some() && !long::begin(parts, session, number, request.args) {
+        return;
+    }
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
         Some(_) => blocking::begin(parts, session, number, request.args),

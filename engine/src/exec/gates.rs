@@ -8,7 +8,7 @@ use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::redirect;
 use super::table::{Command, flag};
-use super::{compatibility, evict, migrate, permission, scripting, tracking};
+use super::{compatibility, evict, locks, permission, scripting, tracking};
 use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
@@ -20,7 +20,7 @@ use crate::resp::shown;
 pub enum Verdict {
     /// The command may be executed.
     Pass,
-    /// The command has to wait for the end of a pause, or of a MIGRATE of its keys.
+    /// The command has to wait for the end of a pause, or for its keys.
     Later,
     /// Another cluster node serves the keys, or none does; EXEC discards its transaction.
     Redirect(CommandError),
@@ -181,10 +181,11 @@ fn check_all(
             return Later;
         }
     }
-    if parts.is(condition::MIGRATING)
+    if parts.is(condition::LOCKS)
         && !trusted
-        && migrate::must_wait(parts, session, command, own, request)
+        && locks::must_wait(parts, session, command, own, request)
     {
+        session.waits_for_steps |= parts.long.is_preparing();
         return Later;
     }
     Pass

@@ -17,6 +17,7 @@ impl Parts {
         self.replication.invariants(&keyspace.journal);
         self.persistence.invariants(&keyspace.journal);
         self.check_blocked();
+        super::long::invariants(self);
         for (condition, holds) in self.derived_conditions() {
             assert_eq!(self.is(condition), holds, "condition {condition:#x}");
         }
@@ -33,7 +34,11 @@ impl Parts {
             let is_elsewhere = |why: &Blocked| {
                 matches!(
                     why,
-                    Blocked::Keys(_) | Blocked::Script | Blocked::Cluster | Blocked::Forwarded
+                    Blocked::Keys(_)
+                        | Blocked::Script
+                        | Blocked::Cluster
+                        | Blocked::Forwarded
+                        | Blocked::Steps
                 )
             };
             let expected = blocked.is_some_and(|why| !is_elsewhere(why));

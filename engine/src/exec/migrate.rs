@@ -2,7 +2,7 @@
 //!
 //! The command itself only checks its arguments; then its client is blocked ([`Blocked::Migrate`]) while [`transfers`]
 //! talks to the target like a client: AUTH, SELECT, and RESTORE for each key. Redis blocks the whole server meanwhile;
-//! here this takes many turns, so writes to the keys have to wait ([`must_wait`]). At the end all keys are deleted, and
+//! here this takes many turns, so writes to the keys have to wait ([`super::locks`]). At the end all keys are deleted, and
 //! their DEL journalled, at once.
 //!
 //! In a transaction or script, MIGRATE is executed in two steps. The first only begins the transfer
@@ -23,9 +23,8 @@ use transfers::Outcome as TransferOutcome;
 pub use transfers::{MigrateOptions, Need, Transfers};
 
 use super::execute;
-use super::execute::Request;
 use super::parts::{Parts, Server, condition};
-use super::table::{Command, flag};
+use super::table::Command;
 use crate::client::{Blocked, Session, alert};
 use crate::cluster::{Cluster, slot_of};
 use crate::config::NotifyEvents;
@@ -351,82 +350,6 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
     let mut words: Vec<&[u8]> = alloc::vec![b"DEL"];
     words.extend(keys.iter().map(Vec::as_slice));
     words
-}
-
-/// Whether a command must wait because it may write a key that is being migrated. `flags` are the command's, or those
-/// that its script declares.
-#[cold]
-pub(crate) fn must_wait(
-    parts: &Parts,
-    session: &Session,
-    command: &'static Command,
-    flags: u32,
-    request: &Request<'_>,
-) -> bool {
-    if command.name != "exec" {
-        let word = |i: usize| request.args[i];
-        let queued = session.is(alert::MULTI);
-        return !queued
-            && writes_locked_key(
-                parts,
-                Some(session.db),
-                command,
-                flags,
-                request.args.len(),
-                word,
-            );
-    }
-    let Some(multi) = &session.multi else {
-        return false;
-    };
-    multi.queue.iter().any(|queued| {
-        let command = parts.index.all()[usize::from(queued.number)];
-        let word = |i: usize| queued.args[i].of(&queued.request);
-        // (The transaction may contain a SELECT.)
-        writes_locked_key(parts, None, command, command.flags, queued.args.len(), word)
-    })
-}
-
-/// Whether a blocked command that could be served must wait because of a migration.
-pub(crate) fn must_keep_waiting(
-    parts: &mut Parts,
-    db: usize,
-    command: &'static Command,
-    args: &[&[u8]],
-) -> bool {
-    let word = |i: usize| args[i];
-    let holds = parts.is(condition::MIGRATING)
-        && writes_locked_key(parts, Some(db), command, command.flags, args.len(), word);
-    if holds {
-        parts.suspended.transfers.note_skipped_client();
-    }
-    holds
-}
-
-fn writes_locked_key<'a>(
-    parts: &Parts,
-    db: Option<usize>,
-    command: &'static Command,
-    flags: u32,
-    words: usize,
-    word: impl Fn(usize) -> &'a [u8],
-) -> bool {
-    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
-        return false;
-    }
-    let db = match command.name {
-        // These may write any key.
-        "eval" | "evalsha" | "fcall" | "flushall" | "flushdb" | "swapdb" => return true,
-        // These use keys of two databases.
-        "copy" | "move" => None,
-        _ => db,
-    };
-    let mut found = false;
-    // If the arguments are contradictory there are no keys: the command will fail.
-    let _ = command.each_key(words, &word, |i, _| {
-        found |= parts.suspended.transfers.is_locked(db, word(i))
-    });
-    found
 }
 
 /// Whether ended transfers can be completed: not while a script is suspended, nor while writes are paused.

@@ -12,6 +12,7 @@ use super::calls::Calls;
 use super::evict::Pool;
 use super::forward::Forwarding;
 use super::key_import::KeyImport;
+use super::long::LongCommands;
 use super::moves::Moves;
 use super::nested::Nested;
 use super::own_keys::OwnKeys;
@@ -62,6 +63,8 @@ pub struct Parts {
     pub own_keys: OwnKeys,
     /// What goes on after the turn in which it began.
     pub suspended: Suspended,
+    /// Long commands, which go on in steps while other clients are served.
+    pub(crate) long: LongCommands,
     /// Both sides of replication.
     pub replication: Replication,
     /// The data files.
@@ -176,8 +179,12 @@ impl Parts {
         let transaction = self.suspended.transaction.as_ref();
         // (The session of a running command is taken out.)
         transaction.is_some_and(|transaction| transaction.conn == conn)
-            || (self.sessions.clients.get(conn))
-                .is_none_or(|session| session.blocked.as_deref() == Some(&Blocked::Script))
+            || (self.sessions.clients.get(conn)).is_none_or(|session| {
+                matches!(
+                    session.blocked.as_deref(),
+                    Some(Blocked::Script | Blocked::Steps)
+                )
+            })
     }
 
     /// Lets all clients with buffered requests continue.
@@ -309,14 +316,17 @@ impl Parts {
 
     /// Unblocks all sessions that wait for `what`, after `answer` has written their reply.
     pub fn unblock_all(&mut self, what: &Blocked, answer: impl Fn(&mut Output)) {
-        for conn in self.sessions.blocked.clone() {
-            if let Some(session) = self.sessions.clients.get_mut(conn)
-                && session.blocked.as_deref() == Some(what)
-            {
+        // (Taken out, or each of many would be searched for among all.)
+        let mut others = core::mem::take(&mut self.sessions.blocked);
+        others.retain(|&conn| match self.sessions.clients.get_mut(conn) {
+            Some(session) if session.blocked.as_deref() == Some(what) => {
                 answer(&mut session.out);
                 self.unblock(conn);
+                false
             }
-        }
+            _ => true,
+        });
+        self.sessions.blocked = others;
     }
 
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.
@@ -364,6 +374,7 @@ impl Parts {
             waiting: &mut self.running.waiting,
             scripted,
             may_block: session.alerts & (alert::MULTI | alert::TRUSTED) == 0,
+            may_step: session.alerts & !(alert::LIMITED | alert::READONLY) == 0 && !scripted,
             subscribed: session.alerts & alert::SUBSCRIBED != 0,
             touches: !session.no_touch,
             overdue,

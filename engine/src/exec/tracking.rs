@@ -330,7 +330,7 @@ enum Recipient {
     Current,
     Other(ConnId),
     /// The client's command is running: send the message after that.
-    Busy,
+    Busy(ConnId),
     Gone,
 }
 
@@ -342,7 +342,7 @@ fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipien
         return Recipient::Gone;
     };
     match parts.is_replying(conn) {
-        true => Recipient::Busy,
+        true => Recipient::Busy(conn),
         false => Recipient::Other(conn),
     }
 }
@@ -356,8 +356,8 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
         let recipient = find_recipient(parts, current.as_deref(), notice.client);
         let session = match recipient {
             Recipient::Gone => continue,
-            Recipient::Busy => {
-                later.push_back(notice);
+            Recipient::Busy(conn) => {
+                later.extend(parts.long.postpone(conn, notice));
                 continue;
             }
             Recipient::Current => current.as_deref(),
@@ -384,7 +384,7 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
         }
         let receiver = find_recipient(parts, current.as_deref(), to);
         match receiver {
-            Recipient::Busy => later.push_back(notice),
+            Recipient::Busy(conn) => later.extend(parts.long.postpone(conn, notice)),
             Recipient::Gone => {
                 let session = match recipient {
                     Recipient::Other(conn) => parts.sessions.clients.get_mut(conn),

@@ -13,6 +13,7 @@ use super::{
 use crate::value::listpack::Entry;
 use crate::value::vector::VectorSet;
 use alloc::vec::Vec;
+use bytes::Bytes;
 use core::mem;
 
 /// Why a payload is rejected.
@@ -86,6 +87,57 @@ pub fn dump_zset<'a>(
         encoder.member(&member.text(), score);
     }
     with_footer(encoder, super::VERSION)
+}
+
+/// The payload of a large collection, in pieces that are checksummed as they are written.
+pub(crate) struct Pieces {
+    /// For the elements, as in a snapshot.
+    pub encoder: Encoder,
+    pieces: Vec<Bytes>,
+}
+
+/// What [`Pieces`] hold, with the number of pairs, nodes or members.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Shape {
+    Hash(usize),
+    List(usize),
+    Set(usize),
+    ZSet(usize),
+}
+
+impl Pieces {
+    const PIECE_BYTES: usize = 32 << 10;
+
+    /// Begins a payload.
+    pub fn new(shape: Shape, compress: bool) -> Pieces {
+        let checksum = true;
+        let mut encoder = Encoder::new(Options { compress, checksum });
+        let (kind, len) = match shape {
+            Shape::Hash(pairs) => (kind::HASH, pairs),
+            Shape::List(nodes) => (kind::LIST_QUICKLIST_2, nodes),
+            Shape::Set(members) => (kind::SET, members),
+            Shape::ZSet(members) => (kind::ZSET_2, members),
+        };
+        encoder.raw(&[kind]);
+        encoder.length(len as u64);
+        let pieces = Vec::new();
+        Pieces { encoder, pieces }
+    }
+
+    /// To be called between elements.
+    pub fn cut(&mut self) {
+        if self.encoder.pending() >= Pieces::PIECE_BYTES {
+            self.pieces.push(self.encoder.take());
+        }
+    }
+
+    /// The whole payload, after the last element.
+    pub fn end(mut self) -> Vec<Bytes> {
+        self.encoder.raw(&(super::VERSION as u16).to_le_bytes());
+        self.encoder.checksum();
+        self.pieces.push(self.encoder.take());
+        self.pieces
+    }
 }
 
 /// The payload of a vector set, written in steps.

@@ -318,6 +318,11 @@ impl Encoder {
     /// Writes the end opcode and the checksum. Only [`take`](Encoder::take) may follow.
     pub fn end(&mut self) {
         self.out.push(op::EOF);
+        self.checksum();
+    }
+
+    /// Writes the checksum of all that was written.
+    pub(super) fn checksum(&mut self) {
         self.sum();
         let sum = if self.options.checksum {
             self.digest.0.clone().finalize()

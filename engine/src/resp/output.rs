@@ -299,6 +299,25 @@ impl Output {
         self.tail.extend_from_slice(bytes);
     }
 
+    /// An empty output that speaks the same protocol, for a reply that is [appended](Output::append) later.
+    pub(crate) fn blank(&self) -> Output {
+        Output {
+            resp3: self.resp3,
+            ..Output::default()
+        }
+    }
+
+    /// Appends all of another output, of which nothing was sent or held. Its chunks are not copied.
+    pub(crate) fn append(&mut self, mut other: Output) {
+        if other.chunks.is_empty() {
+            return self.raw(&other.tail);
+        }
+        self.seal();
+        self.written += other.written;
+        self.chunks.append(&mut other.chunks);
+        self.tail = other.tail;
+    }
+
     /// Appends shared bytes by reference.
     pub fn shared(&mut self, bytes: Bytes) {
         if bytes.len() < 512 && self.chunks.is_empty() {
@@ -370,6 +389,13 @@ impl Output {
     pub fn bulk(&mut self, bytes: &[u8]) {
         self.header(b'$', bytes.len() as i64);
         self.raw(bytes);
+        self.raw(b"\r\n");
+    }
+
+    /// A bulk string of these pieces, which are sent by reference.
+    pub(crate) fn bulk_pieces(&mut self, pieces: Vec<Bytes>) {
+        self.header(b'$', pieces.iter().map(Bytes::len).sum::<usize>() as i64);
+        pieces.into_iter().for_each(|piece| self.shared(piece));
         self.raw(b"\r\n");
     }
 

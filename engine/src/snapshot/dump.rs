@@ -2,13 +2,18 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
 use super::dataset;
 use super::dataset::Limits;
 use crate::config::{Config, NotifyEvents, RdbCompatibility};
 use crate::data::access;
 use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::Pace;
 use crate::data::string::integer;
+use crate::rdb::dump::{Pieces, Shape};
 use crate::rdb::{self, ValueView};
 use crate::store::{Deadline, EntryRef, Object, OwnedValue, Value, ValueRef};
 use crate::value::number::ItoaBuffer;
@@ -59,14 +64,76 @@ pub(crate) fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
 /// `DUMP key`. <https://redis.io/commands/dump/>
 pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    match d.look(key) {
-        Some(place) => {
-            let payload = payload(d.keyspace.store.entry(d.db, place), d.config);
-            d.out.bulk(&payload);
-        }
-        None => d.out.null(),
+    let Some(place) = d.look(key) else {
+        d.out.null();
+        return Ok(());
+    };
+    if let ValueRef::Object(value) = d.value(place)
+        && long::exceeds(d.step_units(), value.len(), value.len(), value.memory())
+        && let Some(shape) = shape_of(value)
+    {
+        let pieces = Pieces::new(shape, d.config.rdbcompression);
+        return long::reply(d, &args[1..], async move |values, out, pace| {
+            out.bulk_pieces(write_elements(values[0], pieces, pace).await);
+            Ok(())
+        });
     }
+    let payload = payload(d.keyspace.store.entry(d.db, place), d.config);
+    d.out.bulk(&payload);
     Ok(())
+}
+
+/// The shape of a value that can be dumped element by element.
+fn shape_of(value: &Object) -> Option<Shape> {
+    match value {
+        Object::Hash(hash) if hash.as_table().is_some() && hash.next_time().is_none() => {
+            Some(Shape::Hash(hash.len()))
+        }
+        Object::List(list) => Some(Shape::List(list.nodes())),
+        Object::Set(set) if set.as_intset().is_none() => Some(Shape::Set(set.len())),
+        Object::ZSet(set) if set.as_pack().is_none() => Some(Shape::ZSet(set.len())),
+        _ => None,
+    }
+}
+
+/// Completes the payload of a value that has a [shape](shape_of).
+async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace) -> Vec<Bytes> {
+    // Compressing a byte takes as long as copying sixteen.
+    let mut wrote = async |to: &mut Pieces, bytes: usize| {
+        to.cut();
+        pace.spend(3 + bytes / 4).await;
+    };
+    match value {
+        Some(Object::Hash(hash)) => {
+            for (field, value) in hash.iter() {
+                let (field, value) = (field.text(), value.text());
+                to.encoder.pair(&field, &value);
+                wrote(&mut to, field.len() + value.len()).await;
+            }
+        }
+        Some(Object::List(list)) => {
+            let (mut next, node_bytes) = (Some(0), list.memory_bytes() / list.nodes().max(1));
+            while let Some(index) = next {
+                next = list.visit_node(index, |node| to.encoder.list_node(node));
+                wrote(&mut to, node_bytes).await;
+            }
+        }
+        Some(Object::Set(set)) => {
+            for member in set.iter().map(|member| member.text()) {
+                to.encoder.element(&member);
+                wrote(&mut to, member.len()).await;
+            }
+        }
+        Some(Object::ZSet(set)) => {
+            for (member, score) in set.slice(0..set.len(), true) {
+                let member = member.text();
+                to.encoder.member(&member, score);
+                wrote(&mut to, member.len()).await;
+            }
+        }
+        _ => {}
+    }
+    to.end()
 }
 
 /// The options of RESTORE.

@@ -10,6 +10,7 @@ use super::entry::{Entry, EntryRef, Object, Parts, Value, ValueRef};
 use super::garbage::Garbage;
 use super::item::ItemMeta;
 use super::key::{Hasher, Key};
+use super::listing::Listings;
 use super::sizes::{Bin, Sizes};
 use super::slots::{SlotBits, SlotSizes};
 use super::snapshot::Walk;
@@ -153,6 +154,7 @@ pub struct Store {
     pub(super) databases: Vec<Database>,
     pub(super) hasher: Hasher,
     pub(super) walk: Option<Walk>,
+    pub(super) listings: Listings,
     pub(super) garbage: Garbage,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
@@ -177,6 +179,7 @@ impl Store {
             databases,
             hasher,
             walk: None,
+            listings: Listings::default(),
             garbage: Garbage::default(),
             hidden: None,
             flushes: 0,
@@ -302,7 +305,7 @@ impl Store {
         self.databases[db].table.entry_mut(place).set_raw();
     }
 
-    /// Must be called before an entry is changed or removed: a running snapshot that has not reached it saves a copy.
+    /// Must be called before an entry is changed or removed, for snapshots and listings that have not reached it.
     #[inline]
     fn before_write(&mut self, db: usize, hash: u64, place: Place) {
         if self.databases[db]
@@ -310,6 +313,11 @@ impl Store {
             .is_some_and(|from| hash >= from)
         {
             self.save_for_walk(db, place);
+        }
+        if !self.listings.is_empty() {
+            let entry = self.databases[db].table.entry(place);
+            let bytes = entry.key();
+            self.listings.settle(db, Key { bytes, hash }, Some(entry));
         }
     }
 
@@ -424,6 +432,9 @@ impl Store {
         deadline: Option<u64>,
         access: u32,
     ) -> Place {
+        if !self.listings.is_empty() {
+            self.listings.settle(db, key, None);
+        }
         let hasher = self.hasher;
         let database = &mut self.databases[db];
         let mut entry = Entry::new(key.bytes, value, deadline, access);
@@ -569,6 +580,7 @@ impl Store {
     pub fn flush(&mut self, db: usize) {
         self.flushes += 1;
         let database = core::mem::replace(&mut self.databases[db], Database::new());
+        self.listings.complete(db, &database.table, &self.hasher);
         let unneeded = match (&mut self.walk, database.walk_from) {
             (Some(walk), Some(from)) => walk.detach(db, database.table, from, database.bytes),
             _ => Some(database.table),
@@ -586,6 +598,7 @@ impl Store {
     /// Swaps two databases.
     pub fn swap(&mut self, a: usize, b: usize) {
         self.databases.swap(a, b);
+        self.listings.swapped(a, b);
         if let Some(walk) = &mut self.walk {
             walk.swapped(a, b);
         }
@@ -601,6 +614,9 @@ impl Store {
             ..
         } = other;
         let old = core::mem::replace(&mut self.databases, databases);
+        for (db, database) in old.iter().enumerate() {
+            self.listings.complete(db, &database.table, &self.hasher);
+        }
         self.discard_tables(old);
         self.garbage.append(garbage);
         self.hasher = hasher;

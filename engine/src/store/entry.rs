@@ -146,6 +146,25 @@ impl Object {
         }
     }
 
+    /// Whether one of two collections is a clone of the other, and neither has changed since. Large ones share their
+    /// root until they change; small sets and sorted sets are compared. If it cannot be told, the answer is no.
+    pub(crate) fn is_clone_of(&self, other: &Object) -> bool {
+        match (self, other) {
+            (Object::Hash(a), Object::Hash(b)) => {
+                let tables = a.as_table().zip(b.as_table());
+                a.timed_len() + b.timed_len() == 0 && tables.is_some_and(|(a, b)| a.is_clone_of(b))
+            }
+            (Object::Set(a), Object::Set(b)) => match (a.as_table(), b.as_table()) {
+                (None, None) => a.iter().eq(b.iter()),
+                (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
+            },
+            (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
+            (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
+            (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
+            _ => false,
+        }
+    }
+
     /// Prepares a prefetch for the lookup of `element`, if that is worthwhile.
     #[inline]
     pub fn ahead(&self, element: &[u8]) -> Option<Ahead<'_>> {

@@ -6,6 +6,7 @@ mod entry;
 mod garbage;
 mod item;
 mod key;
+mod listing;
 mod sizes;
 mod slots;
 mod snapshot;
@@ -17,6 +18,7 @@ pub use entry::{
 };
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
+pub(crate) use listing::ListingId;
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};

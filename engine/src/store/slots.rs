@@ -64,6 +64,12 @@ impl SlotSizes {
 /// A bit for each slot, as in the packets of the cluster bus.
 pub type SlotBits = [u8; SLOTS as usize / 8];
 
+/// Whether a slot's bit is set.
+#[inline]
+pub(super) fn has_slot(bits: &SlotBits, slot: u16) -> bool {
+    bits[usize::from(slot / 8)] & (1 << (slot % 8)) != 0
+}
+
 impl Store {
     /// Hides the keys of these slots, which are on their way here or away: clients cannot list or count them, and they
     /// neither expire nor are evicted.
@@ -74,8 +80,7 @@ impl Store {
     /// Whether the key with this hash is [hidden](Store::hide_slots).
     #[inline]
     pub fn hides_hash(&self, hash: u64) -> bool {
-        let slot = (hash >> SLOT_SHIFT) as usize;
-        (self.hidden.as_ref()).is_some_and(|bits| bits[slot / 8] & (1 << (slot % 8)) != 0)
+        (self.hidden.as_ref()).is_some_and(|bits| has_slot(bits, (hash >> SLOT_SHIFT) as u16))
     }
 
     /// Whether a key is [hidden](Store::hide_slots).

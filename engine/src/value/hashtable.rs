@@ -107,6 +107,11 @@ impl HashTable {
         HashTable::of_order(Order::Hashed(key))
     }
 
+    /// Whether one table is a clone of the other, and neither has changed since.
+    pub(crate) fn is_clone_of(&self, other: &HashTable) -> bool {
+        self.root.as_ref().map(Rc::as_ptr) == other.root.as_ref().map(Rc::as_ptr)
+    }
+
     /// An empty table ordered by the fields' first eight bytes. Every field needs at least eight bytes, and few may
     /// start with the same eight.
     pub fn in_order() -> HashTable {

@@ -19,6 +19,7 @@ pub mod listpack;
 pub mod long_text;
 pub mod longdouble;
 pub mod lzf;
+pub(crate) mod mover;
 pub mod number;
 pub mod pack;
 pub mod sample;

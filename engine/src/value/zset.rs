@@ -424,6 +424,26 @@ impl ZSet {
         self.0 = Form::Pack(pack);
     }
 
+    /// Whether one set is a clone of the other, and neither has changed since. Small sets are compared.
+    pub(crate) fn is_clone_of(&self, other: &ZSet) -> bool {
+        match (&self.0, &other.0) {
+            (Form::Tree(a), Form::Tree(b)) => a.len == b.len && a.leaves.is_clone_of(&b.leaves),
+            (Form::Pack(_), Form::Pack(_)) => {
+                let exact = |(member, score): (_, f64)| (member, score.to_bits());
+                self.iter().map(exact).eq(other.iter().map(exact))
+            }
+            _ => false,
+        }
+    }
+
+    /// Adds a member that follows all others. [`ZSet::make_room`] has been called for it.
+    pub(crate) fn append(&mut self, member: &[u8], score: f64) {
+        match &mut self.0 {
+            Form::Pack(pack) => small::append(pack, member, score),
+            Form::Tree(tree) => tree.add(tree.hash(member), member, score),
+        }
+    }
+
     /// Creates a sorted set from distinct members, in the small encoding if they fit.
     pub fn from_members<M: Deref<Target = [u8]>>(
         mut members: Vec<(M, f64)>,
@@ -434,10 +454,7 @@ impl ZSet {
         let mut set = ZSet::new();
         set.make_room(members.len(), longest.unwrap_or(0), limits);
         for (member, score) in &members {
-            match &mut set.0 {
-                Form::Pack(pack) => small::append(pack, member, *score),
-                Form::Tree(tree) => tree.add(tree.hash(member), member, *score),
-            }
+            set.append(member, *score);
         }
         set
     }

@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 
 use super::{
-    CREATED_CONSUMER, buffer_for, consumer_of, edit, journal_claim, journal_ids, journal_position,
-    no_group, now_ms, range_start, reply_counted, reply_id, reply_item, strict_id,
+    CREATED_CONSUMER, consumer_of, edit, journal_claim, journal_ids, journal_position, no_group,
+    now_ms, range_start, reply_counted, reply_id, reply_item, strict_id,
 };
 use crate::config::NotifyEvents;
 use crate::data::collection;
@@ -330,7 +330,7 @@ fn claim_from(
     start: StreamId,
     count: i64,
 ) {
-    let mut body = buffer_for(out);
+    let mut body = out.blank();
     let (mut left, mut claimed, mut deleted) = (count, 0, Vec::new());
     let first = |from: StreamId, group: &Group| {
         let mut pending = group.pending().iter_from(&from);

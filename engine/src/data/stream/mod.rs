@@ -130,16 +130,9 @@ fn reply_content(out: &mut Output, item: &Item<'_>) {
     }
 }
 
-/// A buffer for elements whose number must be replied before them.
-fn buffer_for(out: &Output) -> Output {
-    let mut body = Output::default();
-    body.resp3 = out.resp3;
-    body
-}
-
 /// Replies an array of the elements that `write` replies; it returns their number.
 fn reply_counted(out: &mut Output, write: impl FnOnce(&mut Output) -> usize) -> usize {
-    let mut body = buffer_for(out);
+    let mut body = out.blank();
     let count = write(&mut body);
     out.array(count);
     body.slices().for_each(|bytes| out.raw(bytes));

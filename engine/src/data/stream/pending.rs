@@ -2,9 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::{
-    buffer_for, edit, no_group, now_ms, range_end, range_start, reply_counted, reply_id, strict_id,
-};
+use super::{edit, no_group, now_ms, range_end, range_start, reply_counted, reply_id, strict_id};
 use crate::data::collection;
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
@@ -241,7 +239,7 @@ fn reply_summary(out: &mut Output, group: &Group) {
 
 fn reply_pending(out: &mut Output, group: &Group, wanted: &Filter<'_>, now_ms: i64) {
     let mut left = wanted.count;
-    let mut body = buffer_for(out);
+    let mut body = out.blank();
     let mut replied = 0;
     // Returns whether to continue.
     let mut reply = |id: StreamId, pending: &Pending| {

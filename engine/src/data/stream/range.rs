@@ -1,10 +1,13 @@
 //! XLEN, XRANGE and XREVRANGE.
 
-use super::{range_end, range_start, reply_items};
+use super::{Item, range_end, range_start, reply_item, reply_items};
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::Pace;
 use crate::data::string::integer;
+use crate::resp::Output;
 use crate::value::stream::Stream;
 
 /// `XLEN key`. <https://redis.io/commands/xlen/>
@@ -42,12 +45,31 @@ fn range(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
             _ => return Err(CommandError::SYNTAX),
         }
     }
+    let units = d.step_units();
     let Reading { value, out, .. } = read::<Stream>(d, args[1])?;
     let Some(stream) = value else {
         out.array(0);
         return Ok(());
     };
     let entries = &stream.entries;
+    let len = entries.len() as usize;
+    let most = count.map_or(len, |count| count.min(len as u64) as usize);
+    // (An entry has an ID, and at least a field with its value.)
+    if long::exceeds(units / 4, most, len, stream.memory_bytes()) {
+        return long::reply_from(
+            d,
+            args[1],
+            async move |stream: &Stream, out, pace| match back {
+                true => {
+                    reply_in_steps(out, stream.entries.range_back(start, end).take(most), pace)
+                        .await
+                }
+                false => {
+                    reply_in_steps(out, stream.entries.range(start, end).take(most), pace).await
+                }
+            },
+        );
+    }
     match count {
         Some(0) => out.null_array(),
         _ if back => {
@@ -58,4 +80,21 @@ fn range(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
         }
     }
     Ok(())
+}
+
+async fn reply_in_steps<'a>(
+    out: &mut Output,
+    items: impl Iterator<Item = Item<'a>>,
+    pace: &mut Pace,
+) {
+    let (mut body, mut count) = (out.blank(), 0);
+    for item in items {
+        let start = body.position();
+        reply_item(&mut body, &item);
+        count += 1;
+        // (Most of the bytes are those of short fields.)
+        pace.spend((body.position() - start) as usize / 8).await;
+    }
+    out.array(count);
+    out.append(body);
 }

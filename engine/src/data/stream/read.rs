@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 
 use super::claim::{another_delivery, journal_consumer};
 use super::{
-    CREATED_CONSUMER, buffer_for, consumer_of, edit, journal_claim, journal_position, no_group,
-    now_ms, reply_content, reply_id, reply_item, strict_id,
+    CREATED_CONSUMER, consumer_of, edit, journal_claim, journal_position, no_group, now_ms,
+    reply_content, reply_id, reply_item, strict_id,
 };
 use crate::client::{Null, WaitKind};
 use crate::config::NotifyEvents;
@@ -240,7 +240,7 @@ pub(crate) fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             id => strict_id(id)?,
         });
     }
-    let mut body = buffer_for(d.out);
+    let mut body = d.out.blank();
     let (mut served, mut allowance) = (0, Allowance::new(&r));
     for (key, after) in r.keys.iter().zip(&from) {
         let hashed = d.key(key);
@@ -249,7 +249,7 @@ pub(crate) fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         };
         let entries = &collection::of::<Stream>(d.value(place))?.entries;
         if entries.last_valid_id().is_some_and(|last| last > *after) {
-            let mut part = buffer_for(&body);
+            let mut part = body.blank();
             let count = reply_new(&mut part, entries, *after, r.count, &mut allowance);
             served += usize::from(count > 0);
             reply_part(&mut body, key, count, &part);
@@ -380,7 +380,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             },
         });
     }
-    let mut body = buffer_for(d.out);
+    let mut body = d.out.blank();
     let (mut served, mut allowance) = (0, Allowance::new(&r));
     let mut old_at = Vec::new();
     for (key, from) in r.keys.iter().zip(&from) {
@@ -388,7 +388,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let Some(place) = d.look(hashed) else {
             continue;
         };
-        let mut part = buffer_for(&body);
+        let mut part = body.blank();
         let delivered = deliver(d, &r, key, place, *from, &mut allowance, &mut part);
         match from {
             From::New => reply_part(&mut body, key, delivered.count, &part),

@@ -6,14 +6,16 @@ use alloc::vec::Vec;
 use hashbrown::HashTable;
 use siphasher::sip::SipHasher13;
 
-use super::{Members, journal_result, reply_members, store};
+use super::{Members, from_sorted, journal_result, reply_members_in_steps, store};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
+use crate::data::long::{self, Values};
+use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
-use crate::store::{Object, ValueRef};
+use crate::store::Object;
 use crate::value::hash::Limits;
-use crate::value::listpack::{Entry, Text};
+use crate::value::listpack::Entry;
 use crate::value::number::{parse_f64, parse_i64};
 use crate::value::set::Set;
 use crate::value::zset::ZSet;
@@ -79,12 +81,16 @@ enum Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    fn of(value: ValueRef<'a>) -> Result<Source<'a>, CommandError> {
+    fn of(value: Option<&'a Object>) -> Source<'a> {
         match value {
-            ValueRef::Object(Object::Set(set)) => Ok(Source::Plain(set)),
-            ValueRef::Object(Object::ZSet(set)) => Ok(Source::Sorted(set)),
-            _ => Err(CommandError::WRONG_TYPE),
+            Some(Object::Set(set)) => Source::Plain(set),
+            Some(Object::ZSet(set)) => Source::Sorted(set),
+            _ => Source::Nothing,
         }
+    }
+
+    fn accepts(value: &Object) -> bool {
+        matches!(value, Object::Set(_) | Object::ZSet(_))
     }
 
     fn len(self) -> usize {
@@ -103,17 +109,16 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Calls `visit` with each member until it returns `false`.
-    fn for_each(self, mut visit: impl FnMut(Entry<'a>, f64) -> bool) {
-        match self {
-            Source::Nothing => {}
-            Source::Plain(set) => {
-                set.iter().all(|member| visit(member, 1.0));
-            }
-            Source::Sorted(set) => {
-                set.iter().all(|(member, score)| visit(member, score));
-            }
-        }
+    fn iter(self) -> impl Iterator<Item = (Entry<'a>, f64)> {
+        let (plain, sorted) = match self {
+            Source::Nothing => (None, None),
+            Source::Plain(set) => (Some(set.iter().map(|member| (member, 1.0))), None),
+            Source::Sorted(set) => (None, Some(set.iter())),
+        };
+        plain
+            .into_iter()
+            .flatten()
+            .chain(sorted.into_iter().flatten())
     }
 }
 
@@ -198,137 +203,176 @@ impl Query {
 /// The sources with their weights.
 type Weighted<'a> = Vec<(Source<'a>, f64)>;
 
-fn intersection<'a>(
+/// The members of a union are divided among tables of about this size, so that none takes long to grow.
+const MEMBERS_PER_TABLE: usize = 2048;
+
+impl Query {
+    /// Parses a command whose `numkeys` is at `at`.
+    fn parse(
+        d: &mut Data<'_>,
+        args: &[&[u8]],
+        (at, name): (usize, &str),
+        operation: Operation,
+        purpose: Purpose,
+    ) -> Result<Query, CommandError> {
+        let mut query = Query {
+            operation,
+            keys: Query::keys(args, at, name)?,
+            weights: Vec::new(),
+            aggregate: Aggregate::Sum,
+            scores: false,
+            limit: 0,
+        };
+        if let Err(error) = query.options(args, purpose) {
+            // As in Redis, a wrong type comes first.
+            long::look_up(d, &args[query.keys], Source::accepts)?;
+            return Err(error);
+        }
+        Ok(query)
+    }
+
+    fn sources<'a>(&self, values: &Values<'a>) -> Weighted<'a> {
+        let weights = self.weights.iter().copied().chain(core::iter::repeat(1.0));
+        let mut sources: Weighted<'a> =
+            values.iter().map(|v| Source::of(*v)).zip(weights).collect();
+        if self.operation != Operation::Difference {
+            // Smallest first, as in Redis. The order also decides in which order the scores are added, and so how they
+            // are rounded.
+            sources.sort_by_key(|(source, _)| source.len());
+        }
+        sources
+    }
+
+    /// The result, in order.
+    async fn members<'a>(
+        &self,
+        values: &Values<'a>,
+        limits: &Limits,
+        pace: &mut Pace,
+    ) -> Members<Entry<'a>> {
+        let sources = self.sources(values);
+        let mut members = match self.operation {
+            Operation::Difference => difference(&sources, pace).await,
+            Operation::Union => union(&sources, self.aggregate, limits.hash_key, pace).await,
+            Operation::Intersection => {
+                let mut members = Members::new();
+                let emit = |member, score| {
+                    members.push((member, score));
+                    true
+                };
+                intersection(&sources, self.aggregate, pace, emit).await;
+                members
+            }
+        };
+        let order = |a: &(Entry<'_>, f64), b: &(Entry<'_>, f64)| match a.1.partial_cmp(&b.1) {
+            Some(order) if order.is_ne() => order,
+            _ => (*a.0.text()).cmp(&b.0.text()),
+        };
+        let all = 0..members.len();
+        pace.sort(&mut members, all, order).await;
+        members
+    }
+}
+
+/// Calls `emit` with the members that are in all sources, until it returns `false`.
+async fn intersection<'a>(
     sources: &Weighted<'a>,
     aggregate: Aggregate,
+    pace: &mut Pace,
     mut emit: impl FnMut(Entry<'a>, f64) -> bool,
 ) {
     let [(first, weight), others @ ..] = &sources[..] else {
         return;
     };
-    first.for_each(|member, own| {
+    for (member, own) in first.iter() {
         let text = member.text();
-        let mut score = not_nan(aggregate.share(*weight, own));
-        for (other, weight) in others {
-            match other.score(&text) {
-                Some(there) => score = aggregate.of(score, aggregate.share(*weight, there)),
-                None => return true,
-            }
+        let score = others.iter().try_fold(
+            not_nan(aggregate.share(*weight, own)),
+            |score, (other, weight)| {
+                Some(aggregate.of(score, aggregate.share(*weight, other.score(&text)?)))
+            },
+        );
+        if score.is_some_and(|score| !emit(member, score)) {
+            return;
         }
-        emit(member, score)
-    });
+        pace.spend_on(LOOKUP * sources.len(), &text).await;
+    }
 }
 
-fn union<'a>(
+async fn union<'a>(
     sources: &Weighted<'a>,
     aggregate: Aggregate,
     hash_key: (u64, u64),
-) -> Members<Text<'a>> {
+    pace: &mut Pace,
+) -> Members<Entry<'a>> {
     let hasher = SipHasher13::new_with_keys(hash_key.0, hash_key.1);
-    let hash = |member: &[u8]| hasher.hash(member);
-    let mut all: HashTable<(Text<'a>, f64)> = HashTable::new();
+    let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
+    let mut tables: Vec<HashTable<(u64, Entry<'a>, f64)>> = Vec::new();
+    tables.resize_with(1 + most / MEMBERS_PER_TABLE, HashTable::new);
     for (source, weight) in sources {
-        source.for_each(|member, score| {
+        for (member, score) in source.iter() {
             let (text, score) = (member.text(), not_nan(aggregate.share(*weight, score)));
-            let of = hash(&text);
-            match all.find_mut(of, |it| *it.0 == *text) {
-                Some(it) => it.1 = aggregate.of(it.1, score),
+            let hash = hasher.hash(&text);
+            // (A table looks at the lowest and the highest bits.)
+            let number = (hash >> 24) as u32 as usize % tables.len();
+            let table = &mut tables[number];
+            let moved = if table.len() == table.capacity() {
+                table.len()
+            } else {
+                0
+            };
+            match table.find_mut(hash, |it| it.0 == hash && *it.1.text() == *text) {
+                Some(it) => it.2 = aggregate.of(it.2, score),
                 None => {
-                    all.insert_unique(of, (text, score), |it| hash(&it.0));
+                    table.insert_unique(hash, (hash, member, score), |it| it.0);
+                    pace.spend(moved).await;
                 }
             }
-            true
-        });
+            pace.spend_on(LOOKUP, &text).await;
+        }
     }
-    all.into_iter().collect()
+    let mut members = Members::with_capacity(tables.iter().map(HashTable::len).sum());
+    for table in tables {
+        let len = table.len();
+        members.extend(table.into_iter().map(|(_, member, score)| (member, score)));
+        pace.spend(len).await;
+    }
+    members
 }
 
-fn difference<'a>(sources: &Weighted<'a>) -> Members<Text<'a>> {
+async fn difference<'a>(sources: &Weighted<'a>, pace: &mut Pace) -> Members<Entry<'a>> {
     let mut members = Members::new();
     let [(first, _), others @ ..] = &sources[..] else {
         return members;
     };
-    first.for_each(|member, score| {
+    for (member, score) in first.iter() {
         let text = member.text();
         if !others.iter().any(|(other, _)| other.score(&text).is_some()) {
-            members.push((text, score));
+            members.push((member, score));
         }
-        true
-    });
+        pace.spend_on(LOOKUP * sources.len(), &text).await;
+    }
     members
 }
 
-/// Parses the arguments, looks up the keys, and calls `finish` with the sources.
-fn with_sources<R>(
-    d: &mut Data<'_>,
-    args: &[&[u8]],
-    at: usize,
-    operation: Operation,
-    purpose: Purpose,
-    name: &str,
-    finish: impl FnOnce(&Query, &Weighted<'_>, &Limits) -> R,
-) -> Result<(R, bool), CommandError> {
-    let mut query = Query {
-        operation,
-        keys: Query::keys(args, at, name)?,
-        weights: Vec::new(),
-        aggregate: Aggregate::Sum,
-        scores: false,
-        limit: 0,
-    };
-    let mut places = Vec::new();
-    for key in &args[query.keys.clone()] {
-        let key = d.key(key);
-        let found = d.look(key);
-        if let Some(place) = found {
-            Source::of(d.value(place))?;
-        }
-        places.push((key, found.is_some()));
-    }
-    query.options(args, purpose)?;
-    let limits = zset_limits(d.config, &d.keyspace.store);
-    let mut sources = Weighted::new();
-    for (i, (key, found)) in places.into_iter().enumerate() {
-        // Looked up again, since a later lookup may have deleted an expired key, which invalidates places.
-        let place = d.keyspace.store.find(d.db, key).filter(|_| found);
-        let source = match place {
-            Some(place) => Source::of(d.value(place))?,
-            None => Source::Nothing,
-        };
-        let weight = query.weights.get(i).copied().unwrap_or(1.0);
-        sources.push((source, weight));
-    }
-    if operation != Operation::Difference {
-        // Smallest first, as in Redis. The order also decides in which order the scores are added, and so how they are
-        // rounded.
-        sources.sort_by_key(|(source, _)| source.len());
-    }
-    let result = finish(&query, &sources, &limits);
-    Ok((result, query.scores))
-}
-
-fn members<'a>(query: &Query, sources: &Weighted<'a>, limits: &Limits) -> Members<Text<'a>> {
-    match query.operation {
-        Operation::Difference => difference(sources),
-        Operation::Union => union(sources, query.aggregate, limits.hash_key),
-        Operation::Intersection => {
-            let mut members = Members::new();
-            intersection(sources, query.aggregate, |member, score| {
-                members.push((member.text(), score));
-                true
-            });
-            members
-        }
-    }
-}
-
 fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str) -> Outcome {
-    let build = |query: &Query, sources: &Weighted<'_>, limits: &Limits| {
-        ZSet::from_members(members(query, sources, limits), limits)
-    };
-    let (set, scores) = with_sources(d, args, 1, operation, Purpose::Reply, name, build)?;
-    reply_members(d.out, set.iter(), scores);
-    Ok(())
+    let query = Query::parse(d, args, (1, name), operation, Purpose::Reply)?;
+    let (keys, limits) = (
+        &args[query.keys.clone()],
+        zset_limits(d.config, &d.keyspace.store),
+    );
+    long::look_up(d, keys, Source::accepts)?;
+    long::reply(d, keys, async move |values, out, pace| {
+        let members = query.members(values, &limits, pace).await;
+        if members.len() > limits.max_entries {
+            reply_members_in_steps(out, members.into_iter(), query.scores, pace).await;
+            return Ok(());
+        }
+        // The reply shows the scores as a small set stores them.
+        let set = from_sorted(members.into_iter(), &limits, pace).await;
+        reply_members_in_steps(out, set.iter(), query.scores, pace).await;
+        Ok(())
+    })
 }
 
 fn store_all(
@@ -337,11 +381,19 @@ fn store_all(
     operation: Operation,
     name: &'static str,
 ) -> Outcome {
-    let build = |query: &Query, sources: &Weighted<'_>, limits: &Limits| {
-        let set = ZSet::from_members(members(query, sources, limits), limits);
-        (set, query.aggregate)
+    let query = Query::parse(d, args, (2, name), operation, Purpose::Store)?;
+    let (keys, limits) = (
+        &args[query.keys.clone()],
+        zset_limits(d.config, &d.keyspace.store),
+    );
+    let aggregate = query.aggregate;
+    let built = long::build(d, keys, Source::accepts, async move |values, pace| {
+        let members = query.members(values, &limits, pace).await;
+        Ok(from_sorted(members.into_iter(), &limits, pace).await)
+    })?;
+    let Some(set) = built else {
+        return Ok(());
     };
-    let ((set, aggregate), _) = with_sources(d, args, 2, operation, Purpose::Store, name, build)?;
     store(d, args[1], set, name);
     if aggregate == Aggregate::Count {
         journal_result(d, args[1]);
@@ -385,16 +437,23 @@ pub fn zdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `ZINTERCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/zintercard/>
 pub fn zintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let operation = Operation::Intersection;
-    let count = |query: &Query, sources: &Weighted<'_>, _: &Limits| {
+    let query = Query::parse(
+        d,
+        args,
+        (1, "zintercard"),
+        Operation::Intersection,
+        Purpose::Count,
+    )?;
+    let keys = &args[query.keys.clone()];
+    long::look_up(d, keys, Source::accepts)?;
+    long::reply(d, keys, async move |values, out, pace| {
         let mut count = 0;
-        intersection(sources, query.aggregate, |_, _| {
+        let emit = |_, _| {
             count += 1;
             count != query.limit
-        });
-        count
-    };
-    let (count, _) = with_sources(d, args, 1, operation, Purpose::Count, "zintercard", count)?;
-    d.out.int(count as i64);
-    Ok(())
+        };
+        intersection(&query.sources(values), query.aggregate, pace, emit).await;
+        out.int(count as i64);
+        Ok(())
+    })
 }

@@ -2,14 +2,15 @@
 
 use core::ops::Range;
 
-use super::{at, edit, reply_members, store};
+use super::{at, edit, from_sorted, reply_members, reply_members_in_steps, store};
 use crate::config::NotifyEvents;
 use crate::data::collection::{Reading, find, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
+use crate::data::long;
 use crate::data::string::integer;
-use crate::value::listpack::Text;
+use crate::store::{Collection, Object};
 use crate::value::number::parse_f64_bound;
 use crate::value::zset::{LexBound, LexRange, ScoreRange, ZSet};
 
@@ -204,13 +205,19 @@ impl<'a> Query<'a> {
 
 fn reply_range(d: &mut Data<'_>, args: &[&[u8]], by: Option<By>, back: Option<bool>) -> Outcome {
     let query = Query::parse(&args[2..], by, back, false)?;
+    let units = d.step_units();
     let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
     };
-    let members = set.slice(query.ranks(set), query.back);
-    reply_members(out, members, query.scores);
+    let (ranks, back, scores) = (query.ranks(set), query.back, query.scores);
+    if long::exceeds(units, ranks.len(), set.len(), set.memory_bytes()) {
+        return long::reply_from(d, args[1], async move |set: &ZSet, out, pace| {
+            reply_members_in_steps(out, set.slice(ranks, back), scores, pace).await;
+        });
+    }
+    reply_members(out, set.slice(ranks, back), scores);
     Ok(())
 }
 
@@ -251,22 +258,21 @@ pub fn zrevrangebylex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub fn zrangestore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let query = Query::parse(&args[3..], None, None, true)?;
     let limits = zset_limits(d.config, &d.keyspace.store);
-    let source = d.key(args[2]);
-    let found = d.look(source);
-    let set = match found {
-        None => ZSet::new(),
-        Some(place) => {
-            let set = crate::data::collection::of::<ZSet>(d.value(place))?;
-            let members = set.slice(query.ranks(set), false);
-            ZSet::from_members(
-                members
-                    .map(|(m, s)| (m.text(), s))
-                    .collect::<super::Members<Text<'_>>>(),
-                &limits,
-            )
-        }
-    };
-    store(d, args[1], set, "zrangestore");
+    // (The query borrows the request, so its ranks are taken here. They count only if the set is still the same.)
+    let source = d.keyspace.store.object(d.db, d.key(args[2]));
+    let ranks = source
+        .and_then(ZSet::of)
+        .map_or(0..0, |set| query.ranks(set));
+    let is_sorted_set = |value: &Object| ZSet::of(value).is_some();
+    let built = long::build(d, &args[2..3], is_sorted_set, async move |values, pace| {
+        Ok(match values[0].and_then(ZSet::of) {
+            Some(set) => from_sorted(set.slice(ranks, false), &limits, pace).await,
+            None => ZSet::new(),
+        })
+    })?;
+    if let Some(set) = built {
+        store(d, args[1], set, "zrangestore");
+    }
     Ok(())
 }
 

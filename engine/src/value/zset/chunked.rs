@@ -35,6 +35,43 @@ impl<T> Clone for Node<T> {
     }
 }
 
+impl<T> Chunked<T> {
+    /// The items of a chunk, by its number, unless it is shared.
+    pub(super) fn own_chunk(&mut self, number: usize) -> &mut [T] {
+        let (mut node, mut level) = (&mut self.root, self.height);
+        if number * FANOUT >= self.len {
+            return &mut [];
+        }
+        loop {
+            match node {
+                Node::Items(items) => return Rc::get_mut(items).unwrap_or_default(),
+                Node::Nodes(nodes) => {
+                    level -= 1;
+                    let at = (number >> (level * BITS)) % FANOUT;
+                    match Rc::get_mut(nodes).and_then(|nodes| nodes.get_mut(at)) {
+                        Some(child) => node = child,
+                        None => return &mut [],
+                    }
+                }
+            }
+        }
+    }
+
+    /// The number of chunks.
+    pub(super) fn chunks(&self) -> usize {
+        self.len.div_ceil(FANOUT)
+    }
+
+    /// Whether one is a clone of the other, and no item of either has changed since.
+    pub(super) fn is_clone_of(&self, other: &Chunked<T>) -> bool {
+        match (&self.root, &other.root) {
+            (Node::Items(a), Node::Items(b)) => Rc::ptr_eq(a, b),
+            (Node::Nodes(a), Node::Nodes(b)) => Rc::ptr_eq(a, b),
+            _ => false,
+        }
+    }
+}
+
 impl<T: Clone + Default> Default for Node<T> {
     fn default() -> Self {
         Node::Items(Rc::default())

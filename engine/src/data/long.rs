@@ -1,0 +1,229 @@
+//! How a command on large values goes on in steps, while other clients are served.
+//!
+//! It works on *views*: clones of its values, which share all their memory with them. A write copies the piece that it
+//! changes, so a view stays as it was when the command began. [`crate::exec::long`] runs the steps.
+//!
+//! - A read has then taken effect, and only its reply is still to be written: [`reply`].
+//! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`].
+//!
+//! Small values, and commands that cannot wait, run through the same code without interruption.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::future::Future;
+use core::pin::Pin;
+
+use smallvec::SmallVec;
+
+use super::context::Data;
+use super::error::{CommandError, Outcome};
+use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
+use crate::resp::Output;
+use crate::store::{Collection, ListingId, Object, Store, ValueRef};
+
+/// The values of a command's keys; `None` for those that do not exist.
+pub(crate) type Values<'a> = [Option<&'a Object>];
+
+/// Work in steps, with its result.
+pub(crate) type Task<T> = Pin<Box<dyn Future<Output = Result<T, CommandError>>>>;
+
+/// What is left to do of a command.
+pub(crate) enum Work {
+    /// To write the reply of a read.
+    Reply(Views, Task<Output>),
+    /// To prepare the value that a write stores.
+    Build(Views, Task<Object>),
+    /// To list the keys of a database.
+    Keys(ListingId),
+}
+
+/// What a handler and the executor pass to each other.
+#[derive(Default)]
+pub(crate) struct Handover {
+    /// The command that has just run is not complete.
+    pub begun: Option<Work>,
+    /// The result of [`Work::Build`], while its command is executed once more.
+    pub prepared: Option<(Views, Result<Object, CommandError>)>,
+}
+
+/// The keys of a command, and their values when it began.
+pub(crate) struct Views {
+    pub db: usize,
+    pub keys: Vec<Box<[u8]>>,
+    values: Vec<Option<Object>>,
+}
+
+impl Views {
+    fn new(db: usize, keys: &[&[u8]], values: &Values<'_>) -> Views {
+        Views {
+            db,
+            keys: keys.iter().map(|&key| key.into()).collect(),
+            values: values.iter().map(|value| value.cloned()).collect(),
+        }
+    }
+
+    /// Whether the keys have these values still.
+    fn show(&self, values: &Values<'_>) -> bool {
+        let same = |(view, value): (&Option<Object>, &Option<&Object>)| match (view, value) {
+            (Some(view), Some(value)) => view.is_clone_of(value),
+            (view, value) => view.is_none() && value.is_none(),
+        };
+        self.values.len() == values.len() && self.values.iter().zip(values).all(same)
+    }
+
+    /// Drops the views. If a key has changed meanwhile, its view may own much memory, which is freed in steps.
+    pub fn release(self, store: &mut Store) {
+        for (key, view) in self.keys.iter().zip(self.values) {
+            let current = store.object(self.db, store.hasher().key(key));
+            if let Some(view) = view.filter(|view| !current.is_some_and(|c| view.is_clone_of(c))) {
+                store.discard_object(view);
+            }
+        }
+    }
+}
+
+impl Data<'_> {
+    /// How many units of work the command may do before it has to let others have their turn.
+    #[inline]
+    pub(crate) fn step_units(&self) -> usize {
+        match self.config.long_command_step {
+            units if units > 0 && self.may_step => units as usize,
+            _ => usize::MAX,
+        }
+    }
+}
+
+/// Whether it may take more than `units` to reply `count` of the `len` elements of a value with so much memory.
+#[inline]
+pub(crate) fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> bool {
+    let all_bytes = memory / BYTES_PER_UNIT;
+    count + all_bytes > units && count + count * all_bytes / len.max(1) > units
+}
+
+/// Whether it may take more than `units` to look up each element of these values.
+fn are_large(units: usize, values: &Values<'_>) -> bool {
+    let of = |value: &&Object| value.len() * LOOKUP + value.memory() / BYTES_PER_UNIT;
+    values.iter().flatten().map(of).sum::<usize>() > units
+}
+
+/// The keys' values, without the side effects of a lookup. `Err` if one is a short string.
+fn values_of<'a>(
+    store: &'a Store,
+    (db, due_before): (usize, u64),
+    keys: &[&[u8]],
+) -> Result<SmallVec<[Option<&'a Object>; 8]>, CommandError> {
+    let value = |key: &&[u8]| {
+        let place = store.find(db, store.hasher().key(key));
+        let entry = place.map(|place| store.entry(db, place));
+        let entry = entry.filter(|entry| entry.deadline().is_none_or(|at| at >= due_before));
+        match entry.map(|entry| entry.value()) {
+            None => Ok(None),
+            Some(ValueRef::Object(object)) => Ok(Some(object)),
+            Some(_) => Err(CommandError::WRONG_TYPE),
+        }
+    };
+    keys.iter().map(value).collect()
+}
+
+/// Looks up keys to read their values.
+///
+/// # Errors
+/// [`CommandError::WRONG_TYPE`], for the first value that `accepts` does not.
+pub(crate) fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
+    for names in keys.chunks(16) {
+        let keys: SmallVec<[_; 16]> = names.iter().map(|name| d.key(name)).collect();
+        d.prefetch(&keys);
+        for key in keys {
+            match d.look(key).map(|place| d.value(place)) {
+                None => {}
+                Some(ValueRef::Object(object)) if accepts(object) => {}
+                Some(_) => return Err(CommandError::WRONG_TYPE),
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Has `write` reply from the values of keys, in steps if they are large. The keys have been looked up.
+///
+/// # Errors
+/// Those of `write`, if it fails in its first step.
+pub(crate) fn reply(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
+    let units = d.step_units();
+    let values = values_of(&d.keyspace.store, (d.db, d.due_before()), keys)?;
+    if !are_large(units, &values) {
+        return at_once(write(&values, d.out, &mut Pace::endless()));
+    }
+    let (views, mut out) = (Views::new(d.db, keys, &values), d.out.blank());
+    drop(values);
+    let own = views.values.clone();
+    let mut task: Task<Output> = Box::pin(async move {
+        let values: Vec<_> = own.iter().map(Option::as_ref).collect();
+        write(&values, &mut out, &mut Pace::new(units)).await?;
+        Ok(out)
+    });
+    match step(task.as_mut()) {
+        Some(out) => d.out.append(out?),
+        None => d.keyspace.long.begun = Some(Work::Reply(views, task)),
+    }
+    Ok(())
+}
+
+/// Like [`reply`], for one key, which has a value of the type `C`.
+pub(crate) fn reply_from<C: Collection + 'static>(
+    d: &mut Data<'_>,
+    key: &[u8],
+    write: impl AsyncFnOnce(&C, &mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    reply(d, &[key], async move |values, out, pace| {
+        let value = values[0].and_then(C::of).ok_or(CommandError::WRONG_TYPE)?;
+        write(value, out, pace).await;
+        Ok(())
+    })
+}
+
+/// Looks up keys like [`look_up`], and returns what `make` makes of their values.
+///
+/// `None` if that takes more than a step: the handler must then return without any effect, and will be called again
+/// when the result is there. If a value has changed by then after all, `make` starts anew, and is not interrupted.
+///
+/// # Errors
+/// [`CommandError::WRONG_TYPE`], and those of `make`.
+pub(crate) fn build<C: Collection + 'static>(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    accepts: fn(&Object) -> bool,
+    make: impl AsyncFnOnce(&Values<'_>, &mut Pace) -> Result<C, CommandError> + 'static,
+) -> Result<Option<C>, CommandError> {
+    let (units, at) = (d.step_units(), (d.db, d.due_before()));
+    let is_first = units < usize::MAX && d.keyspace.long.prepared.is_none();
+    let large = (is_first.then(|| values_of(&d.keyspace.store, at, keys).ok()))
+        .flatten()
+        .filter(|values| are_large(units, values) && values.iter().flatten().all(|v| accepts(v)))
+        .map(|values| Views::new(d.db, keys, &values));
+    let unwrapped = |mut object: Object| C::of_mut(&mut object).map(core::mem::take);
+    if let Some(views) = large {
+        let own = views.values.clone();
+        let mut task: Task<Object> = Box::pin(async move {
+            let values: Vec<_> = own.iter().map(Option::as_ref).collect();
+            Ok(make(&values, &mut Pace::new(units)).await?.into_object())
+        });
+        let Some(result) = step(task.as_mut()) else {
+            d.keyspace.long.begun = Some(Work::Build(views, task));
+            return Ok(None);
+        };
+        look_up(d, keys, accepts)?;
+        return result.map(unwrapped);
+    }
+    look_up(d, keys, accepts)?;
+    let values = values_of(&d.keyspace.store, at, keys)?;
+    let prepared = (d.keyspace.long.prepared).take_if(|(views, _)| views.show(&values));
+    match prepared {
+        Some((_, result)) => result.map(unwrapped),
+        None => at_once(make(&values, &mut Pace::endless())).map(Some),
+    }
+}

@@ -1,0 +1,91 @@
+//! Writes that have to wait for their keys: while MIGRATE sends them, or a long write is prepared from them.
+//!
+//! MIGRATE depends on that, so commands that may write any key wait for it, too. A long write only loses its time if a
+//! source changes after all.
+
+use super::execute::Request;
+use super::parts::{Parts, condition};
+use super::table::{Command, flag};
+use crate::client::{Session, alert};
+
+/// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
+/// script declares.
+#[cold]
+pub(super) fn must_wait(
+    parts: &Parts,
+    session: &Session,
+    command: &'static Command,
+    flags: u32,
+    request: &Request<'_>,
+) -> bool {
+    if command.name != "exec" {
+        let word = |i: usize| request.args[i];
+        let queued = session.is(alert::MULTI);
+        return !queued
+            && writes_locked_key(
+                parts,
+                Some(session.db),
+                command,
+                flags,
+                request.args.len(),
+                word,
+            );
+    }
+    let Some(multi) = &session.multi else {
+        return false;
+    };
+    multi.queue.iter().any(|queued| {
+        let command = parts.index.all()[usize::from(queued.number)];
+        let word = |i: usize| queued.args[i].of(&queued.request);
+        // (The transaction may contain a SELECT.)
+        writes_locked_key(parts, None, command, command.flags, queued.args.len(), word)
+    })
+}
+
+/// Whether a blocked command that could be served must wait because of a migration.
+pub(super) fn must_keep_waiting(
+    parts: &mut Parts,
+    db: usize,
+    command: &'static Command,
+    args: &[&[u8]],
+) -> bool {
+    let word = |i: usize| args[i];
+    let holds = parts.is(condition::MIGRATING)
+        && writes_locked_key(parts, Some(db), command, command.flags, args.len(), word);
+    if holds {
+        parts.suspended.transfers.note_skipped_client();
+        parts.pauses.skipped_client |= parts.long.is_preparing();
+    }
+    holds
+}
+
+fn writes_locked_key<'a>(
+    parts: &Parts,
+    db: Option<usize>,
+    command: &'static Command,
+    flags: u32,
+    words: usize,
+    word: impl Fn(usize) -> &'a [u8],
+) -> bool {
+    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
+        return false;
+    }
+    let db = match command.name {
+        // These may write any key.
+        "eval" | "evalsha" | "fcall" | "flushall" | "flushdb" | "swapdb"
+            if parts.is(condition::MIGRATING) =>
+        {
+            return true;
+        }
+        // These use keys of two databases.
+        "copy" | "move" => None,
+        _ => db,
+    };
+    let mut found = false;
+    // If the arguments are contradictory there are no keys: the command will fail.
+    let _ = command.each_key(words, &word, |i, _| {
+        found |=
+            parts.suspended.transfers.is_locked(db, word(i)) || parts.long.is_locked(db, word(i))
+    });
+    found
+}

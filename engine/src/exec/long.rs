@@ -1,0 +1,366 @@
+//! Runs the steps of long commands ([`crate::data::long`]), at the end of each turn.
+//!
+//! The client is blocked ([`Blocked::Steps`]), so its later commands wait, and so do its invalidations.
+//!
+//! A read is counted, shown to monitors and remembered for client-side caching when it begins, and its reply is held
+//! for the journal as of then. Here it only gets its bytes.
+//!
+//! A write has no effect until its result is prepared. Then it is processed like a new request, gates and all, and
+//! journalled as it came. Writes that name one of its sources wait meanwhile ([`super::locks`]), or the result would be
+//! of no use. One write is prepared at a time, so that those who wait have their turn between two.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+use alloc::vec::Vec;
+
+use super::execute::{self, Request};
+use super::logs::{Ended, is_large};
+use super::parts::Parts;
+use crate::client::tracking::Notice;
+use crate::client::{Blocked, Session, alert, limits};
+use crate::cluster::slot_of;
+use crate::data::error::CommandError;
+use crate::data::long::{Views, Work};
+use crate::data::pace;
+use crate::data::waiting::keep;
+use crate::face::{ConnId, Now};
+use crate::resp::{Arg, Output, Partial};
+use crate::store::{Object, Store};
+
+/// So many commands take turns, and the others wait: each has an incomplete result in memory.
+const AT_A_TIME: usize = 4;
+
+/// A turn has one step, and one more for each so many requests that it has executed, up to [`MOST_STEPS`].
+const REQUESTS_PER_STEP: u64 = 128;
+const MOST_STEPS: u64 = 3;
+
+/// The commands that go on in steps.
+#[derive(Default)]
+pub(crate) struct LongCommands {
+    /// The first has the next step.
+    queue: VecDeque<(Call, Work)>,
+    /// The command of the last step, until the time of that is known; without work if it has ended.
+    stepped: Option<(Call, Option<Work>)>,
+    /// The keys that the write which is being prepared reads, sorted, and their database.
+    sources: Option<(usize, Vec<Box<[u8]>>)>,
+}
+
+/// A client's request, and what it has taken so far.
+struct Call {
+    conn: ConnId,
+    number: usize,
+    request: Box<[u8]>,
+    args: Box<[Arg]>,
+    /// The slot of its keys, if it has any.
+    slot: Option<u16>,
+    /// The time of all its steps, and of the longest.
+    micros: u64,
+    longest_us: u64,
+    reply_bytes: u64,
+    /// Invalidations that have to follow its reply.
+    notices: VecDeque<Notice>,
+}
+
+impl Call {
+    fn words(&self) -> Vec<&[u8]> {
+        self.args.iter().map(|a| a.of(&self.request)).collect()
+    }
+}
+
+impl LongCommands {
+    /// Whether no command is under way.
+    #[inline]
+    pub fn is_empty(&self) -> bool {
+        self.queue.is_empty()
+    }
+
+    /// Whether a write is being prepared.
+    pub fn is_preparing(&self) -> bool {
+        self.sources.is_some()
+    }
+
+    /// Whether the write that is being prepared reads this key; `None`: in any database.
+    pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
+        self.sources.as_ref().is_some_and(|(own, keys)| {
+            db.is_none_or(|db| db == *own) && keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
+        })
+    }
+
+    /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
+    pub fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
+        match self.queue.iter_mut().find(|(call, _)| call.conn == conn) {
+            Some((call, _)) => call.notices.push_back(notice),
+            None => return Some(notice),
+        }
+        None
+    }
+}
+
+/// How many steps a turn has that has executed so many requests.
+pub(crate) fn steps_after(requests: u64) -> u64 {
+    (1 + requests / REQUESTS_PER_STEP).min(MOST_STEPS)
+}
+
+/// Whether a step can be done now.
+#[inline]
+pub(crate) fn can_step(parts: &Parts) -> bool {
+    !parts.long.is_empty()
+        && !parts.suspended.owns_data()
+        && !parts.suspended.transfers.suspends_server()
+        && !parts.debug.reloading
+}
+
+/// Takes over what the handler of the command that just ran has left to do. Returns whether the command has taken
+/// effect.
+#[cold]
+pub(super) fn begin(
+    parts: &mut Parts,
+    session: &mut Session,
+    number: usize,
+    args: &[&[u8]],
+) -> bool {
+    let Some(work) = parts.keyspace.long.begun.take() else {
+        return true;
+    };
+    session.waits_for_steps = true;
+    let is_write = matches!(work, Work::Build(..));
+    if let Work::Build(views, _) = &work {
+        if parts.long.is_preparing() {
+            execute::wait_for_pause(parts, session);
+            return false;
+        }
+        let mut keys = views.keys.clone();
+        keys.sort_unstable();
+        parts.long.sources = Some((views.db, keys));
+        parts.update_conditions();
+    }
+    let slot = match &work {
+        Work::Reply(views, _) | Work::Build(views, _) => views.keys.first().map(|key| slot_of(key)),
+        Work::Keys(_) => None,
+    };
+    let (request, args) = keep(args);
+    let call = Call {
+        conn: session.conn,
+        number,
+        request,
+        args,
+        slot,
+        micros: 0,
+        longest_us: 0,
+        reply_bytes: 0,
+        notices: VecDeque::new(),
+    };
+    parts.long.queue.push_back((call, work));
+    session.blocked = Some(Box::new(Blocked::Steps));
+    !is_write
+}
+
+/// Does a step of the next command. [`count_time`] must be called before anything else happens.
+#[cold]
+pub(crate) fn step(parts: &mut Parts, now: Now) {
+    let Some((mut call, work)) = parts.long.queue.pop_front() else {
+        return;
+    };
+    let store = &mut parts.keyspace.store;
+    let left = match work {
+        Work::Keys(id) => {
+            // (The directive may have been changed to 0 meanwhile.)
+            let units = parts.config.long_command_step.wrapping_sub(1) as usize;
+            match store.listing_step(id, units.saturating_add(1)) {
+                None => Some(Work::Keys(id)),
+                Some(reply) => {
+                    end_read(parts, now, &mut call, Ok(reply));
+                    None
+                }
+            }
+        }
+        Work::Reply(views, mut task) => match pace::step(task.as_mut()) {
+            None => Some(Work::Reply(views, task)),
+            Some(reply) => {
+                abandon(store, Work::Reply(views, task));
+                end_read(parts, now, &mut call, reply);
+                None
+            }
+        },
+        Work::Build(views, mut task) => match pace::step(task.as_mut()) {
+            None => Some(Work::Build(views, task)),
+            Some(result) => {
+                drop(task);
+                if !end_write(parts, now, &mut call, views, result) {
+                    return;
+                }
+                None
+            }
+        },
+    };
+    parts.long.stepped = Some((call, left));
+}
+
+/// Counts the time of the last step, and a command that has ended with it.
+#[cold]
+pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
+    let Some((mut call, left)) = parts.long.stepped.take() else {
+        return;
+    };
+    call.micros += micros;
+    call.longest_us = call.longest_us.max(micros);
+    if let Some(work) = left {
+        let place = parts.long.queue.len().min(AT_A_TIME - 1);
+        return parts.long.queue.insert(place, (call, work));
+    }
+    let stats = &mut parts.stats.commands[call.number];
+    let longest_us = stats.longest_us.max(call.longest_us);
+    stats.add_time(call.micros, parts.config.latency_tracking);
+    stats.longest_us = longest_us;
+    let request_bytes = call.request.len() as u64;
+    let is_measured = parts.config.cluster_enabled && parts.config.measures_slots();
+    if let Some(slot) = call.slot.filter(|_| is_measured) {
+        let used = parts.stats.of_slot(slot);
+        used.cpu_us += call.micros;
+        used.bytes_in += request_bytes;
+        used.bytes_out += call.reply_bytes;
+    }
+    if parts.logs.want(&parts.config, call.micros)
+        || is_large(&parts.config, request_bytes, call.reply_bytes)
+    {
+        let ended = Ended {
+            command: parts.index.all()[call.number],
+            words: &call.words(),
+            micros: Some(call.micros),
+            request_bytes,
+            reply_bytes: call.reply_bytes,
+            waited: true,
+        };
+        let client = parts.sessions.clients.get(call.conn);
+        parts.logs.record(now, &parts.config, client, &ended);
+        parts.logs.add_waiting(&parts.config);
+    }
+}
+
+fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, CommandError>) {
+    let Some(mut session) = parts.sessions.clients.take(call.conn) else {
+        return;
+    };
+    session.blocked = None;
+    let start = session.out.position();
+    match reply {
+        Ok(reply) => session.out.append(reply),
+        Err(error) => {
+            parts.stats.commands[call.number].failed += 1;
+            parts.stats.error(&error.0);
+            session.out.error(&error.0);
+        }
+    }
+    call.reply_bytes = session.out.position() - start;
+    go_on(parts, now, call, session);
+}
+
+/// Executes a write whose result is prepared; false if it has not passed the gates.
+fn end_write(
+    parts: &mut Parts,
+    now: Now,
+    call: &mut Call,
+    views: Views,
+    result: Result<Object, CommandError>,
+) -> bool {
+    unlock(parts);
+    parts.keyspace.long.prepared = Some((views, result));
+    let processed = parts.stats.processed;
+    if let Some(mut session) = parts.sessions.clients.take(call.conn) {
+        session.blocked = None;
+        let start = session.out.position();
+        if !session.is(alert::CLOSING) {
+            let request = Request {
+                args: &call.words(),
+                raw: Some(&call.request),
+                command: Some((call.number, parts.index.all()[call.number])),
+                first_hash: None,
+            };
+            execute::process(parts, &mut session, now, request);
+        }
+        if session.blocked.as_deref() == Some(&Blocked::Paused) {
+            // It is the next of the session's requests again.
+            session.query.splice(..0, call.request.iter().copied());
+            session.partial = Partial::default();
+            session.partial_args.clear();
+        }
+        call.reply_bytes = session.out.position().saturating_sub(start);
+        go_on(parts, now, call, session);
+    }
+    if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
+        let store = &mut parts.keyspace.store;
+        views.release(store);
+        (unused.into_iter()).for_each(|value| store.discard_object(value));
+    }
+    parts.stats.processed != processed
+}
+
+/// Lets the writes go on that have waited for a prepared one.
+fn unlock(parts: &mut Parts) {
+    parts.long.sources = None;
+    parts.update_conditions();
+    parts.update_pause();
+}
+
+/// Puts back a session whose command has ended.
+fn go_on(parts: &mut Parts, now: Now, call: &mut Call, mut session: Box<Session>) {
+    let overrun = limits::overrun(&mut session, &parts.config, now);
+    let is_over = session.is(alert::CLOSING) && session.out.pending() == 0;
+    parts.sessions.clients.put(session);
+    if overrun {
+        parts.close_for_output(call.conn, now);
+    } else if is_over {
+        parts.sessions.clients.doom(call.conn);
+    }
+    parts.sessions.clients.queue_output(call.conn);
+    parts.sessions.clients.resume(call.conn);
+    let tracking = &mut parts.keyspace.watches.tracking;
+    call.notices.append(&mut tracking.take_due());
+    tracking.put_back(core::mem::take(&mut call.notices));
+}
+
+fn abandon(store: &mut Store, work: Work) {
+    // A task is dropped first: it has clones of the views.
+    match work {
+        Work::Keys(id) => store.cancel_listing(id),
+        Work::Reply(views, task) => {
+            drop(task);
+            views.release(store);
+        }
+        Work::Build(views, task) => {
+            drop(task);
+            views.release(store);
+        }
+    }
+}
+
+/// Gives up the command of a connection that has ended.
+pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
+    let at = (parts.long.queue.iter()).position(|(call, _)| call.conn == conn);
+    let Some((mut call, work)) = at.and_then(|at| parts.long.queue.remove(at)) else {
+        return;
+    };
+    if matches!(work, Work::Build(..)) {
+        unlock(parts);
+    }
+    abandon(&mut parts.keyspace.store, work);
+    // (Those that were redirected to it tell their clients so.)
+    let tracking = &mut parts.keyspace.watches.tracking;
+    call.notices.append(&mut tracking.take_due());
+    tracking.put_back(call.notices);
+}
+
+/// Checks that exactly the clients that are blocked for it have a command here.
+pub(super) fn invariants(parts: &Parts) {
+    let long = &parts.long;
+    let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
+    let stepping = parts.sessions.clients.iter().filter(is_stepping);
+    assert_eq!(stepping.count(), long.queue.len());
+    let writes = (long.queue.iter()).filter(|(_, work)| matches!(work, Work::Build(..)));
+    assert_eq!(writes.count(), usize::from(long.is_preparing()));
+    let handover = &parts.keyspace.long;
+    assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
+}

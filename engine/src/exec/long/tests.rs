@@ -1,0 +1,355 @@
+//! Long commands give the results that they would give at once, whatever others do between their steps.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use proptest::prelude::*;
+
+use crate::Engine;
+use crate::config::{Config, ProtectedAction};
+use crate::face::{ConnId, Input};
+use crate::testing::*;
+
+/// An engine with steps of so many units, and values of each type that have so many elements.
+fn filled(step: u32, len: usize) -> Engine {
+    let mut e = engine_with(Config {
+        long_command_step: step,
+        hash_max_listpack_entries: 128,
+        enable_debug_command: ProtectedAction::Yes,
+        ..Config::default()
+    });
+    let script = format!(
+        "for i = 1, {len} do redis.call('hset', 'h', 'f' .. i, i) redis.call('rpush', 'l', i * 7 % 101) \
+         redis.call('sadd', 's', 'm' .. i) redis.call('sadd', 't', 'm' .. 2 * i) redis.call('sadd', 'n', i) \
+         redis.call('zadd', 'y', i % 9, 'm' .. i) redis.call('zadd', 'z', i / 2, 'm' .. 3 * i) \
+         redis.call('xadd', 'x', i .. '-1', 'f', i) redis.call('set', 'k' .. i, i) end"
+    );
+    assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
+    e
+}
+
+/// Runs turns until no long command is left; returns what the client has received.
+fn finish(e: &mut Engine, client: ConnId) -> String {
+    let mut received = Vec::new();
+    loop {
+        received.push(wait(e, client, NOW));
+        e.quick_invariants();
+        if e.deadline() != Some(0) {
+            received.retain(|text| !text.is_empty());
+            return received.join(" ");
+        }
+    }
+}
+
+const READS: &[&str] = &[
+    "DUMP h",
+    "DUMP l",
+    "DUMP s",
+    "DUMP z",
+    "HGETALL h",
+    "HKEYS h",
+    "HVALS h",
+    "KEYS *",
+    "KEYS k1*",
+    "LRANGE l 1 -2",
+    "SDIFF s t",
+    "SDIFF s n x",
+    "SDIFFCARD 2 s t",
+    "SINTER s t",
+    "SINTERCARD 2 s t LIMIT 40",
+    "SMEMBERS s",
+    "SORT l",
+    "SORT l DESC LIMIT 3 20 GET # GET a",
+    "SORT s",
+    "SORT s ALPHA",
+    "SORT z BY nosort DESC LIMIT 2 90",
+    "SUNION s none t",
+    "SUNIONCARD 2 s t",
+    "XRANGE x - +",
+    "XREVRANGE x + 3 COUNT 70",
+    "ZDIFF 2 y z WITHSCORES",
+    "ZINTER 3 y z s WITHSCORES",
+    "ZINTERCARD 2 y z",
+    "ZRANGE z 0 -1 WITHSCORES",
+    "ZREVRANGEBYSCORE y 7 1",
+    "ZUNION 3 y z t WEIGHTS 1 2 3 AGGREGATE MAX WITHSCORES",
+];
+
+const STORES: &[&str] = &[
+    "SDIFFSTORE d s t",
+    "SDIFFSTORE s s n",
+    "SINTERSTORE d s t",
+    "SORT l STORE d",
+    "SORT s STORE d",
+    "SORT s BY nosort STORE l",
+    "SUNIONSTORE s s t",
+    "ZDIFFSTORE d 2 y z",
+    "ZINTERSTORE y 2 y z",
+    "ZRANGESTORE d z 2 -2",
+    "ZUNIONSTORE d 3 y z s",
+    "ZUNIONSTORE d 2 y none AGGREGATE COUNT",
+];
+
+/// The last ones change keys without naming them.
+const CHANGES: &[&str] = &[
+    "DEL h k1 k10 k11",
+    "DEL s z",
+    "HDEL h f1 f2",
+    "HSET h f3 new g 1",
+    "LPOP l 3",
+    "RENAME k12 k1new",
+    "RPUSH l 5",
+    "SADD s new",
+    "SET k1 again",
+    "SET k1brand new",
+    "SREM t m2",
+    "SWAPDB 0 1",
+    "XDEL x 4-1",
+    "ZADD none 1 a",
+    "ZADD y 50 m1",
+    "ZREM z m3",
+    "PEXPIRE k13 0",
+    "FLUSHALL",
+    "EVAL \"redis.call('sadd', 's', 'secret')\" 0",
+    "EVAL \"redis.call('zincrby', 'y', 1, 'm2')\" 0",
+    "EVAL \"redis.call('del', 'l', 't')\" 0",
+];
+
+/// The reply of KEYS has no order.
+fn comparable(command: &str, reply: &str) -> Vec<String> {
+    let mut words: Vec<String> = reply.split(' ').map(String::from).collect();
+    if command.starts_with("KEYS") {
+        words.sort();
+    }
+    words
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(250))]
+
+    #[test]
+    fn a_read_shows_the_data_as_it_was_when_it_began(
+        read in prop::sample::select(READS),
+        changes in prop::collection::vec(prop::sample::select(CHANGES), 0..12),
+        (step, len) in (1u32..300, prop_oneof![Just(20usize), Just(200)]),
+    ) {
+        let (mut e, mut plain) = (filled(step, len), filled(0, len));
+        let (reader, expected) = (join(&mut e, 1), run(&mut plain, read));
+        let mut reply = send(&mut e, reader, NOW, read);
+        for change in changes {
+            prop_assert_eq!(send(&mut e, conn(), NOW, change), run(&mut plain, change));
+        }
+        reply += &finish(&mut e, reader);
+        prop_assert_eq!(comparable(read, &reply), comparable(read, &expected));
+        prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
+        e.invariants();
+    }
+
+    #[test]
+    fn a_write_gives_what_it_would_at_its_place_among_the_others(
+        store in prop::sample::select(STORES),
+        changes in prop::collection::vec(prop::sample::select(CHANGES), 0..6),
+        (step, len) in (1u32..300, prop_oneof![Just(20usize), Just(200)]),
+    ) {
+        let (mut e, mut plain) = (filled(step, len), filled(0, len));
+        let commands: Vec<&str> = [store].into_iter().chain(changes).collect();
+        let clients: Vec<ConnId> = (1..).take(commands.len()).map(|n| join(&mut e, n)).collect();
+        // MONITOR shows the order in which they take effect.
+        let monitor = join(&mut e, 99);
+        send(&mut e, monitor, NOW, "MONITOR");
+        let mut replies: Vec<String> =
+            clients.iter().zip(&commands).map(|(c, command)| send(&mut e, *c, NOW, command)).collect();
+        let seen = finish(&mut e, monitor);
+        let order = seen.split("127.0.0.1:5").skip(1).map(|rest| rest[..4].parse::<usize>().unwrap() - 1);
+        let order: Vec<usize> = order.collect();
+        prop_assert_eq!(order.len(), commands.len());
+        for at in order {
+            replies[at] += &collect(&mut e, clients[at]);
+            prop_assert_eq!(&replies[at], &run(&mut plain, commands[at]));
+        }
+        prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
+        e.invariants();
+    }
+}
+
+#[test]
+fn others_are_served_between_the_steps_of_each_long_command() {
+    for command in READS.iter().chain(STORES).filter(|c| !c.ends_with(" x")) {
+        let mut e = filled(20, 300);
+        // (A list is dumped node by node.)
+        run(&mut e, "CONFIG SET list-max-listpack-size 8");
+        run(&mut e, "SORT l STORE l");
+        let client = join(&mut e, 1);
+        assert_eq!(send(&mut e, client, NOW, command), "", "{command}");
+        assert_eq!(send(&mut e, conn(), NOW, "INCR k1"), ":2");
+        assert!(!finish(&mut e, client).is_empty(), "{command}");
+    }
+}
+
+#[test]
+fn transactions_and_scripts_are_not_interrupted() {
+    let mut e = filled(1, 200);
+    let script =
+        "EVAL \"return #redis.call('keys', 'k*') + redis.call('sunionstore', 'd', 's', 't')\" 0";
+    assert_eq!(send(&mut e, conn(), NOW, script), ":500");
+    let transaction = b"MULTI\r\nSINTERCARD 2 s t\r\nSINTERSTORE d s t\r\nEXEC\r\n";
+    assert_eq!(
+        send_raw(&mut e, conn(), transaction),
+        "+OK +QUEUED +QUEUED *2 :100 :100"
+    );
+}
+
+#[test]
+fn later_commands_of_the_client_wait_and_each_is_counted_once() {
+    let mut e = filled(10, 200);
+    run(&mut e, "CONFIG SET slowlog-log-slower-than 0");
+    run(&mut e, "CONFIG RESETSTAT");
+    let requests = b"SINTERCARD 2 s t\r\nSUNIONSTORE s s t\r\nSCARD s\r\nSORT t\r\n";
+    assert_eq!(send_raw(&mut e, conn(), requests), "");
+    assert!(e.works_for(conn()) && e.room(conn(), 100) == 0);
+    let error = "-ERR One or more scores can\\'t be converted into double";
+    assert_eq!(finish(&mut e, conn()), format!(":100 :300 :300 {error}"));
+    assert!(!e.works_for(conn()));
+    let info = run(&mut e, "INFO commandstats stats");
+    for line in [
+        "sintercard:calls=1,",
+        "sunionstore:calls=1,",
+        "failed_calls=1",
+        "keyspace_hits:6 ",
+    ] {
+        assert!(info.contains(line), "{line} in {info}");
+    }
+    let log = run(&mut e, "SLOWLOG GET");
+    assert_eq!(
+        ["SINTERCARD", "SUNIONSTORE", "SORT"].map(|name| log.matches(name).count()),
+        [1; 3]
+    );
+}
+
+#[test]
+fn the_longest_wait_is_that_of_a_step_and_the_time_that_of_all() {
+    let mut e = filled(100, 200);
+    let (mut reads, mut now, mut turns) = (&[(conn(), &b"KEYS *\r\n"[..])][..], NOW, 0);
+    while turns == 0 || !e.parts.long.is_empty() {
+        let mut turn = e.receive(core::mem::take(&mut reads));
+        while turn.step(now) {
+            now.mono_us += 7;
+        }
+        turns += 1;
+    }
+    let info = run(&mut e, "INFO waitstats commandstats");
+    assert!(
+        turns > 5 && info.contains("longest_wait_usec_keys:7 "),
+        "{info}"
+    );
+    assert!(
+        info.contains(&format!("keys:calls=1,usec={},", 7 * turns)),
+        "{info}"
+    );
+}
+
+#[test]
+fn writes_to_a_source_wait_and_go_before_the_next_long_write() {
+    let mut e = filled(10, 200);
+    let (first, writer, second) = (join(&mut e, 1), join(&mut e, 2), join(&mut e, 3));
+    send_raw(&mut e, first, b"SUNIONSTORE a s t\r\nSUNIONSTORE c s t\r\n");
+    assert_eq!(send(&mut e, writer, NOW, "SADD s new"), "");
+    assert_eq!(send(&mut e, second, NOW, "SDIFFSTORE b s n"), "");
+    assert_eq!(send(&mut e, conn(), NOW, "SCARD s"), ":200");
+    assert!(e.works_for(writer) && e.works_for(second));
+    assert_eq!(finish(&mut e, first), ":300 :301");
+    assert_eq!(
+        [writer, second].map(|client| collect(&mut e, client)),
+        [":1", ":201"]
+    );
+}
+
+#[test]
+fn a_prepared_write_passes_the_gates_again() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    send_raw(
+        &mut e,
+        client,
+        b"SUNIONSTORE d s t\r\n*2\r\n$5\r\nSCARD\r\n$1",
+    );
+    send(&mut e, conn(), NOW, "CLIENT PAUSE 1000 WRITE");
+    assert_eq!(finish(&mut e, client), "");
+    assert_eq!(send(&mut e, conn(), NOW, "EXISTS d"), ":0");
+    send(&mut e, conn(), NOW, "CLIENT UNPAUSE");
+    send_raw(&mut e, client, b"\r\nd\r\n");
+    assert_eq!(finish(&mut e, client), ":300 :300");
+
+    send(&mut e, client, NOW, "SUNIONSTORE e s t");
+    send(&mut e, conn(), NOW, "REPLICAOF 10.0.0.1 7000");
+    assert!(finish(&mut e, client).starts_with("-READONLY"));
+}
+
+#[test]
+fn a_write_that_is_paused_at_its_end_keeps_its_place_before_requests_that_have_just_come() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    send(&mut e, client, NOW, "SUNIONSTORE d s t");
+    send(&mut e, conn(), NOW, "CLIENT PAUSE 1000 WRITE");
+    let mut asked = 0;
+    while !e.parts.long.is_empty() {
+        send(&mut e, client, NOW, "SCARD d");
+        asked += 1;
+    }
+    send(&mut e, conn(), NOW, "CLIENT UNPAUSE");
+    assert_eq!(finish(&mut e, client), [":300"].repeat(1 + asked).join(" "));
+}
+
+#[test]
+fn an_invalidation_follows_the_reply_that_it_makes_stale() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    send(&mut e, client, NOW, "HELLO 3");
+    send(&mut e, client, NOW, "CLIENT TRACKING ON");
+    send(&mut e, client, NOW, "SINTERCARD 2 s t");
+    send(&mut e, conn(), NOW, "DEL s");
+    assert_eq!(collect(&mut e, client), "");
+    assert!(
+        !e.parts.keyspace.watches.tracking.any_due(),
+        "it is not looked at after each command"
+    );
+    assert_eq!(finish(&mut e, client), ":100 >2 $10 invalidate *1 $1 s");
+}
+
+#[test]
+fn a_command_ends_with_its_connection() {
+    for command in ["KEYS *", "HGETALL h", "SUNIONSTORE d s t"] {
+        let mut e = filled(10, 200);
+        let client = join(&mut e, 1);
+        send(&mut e, client, NOW, command);
+        send(&mut e, conn(), NOW, "SADD s new");
+        let reason = String::new();
+        e.handle(
+            NOW,
+            Input::Closed {
+                conn: client,
+                reason,
+            },
+        );
+        finish(&mut e, conn());
+        assert_eq!(run(&mut e, "EXISTS d"), ":0");
+        assert_eq!(run(&mut e, "SCARD s"), ":201");
+        e.invariants();
+    }
+}
+
+#[test]
+fn a_deleted_value_that_only_a_view_holds_is_freed_in_steps() {
+    let mut e = filled(100, 3000);
+    let client = join(&mut e, 1);
+    for (change, freed) in [("PING", 0), ("DEL h", 1)] {
+        send(&mut e, client, NOW, "HKEYS h");
+        send(&mut e, conn(), NOW, change);
+        e.parts.keyspace.store.free_all();
+        while !e.parts.long.is_empty() {
+            send_raw(&mut e, conn(), b"");
+        }
+        assert_eq!(e.parts.keyspace.store.garbage(), freed);
+    }
+}

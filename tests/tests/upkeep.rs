@@ -1,0 +1,73 @@
+//! Work that goes on beside other clients: long commands, and defragmentation.
+
+use reprise_tests::server::subject_is_oracle;
+use reprise_tests::wait::{SOON, until};
+use reprise_tests::{Value, subject};
+
+/// As `nc` does: it sends its requests, closes its side, and reads until the server closes the other.
+#[test]
+fn a_client_that_has_closed_its_side_gets_its_long_commands_done() {
+    if subject_is_oracle() {
+        return;
+    }
+    for threads in ["1", "3"] {
+        let launch = subject().set("io-threads", threads);
+        let server = launch.set("io-threads-always-active", "yes").start();
+        let fill =
+            "for i = 1, 50000 do redis.call('sadd', 's', 'm' .. i) redis.call('set', i, i) end";
+        server.conn().cmd(&["EVAL", fill, "0"]);
+        let (mut conn, mut writer) = (server.conn(), server.conn());
+        conn.ok("PING");
+        conn.send_raw(b"SUNIONSTORE copy s s\r\nKEYS 5000?\r\nSET last 1\r\n");
+        conn.finish_sending();
+        // It may have to wait for the union.
+        writer.send_raw(b"SADD s m1\r\nSET other 1\r\n");
+        writer.finish_sending();
+        assert_eq!(conn.reply(), Value::Int(50000));
+        assert_eq!(conn.reply().items(), [Value::bulk("50000")]);
+        assert!(conn.reply().is_ok());
+        assert_eq!(writer.reply(), Value::Int(0));
+        assert!(writer.reply().is_ok());
+        until(SOON, "both are closed", || {
+            server.conn().info("clients", "connected_clients") == "1"
+        });
+    }
+}
+
+#[test]
+fn memory_comes_back_when_most_keys_are_gone() {
+    if subject_is_oracle() {
+        return;
+    }
+    let server = subject().set("activedefrag", "no").start();
+    let mut conn = server.conn();
+    let mut pipeline = |commands: Vec<String>| {
+        conn.send_raw(commands.concat().as_bytes());
+        assert!(commands.iter().all(|_| !conn.reply().is_error()));
+    };
+    let batches = || (0..200).map(|batch| batch * 1000..(batch + 1) * 1000);
+    let write = |i: usize| match (i % 7, "x".repeat(300 + i % 400)) {
+        (0, value) => format!("RPUSH {i} {value}\r\n"),
+        (_, value) => format!("SET {i} {value} EX {}\r\n", 9000 + i % 977),
+    };
+    batches().for_each(|keys| pipeline(keys.map(write).collect()));
+    let delete = |i: usize| (!i.is_multiple_of(10)).then(|| format!("DEL {i}\r\n"));
+    batches().for_each(|keys| pipeline(keys.filter_map(delete).collect()));
+    let digest = conn.run("DEBUG DIGEST");
+    let resident = || -> u64 {
+        server
+            .conn()
+            .info("memory", "used_memory_rss")
+            .parse()
+            .unwrap()
+    };
+    until(SOON, "the memory is reported", || resident() > 110 << 20);
+    conn.ok("CONFIG SET activedefrag yes");
+    until(SOON * 4, "most of it is returned", || resident() < 70 << 20);
+    assert_eq!(conn.run("DEBUG DIGEST"), digest);
+    let moved: u64 = conn
+        .info("stats", "active_defrag_key_hits")
+        .parse()
+        .unwrap();
+    assert!(moved > 10_000, "{moved}");
+}
