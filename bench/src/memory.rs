@@ -6,8 +6,10 @@ use crate::data::{VALUE, collection, collections, load, scatter, strings};
 use crate::machine::Setup;
 use crate::report::Comparison;
 use crate::schedule::medians;
-use crate::server::Server;
+use crate::server::{Server, Spec};
 use redis::{Cmd, Connection};
+use std::thread;
+use std::time::Duration;
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -133,6 +135,8 @@ pub fn run(options: &Options) -> Result<()> {
         })?;
         table.row(*name, &first(&taken));
     }
+    let taken = medians(setup, |spec| thinned_out(options, spec))?;
+    table.row("string of 300 bytes, nine in ten deleted", &first(&taken));
     let connections = (options.elements / 100) as usize;
     let taken = medians(setup, |spec| {
         let most = (connections + 100).to_string();
@@ -145,6 +149,22 @@ pub fn run(options: &Options) -> Result<()> {
     table.row("idle connection", &first(&taken));
     table.print("Bytes of memory for one …, as the system counts them");
     Ok(())
+}
+
+/// The memory for each key that is left, some time after most were deleted.
+fn thinned_out(options: &Options, spec: &Spec) -> Result<[f64; 1]> {
+    let server = Server::start(&options.setup, spec, &[])?;
+    let (empty, mut conn) = (server.settled_memory()?, server.connect()?);
+    load(&mut conn, strings(options.elements, &VALUE.repeat(3)))?;
+    let gone = (0..options.elements).filter(|n| !scatter(*n).is_multiple_of(10));
+    load(
+        &mut conn,
+        gone.map(|n| redis::cmd("DEL").arg(format!("key:{n:012}")).clone()),
+    )?;
+    let left: u64 = redis::cmd("DBSIZE").query(&mut conn)?;
+    thread::sleep(Duration::from_secs_f64(options.setup.seconds * 2.0));
+    let taken = server.settled_memory()?.saturating_sub(empty);
+    Ok([taken as f64 / left.max(1) as f64])
 }
 
 fn first(taken: &[Option<[f64; 1]>]) -> Vec<Option<f64>> {

@@ -280,6 +280,15 @@ pub struct MemoryReport {
     pub turns: TurnReport,
 }
 
+/// How defragmentation goes: see [`Engine::defragment`](crate::Engine::defragment). Only for display.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct DefragReport {
+    /// The share of the engine's thread that it may take, in percent; 0 if the pass has ended.
+    pub running_percent: u32,
+    /// For how long the pass has been running since the last report, in microseconds.
+    pub elapsed_us: u64,
+}
+
 /// Turns of the event loop, from when it woke until it waits again. Times are in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TurnReport {

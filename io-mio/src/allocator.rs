@@ -14,6 +14,7 @@ use libmimalloc_sys::{
     mi_zalloc, mi_zalloc_aligned,
 };
 use std::alloc::{GlobalAlloc, Layout};
+use std::ffi::c_void;
 use std::ptr;
 
 /// `MI_MAX_ALIGN_SIZE` from `build.rs`: all block sizes are multiples of it.
@@ -39,6 +40,23 @@ pub fn purge() {
     MAPPED.release(0);
     // SAFETY: as above.
     unsafe { libmimalloc_sys::mi_collect(true) };
+}
+
+/// A page is worth emptying if at most so many percent of its blocks are used.
+const SPARSE_PERCENT: usize = 80;
+
+/// Whether a block that this thread has allocated is in a page that is worth emptying.
+pub fn is_sparse(block: *const u8) -> bool {
+    unsafe extern "C" {
+        fn mi_unsafe_heap_page_is_under_utilized(
+            heap: *mut c_void,
+            block: *const c_void,
+            percent: usize,
+        ) -> bool;
+    }
+    // SAFETY: this looks up the address, and reads the counters of its page. Only the engine's thread asks, about
+    // blocks that are alive, so their pages are; a counter that another thread changes gives at worst a bad answer.
+    unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block.cast(), SPARSE_PERCENT) }
 }
 
 /// How long free large blocks are kept: as long as mimalloc keeps its memory.

@@ -12,6 +12,7 @@ mod connect;
 mod conns;
 mod cpus;
 mod crash;
+mod defrag;
 #[cfg(test)]
 mod directives;
 mod disk;

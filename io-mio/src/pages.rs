@@ -2,9 +2,9 @@
 //!
 //! Memory access is faster with them: in a virtual machine, the address of a small page is looked up in two tables of
 //! four levels each. But a page fault must then clear 2 MiB, which makes for the longest turns, and a small server
-//! needs some megabytes more. So huge pages are allowed when the process has reached a certain size, and not during a
-//! snapshot, which must not slow down clients. When they are first allowed, a thread converts the memory that is mapped
-//! already.
+//! needs some megabytes more. So huge pages are allowed when the process has reached a certain size, and neither during a
+//! snapshot, which must not slow down clients, nor after [defragmentation](crate::defrag) has left holes. When they are
+//! first allowed, a thread converts the memory that is mapped already.
 
 use crate::sys;
 use std::fs;
@@ -32,8 +32,8 @@ impl Pages {
 
     /// Allows or forbids huge pages for a process of `rss_bytes`. One that is `busy` enough for I/O threads gets
     /// them at any size.
-    pub fn update(&mut self, rss_bytes: u64, busy: bool, snapshot: bool) {
-        let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !snapshot;
+    pub fn update(&mut self, rss_bytes: u64, busy: bool, harmful: bool) {
+        let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !harmful;
         if huge == self.huge {
             return;
         }

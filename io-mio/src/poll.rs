@@ -17,6 +17,7 @@ use crate::clock::Clock;
 use crate::connect::{self, Resolver};
 use crate::conns::{Conn, ConnectionIds, Stream};
 use crate::crash;
+use crate::defrag::Defrag;
 use crate::disk::DiskThread;
 use crate::gateways::Gateways;
 use crate::listen::Open;
@@ -115,6 +116,7 @@ pub struct Server {
     leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
     rss_bytes: u64,
+    defrag: Defrag,
     oom: OomScore,
     reporter: Reporter,
     meter: TurnMeter,
@@ -169,6 +171,7 @@ impl Server {
             inputs: Vec::new(),
             leaving: Vec::new(),
             rss_bytes: 0,
+            defrag: Defrag::NEW,
             oom: OomScore::default(),
             reporter: Reporter::new(),
             meter: TurnMeter::new(),
@@ -230,12 +233,15 @@ impl Server {
             self.run_timers();
             self.reload_changed_certificates(now);
             self.apply_effects();
+            self.defrag.step(now.mono_us, &mut self.engine, &self.clock);
             self.programs.update(&mut self.engine, now);
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
             let busy = self.threads.in_use();
-            self.environment
-                .pages
-                .update(self.rss_bytes, busy, unnoticed);
+            self.environment.pages.update(
+                self.rss_bytes,
+                busy,
+                unnoticed || self.defrag.has_left_holes(),
+            );
             end_us = self.clock.mono_us();
             self.meter.turn(end_us - now.mono_us);
             self.engine.count_turns(self.meter.take_turns());
@@ -292,10 +298,16 @@ impl Server {
             .handshake_due()
             .map(|due| now_us + due.saturating_duration_since(Instant::now()).as_micros() as u64);
         let certificates = self.certificates.deadline(self.engine.config());
-        let deadline = [self.engine.deadline(), accept, handshake, certificates]
-            .into_iter()
-            .flatten()
-            .min()?;
+        let deadline = [
+            self.engine.deadline(),
+            accept,
+            handshake,
+            certificates,
+            self.defrag.deadline(),
+        ]
+        .into_iter()
+        .flatten()
+        .min()?;
         Some(Duration::from_micros(deadline.saturating_sub(now_us)))
     }
 
@@ -454,6 +466,8 @@ impl Server {
             self.environment.supervisor.tick(Instant::now());
             let report = self.reporter.report(&mut self.meter);
             self.rss_bytes = report.rss_bytes;
+            self.defrag
+                .measured(now.mono_us, self.rss_bytes, &self.engine);
             self.engine.handle(now, Input::Memory(report));
             self.traffic.clients = self.names.taken() as u64;
             let threads = self.threads.measure(now.mono_us, self.traffic);

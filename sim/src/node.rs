@@ -638,6 +638,8 @@ impl Process {
     ) -> Option<u64> {
         match self {
             Process::Engine(engine) => {
+                // Defragmentation must not be noticed, whatever it moves and whenever.
+                engine.defragment(1, &|_| true);
                 let mut turn = engine.receive(reads);
                 while turn.step(clock()) {}
                 turn.stall()

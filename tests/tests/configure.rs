@@ -107,8 +107,9 @@ fn invalid_settings_are_reported_at_the_start() {
     if subject_is_oracle() {
         return;
     }
-    let mut server = subject().set("activedefrag", "yes").start();
-    let told = "Directive activedefrag has no effect: live allocations are not moved about.";
+    let mut server = subject().set("activerehashing", "no").start();
+    let told =
+        "Directive activerehashing has no effect: tables grow by segments, never as a whole.";
     assert_eq!(server.log().matches(told).count(), 1);
     server.terminate();
     fs::write(server.path("more.part"), "timeout 5\nmaxmemmory 1gb\n").expect("a file");

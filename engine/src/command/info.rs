@@ -1,7 +1,7 @@
 //! INFO: the server's state as lines `field:value`, one function for each section.
 //!
 //! Fields, order and formats are those of Redis 8. Our own fields and Valkey's are at the end of their sections. Fields
-//! about what does not exist here (forks, active defragmentation) are constant. <https://redis.io/commands/info/>
+//! about what does not exist here (forks) are constant. <https://redis.io/commands/info/>
 
 use alloc::format;
 use alloc::string::String;
@@ -479,12 +479,12 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
          total_forks:{}\r\n\
          migrate_cached_sockets:{}\r\n\
          slave_expires_tracked_keys:{}\r\n\
-         active_defrag_hits:0\r\n\
-         active_defrag_misses:0\r\n\
-         active_defrag_key_hits:0\r\n\
-         active_defrag_key_misses:0\r\n\
-         total_active_defrag_time:0\r\n\
-         current_active_defrag_time:0\r\n\
+         active_defrag_hits:{hits}\r\n\
+         active_defrag_misses:{misses}\r\n\
+         active_defrag_key_hits:{key_hits}\r\n\
+         active_defrag_key_misses:{key_misses}\r\n\
+         total_active_defrag_time:{total_time}\r\n\
+         current_active_defrag_time:{current_time}\r\n\
          tracking_total_keys:{}\r\n\
          tracking_total_items:{}\r\n\
          tracking_total_prefixes:{}\r\n",
@@ -507,6 +507,12 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
         s.parts.keyspace.watches.tracking.keys(),
         s.parts.keyspace.watches.tracking.items(),
         s.parts.keyspace.watches.tracking.prefixes(),
+        hits = stats.defrag.hits,
+        misses = stats.defrag.misses,
+        key_hits = stats.defrag.key_hits,
+        key_misses = stats.defrag.key_misses,
+        total_time = stats.defrag.total_us / 1000,
+        current_time = stats.defrag.current_us / 1000,
     )?;
     let slow = s.parts.logs.slow_log.totals();
     let threaded = || s.parts.process.threads_report.threads.iter().skip(1);

@@ -303,8 +303,8 @@ pub(crate) fn doctor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             (
                 o.fragmentation() > 1.4 && o.fragmentation_bytes() > 10 << 20,
                 format!(
-                    "Fragmentation: the process holds {:.2} bytes of memory for each byte used. If that stays so, a \
-                     restart, or a failover to a fresh replica, gives it back.",
+                    "Fragmentation: the process holds {:.2} bytes of memory for each byte used. activedefrag gives \
+                     most of that back. If it stays so, a restart or a failover to a fresh replica does.",
                     o.fragmentation()
                 ),
             ),
@@ -486,7 +486,7 @@ pub(crate) fn info(
          mem_aof_buffer:{}\r\n\
          mem_allocator:{}\r\n\
          mem_overhead_db_hashtable_rehashing:0\r\n\
-         active_defrag_running:0\r\n\
+         active_defrag_running:{defrag}\r\n\
          lazyfree_pending_objects:{}\r\n\
          lazyfreed_objects:{}\r\n",
         o.used - o.counted,
@@ -506,6 +506,7 @@ pub(crate) fn info(
         fragments = o.fragmentation_bytes(),
         journal = o.journal,
         clients = o.clients,
+        defrag = parts.stats.defrag.running_percent,
     )
 }
 

@@ -4,11 +4,6 @@ use super::setting::Reason;
 use crate::resp::{is_host, is_node_address};
 use core::net::{Ipv4Addr, Ipv6Addr};
 
-/// Error of CONFIG SET for `activedefrag yes`. A Redis built without jemalloc refuses it, too; clients and test suites
-/// rely on that. Configuration files may contain it, since they often come from servers that support it.
-pub(super) const NO_DEFRAG: &str =
-    "Active defragmentation cannot be enabled: Reprise does not move live allocations about";
-
 fn is_base_name(text: &[u8]) -> bool {
     !text.contains(&b'/') && !text.contains(&b'\\')
 }

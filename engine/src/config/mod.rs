@@ -209,12 +209,6 @@ impl Config {
                     name: directive.spelled(typed).into(),
                     reason,
                 })?;
-            if wanted.activedefrag && !self.activedefrag {
-                return Err(ConfigError::Refused {
-                    name: directive.spelled(typed).into(),
-                    reason: checks::NO_DEFRAG.into(),
-                });
-            }
         }
         wanted.clamp();
         wanted.raise_to_minimum(&directives);

@@ -314,13 +314,13 @@ directives! {
     lazyfree_lazy_user_flush: bool = false, "lazyfree-lazy-user-flush";
     key_memory_histograms: bool = false, "key-memory-histograms", [UNLISTED];
     activerehashing: bool = true, "activerehashing";
-    activedefrag: bool = false, "activedefrag";
+    activedefrag: bool = true, "activedefrag";
     active_defrag_cycle_min: u32 = 1, "active-defrag-cycle-min" => Rule::range(1, 99);
     active_defrag_cycle_us: u32 = 500, "active-defrag-cycle-us" => Rule::range(0, 100_000), [UNLISTED];
     active_defrag_cycle_max: u32 = 25, "active-defrag-cycle-max" => Rule::range(1, 99);
     active_defrag_threshold_lower: u32 = 10, "active-defrag-threshold-lower" => Rule::range(0, 1000);
     active_defrag_threshold_upper: u32 = 100, "active-defrag-threshold-upper" => Rule::range(0, 1000);
-    active_defrag_ignore_bytes: u64 = 100 << 20, "active-defrag-ignore-bytes" => Rule::memory(1, LONG_MAX);
+    active_defrag_ignore_bytes: u64 = 10 << 20, "active-defrag-ignore-bytes" => Rule::memory(1, LONG_MAX);
     active_defrag_max_scan_fields: u64 = 1000, "active-defrag-max-scan-fields" => Rule::range(1, LONG_MAX);
 
     // Encodings.

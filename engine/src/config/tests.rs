@@ -48,7 +48,13 @@ fn names_and_defaults_equal_redis_8_0() {
         .filter(|l| !l.starts_with('#'))
         .map(String::from)
         .collect();
-    let mut ours: Vec<String> = Config::default()
+    // Reprise defragments by default, and begins earlier.
+    let like_redis = Config {
+        activedefrag: false,
+        active_defrag_ignore_bytes: 100 << 20,
+        ..Config::default()
+    };
+    let mut ours: Vec<String> = like_redis
         .get(&[b"*"])
         .into_iter()
         .map(|(name, value)| {
@@ -627,17 +633,6 @@ fn a_file_may_redeclare_users_of_included_files() {
         let error = load_including(main, included).unwrap_err();
         assert!(error.reason.contains("Duplicate user found"), "{main}");
     }
-}
-
-#[test]
-fn active_defragmentation_can_only_be_set_in_files() {
-    let mut config = load("activedefrag yes\n").unwrap();
-    assert_eq!(show(&config, "activedefrag"), "yes");
-    assert!(config.idle().any(|(name, _)| name == "activedefrag"));
-    set(&mut config, "activedefrag", "yes").unwrap();
-    set(&mut config, "activedefrag", "no").unwrap();
-    let error = set(&mut config, "activedefrag", "yes").unwrap_err();
-    assert!(error.contains("Active defragmentation cannot be enabled"));
 }
 
 /// A random directive with a random value, which CONFIG SET may refuse.

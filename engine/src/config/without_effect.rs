@@ -5,7 +5,6 @@ use super::table::DIRECTIVES;
 use super::{Config, Directive};
 
 const NO_FORK: &str = "there are no child processes";
-const NO_DEFRAG: &str = "live allocations are not moved about";
 const NO_ARRAYS: &str = "the data type array is not supported";
 const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
@@ -14,14 +13,10 @@ const FREED_IN_STEPS: &str = "memory is always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
 pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
-    ("active-defrag-cycle-max", NO_DEFRAG),
-    ("active-defrag-cycle-min", NO_DEFRAG),
-    ("active-defrag-cycle-us", NO_DEFRAG),
-    ("active-defrag-ignore-bytes", NO_DEFRAG),
-    ("active-defrag-max-scan-fields", NO_DEFRAG),
-    ("active-defrag-threshold-lower", NO_DEFRAG),
-    ("active-defrag-threshold-upper", NO_DEFRAG),
-    ("activedefrag", NO_DEFRAG),
+    (
+        "active-defrag-max-scan-fields",
+        "large values are always defragmented in steps",
+    ),
     (
         "active-expire-effort",
         "what is due is found by time, without sampling",

@@ -88,6 +88,22 @@ pub(crate) struct ItemStats {
     pub store_no_memory: u64,
 }
 
+/// What defragmentation has done.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct DefragStats {
+    /// Blocks that were moved, and others.
+    pub hits: u64,
+    pub misses: u64,
+    /// Keys of which something was moved, and others.
+    pub key_hits: u64,
+    pub key_misses: u64,
+    /// For how long all passes have run, and the present one.
+    pub total_us: u64,
+    pub current_us: u64,
+    /// The share of the thread that the present pass may take.
+    pub running_percent: u32,
+}
+
 /// Counters since the server started, or since CONFIG RESETSTAT.
 #[derive(Clone, Debug, Default)]
 pub struct Stats {
@@ -101,6 +117,8 @@ pub struct Stats {
     pub(crate) aof_copied_bytes: u64,
     /// The requests of memcached's clients.
     pub(crate) items: ItemStats,
+    /// What defragmentation has done.
+    pub(crate) defrag: DefragStats,
     /// Error replies by code.
     pub errors: BTreeMap<Vec<u8>, u64>,
     /// All error replies.

@@ -4,6 +4,7 @@ mod applier;
 mod calls;
 mod clustering;
 mod connections;
+mod defrag;
 mod disk;
 mod housekeeping;
 mod incoming;
@@ -54,7 +55,7 @@ use crate::face::{
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::replication::{Filter, Replication};
-use crate::store::{Hasher, Store};
+use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
 use disk::{Boot, DiskOwner};
@@ -82,6 +83,8 @@ pub struct Engine {
     next_round_us: u64,
     /// Schedules expiry, eviction and freeing of memory.
     upkeep: Upkeep,
+    /// Where defragmentation goes on.
+    defrag: Pass,
     /// The ID of the client whose limits are checked next.
     next_checked: u64,
     /// All effects were polled since the last input; asserted when output is polled.
@@ -248,6 +251,7 @@ impl Engine {
             scratch: Scratch::default(),
             next_round_us: now.mono_us,
             upkeep: Upkeep::default(),
+            defrag: Pass::default(),
             next_checked: 0,
             drained: false,
             settled: false,

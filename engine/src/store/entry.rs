@@ -30,6 +30,7 @@ use crate::value::hash::Hash;
 use crate::value::hashtable::Ahead;
 use crate::value::list::List;
 use crate::value::long_text::LongText;
+use crate::value::mover::Mover;
 use crate::value::set::Set;
 use crate::value::size_class::size_class;
 use crate::value::stream::Stream;
@@ -360,6 +361,27 @@ impl Entry {
         Entry(unsafe { NonNull::new_unchecked(raw.cast()) })
     }
 
+    /// The same entry in a new allocation.
+    pub(super) fn moved(self) -> Entry {
+        let layout = layout(self.view().size());
+        // SAFETY: an entry is never empty.
+        let Some(new) = NonNull::new(unsafe { alloc(layout) }) else {
+            handle_alloc_error(layout)
+        };
+        assert!(
+            new.addr().get() >> 48 == 0,
+            "an allocation beyond 48 bits of address"
+        );
+        let old = self.into_raw();
+        // SAFETY: both blocks have this layout. Nothing points into an entry, so its bytes can be moved; the old block is
+        // freed without dropping the object, which the new one owns.
+        unsafe {
+            ptr::copy_nonoverlapping(old, new.as_ptr(), layout.size());
+            dealloc(old, layout);
+        }
+        Entry(new.cast())
+    }
+
     /// Shared access to the entry.
     #[inline]
     pub fn view(&self) -> EntryRef<'_> {
@@ -527,6 +549,11 @@ impl<'a> EntryRef<'a> {
         is_there.then(|| unsafe { self.at(self.item_at()).cast::<ItemMeta>().read_unaligned() })
     }
 
+    /// The address of the entry's own allocation.
+    pub(super) fn address(self) -> *const u8 {
+        self.at(0)
+    }
+
     /// Size of the entry's own allocation.
     #[inline]
     pub fn size(self) -> usize {
@@ -596,6 +623,25 @@ impl<'a> EntryMut<'a> {
         self.header_mut().flags &= !FLAG_ITEM;
         // SAFETY: the kind says that an object is there; `&mut self` makes the access unique.
         Some(unsafe { &mut *self.at(self.slot_at()).cast::<Object>() })
+    }
+
+    /// Moves the blocks of the value, or of its part that begins at `from`; returns where the next part begins.
+    pub(super) fn defrag_value(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        if self.header().kind != KIND_OBJECT {
+            return None;
+        }
+        // SAFETY: as in `object_mut`.
+        match unsafe { &mut *self.at(self.slot_at()).cast::<Object>() } {
+            Object::Hash(hash) => hash.defrag(from, mover),
+            Object::List(list) => mover.move_counted(list)?.defrag(from, mover),
+            Object::Set(set) => set.defrag(from, mover),
+            Object::ZSet(set) => set.defrag(from, mover),
+            Object::Str(text) => {
+                text.defrag(mover);
+                None
+            }
+            Object::Stream(_) | Object::Vectors(_) => None,
+        }
     }
 
     /// Overwrites the value in place if kind and size class allow it; otherwise returns false and changes nothing.

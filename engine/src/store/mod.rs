@@ -1,6 +1,7 @@
 //! Databases: the hash table, entries, expiry, eviction, memory accounting.
 
 mod database;
+mod defrag;
 mod due;
 mod entry;
 mod garbage;
@@ -13,6 +14,7 @@ mod snapshot;
 mod table;
 
 pub use database::{DEADLINE_BYTES, Database, Deadline, Store};
+pub(crate) use defrag::Pass;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };

@@ -6,6 +6,7 @@
 //! needs no reallocation.
 #![allow(unsafe_code)]
 
+use super::mover::Mover;
 use super::size_class::size_class;
 use alloc::vec::Vec;
 use core::mem::{self, ManuallyDrop};
@@ -27,6 +28,13 @@ impl CompactBytes {
         let mut copy = Vec::with_capacity(size_class(bytes.len()));
         copy.extend_from_slice(bytes);
         copy.into()
+    }
+
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        if mover.wants(&self[..]) {
+            *self = CompactBytes::copy_of(self);
+        }
     }
 
     /// Size of the allocation.

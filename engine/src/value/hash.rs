@@ -9,6 +9,7 @@ mod times;
 use super::element::Element;
 use super::hashtable::{self, Ahead, HashTable};
 use super::listpack::{Entry, Malformed};
+use super::mover::Mover;
 use super::pack::{self, Pack};
 use super::sample;
 use alloc::boxed::Box;
@@ -375,6 +376,19 @@ impl Hash {
                 emit(Entry::Str(field), Entry::Str(value))
             }),
         }
+    }
+
+    /// Moves the blocks of a part, which begins at field `from`; returns where the next begins. See [`Mover`].
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        let form = match &mut self.0 {
+            Shape::Plain(form) => form,
+            Shape::Timed(timed) => &mut timed.form,
+        };
+        match form {
+            Form::Pack(pack) => pack.defrag(mover),
+            Form::Table(table) => return table.defrag(from, mover),
+        }
+        None
     }
 
     /// Frees about `budget` chunks, those of expiry times first; returns whether everything is freed. The hash is not

@@ -18,6 +18,7 @@ pub(in crate::value) mod probe;
 pub(crate) use probe::prefetch_lines;
 
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 use alloc::rc::Rc;
 use leaf::{Leaf, LeafIter, Place};
 use node::{Children, Node, Range};
@@ -368,6 +369,12 @@ impl HashTable {
                 Some(end) => from = end,
             }
         }
+    }
+
+    /// Moves the blocks of a part, which begins at entry `from`; returns where the next begins. See [`Mover`].
+    pub(super) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        let next = Rc::get_mut(self.root.as_mut()?)?.defrag(from, mover)?;
+        (next < self.len).then_some(next)
     }
 
     /// Empties the table and frees about `budget` leaves of up to 48 entries; returns whether everything is freed.

@@ -9,6 +9,7 @@
 
 use super::compact_bytes::CompactBytes;
 use super::listpack::Malformed;
+use super::mover::Mover;
 use alloc::vec::Vec;
 
 const HEADER: usize = 8;
@@ -98,6 +99,11 @@ impl IntSet {
     /// Whether there are no integers.
     pub fn is_empty(&self) -> bool {
         self.bytes.len() == HEADER
+    }
+
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        self.bytes.defrag(mover);
     }
 
     /// Heap memory.

@@ -14,6 +14,7 @@ pub mod node;
 mod tests;
 mod tree;
 
+use super::mover::Mover;
 use alloc::boxed::Box;
 
 use crate::value::listpack::Entry;
@@ -387,6 +388,15 @@ impl List {
                 Some(index - at + node.len())
             }
         }
+    }
+
+    /// Moves the blocks of a part, which begins at element `from`; returns where the next begins. See [`Mover`].
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        match &mut self.0 {
+            Form::Chunk(chunk) => chunk.defrag(mover),
+            Form::Tree(tree) => return tree.defrag(from, mover),
+        }
+        None
     }
 
     /// Empties the list and frees about `budget` nodes; returns whether everything is freed.

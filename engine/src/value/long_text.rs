@@ -23,6 +23,7 @@ use core::fmt;
 use core::mem;
 use core::ops::{Deref, DerefMut, Range};
 
+use super::mover::Mover;
 use super::size_class::size_class;
 
 /// Unit in which old content is preserved and read, in bytes.
@@ -182,6 +183,20 @@ impl LongText {
     pub fn capacity(&self) -> usize {
         // SAFETY: as for `deref`.
         unsafe { &*self.inner.bytes.get() }.capacity()
+    }
+
+    /// See [`Mover`].
+    pub(crate) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        let Some(inner) = Rc::get_mut(&mut self.inner) else {
+            return;
+        };
+        mover.move_vec(inner.bytes.get_mut());
+        if mover.wants(inner) {
+            self.inner = Rc::new(Inner {
+                bytes: mem::take(&mut inner.bytes),
+                before: mem::take(&mut inner.before),
+            });
+        }
     }
 
     /// Heap memory. (The allocator rounds large blocks to pages, not size classes.)

@@ -14,6 +14,7 @@
 use super::compact_bytes::CompactBytes;
 use super::element::{Element, Entry, decode, size_at};
 use super::listpack::{self, BACKLEN_MAX, END, HEADER, Malformed, write_backlen};
+use super::mover::Mover;
 use alloc::vec::Vec;
 use siphasher::sip::SipHasher13;
 use smallvec::SmallVec;
@@ -95,6 +96,11 @@ impl Pack {
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
+    }
+
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        self.bytes.defrag(mover);
     }
 
     /// Heap memory.

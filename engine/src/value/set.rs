@@ -5,6 +5,7 @@ use super::element::Element;
 use super::hashtable::{self, Ahead, HashTable, Position};
 use super::intset::{self, IntSet};
 use super::listpack::{Entry, Malformed};
+use super::mover::Mover;
 use super::number::{i64_text_len, parse_i64};
 use super::pack::{self, Pack};
 use super::sample;
@@ -351,6 +352,16 @@ impl Set {
                 0
             }
         }
+    }
+
+    /// Moves the blocks of a part, which begins at member `from`; returns where the next begins. See [`Mover`].
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        match &mut self.0 {
+            Form::IntSet(integers) => integers.defrag(mover),
+            Form::Pack(pack) => pack.defrag(mover),
+            Form::Table(table) => return table.defrag(from, mover),
+        }
+        None
     }
 
     /// Empties the set and frees about `budget` chunks; returns whether everything is freed.

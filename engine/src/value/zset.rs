@@ -13,6 +13,7 @@ pub use tree::Tree;
 
 use super::hash::Limits;
 use super::listpack::{Entry, Malformed};
+use super::mover::Mover;
 use super::pack::Pack;
 use super::sample;
 use alloc::boxed::Box;
@@ -457,6 +458,21 @@ impl ZSet {
             set.append(member, *score);
         }
         set
+    }
+
+    /// Moves the blocks of a part, which begins at chunk `from`; returns where the next begins. See [`Mover`].
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        let tree = match &mut self.0 {
+            Form::Tree(tree) => tree,
+            Form::Pack(pack) => {
+                pack.defrag(mover);
+                return None;
+            }
+        };
+        for slot in tree.leaves.own_chunk(from) {
+            slot.leaf.defrag(mover);
+        }
+        (tree.index.defrag(from, mover) || from + 1 < tree.leaves.chunks()).then_some(from + 1)
     }
 
     /// Empties the set and frees about `budget` chunks; returns whether everything is freed.

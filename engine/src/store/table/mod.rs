@@ -33,6 +33,7 @@ use core::ptr;
 use smallvec::SmallVec;
 
 use super::entry::{Entry, EntryMut, EntryRef, ValueRef};
+use crate::value::mover::Mover;
 use directory::{DIRECTORY_BITS, Directories};
 use segment::{
     MAX_BUCKETS, SLOTS, Segment, TAG_SHIFT, buckets_for, next_size, prefetch, tag_of, untagged,
@@ -265,6 +266,38 @@ impl Table {
             with_tag(entry.into_raw(), tag_of(old));
         // SAFETY: the table no longer holds `old`.
         unsafe { Entry::from_raw(untagged(old)) }
+    }
+
+    /// Moves the buckets at a position, if the mover wants that. Returns the places of their entries, and the next
+    /// position, as [`Table::walk`] does.
+    pub(super) fn defrag_buckets(
+        &mut self,
+        position: u64,
+        mover: &mut Mover<'_>,
+    ) -> (SmallVec<[Place; 16]>, Option<u64>) {
+        let index = self.segment_index(position);
+        let segment = &mut self.segments[index];
+        let home = segment.home(segment.tag(position));
+        segment.buckets.defrag(home, mover);
+        let mut places = SmallVec::new();
+        let next = self.walk(position, |place, entry| {
+            prefetch(entry.address());
+            places.push(place);
+        });
+        (places, next)
+    }
+
+    /// Moves an entry, if the mover wants that. It keeps its place.
+    pub(super) fn defrag_entry(&mut self, place: Place, mover: &mut Mover<'_>) -> EntryMut<'_> {
+        let (old, entry) = (self.slot(place), self.entry(place));
+        if mover.wants_at(entry.address(), entry.size()) {
+            // SAFETY: the slot holds a live entry of ours, and is overwritten before the table is used again.
+            let moved = unsafe { Entry::from_raw(untagged(old)) }.moved();
+            let buckets = &mut self.segments[place.segment as usize].buckets;
+            buckets.at_mut(usize::from(place.bucket)).slots[usize::from(place.slot)] =
+                with_tag(moved.into_raw(), tag_of(old));
+        }
+        self.entry_mut(place)
     }
 
     /// Removes an entry.

@@ -19,6 +19,8 @@ use alloc::alloc::Layout;
 use alloc::vec::Vec;
 use core::ptr;
 
+use crate::value::mover::Mover;
+
 /// Number of slots in a bucket.
 pub(super) const SLOTS: usize = 7;
 /// Number of buckets at which a segment splits.
@@ -191,6 +193,19 @@ impl Buckets {
 
     pub fn iter(&self) -> impl Iterator<Item = &Bucket> + Clone {
         (0..self.len()).map(|b| self.at(b))
+    }
+
+    /// Moves the group that begins with bucket `b`, if one does and the mover wants that.
+    pub fn defrag(&mut self, b: usize, mover: &mut Mover<'_>) {
+        let (layout, old) = (Buckets::layout(self.len), self.groups[b / GROUP]);
+        if b.is_multiple_of(GROUP) && b < self.len() && mover.wants_at(old.cast(), layout.size()) {
+            self.add_group(b / GROUP);
+            // SAFETY: the invariant: both are groups of this layout, and nothing else points to the old one.
+            unsafe {
+                ptr::copy_nonoverlapping(old, self.groups[b / GROUP], self.len().min(GROUP));
+                alloc::alloc::dealloc(old.cast(), layout);
+            }
+        }
     }
 
     /// The slots in use.

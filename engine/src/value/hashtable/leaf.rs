@@ -18,6 +18,7 @@
 
 use super::probe;
 use crate::value::copy_on_write::make_mut_slice;
+use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 use alloc::rc::Rc;
 use core::ops::Range;
@@ -100,6 +101,11 @@ fn write_entry(out: &mut [u8], field: &[u8], value: &[u8]) -> u8 {
 }
 
 impl Leaf {
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        mover.move_slice(&mut self.0);
+    }
+
     /// An empty leaf.
     pub(super) fn empty() -> Leaf {
         Leaf::with_room(0, 0, 0)

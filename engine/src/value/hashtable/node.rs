@@ -9,6 +9,7 @@
 use super::super::interleave::{EVEN, gather, spread};
 use super::leaf::Leaf;
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
@@ -101,6 +102,27 @@ pub(super) struct Found<'a> {
 }
 
 impl Node {
+    /// Moves the leaves of the lowest node that has entry `from`; returns the entry after them.
+    pub(super) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        let nodes = match &mut self.children {
+            Children::Nodes(nodes) => nodes,
+            Children::Leaves(leaves) => {
+                leaves.iter_mut().for_each(|leaf| leaf.to.defrag(mover));
+                return Some(leaves.iter().map(|leaf| leaf.entries).sum());
+            }
+        };
+        let mut before = 0;
+        for child in nodes {
+            if from < before + child.entries {
+                let own = Rc::get_mut(&mut child.to);
+                let next = own.and_then(|node| node.defrag(from - before, mover));
+                return Some(before + next.unwrap_or(child.entries));
+            }
+            before += child.entries;
+        }
+        None
+    }
+
     /// A tree with a single leaf.
     pub(super) fn of_leaf(leaf: Leaf) -> Node {
         let entries = leaf.count();

@@ -7,6 +7,7 @@
 //!
 //! The header and end mark of a listpack are added only when the chunk is written.
 
+use crate::value::mover::Mover;
 use alloc::vec::Vec;
 
 use super::{End, Limits};
@@ -134,6 +135,11 @@ impl Chunk {
     #[inline]
     pub fn is_empty(&self) -> bool {
         self.count == 0
+    }
+
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        mover.move_vec(&mut self.buf);
     }
 
     /// Heap memory.

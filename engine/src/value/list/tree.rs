@@ -5,6 +5,7 @@
 //! branches above.
 
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -148,6 +149,34 @@ fn cut<T>(slots: &mut Vec<Slot<T>>, at: usize) -> Vec<Slot<T>> {
 }
 
 impl Branch {
+    /// Moves the node that has element `from`, unless it is shared; returns the element after it.
+    fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        /// The slot of an element, and the number of elements before it.
+        fn slot_of<T>(slots: &mut [Slot<T>], index: usize) -> Option<(&mut Slot<T>, usize)> {
+            let mut end = 0;
+            slots.iter_mut().find_map(|slot| {
+                let before = end;
+                end += slot.len;
+                (index < end).then_some((slot, before))
+            })
+        }
+        match self {
+            Branch::AdjacentNodes(nodes) => {
+                let (slot, before) = slot_of(nodes, from)?;
+                if let Some(Node::Packed(chunk)) = Rc::get_mut(&mut slot.child) {
+                    chunk.defrag(mover);
+                }
+                Some(before + slot.len)
+            }
+            Branch::Branches(branches) => {
+                let (slot, before) = slot_of(branches, from)?;
+                let own = Rc::get_mut(&mut slot.child);
+                let next = own.and_then(|branch| branch.defrag(from - before, mover));
+                Some(before + next.unwrap_or(slot.len))
+            }
+        }
+    }
+
     fn len(&self) -> usize {
         match self {
             Branch::AdjacentNodes(slots) => slots.iter().map(|slot| slot.len).sum(),
@@ -609,6 +638,13 @@ impl Default for Tree {
 }
 
 impl Tree {
+    /// Moves the blocks of a part, which begins at element `from`; returns where the next begins. See [`Mover`].
+    pub(super) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        self.root
+            .defrag(from, mover)
+            .filter(|next| *next < self.totals.len)
+    }
+
     /// A tree with a single node.
     pub fn of(node: Node) -> Tree {
         let mut totals = Totals::default();

@@ -16,6 +16,7 @@
 use super::chunked::Chunked;
 use crate::value::copy_on_write::make_mut_slice;
 use crate::value::hashtable::probe;
+use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 use alloc::rc::Rc;
 
@@ -115,6 +116,13 @@ impl Segment {
 }
 
 impl Index {
+    /// Moves the segments of a chunk; returns whether another follows. See [`Mover`].
+    pub(super) fn defrag(&mut self, chunk: usize, mover: &mut Mover<'_>) -> bool {
+        let segments = self.segments.own_chunk(chunk).iter_mut();
+        (segments.flat_map(|segment| &mut segment.0)).for_each(|entries| mover.move_slice(entries));
+        chunk + 1 < self.segments.chunks()
+    }
+
     /// Heap memory.
     pub(super) fn memory_bytes(&self) -> usize {
         self.memory + self.segments.memory_bytes()

@@ -13,6 +13,7 @@
 
 use crate::value::copy_on_write::make_mut_slice;
 use crate::value::hashtable::probe;
+use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 use alloc::rc::Rc;
 use core::cmp::Ordering;
@@ -41,6 +42,11 @@ pub(super) fn order(a: (f64, &[u8]), b: (f64, &[u8])) -> Ordering {
 }
 
 impl Leaf {
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        self.0.iter_mut().for_each(|bytes| mover.move_slice(bytes));
+    }
+
     /// An empty leaf with capacity for `entries` members of `data` bytes in total, rounded up to the size class.
     fn with_room(entries: usize, data: usize) -> Leaf {
         let slots = entries.max(1).next_multiple_of(4);

@@ -1,0 +1,288 @@
+//! Decides when the engine defragments its data, and for how long at a time (`activedefrag`, `active-defrag-…`).
+//!
+//! A pass begins when the process holds more memory than its data explains. Some of that cannot be moved, so after a
+//! pass that has changed little, the next waits until the waste has grown again.
+//!
+//! A pass that empties many pages leaves holes between the others. The kernel would fill them again within minutes, to
+//! make huge pages: so there are no new ones until the data has grown into the holes.
+
+use crate::allocator;
+use crate::clock::Clock;
+use reprise_engine::config::Config;
+use reprise_engine::{DefragReport, Engine};
+use std::cell::Cell;
+
+/// The clock is read after so many blocks.
+const BLOCKS: usize = 256;
+
+/// To move fewer blocks leaves no holes to speak of.
+const FEW_BLOCKS: u64 = 1000;
+
+/// Time for the allocator to return free pages to the system, in microseconds.
+const PURGE_US: u64 = 2_500_000;
+
+/// The memory of the data, and what the process holds beyond that and its own needs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Usage {
+    data: u64,
+    waste: u64,
+}
+
+impl Usage {
+    fn percent(self) -> u64 {
+        self.waste * 100 / self.data
+    }
+
+    fn is_worth_a_pass(self, stuck_waste: u64, config: &Config) -> bool {
+        self.waste >= config.active_defrag_ignore_bytes
+            && self.percent() >= u64::from(config.active_defrag_threshold_lower)
+            && self.waste > stuck_waste + stuck_waste / 4
+    }
+
+    /// The share of the engine's thread for defragmentation, in percent.
+    fn share(self, config: &Config) -> u32 {
+        let (low, high) = (
+            config.active_defrag_threshold_lower,
+            config.active_defrag_threshold_upper,
+        );
+        let least = config.active_defrag_cycle_min;
+        let most = config.active_defrag_cycle_max.max(least);
+        let percent = u32::try_from(self.percent()).unwrap_or(u32::MAX);
+        if percent >= high {
+            return most;
+        }
+        least + (most - least) * percent.saturating_sub(low) / high.saturating_sub(low).max(1)
+    }
+}
+
+/// A pass that runs.
+#[derive(Clone, Copy, Debug)]
+struct Pass {
+    began: Usage,
+    /// Its share of the thread, in percent.
+    share: u32,
+    /// When its last step ended, and when the next is due.
+    last_us: u64,
+    due_us: u64,
+    /// Blocks that it has looked at, and those that it has moved.
+    blocks: u64,
+    moved: u64,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Phase {
+    /// No pass runs. The last one could not reduce so much waste.
+    Idle {
+        stuck_waste: u64,
+    },
+    Running(Pass),
+    /// A pass has ended, and its effect will show.
+    Ended {
+        began: Usage,
+        until_us: u64,
+    },
+}
+
+/// See the module's documentation.
+#[derive(Clone, Copy, Debug)]
+pub struct Defrag {
+    phase: Phase,
+    /// What the process held beyond its data at the first measurement: its code, stacks and buffers.
+    own_bytes: Option<u64>,
+    /// There are holes until the data has so many bytes; 0 if there are none.
+    holes_until: u64,
+}
+
+impl Defrag {
+    /// At the start of the process.
+    pub const NEW: Defrag = Defrag {
+        phase: Phase::Idle { stuck_waste: 0 },
+        own_bytes: None,
+        holes_until: 0,
+    };
+
+    /// Takes a new measurement of the process's resident memory.
+    pub fn measured(&mut self, now_us: u64, rss_bytes: u64, engine: &Engine) {
+        let data = engine.data_bytes().max(1);
+        let beyond = rss_bytes.saturating_sub(data);
+        let waste = beyond.saturating_sub(*self.own_bytes.get_or_insert(beyond));
+        self.update(now_us, Usage { data, waste }, engine.config());
+    }
+
+    fn update(&mut self, now_us: u64, usage: Usage, config: &Config) {
+        if usage.data >= self.holes_until {
+            self.holes_until = 0;
+        }
+        self.phase = match self.phase {
+            Phase::Running(pass) => {
+                let share = usage.share(config).max(pass.began.share(config));
+                Phase::Running(Pass { share, ..pass })
+            }
+            _ if !config.activedefrag => Phase::Idle { stuck_waste: 0 },
+            Phase::Idle { stuck_waste } if usage.is_worth_a_pass(stuck_waste, config) => {
+                Phase::Running(Pass {
+                    began: usage,
+                    share: usage.share(config),
+                    last_us: now_us,
+                    due_us: now_us,
+                    blocks: 0,
+                    moved: 0,
+                })
+            }
+            Phase::Idle { stuck_waste } => Phase::Idle {
+                stuck_waste: stuck_waste.min(usage.waste),
+            },
+            Phase::Ended { began, until_us } if now_us >= until_us => {
+                let is_stuck = usage.waste.abs_diff(began.waste) < began.waste / 4
+                    && usage.data >= began.data - began.data / 10;
+                Phase::Idle {
+                    stuck_waste: if is_stuck { usage.waste } else { 0 },
+                }
+            }
+            ended @ Phase::Ended { .. } => ended,
+        }
+    }
+
+    /// Whether huge pages would take back what a pass has returned.
+    pub fn has_left_holes(&self) -> bool {
+        self.holes_until > 0
+    }
+
+    /// When the next step is due.
+    pub fn deadline(&self) -> Option<u64> {
+        match self.phase {
+            Phase::Running(pass) => Some(pass.due_us),
+            Phase::Idle { .. } | Phase::Ended { .. } => None,
+        }
+    }
+
+    /// Does a step, if one is due at `now_us`.
+    pub fn step(&mut self, now_us: u64, engine: &mut Engine, clock: &Clock) {
+        let pass = match self.phase {
+            Phase::Running(pass) if now_us >= pass.due_us => pass,
+            _ => return,
+        };
+        let (blocks, moved) = (Cell::new(pass.blocks), Cell::new(pass.moved));
+        let is_sparse = |block| {
+            let moves = allocator::is_sparse(block);
+            blocks.update(|count| count + 1);
+            moved.update(|count| count + u64::from(moves));
+            moves
+        };
+        let start_us = clock.mono_us();
+        let until_us = start_us + u64::from(engine.config().active_defrag_cycle_us);
+        let (is_over, end_us) = loop {
+            let is_over = !engine.config().activedefrag || engine.defragment(BLOCKS, &is_sparse);
+            let end_us = clock.mono_us();
+            if is_over || end_us >= until_us {
+                break (is_over, end_us);
+            }
+        };
+        engine.count_defrag(DefragReport {
+            running_percent: if is_over { 0 } else { pass.share },
+            elapsed_us: end_us - pass.last_us,
+        });
+        let pass = Pass {
+            last_us: end_us,
+            due_us: start_us + (end_us - start_us) * 100 / u64::from(pass.share),
+            blocks: blocks.get(),
+            moved: moved.get(),
+            ..pass
+        };
+        match is_over {
+            true => self.end(pass),
+            false => self.phase = Phase::Running(pass),
+        }
+    }
+
+    fn end(
+        &mut self,
+        Pass {
+            began,
+            last_us,
+            blocks,
+            moved,
+            ..
+        }: Pass,
+    ) {
+        if began.percent() >= 50 && moved >= FEW_BLOCKS.max(blocks / 4) {
+            self.holes_until = self.holes_until.max((began.data + began.waste) / 3 * 2);
+        }
+        self.phase = Phase::Ended {
+            began,
+            until_us: last_us + PURGE_US,
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn megabytes(data: u64, waste: u64) -> Usage {
+        Usage {
+            data: data << 20,
+            waste: waste << 20,
+        }
+    }
+
+    fn begins(mut defrag: Defrag, usage: Usage, config: &Config) -> bool {
+        defrag.update(0, usage, config);
+        defrag.deadline().is_some()
+    }
+
+    #[test]
+    fn a_pass_begins_above_both_thresholds() {
+        let mut config = Config::default();
+        assert!(begins(Defrag::NEW, megabytes(100, 20), &config));
+        assert!(!begins(Defrag::NEW, megabytes(10, 5), &config));
+        assert!(!begins(Defrag::NEW, megabytes(1000, 50), &config));
+        config.activedefrag = false;
+        assert!(!begins(Defrag::NEW, megabytes(100, 500), &config));
+    }
+
+    #[test]
+    fn the_share_grows_with_the_waste() {
+        let config = Config::default();
+        let shares = [5, 10, 55, 100, 900].map(|waste| megabytes(100, waste).share(&config));
+        assert_eq!(shares, [1, 1, 13, 25, 25]);
+    }
+
+    #[test]
+    fn a_pass_without_effect_is_repeated_only_for_more_waste() {
+        let (config, began) = (Config::default(), megabytes(100, 100));
+        let after = |usage| {
+            let mut defrag = Defrag::NEW;
+            defrag.phase = Phase::Ended { began, until_us: 0 };
+            defrag.update(0, usage, &config);
+            defrag
+        };
+        assert!(!begins(after(began), megabytes(100, 120), &config));
+        assert!(begins(after(began), megabytes(100, 130), &config));
+        // It had an effect; or keys were deleted behind it.
+        for usage in [megabytes(100, 50), megabytes(50, 100)] {
+            assert!(begins(after(usage), usage, &config));
+        }
+    }
+
+    #[test]
+    fn holes_last_until_the_data_has_grown_into_them() {
+        let config = Config::default();
+        for (moved, has_holes) in [(90_000, true), (10_000, false)] {
+            let mut defrag = Defrag::NEW;
+            defrag.update(0, megabytes(30, 270), &config);
+            let Phase::Running(pass) = defrag.phase else {
+                panic!("{defrag:?}");
+            };
+            defrag.end(Pass {
+                blocks: 100_000,
+                moved,
+                ..pass
+            });
+            defrag.update(0, megabytes(150, 10), &config);
+            assert_eq!(defrag.has_left_holes(), has_holes);
+            defrag.update(0, megabytes(210, 10), &config);
+            assert!(!defrag.has_left_holes());
+        }
+    }
+}
