@@ -20,6 +20,49 @@ pub(super) const REPLICA_PENDING_MAX: u64 = 256 << 10;
 /// Buckets that are visited in one step to end an aborted walk.
 const ABANDONED_STEPS: usize = 256;
 
+/// A step visits so many buckets, or parts of large values: some microseconds' worth while clients are active, since a
+/// request that comes during a step waits for it; more if they are not, or if their own commands take long anyway.
+const FEWEST_PIECES: usize = 3;
+const MOST_PIECES: usize = 64;
+
+/// Clients count as active for so long after a command, in microseconds.
+const ACTIVE_US: u64 = 20_000;
+
+/// What is encoded is passed on when it has so many bytes.
+const CHUNK_BYTES: usize = 24 << 10;
+
+/// Decides how much a step does.
+#[derive(Clone, Copy, Debug)]
+struct StepSize {
+    /// Commands that were executed before the last step.
+    commands: u64,
+    /// Until when clients count as active, in monotonic microseconds.
+    active_until_us: u64,
+}
+
+impl StepSize {
+    fn new(commands: u64) -> StepSize {
+        StepSize {
+            commands,
+            active_until_us: 0,
+        }
+    }
+
+    /// The number of pieces for the step that begins, after so many commands in all.
+    fn next(&mut self, now: Now, commands: u64) -> usize {
+        let since_last = commands.saturating_sub(core::mem::replace(&mut self.commands, commands));
+        if since_last > 0 {
+            self.active_until_us = now.mono_us + ACTIVE_US;
+        }
+        match now.mono_us < self.active_until_us {
+            true => (FEWEST_PIECES as u64)
+                .max(since_last)
+                .min(MOST_PIECES as u64) as usize,
+            false => MOST_PIECES,
+        }
+    }
+}
+
 /// Who reads the snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reader {
@@ -39,6 +82,7 @@ pub(crate) struct SnapshotJob {
     /// See [`Store::copied_bytes`].
     copied_bytes: u64,
     writer: SnapshotWriter,
+    step_size: StepSize,
     /// The writer has come to its end.
     written: bool,
 }
@@ -50,11 +94,19 @@ enum SnapshotWriter {
 }
 
 impl SnapshotWriter {
-    /// Writes the next part; with `little`, as little as possible. True when complete.
-    fn step(&mut self, store: &mut Store, little: bool) -> bool {
+    /// Writes up to so many pieces. True when complete.
+    fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
         match self {
-            SnapshotWriter::Commands(writer) => writer.step(store, little),
-            SnapshotWriter::Snapshot(writer) => writer.step(store, little),
+            SnapshotWriter::Commands(writer) => writer.step(store, pieces),
+            SnapshotWriter::Snapshot(writer) => writer.step(store, pieces),
+        }
+    }
+
+    /// Bytes that were written and not taken.
+    fn pending(&self) -> usize {
+        match self {
+            SnapshotWriter::Commands(writer) => writer.pending(),
+            SnapshotWriter::Snapshot(writer) => writer.pending(),
         }
     }
 
@@ -108,6 +160,7 @@ impl Engine {
         }
         let parts = &mut self.parts;
         parts.stats.snapshots += 1;
+        let step_size = StepSize::new(parts.stats.processed);
         let sizes = filter
             .data
             .then(|| parts.keyspace.store.begin_walk())
@@ -129,6 +182,7 @@ impl Engine {
                 reader,
                 total,
                 copied_bytes: 0,
+                step_size,
                 written: false,
                 writer: SnapshotWriter::Commands(writer),
             });
@@ -198,6 +252,7 @@ impl Engine {
             reader,
             total,
             copied_bytes: 0,
+            step_size,
             written: false,
             writer: SnapshotWriter::Snapshot(Box::new(Writer::new(encoder, sizes, access))),
         });
@@ -229,13 +284,21 @@ impl Engine {
         };
         let before = job.writer.keys();
         job.copied_bytes = job.copied_bytes.max(parts.keyspace.store.copied_bytes());
-        job.written = job.written || job.writer.step(&mut parts.keyspace.store, delay != 0);
+        let pieces = match delay {
+            0 => job.step_size.next(now, parts.stats.processed),
+            _ => 1,
+        };
+        job.written = job.written || job.writer.step(&mut parts.keyspace.store, pieces);
         let keys = job.writer.keys();
         // (The last keys have their delay, too.)
         let done = job.written && (delay == 0 || keys == before);
         self.save_delay.charge(now, delay, keys - before);
         let total = job.total;
         parts.persistence.set_walked(Walked { keys, total });
+        if !done && delay == 0 && job.writer.pending() < CHUNK_BYTES {
+            self.snapshot_job = Some(job);
+            return;
+        }
         let bytes = job.writer.take();
         match job.reader {
             Reader::Base => {
@@ -281,5 +344,27 @@ impl Engine {
         self.snapshot_job
             .as_ref()
             .is_some_and(|job| job.reader == Reader::Replicas)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::after_ms;
+
+    #[test]
+    fn steps_are_small_while_clients_are_active_and_grow_with_their_load() {
+        let mut size = StepSize::new(7);
+        let steps = [
+            (0, 7),
+            (1, 8),
+            (2, 8),
+            (3, 40),
+            (4, 5000),
+            (23, 5000),
+            (24, 5000),
+        ];
+        let pieces = steps.map(|(ms, commands)| size.next(after_ms(ms), commands));
+        assert_eq!(pieces, [64, 3, 3, 32, 64, 3, 64]);
     }
 }

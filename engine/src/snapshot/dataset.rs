@@ -37,11 +37,8 @@ use crate::value::zset::{Updated, ZSet};
 /// Approximate number of bytes encoded in one step.
 const STEP_BYTES: usize = 32 * 1024;
 
-/// The most buckets visited in one step, even if they are empty.
-const STEP_BUCKETS: usize = 64;
-
 /// Elements of a large collection that are encoded at a time.
-const STEP_ELEMENTS: usize = 256;
+const STEP_ELEMENTS: usize = 64;
 
 /// The configured limits of the compact encodings.
 #[derive(Clone, Copy, Debug)]
@@ -218,10 +215,16 @@ impl Writer {
         self.encoder.take()
     }
 
-    /// Encodes the next part, or with `little` only a minimum; returns true when the snapshot is complete.
-    pub fn step(&mut self, store: &mut Store, little: bool) -> bool {
-        self.encoder.expect(STEP_BYTES + STEP_BYTES / 8);
-        for _ in 0..if little { 1 } else { STEP_BUCKETS } {
+    /// The number of encoded bytes that were not taken.
+    pub fn pending(&self) -> usize {
+        self.encoder.pending()
+    }
+
+    /// Encodes up to so many buckets, or parts of large values; returns true when the snapshot is complete.
+    pub fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
+        let room = STEP_BYTES + STEP_BYTES / 8;
+        self.encoder.expect(room.saturating_sub(self.pending()));
+        for _ in 0..pieces {
             if self.encoder.pending() >= STEP_BYTES {
                 return false;
             }

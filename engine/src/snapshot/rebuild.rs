@@ -41,8 +41,8 @@ use crate::value::zset::ZSet;
 /// Approximate number of bytes written in one step.
 const STEP_BYTES: usize = 32 * 1024;
 
-/// The most buckets visited, or parts of large values written, in one step.
-const STEP_PIECES: usize = 64;
+/// Approximate number of bytes in a part of a vector set.
+const PIECE_BYTES: usize = 512;
 
 /// The most elements in one command, as in Redis.
 const MAX_PER_COMMAND: usize = 64;
@@ -150,9 +150,14 @@ impl CommandWriter {
         mem::take(&mut self.out).into()
     }
 
-    /// Writes the next part, or with `little` only a minimum; returns true when everything is written.
-    pub fn step(&mut self, store: &mut Store, little: bool) -> bool {
-        for _ in 0..if little { 1 } else { STEP_PIECES } {
+    /// The number of bytes that were not taken.
+    pub fn pending(&self) -> usize {
+        self.out.len()
+    }
+
+    /// Writes up to so many buckets, or parts of large values; returns true when all is written.
+    pub fn step(&mut self, store: &mut Store, pieces: usize) -> bool {
+        for _ in 0..pieces {
             if self.out.len() >= STEP_BYTES {
                 return false;
             }
@@ -320,7 +325,7 @@ impl JobValue {
                 next == text.len()
             }
             JobValue::Stream(job) => job.step(out, key),
-            JobValue::Vectors(set, dump) => match dump.step(set, STEP_BYTES / STEP_PIECES) {
+            JobValue::Vectors(set, dump) => match dump.step(set, PIECE_BYTES) {
                 Some(payload) => {
                     write_command(out, &[b"RESTORE", key, b"0", &payload]);
                     true
