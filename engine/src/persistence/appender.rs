@@ -20,6 +20,11 @@ use core::mem;
 const MAX_BATCH: u64 = 8 << 20;
 /// Milliseconds between syncs under `everysec`, and between checksums.
 const SECOND_MS: u64 = 1000;
+/// Unless replies wait for them, a steady stream of small writes is gathered into one for each so many milliseconds: a
+/// write costs more than the commands in it. The first [`BURST`] after a pause, and large ones, are not delayed.
+const GATHER_MS: u64 = 2;
+const BURST: u64 = 100;
+const GATHER_BYTES: u64 = 64 << 10;
 /// Write errors are logged at most this often.
 const ERROR_LOG_MS: u64 = 30_000;
 
@@ -69,6 +74,10 @@ pub(super) struct Appender {
     pub last_sync_ms: u64,
     /// Since when a write has been waiting for a slow sync.
     postponed_ms: Option<u64>,
+    /// When the writes so far would have ended at one for each [`GATHER_MS`].
+    paced_ms: u64,
+    /// A write is being gathered until then.
+    gathers_until_ms: Option<u64>,
     retry_ms: Option<u64>,
     last_error_log_ms: Option<u64>,
     /// The second in the last `#TS:` line.
@@ -157,6 +166,8 @@ impl Appender {
             synced_writes: 0,
             last_sync_ms: now.mono_ms(),
             postponed_ms: None,
+            paced_ms: 0,
+            gathers_until_ms: None,
             retry_ms: None,
             last_error_log_ms: None,
             timestamp_s: 0,
@@ -202,7 +213,12 @@ impl Appender {
             self.sync(now, outbox);
         }
         let nothing = self.written >= end && !self.is_inside_line() && !note_due;
+        self.gathers_until_ms = None;
         if nothing || !self.may_write(now, conditions, outbox) {
+            return;
+        }
+        let is_small = end.saturating_sub(self.written) < GATHER_BYTES;
+        if is_small && !sync_due && self.must_gather(now, conditions) {
             return;
         }
         self.write(now, journal, end, conditions, outbox);
@@ -217,6 +233,21 @@ impl Appender {
         if conditions.fsync == Fsync::Always && !conditions.hold_sync {
             self.sync(now, outbox);
         }
+    }
+
+    /// Whether a small write has to wait for more; otherwise it is counted.
+    fn must_gather(&mut self, now: Now, conditions: Conditions) -> bool {
+        // (During a slow sync, writes have waited already.)
+        if conditions.fsync == Fsync::Always || conditions.hurry || self.syncing.is_some() {
+            return false;
+        }
+        let earliest_ms = self.paced_ms.saturating_sub(BURST * GATHER_MS);
+        if now.mono_ms() < earliest_ms {
+            self.gathers_until_ms = Some(earliest_ms);
+            return true;
+        }
+        self.paced_ms = self.paced_ms.max(now.mono_ms()) + GATHER_MS;
+        false
     }
 
     /// Whether the file contains the journal up to the limit, with its checksum, and no operation is in flight.
@@ -281,11 +312,11 @@ impl Appender {
             .then_some(self.last_sync_ms + SECOND_MS)
             .filter(|_| self.is_dirty() && self.sync_error.is_none());
         let write = self.postponed_ms.map(|since| since + SLOW_SYNC_MS);
-        let earliest = self.retry_ms.unwrap_or(0);
+        let earliest = self.retry_ms.max(self.gathers_until_ms).unwrap_or(0);
         let note = self
             .may_note()
             .then_some((self.noted_ms + SECOND_MS).max(earliest));
-        [sync, write, note, self.retry_ms]
+        [sync, write, note, self.retry_ms, self.gathers_until_ms]
             .into_iter()
             .flatten()
             .min()

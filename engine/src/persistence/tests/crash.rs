@@ -646,6 +646,31 @@ fn a_full_disk_refuses_writes_until_it_has_space() {
     world.restart(Loss::All).check_recovered(1, 1, "room again");
 }
 
+#[test]
+fn only_a_steady_stream_of_writes_is_gathered() {
+    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+    let mut writes = |commands_per_ms: u64, ms: u64| {
+        let before = world.disk.operations;
+        for _ in 0..ms {
+            world.advance_ms(1);
+            for _ in 0..commands_per_ms {
+                world.operate();
+                world.turn();
+            }
+        }
+        let wait_us = world.persistence.deadline().unwrap() - world.now.mono_us;
+        (world.disk.operations - before, wait_us <= 2000)
+    };
+    assert_eq!(writes(50, 1), (50, false));
+    let (count, is_due_soon) = writes(50, 200);
+    assert!((140..=160).contains(&count) && is_due_soon, "{count}");
+    writes(0, 2);
+    world.turn();
+    let executed = world.executed();
+    let restarted = world.restart(Loss::Nothing);
+    restarted.check_recovered(executed, executed, "the process was killed");
+}
+
 /// KB-83: a later successful sync does not clear a failed one.
 #[test]
 fn only_a_rewrite_clears_a_failed_sync() {
