@@ -214,6 +214,12 @@ fn config_has_every_directive_of_redis() {
         .collect();
     assert!(missing.is_empty(), "missing: {missing:?}");
     let local = ["port", "dir", "io-threads", "jemalloc-bg-thread"];
+    let mut theirs = theirs;
+    if !subject_is_oracle() {
+        // Reprise defragments by default, and begins earlier.
+        theirs.insert("activedefrag".into(), "yes".into());
+        theirs.insert("active-defrag-ignore-bytes".into(), "10485760".into());
+    }
     let differing: Vec<String> = theirs
         .iter()
         .filter(|(name, value)| {
