@@ -15,8 +15,7 @@ export function drawMarks({ pen, scale, view }, marks, top) {
     // Of those on one pixel the last stands for all.
     if (!isSelected && mark !== marks.at(-1) && Math.floor(limit) === Math.floor(x)) return;
     drawDiamond(pen, x, y, isSelected ? 6 : DIAMOND_RADIUS, isSelected ? "text" : "muted");
-    const room = limit - x - 14;
-    const width = room > 60 ? pen.label(oneLine(mark.text), x + 7, y, room, "muted", { halo: "surface" }) : 0;
+    const width = pen.caption(oneLine(mark.text), x + 7, y, { room: limit - x - 14, leastRoom: 60, color: "muted" });
     pen.targetBox(x - DIAMOND_RADIUS, y - 5, width + 2 * DIAMOND_RADIUS, 10, { event: mark });
   });
 }

@@ -14,7 +14,7 @@ export function drawMessages(scene, messages) {
   const arrows = messages.filter((message) => sparse.has(message.group));
   if (arrows.length < messages.length) drawMessageDensity(scene, messages, sparse);
   for (const message of arrows) drawArrow(scene, message, 1.2);
-  if (arrows.length <= MOST_LABELLED_ARROWS) labelArrows(scene, arrows);
+  if (arrows.length <= MOST_LABELLED_ARROWS) for (const message of arrows) labelArrow(scene, message);
   const { selected } = scene.view;
   if (selected?.type === "message" && scene.view.isInRange(selected)) drawArrow(scene, selected, 3);
 }
@@ -45,7 +45,7 @@ function drawMessageDensity({ pen, layout, scale, model }, messages, sparse) {
     row.forEach((count, cell) => {
       if (count === 0) return;
       const box = [scale.left + cell * STRIP_CELL_WIDTH, layout.barTop(lane) - STRIP_HEIGHT, STRIP_CELL_WIDTH, STRIP_HEIGHT];
-      pen.box(...box, "text", 0.15 + 0.6 * Math.sqrt(count / most));
+      pen.box(...box, "text", 0.1 + 0.4 * Math.sqrt(count / most));
       pen.targetBox(...box, { crowd: `${counted(count, "message")} sent` });
     }),
   );
@@ -71,16 +71,13 @@ function drawArrow(scene, message, lineWidth) {
   pen.targetLine(x1, y1, x2, y2, { event: message });
 }
 
-/** Names the kind beside each arrow's head, unless another name is there. */
-function labelArrows(scene, arrows) {
-  const taken = [];
-  for (const message of arrows) {
-    const [, y1, x2, y2] = arrowEnds(scene, message);
-    const [x, y] = [x2 + 6, y2 + (y2 > y1 ? -7 : 8)];
-    const name = oneLine(message.group.name);
-    const end = x + scene.pen.measure(name);
-    if (taken.some((other) => other.y === y && other.x < end + 4 && x < other.end + 4)) continue;
-    taken.push({ x, y, end });
-    scene.pen.label(name, x, y, scene.scale.right - x, message.group.color, { halo: "surface" });
-  }
+/** Names the kind beside the arrow's head, on the side where there is room. */
+function labelArrow(scene, message) {
+  const { pen, scale } = scene;
+  const [, y1, x2, y2] = arrowEnds(scene, message);
+  const name = oneLine(message.group.name);
+  const width = pen.measure(name);
+  const y = y2 + (y2 > y1 ? -7 : 8);
+  const tryAt = (x) => pen.caption(name, x, y, { room: scale.right - x, leastRoom: width, color: message.group.color }) > 0;
+  if (!tryAt(x2 + 6)) tryAt(x2 - 8 - width);
 }

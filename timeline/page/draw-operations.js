@@ -10,20 +10,22 @@ const HISTOGRAM_HEIGHT = OPERATION_ROWS * OPERATION_ROW_HEIGHT - 1;
 const LEAST_FAILURE_HEIGHT = 4;
 const STACKED_OUTCOMES = ["unknown", "refused", "done"];
 
-/** `byLane` has the operations of each lane. */
+/** `byLane` has the operations of each lane. Returns a function that writes their captions, which give way to all others. */
 export function drawOperations(scene, byLane) {
   const { scale, view } = scene;
   const mostSingle = (scale.right - scale.left) / LEAST_PIXELS_PER_OPERATION;
   const histograms = byLane.map((operations) => (operations.length > mostSingle ? countColumns(scale, operations) : []));
   const highest = histograms.flat().reduce((most, { done, refused, unknown }) => Math.max(most, done + refused + unknown), 1);
+  const captions = [];
   byLane.forEach((operations, lane) => {
     if (operations.length > mostSingle) drawHistogram(scene, lane, histograms[lane], highest);
-    else withRoom(operations, scale, (operation, limit) => drawOperation(scene, operation, limit));
+    else withRoom(operations, scale, (operation, limit) => captions.push(drawOperation(scene, operation, limit)));
   });
   if (view.selected?.type === "operation" && view.isInRange(view.selected)) {
     const [x, y, width, height] = operationBox(scene, view.selected);
     scene.pen.frame(x - 1, y - 1, width + 2, height + 2, "text", 2);
   }
+  return () => captions.forEach((write) => write());
 }
 
 /** A sparse array. Operations count where they begin. */
@@ -46,7 +48,7 @@ function drawHistogram({ pen, layout, scale }, lane, columns, highest) {
       const least = outcome === "done" ? 1 : LEAST_FAILURE_HEIGHT;
       const height = Math.min(Math.max(least, (column[outcome] / highest) * HISTOGRAM_HEIGHT), HISTOGRAM_HEIGHT - used);
       used += height;
-      pen.box(x, top + HISTOGRAM_HEIGHT - used, COLUMN_WIDTH - 1, height, outcome, outcome === "done" ? 0.65 : 1);
+      pen.box(x, top + HISTOGRAM_HEIGHT - used, COLUMN_WIDTH - 1, height, outcome, outcome === "done" ? 0.5 : 1);
     }
     const crowd = `Operations: ${outcomes.map((outcome) => `${number(column[outcome])} ${outcome}`).join(", ")}`;
     pen.targetBox(x, top, COLUMN_WIDTH, HISTOGRAM_HEIGHT, { crowd });
@@ -68,6 +70,9 @@ function drawOperation(scene, operation, limit) {
   if (operation.fromUs >= scene.view.fromUs) pen.box(x, y, 3, height, color);
   const signWidth = pen.label(OUTCOME_SIGNS[outcome], x + 4, middle, limit - x - 4, color, { isBold: true });
   const textX = x + 6 + signWidth;
-  const textWidth = limit - textX > 70 ? pen.label(sentence(operation), textX, middle, limit - textX - 4, "text") : 0;
-  pen.targetBox(x, y, Math.max(width, textX - x + textWidth - 3), height, { event: operation });
+  pen.targetBox(x, y, width, height, { event: operation });
+  return () => {
+    const textWidth = pen.caption(sentence(operation), textX, middle, { room: limit - textX - 4, leastRoom: 70, color: "text" });
+    if (textWidth > 0) pen.targetBox(textX, y, textWidth, height, { event: operation });
+  };
 }

@@ -8,7 +8,7 @@ export const MARK_HEIGHT = 15;
 export const BAR_HEIGHT = 18;
 export const OPERATION_ROW_HEIGHT = 13;
 export const OPERATION_ROWS = 2;
-const MOST_FAULT_ROWS = 6;
+const MOST_FAULT_ROWS = 8;
 
 export class Layout {
   #laneHeight;

@@ -8,9 +8,10 @@ const PAGE_ROWS = 200;
 const SETTLE_MS = 80;
 /** What a list that is longer than a page leaves out, in this order, so that it still tells the story of the stretch. */
 const ROUTINE = [
+  { noun: "frequent message", test: ({ group }) => group?.isFrequent },
   { noun: "successful operation", test: ({ type, group }) => type === "operation" && group.name === "done" },
   { noun: "failed operation", test: ({ type }) => type === "operation" },
-  { noun: "message", test: ({ type }) => type === "message" },
+  { noun: "rare message", test: ({ type }) => type === "message" },
 ];
 const TYPE_COLORS = { state: "accent", fault: "fault-edge", "fault-end": "fault-edge", violation: "violation" };
 

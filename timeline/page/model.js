@@ -131,7 +131,7 @@ function readMarks({ marks, texts }, groups) {
 }
 
 function groupIn(groups, name) {
-  if (!groups.has(name)) groups.set(name, { name, color: "muted", total: 0, matching: 0, isOn: true });
+  if (!groups.has(name)) groups.set(name, { name, color: "muted", total: 0, matching: 0, isFrequent: false, isOn: true });
   return groups.get(name);
 }
 
@@ -146,7 +146,8 @@ function rankKinds(kinds) {
   const ranked = [...kinds.values()].sort((a, b) => a.total - b.total);
   ranked.forEach((kind, rank) => {
     kind.color = `kind-${rank % KIND_COLORS}`;
-    kind.isOn = kind.total <= FREQUENT_MESSAGES;
+    kind.isFrequent = kind.total > FREQUENT_MESSAGES;
+    kind.isOn = !kind.isFrequent;
   });
   return ranked;
 }

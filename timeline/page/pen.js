@@ -3,6 +3,7 @@
 const FONT = "11px system-ui, sans-serif";
 /** With less room than this, a label would say nothing. */
 const LEAST_LABEL_WIDTH = 34;
+const LABEL_HEIGHT = 12;
 const REACH = 4;
 
 export class Pen {
@@ -12,6 +13,8 @@ export class Pen {
   #context;
   #colors = new Map();
   #targets = [];
+  /** Where captions are. */
+  #captions = [];
 
   constructor(canvas) {
     this.#canvas = canvas;
@@ -29,6 +32,7 @@ export class Pen {
     this.#context.lineJoin = "round";
     this.#context.font = FONT;
     this.#targets = [];
+    this.#captions = [];
   }
 
   /** After a change between light and dark. */
@@ -88,6 +92,16 @@ export class Pen {
     }
     this.#context.fillStyle = this.#color(color);
     this.#context.fillText(text, x, y);
+    return width;
+  }
+
+  /** A label that gives way to earlier captions: it ends before them, and is left out with less room than `leastRoom`. */
+  caption(text, x, y, { room, leastRoom, color }) {
+    for (const other of this.#captions)
+      if (Math.abs(other.y - y) < LABEL_HEIGHT && other.end + 4 > x) room = Math.min(room, other.x - 4 - x);
+    if (room < leastRoom) return 0;
+    const width = this.label(text, x, y, room, color, { halo: "surface" });
+    this.#captions.push({ x, y, end: x + width });
     return width;
   }
 

@@ -41,10 +41,11 @@ export class Picture {
     drawGrid(scene);
     drawFaultBands(scene, events.fault);
     drawStateBars(scene, events.state);
-    drawOperations(scene, events.operations);
+    const captionOperations = drawOperations(scene, events.operations);
     drawMarks(scene, events.commonMarks, layout.commonMarksTop);
     events.marks.forEach((marks, lane) => drawMarks(scene, marks, layout.laneTop(lane)));
     drawMessages(scene, events.message);
+    captionOperations();
     drawStateLabels(scene, events.state);
     drawViolations(scene, events.violation);
   }

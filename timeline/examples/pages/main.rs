@@ -21,7 +21,7 @@ fn main() -> io::Result<()> {
     fs::create_dir_all(&directory)?;
     for (name, timeline) in [
         ("failover.html", failover::timeline(3_000, 2_000)),
-        ("large.html", failover::timeline(200_000, 50_000)),
+        ("large.html", failover::timeline(225_000, 50_000)),
         ("markup.html", unusual::markup()),
         ("recording.html", unusual::recording()),
         ("empty.html", Timeline::default()),
