@@ -78,6 +78,7 @@ function labelArrow(scene, message) {
   const name = oneLine(message.group.name);
   const width = pen.measure(name);
   const y = y2 + (y2 > y1 ? -7 : 8);
-  const tryAt = (x) => pen.caption(name, x, y, { room: scale.right - x, leastRoom: width, color: message.group.color }) > 0;
-  if (!tryAt(x2 + 6)) tryAt(x2 - 8 - width);
+  for (const x of [x2 + 6, x2 - 8 - width])
+    if (pen.caption(name, x, y, { room: scale.right - x, leastRoom: width, color: message.group.color }) > 0)
+      return pen.targetBox(x, y - 5, width, 10, { event: message });
 }

@@ -230,3 +230,93 @@ impl<T: Display> Display for Nullable<T> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Arrow, Band, Lane, Mark, Operation, State};
+
+    fn encode(timeline: &Timeline) -> String {
+        let mut out = Vec::new();
+        write(timeline, &mut out).unwrap();
+        String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn rows_count_from_the_earliest_time_and_share_their_texts() {
+        let state = State {
+            from_us: 1_010,
+            role: Role::Replica,
+            epoch: Some(u64::MAX),
+            text: "a".into(),
+        };
+        let timeline = Timeline {
+            title: "title".into(),
+            notes: vec!["one".into(), "two".into()],
+            clock: Clock::Unix,
+            lanes: vec![
+                Lane {
+                    name: "a".into(),
+                    states: vec![],
+                },
+                Lane {
+                    name: "b".into(),
+                    states: vec![state],
+                },
+            ],
+            bands: vec![Band {
+                from_us: 1_020,
+                until_us: u64::MAX,
+                lanes: vec![0, 1],
+                text: "b".into(),
+            }],
+            arrows: vec![Arrow {
+                from: 1,
+                to: 0,
+                sent_us: 1_005,
+                received_us: 1_000,
+                kind: "a".into(),
+                text: "b".into(),
+            }],
+            operations: vec![Operation {
+                lane: 1,
+                from_us: 1_030,
+                until_us: 1_090,
+                client: "c".into(),
+                keys: vec!["a".into(), "b".into()],
+                text: "d".into(),
+                result: "e".into(),
+                outcome: Outcome::Unknown,
+            }],
+            marks: vec![Mark {
+                at_us: 1_040,
+                lane: None,
+                text: "e".into(),
+                is_violation: true,
+            }],
+        };
+        let expected = r#"{"title":"title","notes":["one","two"],"clock":"unix","origin":1000,"length":90,
+"lanes":[0,1],
+"states":[[10,1,2,3,0]],
+"bands":[[20,null,[0,1],1]],
+"arrows":[[5,0,1,0,0,1]],
+"operations":[[30,90,1,4,[0,1],5,6,7]],
+"marks":[[40,null,6,true]],
+"texts":["a","b","replica","18446744073709551615","c","d","e","unknown"]}"#;
+        assert_eq!(encode(&timeline), expected);
+    }
+
+    #[test]
+    fn an_empty_timeline_has_no_length() {
+        assert!(encode(&Timeline::default()).contains(r#""origin":0,"length":0,"#));
+    }
+
+    #[test]
+    fn strings_cannot_leave_their_script_element() {
+        let quoted = Quoted("</script><!--\"\\\n\0\u{2028}é").to_string();
+        assert_eq!(
+            quoted,
+            r#""\u003c/script>\u003c!--\"\\\u000a\u0000\u2028é""#
+        );
+    }
+}

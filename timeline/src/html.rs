@@ -51,3 +51,67 @@ fn write_scripts(out: &mut impl Write) -> io::Result<()> {
         .filter(|line| !line.starts_with("import "))
         .try_for_each(|line| writeln!(out, "{line}"))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(title: &str) -> String {
+        let mut out = Vec::new();
+        write(
+            &Timeline {
+                title: title.into(),
+                ..Timeline::default()
+            },
+            &mut out,
+        )
+        .unwrap();
+        String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn the_page_refers_to_nothing_outside() {
+        let page = page("");
+        for text in [
+            "{{",
+            "://",
+            "src=",
+            "href=",
+            "url(",
+            "@import",
+            " from \"./",
+        ] {
+            assert!(!page.contains(text), "the page has {text}");
+        }
+    }
+
+    #[test]
+    fn text_adds_no_markup() {
+        let (plain, hostile) = (page(""), page("</script><img onerror=x><!--\n{{script}}\n"));
+        assert_eq!(hostile.matches('<').count(), plain.matches('<').count());
+        assert_eq!(hostile.lines().count(), plain.lines().count());
+        assert_eq!(hostile.matches("</script").count(), 2);
+        assert!(!hostile.contains("<!--"));
+    }
+
+    #[test]
+    fn what_a_script_imports_is_exported_before_it() {
+        let mut exported = Vec::new();
+        for line in SCRIPTS.iter().flat_map(|script| script.lines()) {
+            if let Some(declaration) = line.strip_prefix("export ") {
+                exported.extend(declaration.split([' ', '(']).nth(1));
+            } else if let Some(import) = line.strip_prefix("import { ") {
+                let (names, _) = import
+                    .split_once(" } from ")
+                    .expect("an import is one line");
+                for name in names.split(", ") {
+                    assert!(
+                        exported.contains(&name),
+                        "{name} is imported before it is exported"
+                    );
+                }
+            }
+        }
+        assert!(exported.contains(&"View"));
+    }
+}

@@ -199,3 +199,34 @@ pub struct Mark {
     /// Whether this is a broken promise. The page opens with the first one selected.
     pub is_violation: bool,
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_index_without_a_lane_is_refused_before_anything_is_written() {
+        let timeline = Timeline {
+            lanes: vec![Lane::default()],
+            marks: vec![Mark {
+                at_us: 0,
+                lane: Some(1),
+                text: String::new(),
+                is_violation: false,
+            }],
+            ..Timeline::default()
+        };
+        let mut out = Vec::new();
+        let error = timeline.write_html(&mut out).unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::InvalidInput);
+        assert!(out.is_empty());
+    }
+
+    #[test]
+    fn an_error_at_the_last_byte_is_reported() {
+        let mut page = Vec::new();
+        Timeline::default().write_html(&mut page).unwrap();
+        let error = Timeline::default().write_html(&mut page[1..]).unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::WriteZero);
+    }
+}
