@@ -4,7 +4,7 @@ import { parseArgs } from "node:util";
 import { Servers } from "./servers.js";
 import { Tab, launchBrowser } from "./tab.js";
 
-const FILES = ["units", "frame", "now", "keys", "values", "prompt", "topology"];
+const FILES = ["units", "frame", "now", "keys", "values", "prompt", "topology", "timeline"];
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,

@@ -27,6 +27,7 @@ export class Tab {
   expectsLostConnections = false;
 
   #screenshots;
+  /** Empty for a file. */
   #host;
   #complaints = [];
 
@@ -35,8 +36,8 @@ export class Tab {
     this.#screenshots = screenshots;
   }
 
-  async open({ url }, view) {
-    if (!this.#host) await this.#prepare();
+  async open({ url }, view = "") {
+    if (this.#host === undefined) await this.#prepare();
     else await this.page.goto("about:blank");
     this.#host = new URL(url).host;
     await this.page.goto(`${url}#${view}`);
@@ -124,7 +125,7 @@ export class Tab {
   }
 
   async close() {
-    if (this.#host) await this.page.goto("about:blank");
+    if (this.#host !== undefined) await this.page.goto("about:blank");
     for (const event of ["request", "websocket", "pageerror", "console"]) this.page.removeAllListeners(event);
   }
 
