@@ -92,6 +92,12 @@ impl<'a> Client<'a> {
         self.link.watch(registry, token).map_err(Error::System)
     }
 
+    /// Until the next [`Client::watch`], its only event is that the socket is writable.
+    pub fn watch_writable(&mut self, registry: &Registry, token: Token) -> Result<(), Error> {
+        let watched = self.link.watch_writable(registry, token);
+        watched.map_err(Error::System)
+    }
+
     /// Makes the pipeline with this number the one to [write](Client::write).
     pub fn begin(&mut self, pipeline: &Pipeline, number: u64) {
         let tag = match self.node.tags.as_slice() {

@@ -1,5 +1,6 @@
-//! A non-blocking socket in a poll, with or without TLS. A request and its reply take one write and one read: the poll is
-//! told of a wish to write only while the socket is full, and a short read is taken to have emptied it.
+//! A non-blocking socket in a poll, with or without TLS. A request and its reply take one write and one read: a short
+//! read is taken to have emptied the socket. The poll is told of a wish to write only while the socket is full, or for
+//! the [rhythm](super::rhythm) of `redis-benchmark`.
 
 use super::error::Error;
 use crate::connection::{self, Stream};
@@ -88,9 +89,24 @@ impl Link {
         let mut source = SourceFd(&self.stream.socket.as_raw_fd());
         match self.interest.replace(interest) {
             None => registry.register(&mut source, token, interest),
+            Some(Interest::WRITABLE) => {
+                registry.deregister(&mut source)?;
+                registry.register(&mut source, token, interest)
+            }
             Some(old) if old != interest => registry.reregister(&mut source, token, interest),
             Some(_) => Ok(()),
         }
+    }
+
+    /// Has the poll wait only until the socket is writable. One call would do, here and on the way back in
+    /// [`Link::watch`]; the others are those of `redis-benchmark`, and are made for the time that they take.
+    pub fn watch_writable(&mut self, registry: &Registry, token: Token) -> io::Result<()> {
+        let mut source = SourceFd(&self.stream.socket.as_raw_fd());
+        if let Some(old) = self.interest.replace(Interest::WRITABLE) {
+            registry.reregister(&mut source, token, old)?;
+            registry.deregister(&mut source)?;
+        }
+        registry.register(&mut source, token, Interest::WRITABLE)
     }
 
     /// Returns how many of the bytes were taken; after 0, the next event is the time to try again.

@@ -6,6 +6,7 @@ use super::latency::Measurement;
 use super::options::{Format, Options};
 use super::pipeline::Pipeline;
 use super::progress::{self, Counters, Progress};
+use super::rhythm::Rhythm;
 use super::schedule::Schedule;
 use super::server::Server;
 use super::suite::Test;
@@ -48,6 +49,7 @@ pub fn run(
     let pipeline = Pipeline::new(&test.request, size, options.keyspace, cluster, seed);
     let job = Job {
         schedule: Schedule::new(load),
+        rhythm: Rhythm::of(options),
         pipeline_size: load.pipeline.into(),
         keep_alive: load.keep_alive != 0,
         allows_redirections: pipeline.has_tags(),

@@ -2,8 +2,8 @@
 //!
 //! The [`suite`] says which tests run. Each is [`measure`]d on its own connections ([`client`], [`link`]), which
 //! [`worker`] threads poll. A connection has one [`pipeline`] of requests under way at a time, and the [`schedule`] says
-//! when the next is due. Its [`replies`] are counted, not decoded. The result is a [`report`], or a line of a
-//! [`compare`] table.
+//! when the next is due, the [`rhythm`] with which system calls it is sent. Its [`replies`] are counted, not decoded.
+//! The result is a [`report`], or a line of a [`compare`] table.
 
 mod client;
 mod compare;
@@ -20,6 +20,7 @@ mod pipeline;
 mod progress;
 mod replies;
 mod report;
+mod rhythm;
 mod schedule;
 mod server;
 mod suite;

@@ -111,6 +111,10 @@ pub struct Load {
     /// Divide the connections among so many threads [default: 1, or one for each primary of a cluster]
     #[arg(long, value_name = "THREADS")]
     threads: Option<usize>,
+    /// Spend as little time as possible on each request, as with --rate and --compare: more load, but figures that are
+    /// not comparable with redis-benchmark's
+    #[arg(long)]
+    pub fast: bool,
 }
 
 /// How results are shown.
@@ -134,7 +138,7 @@ pub struct Output {
 pub struct Comparison {
     /// Run the tests on this server as well, and print both results with their ratios
     #[arg(long, value_name = "HOST:PORT|URI")]
-    compare: Option<String>,
+    pub compare: Option<String>,
     /// How often each test runs on each server, in turn; the medians are shown
     #[arg(long, value_name = "ROUNDS", default_value_t = 3, requires = "compare")]
     #[arg(value_parser = value_parser!(u32).range(1..))]

@@ -1,7 +1,4 @@
 //! The loop of a thread: it polls its connections, sends what is due, and times the replies.
-//!
-//! As in `redis-benchmark`, all replies that a poll has found are read before the next requests are written. Otherwise
-//! the time for writing would count as the latency of the replies that are read later.
 
 use super::client::{Client, Received};
 use super::error::Error;
@@ -9,6 +6,7 @@ use super::latency::Measurement;
 use super::link::READ_BYTES;
 use super::pipeline::Pipeline;
 use super::progress::Counters;
+use super::rhythm::Rhythm;
 use super::schedule::{Schedule, Turn};
 use super::timer::Timer;
 use mio::event::Event;
@@ -25,6 +23,8 @@ const TIMER: Token = Token(usize::MAX - 1);
 pub struct Job {
     /// When pipelines are due.
     pub schedule: Schedule,
+    /// How they are sent.
+    pub rhythm: Rhythm,
     /// The requests in a pipeline.
     pub pipeline_size: u64,
     /// Whether a connection sends more than one pipeline.
@@ -58,6 +58,8 @@ enum State {
     Connecting(Turn),
     /// For its turn to be due; it has been free since this time.
     Waiting(Turn, Duration),
+    /// Its turn is sent with the next event of its socket.
+    Ready(Turn),
     Busy(Flight),
 }
 
@@ -122,6 +124,9 @@ impl<'a> Worker<'a> {
                     TIMER => {}
                     Token(index) => self.handle(index, event)?,
                 }
+                if self.job.rhythm == Rhythm::RedisBenchmark {
+                    self.assign_turns()?;
+                }
             }
         }
     }
@@ -152,21 +157,28 @@ impl<'a> Worker<'a> {
                 continue;
             };
             client.follow_slots()?;
-            let reconnects = previous.is_some() && !self.job.keep_alive;
-            if reconnects {
+            let (registry, token) = (self.poll.registry(), Token(index));
+            if previous.is_some() && !self.job.keep_alive {
                 client.reconnect()?;
+                client.watch(registry, token)?;
                 *state = State::Connecting(turn);
+                continue;
             }
-            client.watch(self.poll.registry(), Token(index))?;
-            if !reconnects {
-                self.enqueue(index, turn, free);
+            match self.job.rhythm {
+                Rhythm::RedisBenchmark => client.watch_writable(registry, token)?,
+                Rhythm::Fast => client.watch(registry, token)?,
             }
+            self.enqueue(index, turn, free);
         }
         self.answered.clear();
         Ok(())
     }
 
     fn enqueue(&mut self, index: usize, turn: Turn, free: Duration) {
+        if self.job.rhythm == Rhythm::RedisBenchmark {
+            self.clients[index].1 = State::Ready(turn);
+            return;
+        }
         self.clients[index].1 = State::Waiting(turn, free);
         let due = turn.due.unwrap_or_default();
         self.waiting.push(Reverse((due, turn.number, index)));
@@ -181,19 +193,24 @@ impl<'a> Worker<'a> {
                 _ => return Ok(now),
             };
             self.waiting.pop();
-            let (client, state) = &mut self.clients[index];
-            let State::Waiting(turn, free) = *state else {
+            let State::Waiting(turn, free) = self.clients[index].1 else {
                 unreachable!("only this function ends the waiting");
             };
-            *state = State::Busy(Flight {
-                turn,
-                start: turn.latency_start(free, now),
-                first_read: None,
-                missing: self.job.pipeline_size,
-            });
-            client.begin(&self.pipeline, turn.number);
-            self.write(index)?;
+            self.send(index, turn, turn.latency_start(free, now))?;
         }
+    }
+
+    /// Begins a pipeline, whose latency counts from `start`.
+    fn send(&mut self, index: usize, turn: Turn, start: Duration) -> Result<(), Error> {
+        let (client, state) = &mut self.clients[index];
+        *state = State::Busy(Flight {
+            turn,
+            start,
+            first_read: None,
+            missing: self.job.pipeline_size,
+        });
+        client.begin(&self.pipeline, turn.number);
+        self.write(index)
     }
 
     fn handle(&mut self, index: usize, event: &Event) -> Result<(), Error> {
@@ -203,7 +220,7 @@ impl<'a> Worker<'a> {
                 self.clients[index].0.handle_connected(event)?;
                 self.enqueue(index, turn, self.began.elapsed());
             }
-            State::Waiting(..) | State::Busy(_) => {}
+            State::Waiting(..) | State::Ready(_) | State::Busy(_) => {}
         }
         let closing = event.is_read_closed() || event.is_error();
         if event.is_readable() || closing {
@@ -211,6 +228,7 @@ impl<'a> Worker<'a> {
         }
         match self.clients[index].1 {
             State::Resting => Ok(()),
+            State::Ready(turn) => self.send(index, turn, self.began.elapsed()),
             _ => self.write(index),
         }
     }
@@ -276,7 +294,9 @@ impl<'a> Worker<'a> {
         for (client, state) in &self.clients {
             let unsent = match *state {
                 State::Resting => None,
-                State::Connecting(turn) | State::Waiting(turn, _) => Some(turn),
+                State::Connecting(turn) | State::Waiting(turn, _) | State::Ready(turn) => {
+                    Some(turn)
+                }
                 State::Busy(flight) => {
                     let waited = now.saturating_sub(flight.start);
                     self.measurement.add_unanswered(waited, flight.missing);
