@@ -6,6 +6,7 @@ use super::nodes::{Node, Tag};
 use super::pipeline::{Pipeline, Variant};
 use super::replies::ReplyCounter;
 use super::server::Server;
+use crate::resp::Decoder;
 use mio::event::Event;
 use mio::{Registry, Token};
 use std::sync::Arc;
@@ -20,6 +21,8 @@ pub struct Client<'a> {
     version: u64,
     link: Link,
     replies: ReplyCounter,
+    /// Builds values that nobody needs, for the [rhythm](super::rhythm) of `redis-benchmark`.
+    decoder: Option<Decoder>,
     /// What is left to send of the greeting of a new connection, and how many of its replies to skip.
     greeting: (&'a [u8], u64),
     /// The pipeline that is not all written, and how many bytes are.
@@ -39,7 +42,7 @@ pub struct Received {
 
 impl<'a> Client<'a> {
     /// Connects, and waits until the session has begun.
-    pub fn connect(server: &'a Server, number: usize) -> Result<Client<'a>, Error> {
+    pub fn connect(server: &'a Server, number: usize, decodes: bool) -> Result<Client<'a>, Error> {
         let (node, version) = server.node_for(number);
         let link = Link::new(server.connect(&node.address)?, &node.address).map_err(lost)?;
         Ok(Client {
@@ -49,6 +52,7 @@ impl<'a> Client<'a> {
             version,
             link,
             replies: ReplyCounter::default(),
+            decoder: decodes.then(Decoder::default),
             greeting: (&[], 0),
             writing: None,
         })
@@ -60,6 +64,7 @@ impl<'a> Client<'a> {
         let begun = self.link.reconnect(&self.server.target, address);
         begun.map_err(|error| not_connected(address, &error))?;
         self.replies = ReplyCounter::default();
+        self.decoder = self.decoder.is_some().then(Decoder::default);
         self.greeting = (&greeting.bytes, greeting.commands.len() as u64);
         Ok(())
     }
@@ -76,7 +81,7 @@ impl<'a> Client<'a> {
             let (node, version) = self.server.node_for(self.number);
             match node.address == self.node.address {
                 true => (self.node, self.version) = (node, version),
-                false => *self = Client::connect(self.server, self.number)?,
+                false => *self = Client::connect(self.server, self.number, self.decoder.is_some())?,
             }
         }
         Ok(())
@@ -157,6 +162,10 @@ impl<'a> Client<'a> {
                 received.moved |= code == b"MOVED";
                 Ok(())
             })?;
+            if let Some(decoder) = &mut self.decoder {
+                decoder.feed(bytes);
+                while decoder.next_reply()?.is_some() {}
+            }
             let to_greeting = replies.min(self.greeting.1);
             self.greeting.1 -= to_greeting;
             received.replies += replies - to_greeting;

@@ -206,3 +206,34 @@ fn without_blocking(mut call: impl FnMut() -> io::Result<usize>) -> io::Result<O
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use mio::{Events, Poll};
+    use std::time::Duration;
+
+    /// Whether the socket is reported as readable, and as writable.
+    fn readiness(poll: &mut Poll) -> (bool, bool) {
+        let mut events = Events::with_capacity(2);
+        poll.poll(&mut events, Some(Duration::ZERO)).unwrap();
+        let any = |is: fn(&Event) -> bool| events.iter().any(is);
+        (any(Event::is_readable), any(Event::is_writable))
+    }
+
+    #[test]
+    fn no_event_is_lost_between_waiting_to_write_and_waiting_to_read() {
+        let (socket, peer) = Socket::pair(socket2::Domain::UNIX, Type::STREAM, None).unwrap();
+        let stream = Stream { socket, tls: None };
+        let mut link = Link::new(stream, &Address::Unix("unused".into())).unwrap();
+        let mut poll = Poll::new().unwrap();
+        for _ in 0..2 {
+            link.watch_writable(poll.registry(), Token(0)).unwrap();
+            (&peer).write_all(b"+OK\r\n").unwrap();
+            assert_eq!(readiness(&mut poll), (false, true));
+            link.watch(poll.registry(), Token(0)).unwrap();
+            assert_eq!(readiness(&mut poll), (true, false));
+            assert!(link.read(&mut [0; 16], false, |_| Ok(())).is_ok());
+        }
+    }
+}

@@ -31,8 +31,9 @@ pub fn workers(options: &Options, server: &Server) -> usize {
 /// The connections for one test.
 pub fn connect<'a>(options: &Options, server: &'a Server) -> Result<Vec<Client<'a>>, Error> {
     let numbers = 0..options.load.clients as usize;
+    let decodes = Rhythm::of(options) == Rhythm::RedisBenchmark;
     numbers
-        .map(|number| Client::connect(server, number))
+        .map(|number| Client::connect(server, number, decodes))
         .collect()
 }
 

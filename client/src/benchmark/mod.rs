@@ -2,7 +2,7 @@
 //!
 //! The [`suite`] says which tests run. Each is [`measure`]d on its own connections ([`client`], [`link`]), which
 //! [`worker`] threads poll. A connection has one [`pipeline`] of requests under way at a time, and the [`schedule`] says
-//! when the next is due, the [`rhythm`] with which system calls it is sent. Its [`replies`] are counted, not decoded.
+//! when the next is due, the [`rhythm`] with which system calls it is sent. Its [`replies`] are counted.
 //! The result is a [`report`], or a line of a [`compare`] table.
 
 mod client;

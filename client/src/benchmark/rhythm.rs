@@ -14,13 +14,15 @@
 //! ```
 //!
 //! One `epoll_wait` serves all connections that are ready, to read or to write, in the order in which it reports them.
+//!
+//! `redis-benchmark` also builds the value of each reply and drops it, which matters for pipelines and long replies.
 
 use super::options::Options;
 
-/// The order and the number of the system calls for a pipeline.
+/// The work that the tool does for a pipeline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rhythm {
-    /// A pipeline is sent when the poll reports that its socket is writable.
+    /// A pipeline is sent when the poll reports that its socket is writable, and its replies are decoded.
     RedisBenchmark,
     /// One write and one read. All replies that a poll has found are read before the next requests are written;
     /// otherwise the time for writing would count as the latency of the replies that are read later.
