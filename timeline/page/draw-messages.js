@@ -3,7 +3,7 @@
 import { BAR_HEIGHT } from "./layout.js";
 import { counted, oneLine } from "./words.js";
 
-const MOST_ARROWS = 400;
+const MOST_ARROWS = 200;
 const MOST_LABELLED_ARROWS = 40;
 const STRIP_CELL_WIDTH = 4;
 const STRIP_HEIGHT = 4;
