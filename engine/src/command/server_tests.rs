@@ -479,3 +479,13 @@ fn names_and_hosts_cannot_inject_lines_or_fields() {
         "{info}"
     );
 }
+
+#[test]
+fn mean_time_to_live_of_the_longest_lived_keys() {
+    let mut e = engine();
+    for key in ["a", "b", "c"] {
+        run(&mut e, &format!("SET {key} v PXAT 9000001700000000000"));
+    }
+    let info = run(&mut e, "INFO keyspace");
+    assert!(info.contains("avg_ttl=9000000000000000000"), "{info}");
+}

@@ -111,9 +111,9 @@ impl Database {
             .iter()
             .take(64)
             .fold((0, 0), |(sum, n), &(at, _)| {
-                (sum + at.saturating_sub(now_ms), n + 1)
+                (sum + u128::from(at.saturating_sub(now_ms)), n + 1)
             });
-        sum.checked_div(n).unwrap_or(0)
+        sum.checked_div(n).unwrap_or(0) as u64
     }
 
     /// Histogram of value sizes.
