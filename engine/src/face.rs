@@ -5,11 +5,17 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::net::SocketAddr;
+use serde::{Deserialize, Deserializer, Serialize, de};
 
-use crate::config::Config;
+use crate::config::{Config, Directive};
+
+/// A name that is compiled into the program. (Under this alias serde does not try to borrow it.)
+type Name = &'static str;
 
 /// The time, read from both clocks at once by the caller; the engine never reads a clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
 pub struct Now {
     /// Microseconds of a monotonic clock with any origin: for timers and durations.
     pub mono_us: u64,
@@ -39,7 +45,7 @@ impl Now {
 ///
 /// The runtime assigns the IDs of accepted connections (with small, dense indexes, since the engine keeps sessions in
 /// an array), the engine those of outgoing ones ([`Effect::Connect`]); they never collide.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ConnId(u64);
 
 const OUTGOING: u64 = 1 << 63;
@@ -87,7 +93,7 @@ impl core::fmt::Debug for ConnId {
 }
 
 /// The listener that accepted a connection.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Listener {
     /// The clients' TCP port.
     Tcp,
@@ -102,7 +108,7 @@ pub enum Listener {
 }
 
 /// One end of a connection.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Address {
     /// An IP address and port.
     Ip(SocketAddr),
@@ -111,7 +117,7 @@ pub enum Address {
 }
 
 /// An event for the engine. (Received bytes are passed to [`crate::Engine::receive`].)
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Input {
     /// A peer connected to one of our listeners.
     Accepted {
@@ -169,12 +175,14 @@ pub enum Input {
         /// The configuration from the files and the command line.
         config: Box<Config>,
         /// The directives that they contain, or contained when they were read before.
-        names: Vec<&'static str>,
+        #[serde(deserialize_with = "directives")]
+        names: Vec<Name>,
     },
     /// SIGTERM, SIGINT or SIGQUIT: shut down like SHUTDOWN. [`Effect::Exit`] follows.
     Shutdown {
         /// The signal's name, for the log.
-        signal: &'static str,
+        #[serde(deserialize_with = "signal")]
+        signal: Name,
     },
     /// Memory figures of the allocator and the system, only shown in INFO.
     Memory(MemoryReport),
@@ -216,7 +224,7 @@ pub enum ProgramRequest {
 }
 
 /// What has happened to a program.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ProgramEvent {
     /// It is running.
     Started {
@@ -233,7 +241,7 @@ pub enum ProgramEvent {
 }
 
 /// Whom a client's certificate names, for `tls-auth-clients-user`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CertificateNames {
     /// The common name of its subject.
     pub common_name: Option<Vec<u8>>,
@@ -242,7 +250,7 @@ pub struct CertificateNames {
 }
 
 /// What the runtime measures.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Work {
     /// The oldest disk request that has no reply yet; its reply is the next input.
     Disk,
@@ -251,16 +259,17 @@ pub enum Work {
 }
 
 /// Why the runtime cannot apply a directive.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refusal {
     /// The directive's name.
-    pub name: &'static str,
+    #[serde(deserialize_with = "directive")]
+    pub name: Name,
     /// The error for the client, in Redis's words.
     pub reason: String,
 }
 
 /// Figures about the process that only the runtime knows. Only for display: no decision depends on them.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct MemoryReport {
     /// Resident set size in bytes.
     pub rss_bytes: u64,
@@ -273,7 +282,8 @@ pub struct MemoryReport {
     /// The process ID.
     pub process_id: u32,
     /// The allocator's name and version; empty if unknown.
-    pub allocator: &'static str,
+    #[serde(skip)]
+    pub allocator: Name,
     /// The longest turn of the event loop since the last report, in microseconds of the thread's CPU time.
     pub longest_turn_cpu_us: u64,
     /// The turns of the event loop since the last report.
@@ -281,16 +291,43 @@ pub struct MemoryReport {
 }
 
 /// How defragmentation goes: see [`Engine::defragment`](crate::Engine::defragment). Only for display.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DefragReport {
     /// The share of the engine's thread that it may take, in percent; 0 if the pass has ended.
     pub running_percent: u32,
     /// For how long the pass has been running since the last report, in microseconds.
     pub elapsed_us: u64,
+    /// Blocks that were moved since the last report, and others.
+    pub blocks: (u64, u64),
+    /// Keys of which something was moved, and others.
+    pub keys: (u64, u64),
+}
+
+/// How recording goes. Only for display.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RecordingReport {
+    /// The file that can be played up to now; empty if there is none.
+    pub file: String,
+    /// A snapshot is being written, or waited for, with which a new file begins.
+    pub is_starting: bool,
+    /// Why recording has stopped; empty once it goes on.
+    pub error: String,
+}
+
+/// What a step of a checkpoint gives: see [`Engine::checkpoint_step`](crate::Engine::checkpoint_step).
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[must_use]
+pub enum Checkpoint {
+    /// The next bytes of the snapshot, perhaps none.
+    Part(Bytes),
+    /// Its last bytes.
+    Last(Bytes),
+    /// There is none any more: the data was replaced, or the server shuts down.
+    Aborted,
 }
 
 /// Turns of the event loop, from when it woke until it waits again. Times are in microseconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TurnReport {
     /// The number of turns.
     pub count: u64,
@@ -316,7 +353,7 @@ impl TurnReport {
 }
 
 /// I/O threads. Only for display: no decision depends on it.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ThreadsReport {
     /// Whether I/O threads are in use now.
     pub active: bool,
@@ -329,7 +366,7 @@ pub struct ThreadsReport {
 }
 
 /// Figures about one thread.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadReport {
     /// Connections that it serves now.
     pub clients: u64,
@@ -433,7 +470,7 @@ pub enum Crash {
 }
 
 /// Redis's log levels.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum LogLevel {
     /// `.`
     Debug,
@@ -446,7 +483,7 @@ pub enum LogLevel {
 }
 
 /// The number of a disk request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OpId(pub u64);
 
 /// The engine's ID of an open file. Assigned by [`DiskRequest::Open`], free again after Close.
@@ -566,7 +603,7 @@ pub enum DiskRequest {
 }
 
 /// The result of a disk request.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DiskReply {
     /// The operation has succeeded.
     Done,
@@ -582,7 +619,7 @@ pub enum DiskReply {
 }
 
 /// Why a disk request failed.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DiskError {
     /// The class of the error.
     pub kind: DiskErrorKind,
@@ -593,7 +630,7 @@ pub struct DiskError {
 }
 
 /// Classes of disk errors.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum DiskErrorKind {
     /// Another process holds the lock.
     Locked,
@@ -605,4 +642,27 @@ pub enum DiskErrorKind {
     Denied,
     /// EIO and all others.
     Io,
+}
+
+fn directive<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
+    directive_named(&String::deserialize(deserializer)?)
+}
+
+fn directives<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Name>, D::Error> {
+    let names = Vec::<String>::deserialize(deserializer)?;
+    names.iter().map(|name| directive_named(name)).collect()
+}
+
+fn directive_named<E: de::Error>(name: &str) -> Result<Name, E> {
+    let found = Directive::find(name.as_bytes()).map(|directive| directive.name);
+    found.ok_or_else(|| E::custom(format_args!("no directive {name}")))
+}
+
+fn signal<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Name, D::Error> {
+    let name = String::deserialize(deserializer)?;
+    let known = ["SIGINT", "SIGQUIT", "SIGTERM"];
+    Ok(known
+        .into_iter()
+        .find(|known| *known == name)
+        .unwrap_or("a signal"))
 }

@@ -20,7 +20,7 @@
 //! # The layers
 //!
 //! From the lowest to the highest; a module imports only lower ones: [`value`], [`resp`], [`memcached`], [`acl`],
-//! [`config`], [`store`], [`journal`], [`rdb`], then the siblings [`persistence`], [`replication`], [`cluster`], [`sentinel`] and
+//! [`config`], [`store`], [`journal`] and [`changes`], [`rdb`], then the siblings [`persistence`], [`replication`], [`cluster`], [`sentinel`] and
 //! [`script`] (none imports another), [`client`], [`data`], [`snapshot`], [`exec`], [`command`], and at the top the
 //! engine itself.
 #![no_std]
@@ -31,6 +31,7 @@ extern crate alloc;
 use reprise_lua as _;
 
 pub mod acl;
+pub mod changes;
 pub mod client;
 pub mod cluster;
 pub mod command;

@@ -315,6 +315,21 @@ impl<'a> Turn<'a> {
         (stall > 0).then_some(stall)
     }
 
+    /// The engine, between two steps.
+    pub fn engine(&self) -> &Engine {
+        self.engine
+    }
+
+    /// [`Engine::drain_changes`], between two steps.
+    pub fn drain_changes(&mut self, out: &mut Vec<u8>) -> bool {
+        self.engine.drain_changes(out)
+    }
+
+    /// Ends the turn without changing the data any further, for the player of a recording. The engine cannot serve afterwards.
+    pub fn abandon(mut self) {
+        (self.exec, self.resumes_exec, self.link_reads) = (None, false, false);
+    }
+
     fn execute_request(&mut self, now: Now, at: usize) {
         let item = &self.scratch.batch[at];
         let source = &mut self.scratch.sources[item.source as usize];

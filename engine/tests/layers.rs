@@ -13,7 +13,7 @@ const LAYERS: &[&[&str]] = &[
     &["config"],
     &["face"],
     &["saver", "store"],
-    &["journal"],
+    &["journal", "changes"],
     &["rdb"],
     &[
         "persistence",

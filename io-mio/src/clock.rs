@@ -69,6 +69,11 @@ impl Clock {
         self.last
     }
 
+    /// The time that was last given out.
+    pub fn last(&self) -> Now {
+        self.last
+    }
+
     /// Starts a turn. To be called before its first [`Clock::step`].
     pub fn turn(&mut self) {
         self.steps = 0;

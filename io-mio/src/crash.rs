@@ -18,8 +18,9 @@
 #![allow(unsafe_code)]
 
 use crate::log::Logger;
+use reprise_engine::Crash;
 use reprise_engine::config::Config;
-use reprise_engine::{Crash, Engine};
+use reprise_record::Recorded;
 use rustix::fs::{Mode, OFlags};
 use std::ffi::{CString, c_int, c_void};
 use std::fmt::Write;
@@ -53,7 +54,7 @@ const FRAMES: usize = 100;
 static LOG: OnceLock<Arc<Logger>> = OnceLock::new();
 /// The log's path as a C string; empty for standard output.
 static PATH: OnceLock<CString> = OnceLock::new();
-static ENGINE: AtomicPtr<Engine> = AtomicPtr::new(ptr::null_mut());
+static ENGINE: AtomicPtr<Recorded> = AtomicPtr::new(ptr::null_mut());
 /// The engine's thread, as a `pthread_t`.
 static ENGINE_THREAD: AtomicUsize = AtomicUsize::new(0);
 static REPORTING: AtomicBool = AtomicBool::new(false);
@@ -96,8 +97,8 @@ pub fn configure(config: &Config) {
 }
 
 /// Sets the engine that reports read. It must not move before [`clear_engine`].
-pub fn set_engine(engine: &Engine) {
-    ENGINE.store(ptr::from_ref(engine).cast_mut(), Ordering::Relaxed);
+pub fn set_engine(engine: &mut Recorded) {
+    ENGINE.store(engine, Ordering::Relaxed);
 }
 
 /// The engine is about to be dropped.
@@ -178,7 +179,15 @@ fn report(words: &str, details: &str) {
     if !engine.is_null() && this_thread() == ENGINE_THREAD.load(Ordering::Relaxed) {
         // SAFETY: the engine has not moved, and this is its thread, so nobody changes it now. It may be in the middle
         // of a change: then the output may be wrong, or a second crash ends the process.
-        log.raw(&unsafe { &*engine }.crash_report());
+        // What was interrupted never goes on.
+        let engine = unsafe { &mut *engine };
+        if let Some(path) = engine.end_recording() {
+            let path = path.display();
+            log.raw(&format!(
+                "\n------ RECORDING ------\nWhat led here is in {path}. To see it: reprise replay {path} --changes\n"
+            ));
+        }
+        log.raw(&engine.crash_report());
     }
     log.raw(&format!(
         "\n------ VERSION ------\nReprise {} (Redis {} compatible), {} bits, pid {}\n\

@@ -10,6 +10,7 @@ use crate::allocator;
 use crate::clock::Clock;
 use reprise_engine::config::Config;
 use reprise_engine::{DefragReport, Engine};
+use reprise_record::Recorded;
 use std::cell::Cell;
 
 /// The clock is read after so many blocks.
@@ -157,7 +158,7 @@ impl Defrag {
     }
 
     /// Does a step, if one is due at `now_us`.
-    pub fn step(&mut self, now_us: u64, engine: &mut Engine, clock: &Clock) {
+    pub fn step(&mut self, now_us: u64, engine: &mut Recorded, clock: &Clock) {
         let pass = match self.phase {
             Phase::Running(pass) if now_us >= pass.due_us => pass,
             _ => return,
@@ -171,8 +172,10 @@ impl Defrag {
         };
         let start_us = clock.mono_us();
         let until_us = start_us + u64::from(engine.config().active_defrag_cycle_us);
+        let mut report = DefragReport::default();
         let (is_over, end_us) = loop {
-            let is_over = !engine.config().activedefrag || engine.defragment(BLOCKS, &is_sparse);
+            let is_over =
+                !engine.config().activedefrag || engine.defragment(BLOCKS, &is_sparse, &mut report);
             let end_us = clock.mono_us();
             if is_over || end_us >= until_us {
                 break (is_over, end_us);
@@ -181,6 +184,7 @@ impl Defrag {
         engine.count_defrag(DefragReport {
             running_percent: if is_over { 0 } else { pass.share },
             elapsed_us: end_us - pass.last_us,
+            ..report
         });
         let pass = Pass {
             last_us: end_us,

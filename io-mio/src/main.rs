@@ -48,6 +48,7 @@ use poll::Environment;
 use reprise_engine::LogLevel;
 use reprise_engine::config::file::CommandLine;
 use reprise_engine::config::{Config, Supervised};
+use reprise_record::Recorded;
 use std::ffi::OsString;
 use std::fs;
 use std::io::{IsTerminal, Read};
@@ -81,6 +82,7 @@ fn main() -> ExitCode {
         Tool::CheckRdb => reprise_cli::rdb::run(&words, &mut stdout.lock()),
         Tool::Cli => reprise_client::cli::run(args),
         Tool::Memcached => perform(program, Task::of_memcached(args)),
+        Tool::Replay => reprise_record::replay::run(args),
         Tool::Sentinel => perform(program, Task::parse(args, true)),
         Tool::Server => perform(program, Task::parse(args, false)),
     }
@@ -191,20 +193,16 @@ fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Re
     log.notice("Server initialized");
 
     let seed = seed().map_err(|error| format!("Can't read /dev/urandom: {}", words(&error)))?;
-    let server = poll::Server::new(
-        config.clone(),
-        seed,
-        opened,
-        tls,
-        environment,
-        Arc::clone(log),
-    )
-    .map_err(|error| {
-        format!(
-            "Failed creating the event loop. Error message: '{}'",
-            words(&error)
-        )
-    })?;
+    let mut clock = clock::Clock::new();
+    let engine = Recorded::new(config.clone(), seed, clock.now())
+        .map_err(|why| format!("Can't record: {why}"))?;
+    let server = poll::Server::new(engine, clock, opened, tls, environment, Arc::clone(log))
+        .map_err(|error| {
+            format!(
+                "Failed creating the event loop. Error message: '{}'",
+                words(&error)
+            )
+        })?;
     // After the other threads were started: they have a CPU list of their own.
     cpus::bind(&config.server_cpulist);
     let code = server.run()?;

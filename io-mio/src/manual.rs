@@ -51,6 +51,7 @@ fn command() -> Command {
         .subcommand(reprise_client::cli::command().name("cli"))
         .subcommand(reprise_client::benchmark::command().name("benchmark"))
         .subcommand(check)
+        .subcommand(reprise_record::replay::command())
         .subcommand(memcached::Options::command())
         .subcommand(completions.arg(shell))
         .subcommand(manual.arg(dir))

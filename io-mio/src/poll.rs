@@ -36,8 +36,8 @@ use crate::title::Title;
 use crate::tls::{FileWatch, Tls, TlsStream};
 use mio::event::Event;
 use mio::{Events, Interest, Token, Waker};
-use reprise_engine::config::Config;
-use reprise_engine::{ConnId, Effect, Engine, Input, Listener, Now, Status, ThreadReport, Work};
+use reprise_engine::{ConnId, Effect, Input, Listener, Now, Status, ThreadReport, Work};
+use reprise_record::Recorded;
 use smallvec::SmallVec;
 use std::io::{self, IoSlice};
 use std::sync::Arc;
@@ -84,7 +84,7 @@ pub struct Environment {
 pub struct Server {
     sockets: Sockets,
     threads: IoThreads,
-    engine: Engine,
+    engine: Recorded,
     log: Arc<Logger>,
     clock: Clock,
     /// Ids of accepted connections, and their number.
@@ -125,10 +125,10 @@ pub struct Server {
 }
 
 impl Server {
-    /// Prepares the loop and creates the engine.
+    /// Prepares the loop for an engine that was created at a time of this clock.
     pub fn new(
-        config: Config,
-        seed: [u8; 32],
+        engine: Recorded,
+        clock: Clock,
         opened: Vec<(Listener, Open)>,
         tls: Option<Tls>,
         environment: Environment,
@@ -140,15 +140,14 @@ impl Server {
         sockets
             .registry()
             .register(&mut signals.pipe, SIGNALS, Interest::READABLE)?;
-        let mut clock = Clock::new();
-        let now = clock.now();
+        let config = engine.config();
         let bio = config.bio_cpulist.clone();
         purge::start(bio.clone())?;
-        let threads = IoThreads::start(&config, Arc::clone(&waker))?;
+        let threads = IoThreads::start(config, Arc::clone(&waker))?;
         let mut server = Server {
             sockets,
             threads,
-            engine: Engine::new(config, seed, now),
+            engine,
             log,
             clock,
             names: ConnectionIds::default(),
@@ -186,12 +185,13 @@ impl Server {
 
     /// Serves until the engine exits; returns the exit code. An error becomes the last line of the log.
     pub fn run(mut self) -> Result<i32, String> {
-        crash::set_engine(&self.engine);
+        crash::set_engine(&mut self.engine);
         let served = self
             .listen_for_metrics()
             .and_then(|()| self.gateways.open(self.engine.config()))
             .and_then(|()| self.serve());
         crash::clear_engine();
+        self.engine.end_recording();
         served
     }
 
@@ -232,6 +232,9 @@ impl Server {
             self.execute();
             self.run_timers();
             self.reload_changed_certificates(now);
+            for (level, text) in self.engine.record(self.clock.last()) {
+                self.log.line(level, &text);
+            }
             self.apply_effects();
             self.defrag.step(now.mono_us, &mut self.engine, &self.clock);
             self.programs.update(&mut self.engine, now);
@@ -304,6 +307,7 @@ impl Server {
             handshake,
             certificates,
             self.defrag.deadline(),
+            self.engine.recording_deadline(),
         ]
         .into_iter()
         .flatten()

@@ -1,7 +1,8 @@
 //! Runs the operator's programs for the engine (Sentinel's scripts): without a shell, with our environment and working
 //! directory, and without input or output.
 
-use reprise_engine::{Engine, Input, Now, ProgramEvent, ProgramRequest};
+use reprise_engine::{Input, Now, ProgramEvent, ProgramRequest};
+use reprise_record::Recorded;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -17,7 +18,7 @@ pub struct Programs {
 
 impl Programs {
     /// Starts and stops what the engine has requested, and tells it what has ended.
-    pub fn update(&mut self, engine: &mut Engine, now: Now) {
+    pub fn update(&mut self, engine: &mut Recorded, now: Now) {
         while let Some(request) = engine.poll_program() {
             match request {
                 ProgramRequest::Run { id, words } => {

@@ -19,6 +19,8 @@ pub enum Tool {
     Cli,
     /// `reprise memcached`.
     Memcached,
+    /// `reprise replay`.
+    Replay,
     /// `reprise sentinel`.
     Sentinel,
     /// `reprise server`.
@@ -26,12 +28,13 @@ pub enum Tool {
 }
 
 /// The subcommand of each tool. With hyphens it ends the tool's own name: `reprise-check-rdb`, `redis-check-rdb`.
-const SUBCOMMANDS: [(Tool, &[&str]); 7] = [
+const SUBCOMMANDS: [(Tool, &[&str]); 8] = [
     (Tool::Benchmark, &["benchmark"]),
     (Tool::CheckAof, &["check", "aof"]),
     (Tool::CheckRdb, &["check", "rdb"]),
     (Tool::Cli, &["cli"]),
     (Tool::Memcached, &["memcached"]),
+    (Tool::Replay, &["replay"]),
     (Tool::Sentinel, &["sentinel"]),
     (Tool::Server, &["server"]),
 ];

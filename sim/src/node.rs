@@ -639,7 +639,7 @@ impl Process {
         match self {
             Process::Engine(engine) => {
                 // Defragmentation must not be noticed, whatever it moves and whenever.
-                engine.defragment(1, &|_| true);
+                engine.defragment(1, &|_| true, &mut Default::default());
                 let mut turn = engine.receive(reads);
                 while turn.step(clock()) {}
                 turn.stall()

@@ -6,7 +6,9 @@ use crate::wait::{SOON, eventually};
 use std::env;
 use std::ffi::OsString;
 use std::fs::{self, File};
+use std::io::Write;
 use std::net::TcpListener;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{self, Child, Command, ExitStatus, Stdio};
 use std::sync::OnceLock;
@@ -24,15 +26,41 @@ pub struct Launch {
 }
 
 /// The server under test with settings for tests; see [`Launch::start`]. If `REPRISE_IO_THREADS` is set, it has so many
-/// threads, which always serve its clients.
+/// threads, which always serve its clients. If `REPRISE_RECORD` is set, it is recorded in files of that size, which are
+/// played when it is dropped.
 pub fn subject() -> Launch {
-    let launch = Launch::of(subject_path());
-    match env::var("REPRISE_IO_THREADS") {
-        Ok(threads) if !subject_is_oracle() => launch
-            .set("io-threads", &threads)
-            .set("io-threads-always-active", "yes"),
-        _ => launch,
+    let mut launch = Launch::of(subject_path());
+    if subject_is_oracle() {
+        return launch;
     }
+    if let Ok(threads) = env::var("REPRISE_IO_THREADS") {
+        launch = (launch.set("io-threads", &threads)).set("io-threads-always-active", "yes");
+    }
+    if let Ok(size) = env::var("REPRISE_RECORD") {
+        launch = launch.set("record", "yes").set("record-file-size", &size);
+    }
+    launch
+}
+
+/// Runs `reprise replay` in a directory. Returns whether it has succeeded, and its errors and output.
+pub fn replay(dir: &Path, args: &[&str], input: &str) -> (bool, String) {
+    let mut child = Command::new(subject_path())
+        .arg0("reprise-replay")
+        .args(args)
+        .current_dir(dir)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("reprise replay");
+    // (It may end without reading.)
+    let _ = (child.stdin.take().expect("its input")).write_all(input.as_bytes());
+    let output = child.wait_with_output().expect("its end");
+    let text = [output.stderr, output.stdout].concat();
+    (
+        output.status.success(),
+        String::from_utf8_lossy(&text).into(),
+    )
 }
 
 /// A real Redis, if this machine has one.
@@ -348,6 +376,12 @@ impl Drop for Server {
                 self.binary.display(),
                 self.port,
                 tail.join("\n")
+            );
+        } else if env::var_os("REPRISE_RECORD").is_some() && self.path("recording").exists() {
+            let (is_whole, output) = replay(self.dir(), &["recording"], "");
+            assert!(
+                is_whole || output.contains("before anything was recorded"),
+                "{output}"
             );
         }
     }

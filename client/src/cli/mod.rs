@@ -41,6 +41,17 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
     })
 }
 
+/// A reply in RESP as it is printed for people, after the command with these words.
+pub fn show_reply(command: &[&[u8]], reply: &[u8]) -> Vec<u8> {
+    let mut decoder = crate::resp::Decoder::default();
+    decoder.feed(reply);
+    let command: Vec<words::Word> = command.iter().map(|word| word.to_vec()).collect();
+    match decoder.next_reply() {
+        Ok(Some(reply)) => format::Style::standard().reply(&command, &reply),
+        _ => format!("{}\n", quoting::quote(reply)).into(),
+    }
+}
+
 /// Saves a server's snapshot as `--rdb` does, for the cluster manager; false after it has printed an error.
 pub(crate) fn save_snapshot(connection: Connection, path: &Path) -> bool {
     modes::rdb::save(connection, path)

@@ -9,6 +9,7 @@ use core::fmt::Write as _;
 
 use super::client;
 use super::config::begin_rewrite;
+use crate::changes::Cause;
 use crate::client::limits::is_local;
 use crate::client::{Blocked, alert};
 use crate::cluster::node::NodeId;
@@ -302,6 +303,9 @@ fn populate(s: &mut Server<'_>, keys: &[u8], rest: &[&[u8]]) -> Outcome {
             .store
             .set(db, key, Value::Bytes(&value), Deadline::Clear, access);
         parts.keyspace.watches.touch(db, &name);
+        if let Some(log) = &mut parts.keyspace.effects.log {
+            log.add(db, Cause::Request, &[b"SET", &name, &value], None);
+        }
     }
     Ok(())
 }

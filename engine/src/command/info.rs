@@ -51,6 +51,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("errorstats", "Errorstats", Shown::Always, errorstats),
     ("latencystats", "Latencystats", Shown::WithAll, latencystats),
     ("waitstats", "Waitstats", Shown::Never, waitstats),
+    ("recording", "Recording", Shown::Never, recording),
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
     ("keysizes", "Keysizes", Shown::Always, keysizes),
@@ -61,7 +62,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
 ];
 
 /// The sections of a sentinel; a data server has all others.
-const OF_SENTINELS: &[&str] = &["server", "clients", "stats", "cpu", "sentinel"];
+const OF_SENTINELS: &[&str] = &["server", "clients", "stats", "cpu", "recording", "sentinel"];
 
 /// `INFO [section …]`.
 pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
@@ -684,6 +685,21 @@ fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
         write!(out, "longest_wait_usec_{name}:{micros}\r\n")?;
     }
     Ok(())
+}
+
+fn recording(s: &Report<'_>, out: &mut String) -> Result {
+    let report = &s.parts.logs.recording;
+    let status = match report.file.is_empty() {
+        false => "recording",
+        true if !report.error.is_empty() => "failed",
+        true if report.is_starting => "starting",
+        true => "off",
+    };
+    write!(
+        out,
+        "record_status:{status}\r\nrecord_file:{}\r\nrecord_last_error:{}\r\n",
+        report.file, report.error
+    )
 }
 
 fn errorstats(s: &Report<'_>, out: &mut String) -> Result {

@@ -57,7 +57,7 @@ impl core::fmt::Display for FileError {
 impl core::error::Error for FileError {}
 
 /// A `sentinel` line, which only [`crate::sentinel`] understands.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SentinelLine {
     /// The line number, from 1.
     pub number: usize,
@@ -211,6 +211,16 @@ impl Loader {
             }
         } else if words.len() != 1 {
             return Err("wrong number of arguments".into());
+        }
+        // `record DIR` stands for both directives.
+        if directive.name == "record"
+            && ![&b"yes"[..], b"no"]
+                .iter()
+                .any(|word| word.eq_ignore_ascii_case(words[0]))
+            && let Some(dir) = Directive::find(b"record-dir")
+        {
+            self.set(dir, values)?;
+            words = Vec::from([&b"yes"[..]]);
         }
         let mut origin = Origin::Replace;
         if directive.name == "save" {

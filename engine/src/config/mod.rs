@@ -9,6 +9,7 @@ mod choices;
 pub mod file;
 mod included;
 mod networks;
+mod portable;
 pub mod rewrite;
 mod seeds;
 mod setting;

@@ -260,6 +260,13 @@ directives! {
     metrics_port: u16 = 0, "metrics-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
     metrics_bind: String = text("127.0.0.1"), "metrics-bind" => MAY_BE_EMPTY, [UNLISTED | APPLIED_BY_RUNTIME];
 
+    // Recordings; not in Redis.
+    record: bool = false, "record", [UNLISTED | APPLIED_BY_RUNTIME];
+    record_dir: String = text("recording"), "record-dir", [UNLISTED | PROTECTED | APPLIED_BY_RUNTIME];
+    record_file_size: u64 = 256 << 20, "record-file-size" => Rule::memory(64 << 10, LONG_MAX), [UNLISTED | APPLIED_BY_RUNTIME];
+    record_files: u32 = 4, "record-files" => Rule::range(2, 1 << 20), [UNLISTED | APPLIED_BY_RUNTIME];
+    record_values: bool = true, "record-values", [UNLISTED | APPLIED_BY_RUNTIME];
+
     // The web page; not in Redis.
     /// 0 disables it.
     http_port: u16 = 0, "http-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];

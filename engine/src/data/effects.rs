@@ -4,8 +4,10 @@
 //! state replaces it by commands with a fixed result ([`Effects::instead`]). The DEL of each expired key that it found
 //! comes first. Several effects of one command are wrapped in MULTI and EXEC.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use crate::changes::{Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::planted::{self, Bug};
 use crate::resp::write_command;
@@ -21,6 +23,8 @@ pub struct Effects {
     pub wanted: bool,
     /// Who reads the effects of a script's commands: replicas, the append-only file, or both.
     pub audience: Audience,
+    /// The change log, if there is one: it gets all effects, whether the journal does or not.
+    pub(crate) log: Option<Box<ChangeLog>>,
     /// Commands in RESP with their databases.
     commands: Vec<(usize, Vec<u8>, Audience)>,
     replaced: bool,
@@ -41,11 +45,52 @@ impl Effects {
 
     /// Journals a command in addition to the others of the running command, in order.
     pub fn also(&mut self, db: usize, args: &[&[u8]]) {
+        self.also_because(Cause::Request, db, args);
+    }
+
+    /// Like [`Effects::also`], for what nobody has asked for.
+    pub(crate) fn also_because(&mut self, cause: Cause, db: usize, args: &[&[u8]]) {
+        if let Some(log) = &mut self.log {
+            log.add(db, cause, args, None);
+        }
         if self.wanted {
             let mut bytes = Vec::new();
             write_command(&mut bytes, args);
             self.commands.push((db, bytes, self.audience));
         }
+    }
+
+    /// Journals a change that the server has made by itself, outside of any command.
+    pub(crate) fn by_server(
+        &mut self,
+        journal: &mut Journal,
+        cause: Cause,
+        db: usize,
+        args: &[&[u8]],
+    ) {
+        self.begin();
+        self.also_because(cause, db, args);
+        self.end(journal, db, false, &[], None);
+        self.sign_by_server(journal);
+    }
+
+    /// Ends a change in the change log that no client has made.
+    pub(crate) fn sign_by_server(&mut self, journal: &Journal) {
+        if let Some(log) = self.log.as_mut().filter(|_| !self.nested) {
+            log.sign(journal.end(), 0, "");
+        }
+    }
+
+    /// The data has changed in a way that the change log does not tell.
+    pub(crate) fn data_replaced(&mut self) {
+        if let Some(log) = &mut self.log {
+            log.data_replaced();
+        }
+    }
+
+    /// Whether anybody reads the effects; if not, a command need not work them out.
+    pub(crate) fn are_read(&self) -> bool {
+        self.wanted || self.log.is_some()
     }
 
     /// Journals a command instead of the running one. Several calls journal several commands.
@@ -105,6 +150,13 @@ impl Effects {
         args: &[&[u8]],
         raw: Option<&[u8]>,
     ) {
+        if let Some(log) = &mut self.log
+            && write
+            && self.dirty > 0
+            && !self.replaced
+        {
+            log.add(db, Cause::Request, args, raw);
+        }
         if !self.wanted {
             return;
         }

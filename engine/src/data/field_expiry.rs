@@ -14,6 +14,7 @@ use super::field_options::{ExOptions, ExpireOptions, NewExpiry, parse_only_field
 use super::hash::{live, reply};
 use super::limits::hash_limits;
 use super::string_options::{EX, EXAT, PX, PXAT, TimeUnit};
+use crate::changes::Cause;
 use crate::config::NotifyEvents;
 use crate::store::{Key, Place};
 use crate::value::hash::Hash;
@@ -476,7 +477,9 @@ pub(crate) fn delete_expired_fields<'a>(
         }
     });
     for field in &due {
-        d.keyspace.effects.also(d.db, &[b"HDEL", key.bytes, field]);
+        d.keyspace
+            .effects
+            .also_because(Cause::Expiry, d.db, &[b"HDEL", key.bytes, field]);
     }
     d.stats.expired_fields += due.len() as u64;
     d.keyspace.watches.touch_by_nobody(d.db, key.bytes);

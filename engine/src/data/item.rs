@@ -250,7 +250,7 @@ fn put(
 /// Changes an item's metadata.
 pub(crate) fn set_meta(d: &mut Data<'_>, key: Key<'_>, place: Place, meta: ItemMeta) {
     d.keyspace.store.set_item(d.db, key, place, meta);
-    if d.keyspace.effects.wanted {
+    if d.keyspace.effects.are_read() {
         let text = meta.text();
         (d.keyspace.effects).instead(d.db, &ItemMeta::command(&text, key.bytes));
     }

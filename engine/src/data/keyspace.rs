@@ -4,6 +4,7 @@
 use super::effects::Effects;
 use super::long::Handover;
 use super::stats::Stats;
+use crate::changes::Cause;
 use crate::client::{KeyEvents, Watches};
 use crate::config::{Config, NotifyEvents};
 use crate::face::Now;
@@ -55,6 +56,14 @@ impl DeletionCause {
         }
     }
 
+    fn logged(self) -> Cause {
+        match self {
+            DeletionCause::Expired => Cause::Expiry,
+            DeletionCause::Evicted => Cause::Eviction,
+            DeletionCause::Moved => Cause::Migration,
+        }
+    }
+
     fn verb(self, config: &Config) -> &'static [u8] {
         deletion(match self {
             DeletionCause::Expired => config.lazyfree_lazy_expire,
@@ -97,7 +106,8 @@ impl Keyspace {
         self.store.delete(db, key, place);
         let verb = cause.verb(counted.0);
         self.split().1.notify(counted, db, key.bytes, cause);
-        self.effects.also(db, &[verb, key.bytes]);
+        self.effects
+            .also_because(cause.logged(), db, &[verb, key.bytes]);
     }
 
     /// Deletes a key between commands.
@@ -179,10 +189,9 @@ impl Observers<'_> {
         let verb = cause.verb(counted.0);
         self.notify(counted, db, key, cause);
         *self.changes += 1;
-        self.effects.begin();
         if cause != DeletionCause::Expired || !planted::is(Bug::ExpiresInSilence) {
-            self.effects.also(db, &[verb, key]);
+            self.effects
+                .by_server(self.journal, cause.logged(), db, &[verb, key]);
         }
-        self.effects.end(self.journal, db, false, &[], None);
     }
 }

@@ -150,7 +150,7 @@ pub(crate) fn journal_result(d: &mut Data<'_>, key: &[u8]) {
     let key = d.key(key);
     let db = d.db;
     let Keyspace { store, effects, .. } = &mut *d.keyspace;
-    if effects.dirty == 0 || !effects.wanted {
+    if effects.dirty == 0 || !effects.are_read() {
         return;
     }
     effects.instead(db, &[b"DEL", key.bytes]);

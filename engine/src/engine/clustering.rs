@@ -7,6 +7,7 @@ use core::ops::Bound;
 
 use super::links::LinkKind;
 use super::{DiskOwner, Engine};
+use crate::changes::Cause;
 use crate::client::{Blocked, Scope};
 use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, SLOTS, Settings, View, slot_of,
@@ -229,9 +230,8 @@ impl Engine {
                 parts.keyspace.watches.touch_all();
                 // This node was a replica, which journals nothing of its own, until now.
                 parts.keyspace.effects.wanted = true;
-                parts.keyspace.effects.begin();
-                parts.keyspace.effects.also(0, &[b"FLUSHALL"]);
-                (parts.keyspace.effects).end(&mut parts.keyspace.journal, 0, false, &[], None);
+                let journal = &mut parts.keyspace.journal;
+                (parts.keyspace.effects).by_server(journal, Cause::Request, 0, &[b"FLUSHALL"]);
             }
             Decision::DeleteSlotKeys { slots } => moves::trim(parts, slots.into_iter()),
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.

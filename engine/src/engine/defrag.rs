@@ -17,8 +17,14 @@ impl Engine {
     }
 
     /// Goes on with a pass over the data for about so many blocks, and copies those for whose address `is_sparse`
-    /// returns true. Returns true at the end of the pass; the next call begins another.
-    pub fn defragment(&mut self, blocks: usize, is_sparse: &dyn Fn(*const u8) -> bool) -> bool {
+    /// returns true. Returns true at the end of the pass; the next call begins another. What it has done is only added to
+    /// `report`, so that a recording need not know the allocator's addresses.
+    pub fn defragment(
+        &mut self,
+        blocks: usize,
+        is_sparse: &dyn Fn(*const u8) -> bool,
+        report: &mut DefragReport,
+    ) -> bool {
         let parts = &mut self.parts;
         let (mut mover, mut steps) = (Mover::new(is_sparse), 0);
         let is_over = loop {
@@ -29,17 +35,20 @@ impl Engine {
                 break is_over;
             }
         };
-        let stats = &mut parts.stats.defrag;
-        stats.hits += mover.hits;
-        stats.misses += mover.misses;
-        stats.key_hits += core::mem::take(&mut self.defrag.key_hits);
-        stats.key_misses += core::mem::take(&mut self.defrag.key_misses);
+        report.blocks.0 += mover.hits;
+        report.blocks.1 += mover.misses;
+        report.keys.0 += core::mem::take(&mut self.defrag.key_hits);
+        report.keys.1 += core::mem::take(&mut self.defrag.key_misses);
         is_over
     }
 
     /// Tells INFO how defragmentation goes. Like [`Engine::count_turns`], this causes nothing.
     pub fn count_defrag(&mut self, report: DefragReport) {
         let stats = &mut self.parts.stats.defrag;
+        stats.hits += report.blocks.0;
+        stats.misses += report.blocks.1;
+        stats.key_hits += report.keys.0;
+        stats.key_misses += report.keys.1;
         stats.total_us += report.elapsed_us;
         stats.running_percent = report.running_percent;
         stats.current_us = match report.running_percent {
@@ -90,8 +99,8 @@ mod tests {
             views.map(|view| run(&mut e, view)),
             e.parts.keyspace.store.bytes(),
         );
-        let mut steps = 0;
-        while !e.defragment(1, &|_| true) {
+        let (mut steps, mut report) = (0, Default::default());
+        while !e.defragment(1, &|_| true, &mut report) {
             steps += 1;
         }
         e.invariants();
@@ -100,6 +109,7 @@ mod tests {
             e.parts.keyspace.store.bytes(),
         );
         assert_eq!(before, after);
+        e.count_defrag(report);
         let stats = e.parts.stats.defrag;
         assert!(
             steps > 100 && stats.key_hits == 600 + 250 + 5,
@@ -116,7 +126,7 @@ mod tests {
                 seen.borrow_mut().push(address.addr());
                 moves
             };
-            while !e.defragment(100, &note) {}
+            while !e.defragment(100, &note, &mut Default::default()) {}
             seen.into_inner()
         };
         let first = addresses(false);

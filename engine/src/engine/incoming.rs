@@ -83,6 +83,27 @@ impl IncomingSnapshot {
         }
     }
 
+    /// Loads a whole snapshot into an empty store, at once.
+    pub fn load(
+        config: &Config,
+        now: Now,
+        store: Store,
+        parts: impl IntoIterator<Item = Bytes>,
+    ) -> Result<Store, String> {
+        let mut incoming = IncomingSnapshot::new(None, config, store);
+        for bytes in parts {
+            incoming.feed(bytes);
+            while incoming.has_work() {
+                incoming.step(config, now, false);
+            }
+        }
+        match incoming.failed {
+            None if incoming.done => Ok(incoming.store),
+            None => Err(format!("{}", incoming.decoder.cut_short())),
+            Some(why) => Err(why),
+        }
+    }
+
     /// Adds received bytes.
     pub fn feed(&mut self, bytes: Bytes) {
         if !self.is_loaded() {
@@ -266,6 +287,7 @@ impl Engine {
         self.full_syncs += 1;
         let parts = &mut self.parts;
         parts.keyspace.store.replace(incoming.store);
+        parts.keyspace.effects.data_replaced();
         parts.own_keys.clear();
         crate::exec::libraries::refresh(parts);
         parts.keyspace.watches.touch_all();

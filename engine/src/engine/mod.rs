@@ -15,7 +15,9 @@ mod load;
 mod migrate;
 mod persist;
 mod primary_stream;
+mod recording;
 mod reload;
+mod replay;
 mod replicate;
 mod rewrite;
 mod sentinel;
@@ -221,6 +223,7 @@ impl Engine {
                 hotkeys: None,
                 counts_keys: false,
                 acl_log: Default::default(),
+                recording: Default::default(),
             },
             process: Process {
                 started: now,
@@ -377,6 +380,9 @@ impl Engine {
         self.drained = false;
         self.settled = false;
         self.step_due = true;
+        if let Some(log) = &mut self.parts.keyspace.effects.log {
+            log.now_us = now.unix_us;
+        }
     }
 
     /// Lets the modules act on the last input and on each other's requests until there is nothing left to do. Runs
@@ -444,10 +450,10 @@ impl Engine {
             // First, so that a mark reaches the disk with the writes before it.
             self.update_group(now);
             self.parts.keyspace.journal.seal();
-            let for_replicas = self.snapshot_is_for_replicas();
+            let diskless = self.snapshot_is_diskless();
             self.parts
                 .persistence
-                .pump(now, &self.parts.keyspace.journal, for_replicas);
+                .pump(now, &self.parts.keyspace.journal, diskless);
             let any = self.run_persistence_actions(now)
                 | self.run_replication_actions(now)
                 | self.run_cluster_actions(now)

@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use super::snapshot::Reader;
 use super::{DiskOwner, Engine};
+use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::exec::parts::{Parts, condition};
@@ -223,16 +224,21 @@ impl Engine {
                 },
             );
         }
+        if parts
+            .keyspace
+            .store
+            .databases()
+            .iter()
+            .any(|db| !db.is_empty())
+        {
+            parts.keyspace.effects.data_replaced();
+        }
         let expired = core::mem::take(&mut self.applier).expired;
         parts.keyspace.effects.wanted =
             parts.replication.wants_journal() && !parts.replication.following();
         for (db, key) in expired {
-            parts.keyspace.effects.begin();
-            parts.keyspace.effects.also(db, &[b"DEL", &key]);
-            parts
-                .keyspace
-                .effects
-                .end(&mut parts.keyspace.journal, db, false, &[], None);
+            let journal = &mut parts.keyspace.journal;
+            (parts.keyspace.effects).by_server(journal, Cause::Expiry, db, &[b"DEL", &key]);
         }
         let at = parts.keyspace.journal.end();
         parts.persistence.open(now, at, parts.keyspace.changes);

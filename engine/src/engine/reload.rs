@@ -176,6 +176,7 @@ impl Engine {
         mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
         parts.set(condition::LOADING, false);
         if reload.stage == Stage::Load {
+            parts.keyspace.effects.data_replaced();
             parts.persistence.end_load(parts.keyspace.changes);
         }
         self.apply_append_only();

@@ -151,6 +151,7 @@ impl Engine {
                 if self.parts.persistence.saving() || self.snapshot_under_way() {
                     self.abort_background_save();
                     self.abort_background_rewrite();
+                    self.cancel_snapshot(super::snapshot::Reader::Checkpoint);
                     return;
                 }
                 if self.begin_save(now, false) {

@@ -68,6 +68,8 @@ impl StepSize {
 pub(crate) enum Reader {
     /// The base file of a new append-only file.
     Base,
+    /// A recorder, which asks for each step.
+    Checkpoint,
     /// The RDB file.
     File,
     /// Replicas (diskless).
@@ -167,9 +169,15 @@ impl Engine {
             .flatten();
         let total = sizes.iter().flatten().map(|size| size.keys as u64).sum();
         parts.persistence.set_walked(Walked { keys: 0, total });
-        let stamp = parts.replication.stamp().filter(|_| filter.data);
+        // A recording's snapshot is only data: whoever loads it must not take it for a place in our history.
+        let has_history = reader != Reader::Checkpoint;
+        let stamp = parts
+            .replication
+            .stamp()
+            .filter(|_| filter.data && has_history);
         let ledger = parts.cluster.as_ref().map(|cluster| cluster.ledger());
-        let ledger = (ledger.filter(|l| filter.data && !l.is_empty())).map(Ledger::text);
+        let ledger =
+            (ledger.filter(|l| filter.data && has_history && !l.is_empty())).map(Ledger::text);
         if reader == Reader::Base && parts.persistence.base_is_commands() {
             let mut writer = CommandWriter::new(&parts.keyspace.store, sizes.is_some());
             if let Some(stamp) = &stamp {
@@ -204,6 +212,7 @@ impl Engine {
             checksum: config.rdbchecksum,
         });
         let info = parts.replication.rdb_info(&parts.keyspace.journal);
+        let info = info.filter(|_| has_history);
         let id = info.as_ref().map(|i| alloc::format!("{}", i.replid));
         let replication = info
             .as_ref()
@@ -262,9 +271,10 @@ impl Engine {
     /// Whether the snapshot can go on: there is one, and its reader keeps up.
     pub(super) fn snapshot_can_continue(&self) -> bool {
         let parts = &self.parts;
-        match self.snapshot_job.as_ref().map(|job| job.reader) {
+        match self.snapshot_reader() {
             None => parts.keyspace.store.walking(),
             Some(Reader::Base) => parts.persistence.wants_base(),
+            Some(Reader::Checkpoint) => false,
             Some(Reader::File) => parts.persistence.wants_save(),
             Some(Reader::Replicas) => parts.replication.snapshot_pending() <= REPLICA_PENDING_MAX,
         }
@@ -276,12 +286,44 @@ impl Engine {
         if !self.snapshot_can_continue() || self.save_delay.must_wait(now, delay) {
             return;
         }
-        let parts = &mut self.parts;
-        let Some(mut job) = self.snapshot_job.take() else {
+        let Some(reader) = self.snapshot_reader() else {
             // Clean up after an aborted snapshot.
-            let _over = (0..ABANDONED_STEPS).any(|_| parts.keyspace.store.walk_step(|_| ()));
+            let store = &mut self.parts.keyspace.store;
+            let _over = (0..ABANDONED_STEPS).any(|_| store.walk_step(|_| ()));
             return;
         };
+        let Some((bytes, done)) = self.encode_snapshot_step(now, delay) else {
+            return;
+        };
+        let parts = &mut self.parts;
+        match reader {
+            Reader::Base => {
+                parts.persistence.base_chunk(bytes);
+                if done {
+                    parts.persistence.base_end();
+                }
+            }
+            Reader::Checkpoint => unreachable!("its recorder asks for the steps"),
+            Reader::File => {
+                parts.persistence.save_chunk(bytes);
+                if done {
+                    parts.persistence.save_end();
+                }
+            }
+            Reader::Replicas => {
+                let journal = &mut parts.keyspace.journal;
+                parts.replication.snapshot_chunk(now, journal, &bytes);
+                if done {
+                    parts.replication.snapshot_ended(now, journal, true);
+                }
+            }
+        }
+    }
+
+    /// Encodes the next part of the snapshot. Returns bytes once there are enough, and whether they are the last.
+    pub(super) fn encode_snapshot_step(&mut self, now: Now, delay: i32) -> Option<(Bytes, bool)> {
+        let parts = &mut self.parts;
+        let job = self.snapshot_job.as_mut()?;
         let before = job.writer.keys();
         job.copied_bytes = job.copied_bytes.max(parts.keyspace.store.copied_bytes());
         let pieces = match delay {
@@ -296,39 +338,23 @@ impl Engine {
         let total = job.total;
         parts.persistence.set_walked(Walked { keys, total });
         if !done && delay == 0 && job.writer.pending() < CHUNK_BYTES {
-            self.snapshot_job = Some(job);
-            return;
+            return None;
         }
         let bytes = job.writer.take();
-        match job.reader {
-            Reader::Base => {
-                parts.persistence.base_chunk(bytes);
-                if done {
-                    parts.persistence.base_end();
-                }
+        if done {
+            match job.reader {
+                Reader::Base => parts.stats.aof_copied_bytes = job.copied_bytes,
+                Reader::Checkpoint => {}
+                Reader::File | Reader::Replicas => parts.stats.rdb_copied_bytes = job.copied_bytes,
             }
-            Reader::File => {
-                parts.persistence.save_chunk(bytes);
-                if done {
-                    parts.persistence.save_end();
-                }
-            }
-            Reader::Replicas => {
-                parts
-                    .replication
-                    .snapshot_chunk(now, &mut parts.keyspace.journal, &bytes);
-                if done {
-                    parts
-                        .replication
-                        .snapshot_ended(now, &mut parts.keyspace.journal, true);
-                }
-            }
+            self.snapshot_job = None;
         }
-        match job.reader {
-            _ if !done => self.snapshot_job = Some(job),
-            Reader::Base => parts.stats.aof_copied_bytes = job.copied_bytes,
-            Reader::File | Reader::Replicas => parts.stats.rdb_copied_bytes = job.copied_bytes,
-        }
+        Some((bytes, done))
+    }
+
+    /// Who reads the snapshot in progress.
+    pub(super) fn snapshot_reader(&self) -> Option<Reader> {
+        self.snapshot_job.as_ref().map(|job| job.reader)
     }
 
     /// Aborts the snapshot of this reader.
@@ -339,11 +365,12 @@ impl Engine {
         }
     }
 
-    /// Whether the snapshot in progress is sent directly to replicas.
-    pub(super) fn snapshot_is_for_replicas(&self) -> bool {
-        self.snapshot_job
-            .as_ref()
-            .is_some_and(|job| job.reader == Reader::Replicas)
+    /// Whether a snapshot is in progress that persistence does not write.
+    pub(super) fn snapshot_is_diskless(&self) -> bool {
+        matches!(
+            self.snapshot_reader(),
+            Some(Reader::Replicas | Reader::Checkpoint)
+        )
     }
 }
 

@@ -8,8 +8,8 @@ use super::parts::{Parts, Server, condition};
 use super::table::{Command, Handler, flag};
 use super::transaction::Transaction;
 use super::{
-    blocking, forward, gates, long, monitor, own_keys, propagated, pubsub, scripting, tracking,
-    transaction,
+    authors, blocking, forward, gates, long, monitor, own_keys, propagated, pubsub, scripting,
+    tracking, transaction,
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
 use crate::data::context::Data;
@@ -381,6 +381,7 @@ pub(super) fn call_in_place(
     with_effects(
         parts,
         session,
+        now,
         (number, command),
         request,
         |parts, session| {
@@ -419,6 +420,7 @@ pub(crate) fn execute(
     with_effects(
         parts,
         session,
+        now,
         (number, command),
         request,
         |parts, session| match command.handler {
@@ -444,6 +446,7 @@ pub(crate) fn execute(
 fn with_effects(
     parts: &mut Parts,
     session: &mut Session,
+    now: Now,
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
     handler: impl FnOnce(&mut Parts, &mut Session) -> Result<(), CommandError>,
@@ -480,6 +483,9 @@ fn with_effects(
     );
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = parts.keyspace.journal.end();
+    if parts.keyspace.effects.log.is_some() {
+        authors::after_command(parts, session, now, command);
+    }
     if write {
         // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
         if parts.is(condition::REPLICA)

@@ -3,7 +3,9 @@
 use alloc::vec::Vec;
 
 use super::parts::Parts;
+use crate::changes::Cause;
 use crate::config::NotifyEvents;
+use crate::data::keyspace::Keyspace;
 use crate::face::Now;
 use crate::store::Place;
 use crate::value::hash::Hash;
@@ -30,15 +32,10 @@ pub(crate) fn expire_fields(
     parts.stats.expired_fields += due.len() as u64;
     // Each is journalled separately: they need not be atomic.
     for field in &due {
-        parts.keyspace.effects.begin();
-        parts
-            .keyspace
-            .effects
-            .also(db, &[b"HDEL", key.bytes, field]);
-        parts
-            .keyspace
-            .effects
-            .end(&mut parts.keyspace.journal, db, false, &[], None);
+        let Keyspace {
+            effects, journal, ..
+        } = &mut parts.keyspace;
+        effects.by_server(journal, Cause::Expiry, db, &[b"HDEL", key.bytes, field]);
     }
     if left.flatten() == Some(0) {
         parts.keyspace.store.delete(db, key, place);

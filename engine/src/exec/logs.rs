@@ -29,6 +29,8 @@ pub struct Logs {
     pub counts_keys: bool,
     /// ACL LOG.
     pub acl_log: acl::Log,
+    /// How recording goes.
+    pub(crate) recording: crate::face::RecordingReport,
 }
 
 /// A command that has ended, or was suspended.

@@ -304,6 +304,10 @@ pub(crate) fn complete(parts: &mut Parts) {
             parts.keyspace.effects.begin();
             parts.keyspace.effects.also(over.db, &del(&over.moved));
             (parts.keyspace.effects).end(&mut parts.keyspace.journal, over.db, false, &[], None);
+            match &session {
+                Some(session) => super::authors::sign(parts, session, "migrate"),
+                None => (parts.keyspace.effects).sign_by_server(&parts.keyspace.journal),
+            }
         }
         if let Some(session) = session.as_deref_mut() {
             let start = session.out.position();

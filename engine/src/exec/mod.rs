@@ -1,6 +1,7 @@
 //! How commands are executed: the command table, the gates, execution itself, and what surrounds it (transactions,
 //! blocking, scripts, permissions, eviction, key migration, client-side caching, pub/sub, slow log, latency).
 
+mod authors;
 pub(crate) mod blocking;
 #[cfg(test)]
 mod blocking_tests;

@@ -10,6 +10,7 @@ use alloc::rc::Rc;
 use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::table::Command;
+use crate::changes::Cause;
 use crate::client::{Session, alert};
 use crate::config::NotifyEvents;
 use crate::face::Now;
@@ -102,6 +103,13 @@ pub(crate) fn expire(parts: &mut Parts, now: Now, most: usize) -> bool {
             parts.keyspace.watches.touch(db, &name);
             parts.notify(NotifyEvents::EXPIRED, db, "expired", &name);
             parts.stats.expired += 1;
+            if let Some(log) = &mut parts.keyspace.effects.log {
+                log.add(db, Cause::Expiry, &[b"DEL", &name], None);
+            }
+            parts
+                .keyspace
+                .effects
+                .sign_by_server(&parts.keyspace.journal);
         }
     }
     parts.own_keys.due(now.unix_ms()).is_some()

@@ -199,6 +199,7 @@ fn execute_queued(parts: &mut Parts, session: &mut Session, now: Now, queued: &Q
 /// Journals the transaction's writes and ends it.
 fn commit(parts: &mut Parts, session: &mut Session) {
     parts.keyspace.effects.close(&mut parts.keyspace.journal);
+    super::authors::sign(parts, session, "exec");
     session.last_offset = parts.keyspace.journal.end();
     // EXEC itself has changed nothing.
     parts.keyspace.effects.begin();

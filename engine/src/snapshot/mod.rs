@@ -4,5 +4,6 @@ pub(crate) mod dataset;
 pub mod digest;
 pub(crate) mod dump;
 pub mod examine;
+pub mod preview;
 pub(crate) mod rebuild;
 pub(crate) mod slots;

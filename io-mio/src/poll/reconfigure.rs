@@ -23,6 +23,12 @@ impl Server {
             let reason = "Unable to update TLS configuration. Check server logs.";
             return refusal(name, reason.into());
         }
+        let is_recorded = |name: &&&str| name.starts_with("record") || **name == "dir";
+        if let Some(&name) = names.iter().find(is_recorded)
+            && let Err(why) = self.engine.configure_recording()
+        {
+            return refusal(name, why);
+        }
         for &name in names {
             match name {
                 "port" | "tls-port" | "memcached-port" | "bind" => {

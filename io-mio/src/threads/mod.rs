@@ -26,7 +26,8 @@ use crate::sys;
 use balance::Balance;
 use mio::Waker;
 use reprise_engine::config::Config;
-use reprise_engine::{ConnId, Engine, Input, Listener, ThreadReport, ThreadsReport};
+use reprise_engine::{ConnId, Input, Listener, ThreadReport, ThreadsReport};
+use reprise_record::Recorded;
 use std::collections::VecDeque;
 use std::io;
 use std::mem;
@@ -540,7 +541,7 @@ impl IoThreads {
 
     /// Hands over a connection's output, as much as fits now. Returns whether there is more, which has to be offered
     /// again in the next turn.
-    pub fn write(&mut self, id: ConnId, engine: &mut Engine) -> bool {
+    pub fn write(&mut self, id: ConnId, engine: &mut Recorded) -> bool {
         let Some(Some(place)) = self.places.get(id.index()) else {
             return false;
         };

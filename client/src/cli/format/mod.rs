@@ -90,6 +90,16 @@ impl Style {
         }
     }
 
+    /// The style of a terminal without options.
+    pub fn standard() -> Style {
+        Style {
+            format: Format::Standard,
+            shows_pushes: true,
+            element_delimiter: b"\n".to_vec(),
+            reply_delimiter: b"\n".to_vec(),
+        }
+    }
+
     /// The output for the reply to a command. For a message, the command is empty.
     pub fn reply(&self, command: &[Word], reply: &Value) -> Vec<u8> {
         if self.format == Format::Table

@@ -195,7 +195,7 @@ fn journal(
     id: Option<StreamId>,
     kept: Option<Keep>,
 ) {
-    if !d.keyspace.effects.wanted {
+    if !d.keyspace.effects.are_read() {
         return;
     }
     let mut words: Vec<&[u8]> = args.to_vec();

@@ -177,7 +177,7 @@ fn edit<R>(
 
 /// Journals a command with entries: XDEL or XACK.
 fn journal_ids(effects: &mut Effects, db: usize, command: &[&[u8]], ids: &[StreamId]) {
-    if !effects.wanted || ids.is_empty() {
+    if !effects.are_read() || ids.is_empty() {
         return effects.nothing();
     }
     let ids: alloc::vec::Vec<_> = ids.iter().map(|id| id.text()).collect();
@@ -207,7 +207,7 @@ fn journal_claim(
     pending: &Pending,
 ) {
     use crate::value::number::ItoaBuffer;
-    let Some(owner) = pending.owner().filter(|_| effects.wanted) else {
+    let Some(owner) = pending.owner().filter(|_| effects.are_read()) else {
         return effects.nothing();
     };
     let words: [&[u8]; 14] = [

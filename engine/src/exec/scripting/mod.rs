@@ -377,7 +377,7 @@ fn end_script(
     mut running: Running,
     finished: Finished,
 ) -> Result<(), CommandError> {
-    journal_writes(parts, &running);
+    journal_writes(parts, &running, caller);
     caller.last_offset = parts.keyspace.journal.end();
     caller.commands += core::mem::take(&mut running.session.commands);
     let Some(vm) = running.vm.take() else {
@@ -409,9 +409,20 @@ fn return_interpreter(parts: &mut Parts, running: Running, vm: Box<Vm>) {
 }
 
 /// Journals the script's writes.
-fn journal_writes(parts: &mut Parts, running: &Running) {
+fn journal_writes(parts: &mut Parts, running: &Running, caller: &Session) {
+    if let Some(log) = parts
+        .keyspace
+        .effects
+        .log
+        .as_mut()
+        .filter(|_| running.wrote)
+    {
+        log.add_script(&running.name);
+    }
     if running.own_transaction {
         parts.keyspace.effects.close(&mut parts.keyspace.journal);
+        let name = (running.number).map_or("eval", |number| parts.index.all()[number].name);
+        super::authors::sign(parts, caller, name);
     }
     // EVAL itself has changed nothing.
     parts.keyspace.effects.begin();

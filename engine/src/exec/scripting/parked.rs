@@ -138,7 +138,7 @@ pub fn finish_parked(parts: &mut Parts, mut running: Running, finished: Finished
         }
         // The client is gone.
         None => {
-            journal_writes(parts, &running);
+            journal_writes(parts, &running, &running.session);
             if let Some(vm) = running.vm.take() {
                 return_interpreter(parts, running, vm);
             }

@@ -8,9 +8,11 @@
 //!
 //! Large values share their parts: a version only takes memory for its differences.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use crate::changes::ChangeLog;
 use crate::client::{KeyEvents, Watches};
 use crate::exec::own_keys::OwnKeys;
 use crate::exec::parts::{Parts, condition};
@@ -49,6 +51,7 @@ struct Aside {
     monitors: Vec<ConnId>,
     own_keys: OwnKeys,
     wanted: bool,
+    log: Option<Box<ChangeLog>>,
     changes: u64,
 }
 
@@ -127,6 +130,7 @@ impl Rollback {
             monitors: core::mem::take(&mut parts.sessions.monitors),
             own_keys: core::mem::take(&mut parts.own_keys),
             wanted: core::mem::take(&mut parts.keyspace.effects.wanted),
+            log: parts.keyspace.effects.log.take(),
             changes: parts.keyspace.changes,
         });
     }
@@ -152,6 +156,7 @@ impl Rollback {
         parts.sessions.monitors = aside.monitors;
         parts.own_keys = aside.own_keys;
         parts.keyspace.effects.wanted = aside.wanted;
+        parts.keyspace.effects.log = aside.log;
         parts.keyspace.changes = aside.changes;
         parts.set(condition::REHEARSAL, false);
     }

@@ -1,0 +1,162 @@
+//! Reads the change log.
+
+use super::wire::{Malformed, Reader, put_bytes};
+use super::{
+    AUTHOR, AUTHOR_PLACES, Author, COMMAND, Cause, Protocol, REPLACED, RESTART, SIGNATURE, place,
+};
+use crate::resp::{Decoded, Limits, Partial, decode};
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+/// What one command, transaction or script has done to the data, or the server by itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Change<'a> {
+    /// When, in Unix microseconds.
+    pub unix_us: u64,
+    /// A replica with at least this replication offset has it.
+    pub offset: u64,
+    /// Whose request has caused it.
+    pub author: Option<Rc<Author>>,
+    /// The name of the command that the author sent, in lower case.
+    pub command: &'a [u8],
+    /// The SHA-1 digests of the scripts and the names of the functions that have made it, separated by spaces.
+    pub scripts: &'a [u8],
+    /// What was done, in order. Nothing, if all data was replaced: by files, or by a primary's snapshot.
+    pub effects: Vec<Effect<'a>>,
+}
+
+impl Change<'_> {
+    /// Whether all data was replaced, by what the log does not have.
+    pub fn replaces_all(&self) -> bool {
+        self.effects.is_empty()
+    }
+}
+
+/// A command that has the same result whenever it is applied to the same data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Effect<'a> {
+    /// The database.
+    pub db: usize,
+    /// Why it was executed.
+    pub cause: Cause,
+    /// The command in RESP.
+    pub request: &'a [u8],
+}
+
+impl<'a> Effect<'a> {
+    /// The command's name and arguments; at least one word.
+    pub fn words(&self) -> Result<Vec<&'a [u8]>, Malformed> {
+        let limits = Limits {
+            bulk: u64::from(u32::MAX),
+            unauthenticated: false,
+        };
+        let mut args = Vec::new();
+        match decode(self.request, &mut Partial::default(), &mut args, &limits) {
+            Ok(Decoded::Command { .. }) => Ok(args.iter().map(|a| a.of(self.request)).collect()),
+            _ => Err(Malformed),
+        }
+    }
+}
+
+/// What a reader of the log has to remember.
+#[derive(Debug)]
+pub struct Decoder {
+    authors: Vec<Option<Rc<Author>>>,
+    last: (u64, u64),
+}
+
+impl Default for Decoder {
+    fn default() -> Decoder {
+        Decoder {
+            authors: alloc::vec![None; AUTHOR_PLACES],
+            last: (0, 0),
+        }
+    }
+}
+
+impl Decoder {
+    /// The next change in a piece of the log, which must not end within one; `None` at its end.
+    pub fn next<'a>(&mut self, log: &mut Reader<'a>) -> Result<Option<Change<'a>>, Malformed> {
+        let mut change = Change::default();
+        while let Some(tag) = log.tag() {
+            match tag {
+                COMMAND => change.effects.push(effect(log)?),
+                SIGNATURE if !change.effects.is_empty() => {
+                    change.unix_us = log.difference(&mut self.last.0)?;
+                    change.offset = log.difference(&mut self.last.1)?;
+                    let id = log.number()?;
+                    change.author = self.authors[place(id)].clone().filter(|a| a.id == id);
+                    (change.command, change.scripts) = (log.bytes()?, log.bytes()?);
+                    return Ok(Some(change));
+                }
+                AUTHOR => {
+                    let author = author(log)?;
+                    let place = place(author.id);
+                    self.authors[place] = Some(Rc::new(author));
+                }
+                RESTART => *self = Decoder::default(),
+                REPLACED if change.effects.is_empty() => {
+                    change.unix_us = log.difference(&mut self.last.0)?;
+                    change.offset = self.last.1;
+                    return Ok(Some(change));
+                }
+                _ => return Err(Malformed),
+            }
+        }
+        change.effects.is_empty().then_some(None).ok_or(Malformed)
+    }
+}
+
+/// Copies a piece of the log with other commands: `command` appends each one's replacement, in RESP.
+pub fn rewrite(
+    piece: &[u8],
+    mut command: impl FnMut(&[&[u8]], &mut Vec<u8>),
+) -> Result<Vec<u8>, Malformed> {
+    let (mut log, mut out, mut request) = (Reader(piece), Vec::new(), Vec::new());
+    loop {
+        let entry = log.0;
+        match log.tag() {
+            None => return Ok(out),
+            Some(COMMAND) => {
+                let mut head = log;
+                let _: (u64, u64) = (head.number()?, head.number()?);
+                out.extend_from_slice(&entry[..entry.len() - head.0.len()]);
+                request.clear();
+                command(&effect(&mut log)?.words()?, &mut request);
+                put_bytes(&mut out, &request);
+                continue;
+            }
+            Some(SIGNATURE) => {
+                let _: [u64; 3] = [log.number()?, log.number()?, log.number()?];
+                let _ = [log.bytes()?, log.bytes()?];
+            }
+            Some(AUTHOR) => drop(author(&mut log)?),
+            Some(RESTART) => {}
+            Some(REPLACED) => drop(log.number::<u64>()?),
+            Some(_) => return Err(Malformed),
+        }
+        out.extend_from_slice(&entry[..entry.len() - log.0.len()]);
+    }
+}
+
+fn effect<'a>(log: &mut Reader<'a>) -> Result<Effect<'a>, Malformed> {
+    use Cause::{Eviction, Expiry, Migration, Request};
+    let (db, cause) = (log.number()?, log.number::<usize>()?);
+    Ok(Effect {
+        db,
+        cause: *([Request, Expiry, Eviction, Migration].get(cause)).ok_or(Malformed)?,
+        request: log.bytes()?,
+    })
+}
+
+fn author(log: &mut Reader<'_>) -> Result<Author, Malformed> {
+    use Protocol::{Memcached, Replication, Resp};
+    let (id, protocol) = (log.number()?, log.number::<usize>()?);
+    Ok(Author {
+        id,
+        protocol: *([Resp, Memcached, Replication].get(protocol)).ok_or(Malformed)?,
+        address: log.bytes()?.into(),
+        name: log.bytes()?.into(),
+        user: log.bytes()?.into(),
+    })
+}

@@ -1,0 +1,99 @@
+//! Numbers and byte strings as recordings have them: LEB128, zigzag for differences, a length before bytes.
+
+use alloc::vec::Vec;
+
+/// Appends a number.
+#[inline]
+pub fn put_number(out: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        out.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    out.push(number as u8);
+}
+
+/// Appends a number as its difference from `last`, which it then replaces.
+#[inline]
+pub fn put_difference(out: &mut Vec<u8>, last: &mut u64, number: u64) {
+    let difference = number.wrapping_sub(core::mem::replace(last, number)) as i64;
+    put_number(out, (difference << 1 ^ difference >> 63) as u64);
+}
+
+/// Appends bytes with their length.
+#[inline]
+pub fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
+    put_number(out, bytes.len() as u64);
+    out.extend_from_slice(bytes);
+}
+
+/// The bytes end too early, or mean nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("an entry is malformed")]
+pub struct Malformed;
+
+/// What is left to be read.
+#[derive(Clone, Copy, Debug)]
+pub struct Reader<'a>(pub &'a [u8]);
+
+impl<'a> Reader<'a> {
+    /// The next byte; `None` at the end.
+    pub fn tag(&mut self) -> Option<u8> {
+        self.0.split_off_first().copied()
+    }
+
+    /// Reads what [`put_number`] wrote.
+    pub fn number<T: TryFrom<u64>>(&mut self) -> Result<T, Malformed> {
+        let mut number = 0;
+        for shift in (0..64).step_by(7) {
+            let byte = self.tag().ok_or(Malformed)?;
+            number |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return T::try_from(number).map_err(|_| Malformed);
+            }
+        }
+        Err(Malformed)
+    }
+
+    /// Reads what [`put_difference`] wrote.
+    pub fn difference(&mut self, last: &mut u64) -> Result<u64, Malformed> {
+        let zigzag: u64 = self.number()?;
+        *last = last.wrapping_add(zigzag >> 1 ^ (zigzag & 1).wrapping_neg());
+        Ok(*last)
+    }
+
+    /// Reads what [`put_bytes`] wrote.
+    pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
+        let len: usize = self.number()?;
+        self.0.split_off(..len).ok_or(Malformed)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_written_is_read_and_no_part_of_it() {
+        let numbers = [0, 127, 128, u64::MAX, 5, 1 << 63, 4];
+        let (mut out, mut last) = (Vec::new(), 0);
+        for number in numbers {
+            put_number(&mut out, number);
+            put_difference(&mut out, &mut last, number);
+        }
+        put_bytes(&mut out, b"end");
+        let read = |bytes| {
+            let (mut reader, mut last) = (Reader(bytes), 0);
+            for number in numbers {
+                assert_eq!(reader.number::<u64>()?, number);
+                assert_eq!(reader.difference(&mut last)?, number);
+            }
+            reader.bytes()
+        };
+        assert_eq!(read(&out), Ok(&b"end"[..]));
+        for len in 0..out.len() {
+            assert_eq!(read(&out[..len]), Err(Malformed));
+        }
+        assert_eq!(Reader(&[0xff; 11]).number::<u64>(), Err(Malformed));
+        assert_eq!(Reader(&[0x80, 2]).number::<u8>(), Err(Malformed));
+    }
+}

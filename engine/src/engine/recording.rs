@@ -1,0 +1,86 @@
+//! What a recorder needs from the engine: the [change log](crate::changes), and a snapshot to which it can be applied.
+
+use super::Engine;
+use super::snapshot::Reader;
+use crate::changes::ChangeLog;
+use crate::exec::parts::condition;
+use crate::face::{Checkpoint, Now, RecordingReport};
+use crate::rdb::Origin;
+use crate::replication::Filter;
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+impl Engine {
+    /// Begins or ends the change log. The engine does the same with and without it. If it begins within a transaction or
+    /// script, its first change is incomplete.
+    pub fn log_changes(&mut self, on: bool) {
+        let log = &mut self.parts.keyspace.effects.log;
+        if on != log.is_some() {
+            *log = on.then(|| Box::new(ChangeLog::new(self.now.unix_us)));
+        }
+    }
+
+    /// Moves the whole changes in the log to `out`. True if the data was replaced meanwhile, so that only a new checkpoint
+    /// says what it is.
+    pub fn drain_changes(&mut self, out: &mut Vec<u8>) -> bool {
+        let log = self.parts.keyspace.effects.log.as_mut();
+        log.is_some_and(|log| log.drain(out))
+    }
+
+    /// Lets a new reader begin with what is drained next, if everything was drained and [`Engine::is_between_changes`].
+    pub fn restart_changes(&mut self) {
+        if let Some(log) = &mut self.parts.keyspace.effects.log {
+            log.restart();
+        }
+    }
+
+    /// Whether no transaction or script has begun and not ended.
+    pub fn is_between_changes(&self) -> bool {
+        !self.parts.keyspace.effects.is_open()
+    }
+
+    /// Whether a checkpoint can begin: it comes after all other snapshots.
+    pub fn can_begin_checkpoint(&self) -> bool {
+        let parts = &self.parts;
+        let is_wanted = self.save_wanted || self.snapshot_wanted.is_some();
+        self.is_between_changes()
+            && !(self.snapshot_under_way() || is_wanted || !parts.pending.requests.is_empty())
+            && !(parts.is(condition::LOADING) || self.data_is_frozen() || self.shutdown.is_some())
+            && !(parts.persistence.saving() || parts.persistence.rewriting())
+    }
+
+    /// Begins a snapshot of the data as it is now, which the caller fetches with [`Engine::checkpoint_step`]. Clients see it
+    /// as they see one for replicas. Does nothing unless [`Engine::can_begin_checkpoint`].
+    pub fn begin_checkpoint(&mut self, now: Now) {
+        if self.can_begin_checkpoint() {
+            self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
+            self.settled = false;
+        }
+    }
+
+    /// Does a step of the checkpoint.
+    pub fn checkpoint_step(&mut self, now: Now) -> Checkpoint {
+        if self.snapshot_reader() != Some(Reader::Checkpoint) {
+            return Checkpoint::Aborted;
+        }
+        match self.encode_snapshot_step(now, 0) {
+            None => Checkpoint::Part(bytes::Bytes::new()),
+            Some((bytes, false)) => Checkpoint::Part(bytes),
+            Some((bytes, true)) => {
+                self.settled = false;
+                Checkpoint::Last(bytes)
+            }
+        }
+    }
+
+    /// Gives the checkpoint up, if there is one.
+    pub fn abort_checkpoint(&mut self) {
+        self.cancel_snapshot(Reader::Checkpoint);
+        self.settled = false;
+    }
+
+    /// Tells INFO how recording goes. Like [`Engine::count_turns`], this causes nothing.
+    pub fn show_recording(&mut self, report: RecordingReport) {
+        self.parts.logs.recording = report;
+    }
+}

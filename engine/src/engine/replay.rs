@@ -1,0 +1,167 @@
+//! What the player of a recording needs. These methods are for an engine that has no clients and no files: most of them
+//! leave it unfit to serve, or to go on with a recording of its inputs.
+
+use super::Engine;
+use super::incoming::IncomingSnapshot;
+use super::snapshot::Reader;
+use crate::changes;
+use crate::client::{Session, alert};
+use crate::config::Config;
+use crate::exec::execute::{self, Request};
+use crate::exec::parts::condition;
+use crate::exec::table::flag;
+use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
+use crate::rdb::Origin;
+use crate::replication::Filter;
+use crate::snapshot::{digest, preview};
+use crate::store::Store;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+/// Commands that only show something, besides those that read keys.
+const SHOWING: &str = "acl|getuser acl|list acl|log acl|users client|list cluster|countkeysinslot \
+    cluster|getkeysinslot cluster|info cluster|keyslot cluster|links cluster|myid cluster|nodes cluster|shards \
+    cluster|slots commandlog|get config|get echo function|list info latency|history latency|latest memory|stats \
+    ping pubsub|channels pubsub|numsub role script|exists sentinel|master sentinel|masters sentinel|replicas \
+    sentinel|sentinels slowlog|get slowlog|len time";
+
+/// The same among the subcommands of DEBUG.
+const SHOWING_DEBUG: [&[u8]; 3] = [b"digest", b"digest-value", b"object"];
+
+impl Engine {
+    /// An engine that only holds data: that of a snapshot, which comes in parts. It keeps expired keys.
+    ///
+    /// # Errors
+    /// The snapshot is invalid, or ends too early.
+    pub fn from_snapshot(
+        config: &Config,
+        now: Now,
+        parts: impl IntoIterator<Item = Bytes>,
+    ) -> Result<Engine, String> {
+        let mut engine = Engine::new(config.for_data_only(), [0; 32], now);
+        (engine.boot, engine.loader) = (None, None);
+        let state = &mut engine.parts;
+        let store = &mut state.keyspace.store;
+        let empty = Store::new(store.databases().len(), *store.hasher());
+        store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
+        state.set(condition::LOADING, false);
+        crate::exec::libraries::refresh(state);
+        Ok(engine)
+    }
+
+    /// Applies a command of the change log.
+    ///
+    /// # Errors
+    /// The command has failed: the data is not what it was when it was logged.
+    pub fn apply(&mut self, now: Now, effect: &changes::Effect<'_>) -> Result<(), String> {
+        let words = effect.words().map_err(|error| format!("{error}"))?;
+        let found = self.parts.index.find_original(words[0]);
+        let (number, command) =
+            execute::resolve(&self.parts, &words, found).map_err(|error| text(&error.0))?;
+        if effect.db >= self.parts.keyspace.store.databases().len() {
+            return Err(format!("there is no database {}", effect.db));
+        }
+        let mut session = (self.loader.take()).unwrap_or_else(|| Session::trusted(now));
+        session.db = effect.db;
+        let request = Request {
+            args: &words,
+            raw: None,
+            command: found,
+            first_hash: None,
+        };
+        let parts = &mut self.parts;
+        execute::execute(parts, &mut session, now, number, command, &request);
+        let reply = session.out.take_back(session.out.sent());
+        self.loader = Some(session);
+        self.now = now;
+        parts.pending.requests.clear();
+        parts.pending.outbox.clear();
+        parts.keyspace.store.free_some(usize::MAX);
+        match &reply[..] {
+            [b'-', error @ ..] => Err(text(error.trim_ascii_end())),
+            _ => Ok(()),
+        }
+    }
+
+    /// Executes a command that only reads, whatever state the server is in, and returns its reply in RESP2.
+    pub fn inspect(&mut self, now: Now, db: usize, words: &[&[u8]]) -> Vec<u8> {
+        let nowhere = || Address::Unix("replay".into());
+        let conn = ConnId::accepted(u32::MAX, 0);
+        let mut session = Session::new(0, conn, Listener::Unix, nowhere(), nowhere(), now);
+        // As in a transaction, commands do not block.
+        session.set(alert::MULTI, true);
+        (session.db, session.no_touch, session.authenticated) = (db, true, true);
+        let parts = &mut self.parts;
+        let found = words
+            .first()
+            .and_then(|name| parts.index.find_original(name));
+        let is_showing = |name: &str| match (name, words.get(1)) {
+            ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
+            _ => SHOWING.split(' ').any(|showing| showing == name),
+        };
+        match found.map(|_| execute::resolve(parts, words, found)) {
+            _ if db >= parts.keyspace.store.databases().len() => {
+                session.out.error("ERR DB index is out of range");
+            }
+            None => session.out.error("ERR unknown command"),
+            Some(Err(error)) => session.out.error(&error.0),
+            Some(Ok((number, command)))
+                if command.flags & flag::READONLY != 0 || is_showing(command.name) =>
+            {
+                let request = Request {
+                    args: words,
+                    raw: None,
+                    command: found,
+                    first_hash: None,
+                };
+                // Expired keys are hidden, not deleted.
+                parts.set(condition::REHEARSAL, true);
+                execute::execute(parts, &mut session, now, number, command, &request);
+                parts.set(condition::REHEARSAL, false);
+            }
+            Some(Ok(_)) => (session.out).error("ERR a recording answers only commands that read"),
+        }
+        session.out.take_back(0)
+    }
+
+    /// Writes the data as a snapshot file, at once. Another snapshot is given up for it.
+    pub fn export<E>(
+        &mut self,
+        now: Now,
+        mut write: impl FnMut(&[u8]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        if let Some(reader) = self.snapshot_reader() {
+            self.cancel_snapshot(reader);
+        }
+        while self.parts.keyspace.store.walking() {
+            self.parts.keyspace.store.walk_step(|_| ());
+        }
+        self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
+        loop {
+            match self.checkpoint_step(now) {
+                Checkpoint::Part(bytes) => write(&bytes)?,
+                Checkpoint::Last(bytes) => return write(&bytes),
+                Checkpoint::Aborted => unreachable!("no other snapshot was in the way"),
+            }
+        }
+    }
+
+    /// What DEBUG DIGEST replies. Changes nothing.
+    pub fn digest(&self) -> [u8; 20] {
+        digest::digest(&self.parts.keyspace.store)
+    }
+
+    /// The beginning of a key's value, also if it has expired. Changes nothing.
+    pub fn preview(&self, db: usize, key: &[u8]) -> Option<preview::Preview> {
+        let store = &self.parts.keyspace.store;
+        store.databases().get(db)?;
+        let place = store.find(db, store.hasher().key(key))?;
+        Some(preview::of(store.entry(db, place)))
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}

@@ -1,0 +1,248 @@
+//! Plays a file of calls: a new engine gets each of them, and does all that the recorded one did.
+//!
+//! That a change lies beyond the stop is known only when it has been made, and one call may make many. So the file is played
+//! a second time, up to the last call before that which left no change half made; the changes from there to the stop are
+//! then applied one by one.
+
+use super::{End, EventId, Failure, Moment, Needs, Observer, Part, Seen, Stop, apply};
+use crate::calls::{Call, CallReader, Rare, add_output};
+use crate::file::Kind;
+use reprise_engine::changes::wire::{Malformed, Reader};
+use reprise_engine::changes::{Change, Decoder};
+use reprise_engine::config::Config;
+use reprise_engine::{ConnId, Engine, Input};
+
+pub(super) fn play(
+    part: &Part,
+    config: &Config,
+    seed: [u8; 32],
+    stop: Stop,
+    needs: Needs,
+    observer: Observer<'_>,
+) -> Result<Moment, Failure> {
+    let mut first = Run::new(part, stop, u64::MAX, observer);
+    let mut moment = first.play(config, seed)?;
+    let Some(overshoot) = first.overshoot else {
+        return Ok(moment);
+    };
+    moment.engine = None;
+    if needs == Needs::Changes {
+        return Ok(moment);
+    }
+    let mut nobody = |_: Seen<'_>| true;
+    let mut second = Run::new(part, Stop::End, first.whole_after, &mut nobody);
+    let before = second.play(config, seed)?;
+    let (mut engine, mut id) = (before.engine.expect("calls have an engine"), before.last);
+    let mut log = Reader(&overshoot);
+    while id < moment.last
+        && let Some(change) = second.decoder.next(&mut log)?
+    {
+        id.change += 1;
+        if change.replaces_all() {
+            let why = "the data was replaced in the same step; stop after the next change";
+            return Err(Failure::Apply(id, why.into()));
+        }
+        apply(&mut engine, moment.now, id, &change)?;
+    }
+    moment.engine = Some(engine);
+    Ok(moment)
+}
+
+/// One pass through the file.
+struct Run<'a> {
+    part: &'a Part,
+    stop: Stop,
+    observer: Observer<'a>,
+    reader: CallReader,
+    decoder: Decoder,
+    /// The calls that were made, and how many may be.
+    made: u64,
+    most: u64,
+    /// After so many calls, no change was half made.
+    whole_after: u64,
+    /// The change log since then.
+    log: Vec<u8>,
+    /// The same, if it has gone beyond the stop.
+    overshoot: Option<Vec<u8>>,
+    is_over: bool,
+    last: EventId,
+    allocator: &'static str,
+    output_sum: u64,
+    differs_since_us: Option<u64>,
+}
+
+impl<'a> Run<'a> {
+    fn new(part: &'a Part, stop: Stop, most: u64, observer: Observer<'a>) -> Run<'a> {
+        Run {
+            part,
+            stop,
+            observer,
+            reader: CallReader::default(),
+            decoder: Decoder::default(),
+            made: 0,
+            most,
+            whole_after: 0,
+            log: Vec::new(),
+            overshoot: None,
+            is_over: false,
+            last: part.first_id(),
+            allocator: "",
+            output_sum: 0,
+            differs_since_us: None,
+        }
+    }
+
+    fn play(&mut self, config: &Config, seed: [u8; 32]) -> Result<Moment, Failure> {
+        let start = self.part.header.now;
+        let mut engine = Engine::new(config.clone(), seed, start);
+        engine.log_changes(true);
+        self.is_over =
+            !(self.observer)(Seen::Start(Some(&engine))) || self.stop == Stop::After(self.last);
+        let mut blocks = self.part.blocks()?;
+        let end = loop {
+            if self.is_over {
+                break End::Stopped;
+            }
+            match self.part.next_block(&mut blocks, Kind::Calls) {
+                Ok(block) => self.play_block(&mut engine, &mut Reader(&block))?,
+                Err(end) => break end,
+            }
+        };
+        let now = match (self.stop, self.reader.now()) {
+            (Stop::Time(unix_us), _) => self.part.time(unix_us),
+            (_, now) if now.unix_us == 0 => start,
+            (_, now) => now,
+        };
+        // A file may end within a transaction or script, of which nothing counts then.
+        if !self.is_over && !engine.is_between_changes() {
+            self.overshoot = Some(std::mem::take(&mut self.log));
+        }
+        Ok(Moment {
+            engine: Some(engine),
+            now,
+            last: self.last,
+            end,
+            differs_since_us: self.differs_since_us,
+        })
+    }
+
+    /// The next call, unless the stop is reached.
+    fn next<'b>(&mut self, block: &mut Reader<'b>) -> Result<Option<Call<'b>>, Malformed> {
+        self.is_over |= self.made == self.most;
+        if self.is_over {
+            return Ok(None);
+        }
+        let call = self.reader.next(block)?;
+        let is_late = matches!(self.stop, Stop::Time(at) if self.reader.now().unix_us > at);
+        self.is_over = is_late && self.whole_after == self.made;
+        let call = call.filter(|_| !self.is_over);
+        self.made += u64::from(call.is_some());
+        Ok(call)
+    }
+
+    fn play_block(&mut self, engine: &mut Engine, block: &mut Reader<'_>) -> Result<(), Failure> {
+        while let Some(call) = self.next(block)? {
+            match call {
+                Call::Handle(mut input) => {
+                    if let Input::Memory(report) = &mut input {
+                        report.allocator = self.allocator;
+                    }
+                    engine.handle(self.reader.now(), input);
+                }
+                Call::Receive(reads) => self.play_turn(engine, &reads, block)?,
+                Call::PollEffect => drop(engine.poll_effect()),
+                Call::PollOutput => drop(engine.poll_output()),
+                Call::Sent(conn, len) => {
+                    let diverged =
+                        || Failure::Diverged(self.last, self.part.header.version.clone());
+                    self.output_sum =
+                        add_output(self.output_sum, engine, conn, len).ok_or_else(diverged)?;
+                    engine.sent(conn, len);
+                }
+                Call::CountTurns(turns) => engine.count_turns(turns),
+                Call::Rare(call) => self.play_rare(engine, call),
+                Call::Step | Call::Stall | Call::EndTurn => return Err(Malformed.into()),
+            }
+            let from = self.log.len();
+            engine.drain_changes(&mut self.log);
+            self.after_call(engine, from)?;
+        }
+        Ok(())
+    }
+
+    fn play_turn(
+        &mut self,
+        engine: &mut Engine,
+        reads: &[(ConnId, &[u8])],
+        block: &mut Reader<'_>,
+    ) -> Result<(), Failure> {
+        let mut turn = engine.receive(reads);
+        self.after_call(turn.engine(), self.log.len())?;
+        while let Some(call) = self.next(block)? {
+            match call {
+                Call::Step => drop(turn.step(self.reader.now())),
+                Call::Stall => drop(turn.stall()),
+                Call::EndTurn => return Ok(()),
+                // The server has crashed in this turn.
+                Call::Rare(Rare::OutputSum(_)) => break,
+                _ => return Err(Malformed.into()),
+            }
+            let from = self.log.len();
+            turn.drain_changes(&mut self.log);
+            self.after_call(turn.engine(), from)?;
+        }
+        turn.abandon();
+        Ok(())
+    }
+
+    fn play_rare(&mut self, engine: &mut Engine, call: Rare) {
+        match call {
+            Rare::PollProgram => drop(engine.poll_program()),
+            Rare::CountDefrag(report) => engine.count_defrag(report),
+            Rare::BeginCheckpoint(now) => engine.begin_checkpoint(now),
+            Rare::CheckpointStep(now) => drop(engine.checkpoint_step(now)),
+            Rare::AbortCheckpoint => engine.abort_checkpoint(),
+            Rare::ShowRecording(report) => engine.show_recording(report),
+            // (A file has it once.)
+            Rare::Allocator(name) => self.allocator = name.leak(),
+            Rare::OutputSum(recorded) => {
+                if std::mem::take(&mut self.output_sum) != recorded {
+                    (self.differs_since_us).get_or_insert(self.reader.now().unix_us);
+                }
+            }
+        }
+    }
+
+    /// Shows the changes that a call has added to the log, from this position on.
+    fn after_call(&mut self, engine: &Engine, from: usize) -> Result<(), Malformed> {
+        if self.is_over {
+            return Ok(());
+        }
+        let (mut log, mut changes) = (Reader(&self.log[from..]), Vec::<Change<'_>>::new());
+        while let Some(change) = self.decoder.next(&mut log)? {
+            changes.push(change);
+        }
+        let is_whole = engine.is_between_changes();
+        for (n, change) in changes.iter().enumerate() {
+            let id = EventId {
+                change: self.last.change + 1,
+                ..self.last
+            };
+            if self.is_over || !self.stop.includes(id, change) {
+                (self.is_over, self.overshoot) = (true, Some(self.log.clone()));
+                return Ok(());
+            }
+            self.last = id;
+            let data = (is_whole && n + 1 == changes.len()).then_some(engine);
+            self.is_over =
+                !(self.observer)(Seen::Change(id, change, data)) || self.stop == Stop::After(id);
+        }
+        if is_whole {
+            self.whole_after = self.made;
+            self.log.clear();
+        } else if self.is_over {
+            self.overshoot = Some(self.log.clone());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,75 @@
+//! Plays a file of changes: they are applied, one by one, to an engine that has loaded the file's snapshot.
+
+use super::{End, EventId, Failure, Moment, Observer, Part, Seen, Stop, apply};
+use crate::file::{Content, Kind};
+use reprise_engine::Engine;
+use reprise_engine::changes::Decoder;
+use reprise_engine::changes::wire::Reader;
+use reprise_engine::config::Config;
+
+/// Without a configuration the changes are only shown.
+pub(super) fn play(
+    part: &Part,
+    config: Option<&Config>,
+    stop: Stop,
+    observer: Observer<'_>,
+) -> Result<Moment, Failure> {
+    let mut moment = Moment {
+        engine: config.map(|config| load(part, config)).transpose()?,
+        now: part.header.now,
+        last: part.first_id(),
+        end: End::Stopped,
+        differs_since_us: None,
+    };
+    let is_masked = matches!(part.header.content, Content::Masked);
+    let (mut blocks, mut decoder) = (part.blocks()?, Decoder::default());
+    let mut goes_on = observer(Seen::Start(moment.engine.as_ref()));
+    while goes_on {
+        let block = match part.next_block(&mut blocks, Kind::Changes) {
+            Ok(block) => block,
+            Err(end) => {
+                moment.end = end;
+                break;
+            }
+        };
+        let mut log = Reader(&block);
+        while goes_on && let Some(change) = decoder.next(&mut log)? {
+            let id = EventId {
+                change: moment.last.change + 1,
+                ..moment.last
+            };
+            if !stop.includes(id, &change) {
+                if stop == Stop::Before(id) {
+                    moment.now = part.time(change.unix_us);
+                }
+                goes_on = false;
+            } else if change.replaces_all() && !is_masked {
+                observer(Seen::Change(id, &change, None));
+                (moment.end, goes_on) = (End::Replaced, false);
+            } else {
+                (moment.last, moment.now) = (id, part.time(change.unix_us));
+                if let Some(engine) = &mut moment.engine {
+                    apply(engine, moment.now, id, &change)?;
+                }
+                goes_on = observer(Seen::Change(id, &change, moment.engine.as_ref()));
+            }
+        }
+    }
+    if let Stop::Time(unix_us) = stop {
+        moment.now = part.time(unix_us);
+    }
+    Ok(moment)
+}
+
+fn load(part: &Part, config: &Config) -> Result<Engine, Failure> {
+    let (mut blocks, mut error) = (part.blocks()?, None);
+    let snapshot = std::iter::from_fn(|| match blocks.next(&[Kind::Snapshot, Kind::SnapshotEnd]) {
+        Ok(Some((Kind::Snapshot, bytes))) => Some(bytes.into()),
+        other => {
+            error = other.err();
+            None
+        }
+    });
+    let loaded = Engine::from_snapshot(config, part.header.now, snapshot);
+    loaded.map_err(|why| error.map_or(Failure::Snapshot(why), Failure::Read))
+}

@@ -1,0 +1,213 @@
+//! An engine whose calls can be recorded. It lends the engine out only for reading, so no call that changes it is missed.
+
+use crate::calls::{self, CallWriter, Rare};
+use crate::file::Noted;
+use crate::recorder::Recorder;
+use reprise_engine::config::Config;
+use reprise_engine::{
+    Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now, ProgramRequest,
+    RecordingReport, Turn, TurnReport,
+};
+use std::ops::Deref;
+use std::path::Path;
+
+/// An engine, and the calls of it that are not in a file yet. Each call is noted before it is made, in case it crashes.
+pub(crate) struct Tapped {
+    /// Only for what changes nothing that the engine does; else see the methods.
+    pub engine: Engine,
+    pub calls: Option<CallWriter>,
+}
+
+impl Tapped {
+    #[inline]
+    fn call(&mut self, note: impl FnOnce(&mut CallWriter)) -> &mut Engine {
+        if let Some(calls) = &mut self.calls {
+            note(calls);
+        }
+        &mut self.engine
+    }
+
+    fn rare(&mut self, call: Rare) -> &mut Engine {
+        self.call(|calls| calls.rare(&call))
+    }
+
+    pub fn begin_checkpoint(&mut self, now: Now) {
+        self.rare(Rare::BeginCheckpoint(now)).begin_checkpoint(now);
+    }
+
+    pub fn checkpoint_step(&mut self, now: Now) -> Checkpoint {
+        self.rare(Rare::CheckpointStep(now)).checkpoint_step(now)
+    }
+
+    pub fn abort_checkpoint(&mut self) {
+        self.rare(Rare::AbortCheckpoint).abort_checkpoint();
+    }
+
+    pub fn show_recording(&mut self, report: &RecordingReport) {
+        let call = Rare::ShowRecording(report.clone());
+        self.rare(call).show_recording(report.clone());
+    }
+}
+
+/// An engine that is recorded as its directives `record…` say. Its methods are those of [`Engine`].
+pub struct Recorded {
+    tapped: Tapped,
+    recorder: Recorder,
+}
+
+impl Deref for Recorded {
+    type Target = Engine;
+
+    #[inline]
+    fn deref(&self) -> &Engine {
+        &self.tapped.engine
+    }
+}
+
+impl Recorded {
+    /// Creates the engine, and begins to record if the configuration says so.
+    ///
+    /// # Errors
+    /// The recording's directory cannot be used.
+    pub fn new(config: Config, seed: [u8; 32], now: Now) -> Result<Recorded, String> {
+        let (recorder, calls) = Recorder::at_start(&config, seed, now)?;
+        let engine = Engine::new(config, seed, now);
+        let tapped = Tapped { engine, calls };
+        Ok(Recorded { tapped, recorder })
+    }
+
+    /// Applies the directives `record…` after one has changed.
+    ///
+    /// # Errors
+    /// The recording's directory cannot be used.
+    pub fn configure_recording(&mut self) -> Result<(), String> {
+        self.recorder.configure(&mut self.tapped)
+    }
+
+    /// Passes on what was recorded, and begins and ends files. To be called in each turn, after its requests and before
+    /// its effects. Returns lines for the log.
+    #[inline]
+    #[must_use]
+    pub fn record(&mut self, now: Now) -> Vec<(LogLevel, String)> {
+        self.recorder.update(&mut self.tapped, now)
+    }
+
+    /// When [`Recorded::record`] has something to do, in monotonic microseconds.
+    pub fn recording_deadline(&self) -> Option<u64> {
+        self.recorder.deadline(&self.tapped)
+    }
+
+    /// Before the process ends, also in a crash: waits a few seconds at most until all is in the file. Returns its path.
+    pub fn end_recording(&mut self) -> Option<Box<Path>> {
+        self.recorder.finish(&mut self.tapped)
+    }
+
+    /// See [`Engine::handle`].
+    pub fn handle(&mut self, now: Now, input: Input) {
+        (self.tapped.call(|calls| calls.handle(now, &input))).handle(now, input);
+    }
+
+    /// See [`Engine::receive`].
+    pub fn receive<'a>(&'a mut self, reads: &'a [(ConnId, &'a [u8])]) -> RecordedTurn<'a> {
+        let Tapped { engine, calls } = &mut self.tapped;
+        if let Some(calls) = calls {
+            calls.receive(reads);
+        }
+        RecordedTurn {
+            turn: engine.receive(reads),
+            calls: calls.as_mut(),
+        }
+    }
+
+    /// See [`Engine::poll_effect`].
+    #[inline]
+    pub fn poll_effect(&mut self) -> Option<Effect> {
+        let effect = (self.tapped.call(|calls| calls.tag(calls::POLL_EFFECT))).poll_effect()?;
+        match &effect {
+            Effect::Log { level, text } if *level >= LogLevel::Notice => {
+                self.recorder.note(Noted::Log(*level, text.clone()));
+            }
+            Effect::Role(role) => self.recorder.note(Noted::Role(*role)),
+            _ => {}
+        }
+        Some(effect)
+    }
+
+    /// See [`Engine::poll_output`].
+    #[inline]
+    #[must_use]
+    pub fn poll_output(&mut self) -> Option<ConnId> {
+        (self.tapped.call(|calls| calls.tag(calls::POLL_OUTPUT))).poll_output()
+    }
+
+    /// See [`Engine::sent`].
+    #[inline]
+    pub fn sent(&mut self, conn: ConnId, len: usize) {
+        let Tapped { engine, calls } = &mut self.tapped;
+        if let Some(calls) = calls {
+            calls.sent(engine, conn, len);
+        }
+        engine.sent(conn, len);
+    }
+
+    /// See [`Engine::count_turns`].
+    pub fn count_turns(&mut self, turns: TurnReport) {
+        (self.tapped.call(|calls| calls.count_turns(turns))).count_turns(turns);
+    }
+
+    /// See [`Engine::poll_program`].
+    #[must_use]
+    pub fn poll_program(&mut self) -> Option<ProgramRequest> {
+        let request = self.tapped.engine.poll_program()?;
+        self.tapped.rare(Rare::PollProgram);
+        Some(request)
+    }
+
+    /// See [`Engine::defragment`]. It changes only addresses, so it is not recorded.
+    pub fn defragment(
+        &mut self,
+        blocks: usize,
+        is_sparse: &dyn Fn(*const u8) -> bool,
+        report: &mut DefragReport,
+    ) -> bool {
+        self.tapped.engine.defragment(blocks, is_sparse, report)
+    }
+
+    /// See [`Engine::count_defrag`].
+    pub fn count_defrag(&mut self, report: DefragReport) {
+        (self.tapped.rare(Rare::CountDefrag(report))).count_defrag(report);
+    }
+}
+
+/// A [`Turn`] of a [`Recorded`] engine.
+pub struct RecordedTurn<'a> {
+    turn: Turn<'a>,
+    calls: Option<&'a mut CallWriter>,
+}
+
+impl RecordedTurn<'_> {
+    /// See [`Turn::step`].
+    #[inline]
+    pub fn step(&mut self, now: Now) -> bool {
+        if let Some(calls) = &mut self.calls {
+            calls.step(now);
+        }
+        self.turn.step(now)
+    }
+
+    /// See [`Turn::stall`].
+    pub fn stall(&mut self) -> Option<u64> {
+        if let Some(calls) = &mut self.calls {
+            calls.tag(calls::STALL);
+        }
+        self.turn.stall()
+    }
+}
+
+impl Drop for RecordedTurn<'_> {
+    fn drop(&mut self) {
+        if let Some(calls) = &mut self.calls {
+            calls.tag(calls::END_TURN);
+        }
+    }
+}

@@ -1,0 +1,443 @@
+//! Decides when files begin and end, and passes what was recorded to the [`writer`]'s thread. It never waits for the disk:
+//! if that fails or falls behind, recording stops, and begins again with a new snapshot.
+//!
+//! A new file can be played only when its snapshot is complete. Until then the file before it goes on.
+
+mod mask;
+mod writer;
+
+use crate::calls::CallWriter;
+use crate::file::{self, Content, Header, Kind, Note, Noted};
+use crate::recorded::Tapped;
+use reprise_engine::config::Config;
+use reprise_engine::{Checkpoint, LogLevel, Now, RecordingReport};
+use std::mem::take;
+use std::path::Path;
+use writer::{Fill, Job, Writer};
+
+/// What was recorded is passed on when it has so many bytes, or has waited for so long.
+const BLOCK_BYTES: usize = 256 << 10;
+const LINGER_US: u64 = 10_000;
+
+/// The snapshot pauses while so many bytes wait for the disk; with more than the second number, recording stops.
+const SNAPSHOT_BACKLOG_BYTES: usize = 2 << 20;
+const BACKLOG_BYTES: usize = 128 << 20;
+
+/// A snapshot that the disk takes nothing of for so long is given up: saves and replicas wait for it.
+const STALL_US: u64 = 10_000_000;
+
+/// How long after an error recording begins again.
+const RETRY_US: u64 = 10_000_000;
+
+/// A file that is being written.
+#[derive(Clone, Copy)]
+struct OpenFile {
+    number: u64,
+    form: Form,
+}
+
+/// A [`Content`] without its data.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Form {
+    Calls,
+    Changes,
+    Masked,
+}
+
+/// The state of recording.
+#[derive(Default)]
+pub(crate) struct Recorder {
+    /// There is one from when recording was first switched on.
+    writer: Option<Writer>,
+    /// The file that can be played up to now.
+    current: Option<OpenFile>,
+    /// The number of the file whose snapshot is being written, and when it last got further.
+    next: Option<(u64, u64)>,
+    /// Changes and notes that were not passed on yet.
+    changes: Vec<u8>,
+    notes: Vec<Note>,
+    /// When the oldest of them, or of the calls, is to be passed on.
+    flush_us: Option<u64>,
+    /// No file begins before this time.
+    retry_us: u64,
+    /// The time of the last update.
+    now: Now,
+    role: char,
+    error: String,
+    /// What INFO shows.
+    shown: RecordingReport,
+    log: Vec<(LogLevel, String)>,
+}
+
+impl Recorder {
+    /// The recorder of an engine that is about to be created, and what its calls are to be written to.
+    pub fn at_start(
+        config: &Config,
+        seed: [u8; 32],
+        now: Now,
+    ) -> Result<(Recorder, Option<CallWriter>), String> {
+        let mut recorder = Recorder {
+            now,
+            role: match config.replicaof.0 {
+                _ if config.sentinel_mode => 'X',
+                Some(_) => 'S',
+                None => 'M',
+            },
+            ..Recorder::default()
+        };
+        if !config.record {
+            return Ok((recorder, None));
+        }
+        recorder.writer = Some(Writer::start(&directory(config)?)?);
+        if !config.record_values {
+            return Ok((recorder, None));
+        }
+        let content = Content::Calls {
+            config: Box::new(config.clone()),
+            seed,
+        };
+        let number = recorder.create(config, content);
+        recorder.make_current(config, number, Form::Calls);
+        Ok((recorder, Some(CallWriter::default())))
+    }
+
+    /// Applies changed directives.
+    pub fn configure(&mut self, tapped: &mut Tapped) -> Result<(), String> {
+        let config = tapped.engine.config();
+        (self.retry_us, self.error) = (0, String::new());
+        if !config.record {
+            self.stop(tapped);
+            return Ok(());
+        }
+        if config.sentinel_mode && self.current.is_none() {
+            return Err("a sentinel can be recorded only from its start".into());
+        }
+        let is_masked = self.current.is_some_and(|file| file.form == Form::Masked);
+        let (dir, masks) = (directory(config)?, !config.record_values);
+        if self.writer.as_ref().is_none_or(|w| w.dir != dir) {
+            let writer = Writer::start(&dir)?;
+            self.stop(tapped);
+            self.writer = Some(writer);
+        } else if is_masked != masks {
+            self.stop(tapped);
+        }
+        Ok(())
+    }
+
+    /// Notes what the server has said or become.
+    pub fn note(&mut self, what: Noted) {
+        if let Noted::Role(role) = what {
+            self.role = role;
+        }
+        // (Lines of the log may have values in them.)
+        let is_masked = self.current.is_some_and(|file| file.form == Form::Masked);
+        if self.is_recording() && (matches!(what, Noted::Role(_)) || !is_masked) {
+            let unix_us = self.now.unix_us;
+            self.notes.push(Note { unix_us, what });
+        }
+    }
+
+    /// See [`crate::Recorded::record`].
+    #[inline]
+    pub fn update(&mut self, tapped: &mut Tapped, now: Now) -> Vec<(LogLevel, String)> {
+        if self.writer.is_none() {
+            return Vec::new();
+        }
+        self.now = now;
+        self.collect(tapped);
+        if let Some(why) = self.failure() {
+            self.fail(tapped, why);
+        }
+        if self.wants_file(tapped) && now.mono_us >= self.retry_us {
+            self.begin_file(tapped);
+        }
+        self.continue_snapshot(tapped);
+        let calls = tapped.calls.as_ref().map_or(0, |calls| calls.bytes.len());
+        let waiting = calls + self.changes.len() + self.notes.len();
+        if waiting >= BLOCK_BYTES || self.flush_us.is_some_and(|due| due <= now.mono_us) {
+            self.flush(tapped);
+        } else if waiting > 0 {
+            self.flush_us.get_or_insert(now.mono_us + LINGER_US);
+        }
+        self.show(tapped);
+        take(&mut self.log)
+    }
+
+    /// See [`crate::Recorded::recording_deadline`]. All else is noticed with the engine's own timers.
+    pub fn deadline(&self, tapped: &Tapped) -> Option<u64> {
+        let writer = self.writer.as_ref()?;
+        match self.next {
+            Some(_) if writer.backlog() < SNAPSHOT_BACKLOG_BYTES => Some(0),
+            Some(_) => Some(self.now.mono_us + 1000),
+            None if self.can_begin_first_file(tapped) => Some(self.retry_us),
+            None => self.flush_us,
+        }
+    }
+
+    /// See [`crate::Recorded::end_recording`].
+    pub fn finish(&mut self, tapped: &mut Tapped) -> Option<Box<Path>> {
+        self.collect(tapped);
+        self.flush(tapped);
+        let writer = self.writer.take()?;
+        if let Some((number, _)) = self.next.take() {
+            writer.send(Job::Discard(number));
+        }
+        let path = self.current.map(|f| file::path(&writer.dir, f.number));
+        writer.finish();
+        path.map(Into::into)
+    }
+
+    fn is_recording(&self) -> bool {
+        self.current.is_some() || self.next.is_some()
+    }
+
+    /// Takes the engine's changes. If its data was replaced, no snapshot so far is good for what follows.
+    fn collect(&mut self, tapped: &mut Tapped) {
+        if tapped.engine.drain_changes(&mut self.changes) {
+            self.flush(tapped);
+            self.discard_next(tapped);
+            if self.current.is_some_and(|file| file.form == Form::Changes) {
+                self.stop(tapped);
+            }
+        }
+    }
+
+    fn failure(&self) -> Option<String> {
+        let writer = self.writer.as_ref()?;
+        let is_stalled = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
+        let is_behind = is_stalled || writer.backlog_without_largest() > BACKLOG_BYTES;
+        let why = (writer.take_error())
+            .or_else(|| is_behind.then(|| "the disk does not keep up".into()))?;
+        self.is_recording().then_some(why)
+    }
+
+    fn fail(&mut self, tapped: &mut Tapped, why: String) {
+        self.stop(tapped);
+        self.retry_us = self.now.mono_us + RETRY_US;
+        let again = match tapped.engine.config().sentinel_mode {
+            true => "",
+            false => " It is tried again every 10 s.",
+        };
+        if self.error != why {
+            let text = format!("Recording has stopped: {why}.{again}");
+            self.log.push((LogLevel::Warning, text));
+        }
+        self.error = why;
+    }
+
+    /// Ends all files.
+    fn stop(&mut self, tapped: &mut Tapped) {
+        tapped.engine.drain_changes(&mut self.changes);
+        self.flush(tapped);
+        self.discard_next(tapped);
+        self.close_current(tapped);
+        tapped.engine.log_changes(false);
+    }
+
+    fn close_current(&mut self, tapped: &mut Tapped) {
+        tapped.calls = None;
+        if let Some(file) = self.current.take() {
+            self.send(Job::Close(file.number));
+        }
+    }
+
+    fn discard_next(&mut self, tapped: &mut Tapped) {
+        if let Some((number, _)) = self.next.take() {
+            tapped.abort_checkpoint();
+            self.send(Job::Discard(number));
+            let needs_log = self.current.is_some_and(|file| file.form != Form::Calls);
+            tapped.engine.log_changes(needs_log);
+        }
+    }
+
+    /// Whether a file should begin. Ends one that has grown to twice its size without a successor.
+    fn wants_file(&mut self, tapped: &mut Tapped) -> bool {
+        let config = tapped.engine.config();
+        let fill = match (self.current, &self.writer) {
+            (Some(file), Some(writer)) => writer.fill(file.number, config.record_file_size),
+            _ => return config.record && !config.sentinel_mode && self.next.is_none(),
+        };
+        if config.sentinel_mode && fill != Fill::Room {
+            let why = "a sentinel has only one file, which has reached record-file-size";
+            self.fail(tapped, why.into());
+            return false;
+        }
+        if fill == Fill::Overfull {
+            self.flush(tapped);
+            self.close_current(tapped);
+            tapped.engine.log_changes(self.next.is_some());
+        }
+        fill != Fill::Room && self.next.is_none()
+    }
+
+    fn can_begin_first_file(&self, tapped: &Tapped) -> bool {
+        let config = tapped.engine.config();
+        config.record && !config.sentinel_mode && self.current.is_none() && can_begin(tapped)
+    }
+
+    fn begin_file(&mut self, tapped: &mut Tapped) {
+        let is_behind = |writer: &Writer| writer.backlog() >= SNAPSHOT_BACKLOG_BYTES;
+        if !can_begin(tapped)
+            || self.current.is_none() && self.writer.as_ref().is_some_and(is_behind)
+        {
+            return;
+        }
+        self.flush(tapped);
+        tapped.engine.log_changes(true);
+        tapped.engine.restart_changes();
+        let config = tapped.engine.config();
+        if !config.record_values {
+            let number = self.create(config, Content::Masked);
+            self.close_current(tapped);
+            return self.make_current(tapped.engine.config(), number, Form::Masked);
+        }
+        let for_data = Box::new(config.for_data_only());
+        let number = self.create(config, Content::Changes { config: for_data });
+        if let Some(file) = self.current {
+            self.append(&[file.number], Kind::Handover, number.to_le_bytes().into());
+        }
+        tapped.begin_checkpoint(self.now);
+        self.next = Some((number, self.now.mono_us));
+    }
+
+    fn create(&mut self, config: &Config, content: Content) -> u64 {
+        let header = Header {
+            version: env!("CARGO_PKG_VERSION").into(),
+            now: self.now,
+            port: match config.port {
+                0 => config.tls_port,
+                port => port,
+            },
+            role: self.role,
+            follows: self.current.map(|file| file.number),
+            content,
+        };
+        let writer = self.writer.as_mut().expect("files have a writer");
+        writer.create(Box::new(header))
+    }
+
+    fn make_current(&mut self, config: &Config, number: u64, form: Form) {
+        self.current = Some(OpenFile { number, form });
+        self.error.clear();
+        let keep = config.record_files as usize;
+        self.send(Job::Prune { keep });
+    }
+
+    fn continue_snapshot(&mut self, tapped: &mut Tapped) {
+        let (Some((number, _)), Some(writer)) = (self.next, &self.writer) else {
+            return;
+        };
+        if writer.backlog() >= SNAPSHOT_BACKLOG_BYTES {
+            return;
+        }
+        self.next = Some((number, self.now.mono_us));
+        match tapped.checkpoint_step(self.now) {
+            Checkpoint::Part(bytes) if bytes.is_empty() => {}
+            Checkpoint::Part(bytes) => self.append(&[number], Kind::Snapshot, bytes.into()),
+            Checkpoint::Last(bytes) => {
+                self.flush(tapped);
+                self.append(&[number], Kind::Snapshot, bytes.into());
+                self.append(&[number], Kind::SnapshotEnd, Vec::new());
+                self.close_current(tapped);
+                self.next = None;
+                self.make_current(tapped.engine.config(), number, Form::Changes);
+            }
+            Checkpoint::Aborted => {
+                self.flush(tapped);
+                self.discard_next(tapped);
+            }
+        }
+    }
+
+    /// Passes everything on to the files that it belongs in.
+    fn flush(&mut self, tapped: &mut Tapped) {
+        self.flush_us = None;
+        let next = self.next.map(|(number, _)| number);
+        let files = |fits: fn(Form) -> bool| -> Vec<u64> {
+            let current = self.current.filter(|file| fits(file.form));
+            current
+                .map(|file| file.number)
+                .into_iter()
+                .chain(next)
+                .collect()
+        };
+        let (all, with_changes) = (files(|_| true), files(|form| form != Form::Calls));
+        if let (Some(calls), Some(file)) = (&mut tapped.calls, self.current) {
+            calls.add_output_sum();
+            let bytes = self.swap_buffer(&mut calls.bytes);
+            self.append(&[file.number], Kind::Calls, bytes);
+        }
+        if !self.changes.is_empty() {
+            let mut changes = take(&mut self.changes);
+            let bytes = self.swap_buffer(&mut changes);
+            self.changes = changes;
+            self.append(&with_changes, Kind::Changes, bytes);
+        }
+        if !self.notes.is_empty() {
+            let bytes = postcard::to_allocvec(&take(&mut self.notes)).expect("plain data");
+            self.append(&all, Kind::Notes, bytes);
+        }
+    }
+
+    /// Takes a buffer's bytes, and leaves one that the writer is done with: fresh memory costs more than the copying.
+    fn swap_buffer(&self, buffer: &mut Vec<u8>) -> Vec<u8> {
+        let spare = self.writer.as_ref().and_then(Writer::spare_buffer);
+        std::mem::replace(buffer, spare.unwrap_or_default())
+    }
+
+    fn append(&mut self, files: &[u64], kind: Kind, bytes: Vec<u8>) {
+        if let Some(writer) = self.writer.as_mut().filter(|_| !files.is_empty()) {
+            writer.append(files, kind, bytes);
+        }
+    }
+
+    fn send(&self, job: Job) {
+        if let Some(writer) = &self.writer {
+            writer.send(job);
+        }
+    }
+
+    /// Tells INFO and the log what has changed.
+    fn show(&mut self, tapped: &mut Tapped) {
+        let number = self.current.map(|file| file.number);
+        let is_starting = number.is_none() && tapped.engine.config().record;
+        let Some(writer) = &mut self.writer else {
+            return;
+        };
+        let is_same_file = std::mem::replace(&mut writer.shown, number) == number
+            && number.is_none() == self.shown.file.is_empty();
+        if is_same_file && (is_starting, &self.error) == (self.shown.is_starting, &self.shown.error)
+        {
+            return;
+        }
+        let path = number.map(|number| file::path(&writer.dir, number));
+        let file = path.map_or(String::new(), |path| path.display().to_string());
+        if !is_same_file && number.is_some() {
+            self.log
+                .push((LogLevel::Notice, format!("Recording to {file}")));
+        }
+        self.shown = RecordingReport {
+            file,
+            is_starting,
+            error: self.error.clone(),
+        };
+        tapped.show_recording(&self.shown);
+    }
+}
+
+/// Whether the engine is ready for the next file.
+fn can_begin(tapped: &Tapped) -> bool {
+    match tapped.engine.config().record_values {
+        true => tapped.engine.can_begin_checkpoint(),
+        false => tapped.engine.is_between_changes(),
+    }
+}
+
+fn directory(config: &Config) -> Result<std::path::PathBuf, String> {
+    if config.sentinel_mode && !config.record_values {
+        return Err(
+            "a sentinel has no keys, so there is nothing to record with record-values no".into(),
+        );
+    }
+    Ok(Path::new(&config.dir.0).join(&config.record_dir))
+}

@@ -1,0 +1,171 @@
+//! `reprise replay`: what a recording says, in words, at a prompt, as a snapshot and as a web page.
+
+mod history;
+mod options;
+mod page;
+mod prompt;
+mod summary;
+mod words;
+
+use crate::player::{self, End, Moment, Needs, Observer, Recording, Stop};
+use clap::{CommandFactory, Parser};
+use history::Filter;
+use options::Options;
+use std::ffi::OsString;
+use std::fs::OpenOptions;
+use std::io::{self, BufWriter, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+use std::process::ExitCode;
+
+/// Why the tool cannot do what it was asked for.
+#[derive(Debug, thiserror::Error)]
+enum Error {
+    #[error(transparent)]
+    Player(#[from] player::Error),
+    #[error("cannot write: {0}")]
+    Output(#[from] io::Error),
+    #[error("{0}")]
+    Other(String),
+}
+
+/// The options, for help, manual pages and completions.
+pub fn command() -> clap::Command {
+    Options::command()
+}
+
+/// Runs the tool with the arguments after its name.
+pub fn run(args: Vec<OsString>) -> ExitCode {
+    let options = Options::parse_from([OsString::from("reprise replay")].into_iter().chain(args));
+    let mut out = BufWriter::new(io::stdout());
+    let done = perform(&options, &mut out);
+    match done.and(out.flush().map_err(Error::Output)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(Error::Output(error)) if error.kind() == io::ErrorKind::BrokenPipe => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("reprise replay: {error}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+fn perform(options: &Options, out: &mut dyn Write) -> Result<(), Error> {
+    let mut recordings = Vec::new();
+    for path in &options.recordings {
+        let recording = Recording::open(path)?;
+        for skipped in &recording.skipped {
+            eprintln!("skipped {skipped}");
+        }
+        recordings.push((path.display().to_string(), recording));
+    }
+    let (stop, filter) = (options.stop(), Filter::of(options));
+    let needs_moment = options.export.is_some() || options.prompt || !options.words.is_empty();
+    let is_one_servers = needs_moment || !matches!(stop, Stop::End | Stop::Time(_));
+    if recordings.len() > 1 && is_one_servers {
+        let why =
+            "several recordings can be listed and drawn, up to a time; all else needs a single one";
+        return Err(Error::Other(why.into()));
+    }
+    if let Some(path) = &options.html {
+        let timeline = page::timeline(&recordings, stop, &filter)?;
+        write_file(path, |file| timeline.write_html(file))?;
+    } else if options.lists_changes() {
+        history::print(&recordings, stop, &filter, out)?;
+    } else if !needs_moment && stop == Stop::End {
+        return recordings
+            .iter()
+            .try_for_each(|(_, recording)| summary::print(recording, out));
+    } else if recordings.len() > 1 {
+        return Err(Error::Other("a prompt needs a single recording".into()));
+    }
+    if !needs_moment && (options.html.is_some() || options.lists_changes()) {
+        return Ok(());
+    }
+    let recording = &recordings[0].1;
+    let mut moment = seek(recording, stop, &mut |_| true)?;
+    if let Some(path) = &options.export {
+        export(&mut moment, path, out)?;
+    }
+    if !options.words.is_empty() {
+        let words: Vec<&[u8]> = options.words.iter().map(|w| w.as_encoded_bytes()).collect();
+        return match prompt::ask(&mut moment, options.db, &words, out)? {
+            true => Ok(()),
+            false => Err(Error::Other("the command has failed".into())),
+        };
+    }
+    match options.prompt || options.export.is_none() {
+        true => prompt::run(recording, moment, options.db, out),
+        false => Ok(()),
+    }
+}
+
+/// The server as it was at a stop.
+fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Moment, Error> {
+    let Some(part) = recording.part_at(stop)? else {
+        let (first, last) = (
+            &recording.parts[0],
+            &recording.parts[recording.parts.len() - 1],
+        );
+        return Err(Error::Other(format!(
+            "that is not in the recording, which has the files {} to {} and begins at {}",
+            first.number,
+            last.number,
+            words::time(first.header.now.unix_us)
+        )));
+    };
+    let moment = part.play(stop, Needs::Data, observer)?;
+    if moment.engine.is_none() {
+        let why = "has no values: it was recorded with record-values no";
+        return Err(Error::Other(format!("{} {why}", part.path.display())));
+    }
+    let is_beyond = match stop {
+        Stop::After(id) => moment.last < id,
+        Stop::Before(id) => moment.last.change + 1 < id.change,
+        Stop::End | Stop::Time(_) | Stop::Offset(_) => false,
+    };
+    if is_beyond {
+        let last = moment.last;
+        return Err(Error::Other(format!(
+            "the last change in that file is {last}"
+        )));
+    }
+    words::warn(part, &moment);
+    let is_gap = matches!(moment.end, End::File | End::CutShort | End::Replaced);
+    if is_gap && part.successor.is_none() && matches!(stop, Stop::Time(_)) {
+        eprintln!(
+            "nothing is recorded from the end of {} to that time",
+            part.path.display()
+        );
+    }
+    Ok(moment)
+}
+
+/// Writes the data as a snapshot.
+fn export(moment: &mut Moment, path: &Path, out: &mut dyn Write) -> Result<(), Error> {
+    let engine = moment.engine.as_mut().expect("a moment that was sought");
+    write_file(path, |file| {
+        engine.export(moment.now, |bytes| file.write_all(bytes))
+    })?;
+    let (path, last) = (path.display(), moment.last);
+    Ok(writeln!(out, "{path} has the data after change {last}")?)
+}
+
+/// Writes a file for its owner alone, since it has the server's data. It appears whole, or not at all.
+fn write_file(
+    path: &Path,
+    write: impl FnOnce(&mut BufWriter<std::fs::File>) -> io::Result<()>,
+) -> Result<(), Error> {
+    let temporary = path.with_file_name(format!(".replay-{}.tmp", std::process::id()));
+    let attempt = || {
+        let mut options = OpenOptions::new();
+        let file = options.write(true).create_new(true).mode(0o600);
+        let mut file = BufWriter::new(file.open(&temporary)?);
+        write(&mut file)?;
+        file.into_inner()?.sync_all()?;
+        std::fs::rename(&temporary, path)
+    };
+    attempt().map_err(|error| {
+        let _ = std::fs::remove_file(&temporary);
+        Error::Other(format!("{}: {error}", path.display()))
+    })
+}

@@ -1,0 +1,160 @@
+//! A recorded engine with a clock that the test turns, clients without sockets, and a disk without files.
+
+use crate::Recorded;
+use reprise_engine::config::{Config, ProtectedAction};
+use reprise_engine::resp::{split_words, write_command};
+use reprise_engine::{
+    Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Input, Listener,
+    Now, OpenMode, Refusal,
+};
+use std::path::PathBuf;
+use tempfile::TempDir;
+
+const CLIENTS: u32 = 2;
+
+pub struct Server {
+    pub engine: Recorded,
+    pub now: Now,
+    pub log: Vec<String>,
+    dir: TempDir,
+    replies: [Vec<u8>; CLIENTS as usize],
+}
+
+impl Server {
+    /// A server whose clients 0 and 1 have the addresses 10.0.0.1:5000 and 10.0.0.2:5000.
+    pub fn start(configure: impl FnOnce(&mut Config)) -> Server {
+        let dir = tempfile::tempdir().unwrap();
+        let mut config = Config::default();
+        config.dir.0 = dir.path().to_str().unwrap().into();
+        config.enable_debug_command = ProtectedAction::Yes;
+        config.protected_mode = false;
+        config.save.0.clear();
+        configure(&mut config);
+        let now = Now {
+            mono_us: 5,
+            unix_us: 1_700_000_000_000_000,
+        };
+        let mut server = Server {
+            engine: Recorded::new(config, [7; 32], now).unwrap(),
+            now,
+            log: Vec::new(),
+            dir,
+            replies: Default::default(),
+        };
+        for client in 0..CLIENTS {
+            let address = Address::Ip(([10, 0, 0, client as u8 + 1], 5000).into());
+            let accepted = Input::Accepted {
+                conn: ConnId::accepted(client, 0),
+                listener: Listener::Tcp,
+                peer: address.clone(),
+                local: address,
+            };
+            server.engine.handle(now, accepted);
+        }
+        server.pass(0);
+        server
+    }
+
+    pub fn recording(&self) -> PathBuf {
+        self.dir.path().join("recording")
+    }
+
+    /// Sends commands, which are separated by ` ; `, in one piece. Returns the replies, with spaces for line ends.
+    pub fn run(&mut self, client: u32, commands: &str) -> String {
+        let mut request = Vec::new();
+        for command in commands.split(" ; ") {
+            let words = split_words(command.as_bytes()).unwrap();
+            write_command(
+                &mut request,
+                &words.iter().map(Vec::as_slice).collect::<Vec<_>>(),
+            );
+        }
+        self.turn(&[(ConnId::accepted(client, 0), &request)]);
+        self.pass(0);
+        let replies = std::mem::take(&mut self.replies[client as usize]);
+        String::from_utf8_lossy(&replies)
+            .replace("\r\n", " ")
+            .trim()
+            .into()
+    }
+
+    /// Turns the clock, and does all that is due then.
+    pub fn pass(&mut self, ms: u64) {
+        self.advance(ms * 1000);
+        loop {
+            self.engine.handle(self.now, Input::Tick);
+            self.turn(&[]);
+            let deadlines = [self.engine.deadline(), self.engine.recording_deadline()];
+            if deadlines
+                .into_iter()
+                .flatten()
+                .all(|due| due > self.now.mono_us)
+            {
+                return;
+            }
+        }
+    }
+
+    fn advance(&mut self, us: u64) {
+        self.now.mono_us += us;
+        self.now.unix_us += us;
+    }
+
+    fn turn(&mut self, reads: &[(ConnId, &[u8])]) {
+        let (mut turn, mut steps) = (self.engine.receive(reads), 1);
+        let at = |steps| Now {
+            mono_us: self.now.mono_us + steps,
+            unix_us: self.now.unix_us + steps,
+        };
+        while turn.step(at(steps)) {
+            steps += 1;
+        }
+        drop(turn);
+        self.advance(steps);
+        self.log.extend(
+            self.engine
+                .record(self.now)
+                .into_iter()
+                .map(|(_, text)| text),
+        );
+        while let Some(effect) = self.engine.poll_effect() {
+            let input = match effect {
+                Effect::Disk { op, request } => Input::Disk {
+                    op,
+                    result: empty_disk(&request),
+                },
+                Effect::Reconfigured { names } => {
+                    let reason = self.engine.configure_recording().err();
+                    let refused = reason.map(|reason| Refusal {
+                        name: names[0],
+                        reason,
+                    });
+                    Input::Reconfigured { refused }
+                }
+                _ => continue,
+            };
+            self.engine.handle(self.now, input);
+        }
+        while let Some(conn) = self.engine.poll_output() {
+            let reply: Vec<u8> = self.engine.output(conn).flatten().copied().collect();
+            self.engine.sent(conn, reply.len());
+            self.replies[conn.index()].extend(reply);
+        }
+    }
+}
+
+fn empty_disk(request: &DiskRequest) -> Result<DiskReply, DiskError> {
+    match request {
+        DiskRequest::Open {
+            mode: OpenMode::Read,
+            ..
+        } => Err(DiskError {
+            kind: DiskErrorKind::NotFound,
+            written: 0,
+            message: "No such file or directory".into(),
+        }),
+        DiskRequest::Open { .. } => Ok(DiskReply::Opened { len: 0 }),
+        DiskRequest::List { .. } => Ok(DiskReply::Names(Vec::new())),
+        _ => Ok(DiskReply::Done),
+    }
+}

@@ -1,0 +1,356 @@
+//! Recordings of real servers, played by `reprise replay`.
+
+use reprise_tests::cluster::Cluster;
+use reprise_tests::compare::Pair;
+use reprise_tests::compare::grammar::Grammar;
+use reprise_tests::compare::script::{self, Step};
+use reprise_tests::server::{Launch, replay, subject_is_oracle};
+use reprise_tests::wait::{SOON, until};
+use reprise_tests::{Conn, Server, oracle, sentinel, subject};
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+use std::time::Duration;
+
+/// What `reprise replay` prints for a server's recording; it must succeed.
+#[track_caller]
+fn played(server: &Server, args: &[&str]) -> String {
+    played_with(server, args, "")
+}
+
+#[track_caller]
+fn played_with(server: &Server, args: &[&str], input: &str) -> String {
+    let (succeeded, output) = replay(server.dir(), &[&["recording"], args].concat(), input);
+    assert!(succeeded, "{args:?}\n{output}");
+    output
+}
+
+fn recorded() -> Launch {
+    subject().arg("--record").arg("recording")
+}
+
+/// Waits until a file can be played, and no snapshot is being written.
+fn await_recording(server: &Server) {
+    let mut conn = server.conn();
+    until(SOON, "it records", || {
+        conn.info("recording", "record_status") == "recording"
+            && conn.info("persistence", "rdb_bgsave_in_progress") == "0"
+    });
+}
+
+/// Stops a server, whose recording must play without a complaint, to the data that it had. Returns the summary.
+#[track_caller]
+fn check(server: &mut Server) -> String {
+    await_recording(server);
+    server.ok("DEBUG SET-ACTIVE-EXPIRE 0");
+    let digest = server.ok("DEBUG DIGEST").text();
+    server.terminate();
+    let summary = played(server, &[]);
+    let last = summary.lines().rfind(|line| line.contains("digest"));
+    assert_eq!(last, Some(&*format!("    digest {digest}")), "{summary}");
+    summary
+}
+
+/// The id of the first change in a list.
+fn first_id(list: &str) -> &str {
+    list.split(' ').next().unwrap()
+}
+
+#[test]
+fn a_wrong_value_leads_to_its_author_and_a_flush_is_undone() {
+    if subject_is_oracle() {
+        return;
+    }
+    for from_start in [true, false] {
+        let mut server = if from_start { recorded() } else { subject() }.start();
+        let (mut shop, mut job) = (server.conn(), server.conn());
+        shop.ok("HSET cart:7 apples 2");
+        shop.ok("CONFIG SET record yes");
+        await_recording(&server);
+        shop.ok("SET price:42 1999");
+        job.ok("CLIENT SETNAME nightly");
+        job.cmd(&[
+            "EVAL",
+            "redis.call('set', KEYS[1], '\\27[2J')",
+            "1",
+            "price:42",
+        ]);
+        shop.ok("SET other 1");
+        job.ok("FLUSHALL");
+        shop.ok("SET after 1");
+        server.terminate();
+
+        let history = played(&server, &["--key", "price:42"]);
+        let lines: Vec<&str> = history.lines().map(str::trim).collect();
+        assert_eq!(lines.len(), 12, "{history}");
+        assert_eq!(
+            lines[1..4],
+            ["SET price:42 1999", "was (no such key)", "now \"1999\""]
+        );
+        assert!(
+            lines[4].contains("127.0.0.1:")
+                && lines[4].contains("name=nightly user=default, by EVAL ")
+        );
+        assert_eq!(
+            lines[5..8],
+            [
+                r#"SET price:42 "\x1b[2J""#,
+                "was \"1999\"",
+                r#"now "\x1b[2J""#
+            ]
+        );
+        assert_eq!(lines[9], "FLUSHALL");
+        let time = lines[0].split_whitespace().nth(1).unwrap();
+        assert_eq!(
+            played(&server, &["--until", time, "--", "GET", "price:42"]),
+            "\"1999\"\n"
+        );
+        assert_eq!(played(&server, &["--client", "nightly"]).lines().count(), 4);
+
+        let flush = played(&server, &["--command", "flushall"]);
+        played(
+            &server,
+            &["--before", first_id(&flush), "--export", "undo.rdb"],
+        );
+        for name in ["undo.rdb", "recording", "recording/00000001.rec"] {
+            let mode = fs::metadata(server.path(name))
+                .unwrap()
+                .permissions()
+                .mode();
+            assert_eq!(mode & 0o77, 0, "{name}");
+        }
+        for launch in [Some(subject()), oracle()].into_iter().flatten() {
+            let copy = |dir: &std::path::Path| {
+                drop(fs::copy(server.path("undo.rdb"), dir.join("dump.rdb")))
+            };
+            let restored = launch.start_with(copy);
+            assert_eq!(restored.ok("DBSIZE").int(), Some(3));
+            assert_eq!(restored.ok("HGET cart:7 apples").text(), "2");
+        }
+
+        let input =
+            "DBSIZE\n:back\nDBSIZE\n:back 2\nGET price:42\n:next 99\nKEYS *\nDEL after\n:until x\n";
+        let session = played_with(&server, &["--until", first_id(&flush)], input);
+        let mut rest = &session[..];
+        for expected in [
+            "(integer) 0",
+            "SET other 1",
+            "(integer) 3",
+            "\"1999\"",
+            "1) \"after\"",
+            "only commands that read",
+            "expected a time",
+        ] {
+            rest = &rest[rest
+                .find(expected)
+                .unwrap_or_else(|| panic!("{expected}\n{session}"))..];
+        }
+        for wrong in [
+            &["--until", "1-999"][..],
+            &["--until", "7-1"],
+            &["--until", "2001-01-01T00:00:00"],
+        ] {
+            assert!(
+                !replay(server.dir(), &[&["recording"], wrong].concat(), "").0,
+                "{wrong:?}"
+            );
+        }
+    }
+}
+
+/// Sends random commands of all kinds on two connections, without waiting for those that block.
+fn send_random_commands(server: &Server, grammar: &Grammar, seeds: std::ops::Range<u64>) {
+    for seed in seeds {
+        let mut conns: [Conn; 2] = [server.conn(), server.conn()];
+        for step in script::generate(grammar, seed).steps {
+            if let Step::Command { conn, args, .. } = step {
+                conns[conn].send(&args);
+                let _ = conns[conn].try_reply(Duration::from_millis(2));
+            }
+        }
+        server.ok("INFO everything");
+    }
+}
+
+#[test]
+fn all_commands_are_played_again_across_files_and_on_a_replica() {
+    if subject_is_oracle() {
+        return;
+    }
+    let small = || {
+        recorded()
+            .set("record-file-size", "64kb")
+            .set("record-files", "1000")
+    };
+    let teacher = subject().start();
+    let grammar = Grammar::learn(&Pair::new(teacher.port(), teacher.port()), &[]);
+    let mut primary = small().set("appendonly", "yes").start();
+    let mut replica = small().start();
+    let mut seeds = (1..20_000).step_by(5);
+    let mut send_until = |what: &str, holds: &dyn Fn() -> bool| {
+        while !holds() {
+            let seed = seeds.next().expect(what);
+            send_random_commands(&primary, &grammar, seed..seed + 5);
+        }
+    };
+    let has_file = |server: &Server, n: u32| server.path(&format!("recording/{n:08}.rec")).exists();
+    send_until("a second file begins", &|| has_file(&primary, 2));
+    replica.ok(&format!("REPLICAOF 127.0.0.1 {}", primary.port()));
+    send_until("more files begin", &|| {
+        has_file(&primary, 4) && has_file(&replica, 3)
+    });
+    // Both get data that their logs do not have.
+    primary.ok("DEBUG RELOAD");
+    replica.ok("DEBUG RELOAD");
+    await_recording(&primary);
+    send_random_commands(&primary, &grammar, 0..1);
+    replica.ok("REPLICAOF NO ONE");
+    for server in [&mut primary, &mut replica] {
+        let summary = check(server);
+        assert!(
+            summary.contains("every input") && summary.contains("every change"),
+            "{summary}"
+        );
+    }
+    assert!(
+        played(&replica, &["--changes"])
+            .contains(&format!("the primary 127.0.0.1:{}", primary.port()))
+    );
+}
+
+#[test]
+fn old_files_are_deleted_and_others_are_not() {
+    if subject_is_oracle() {
+        return;
+    }
+    let launch = recorded()
+        .set("record-file-size", "64kb")
+        .set("record-files", "2");
+    let mut server = launch.start();
+    fs::write(server.path("recording/1.rec"), "notes").unwrap();
+    let (mut conn, mut n) = (server.conn(), 1u64);
+    let fifth = server.path("recording/00000005").display().to_string();
+    let mut rounds = 0..1000;
+    while conn.info("recording", "record_file") < fifth {
+        rounds.next().expect("the fifth file begins");
+        for _ in 0..200 {
+            n = n.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            conn.ok(&format!("SET k{} {n:x}{n}{n:o}", n % 10));
+        }
+    }
+    check(&mut server);
+    assert_eq!(fs::read_dir(server.path("recording")).unwrap().count(), 3);
+    assert!(server.path("recording/1.rec").exists());
+}
+
+#[test]
+fn a_crash_report_names_the_recording_which_has_the_last_command() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = recorded().start();
+    server
+        .conn()
+        .send_raw(b"SET last words\r\nDEBUG SEGFAULT\r\n");
+    assert!(!server.wait_exit().success());
+    let path = server.path("recording/00000001.rec");
+    assert!(
+        server
+            .log()
+            .contains(&format!("What led here is in {}", path.display()))
+    );
+    assert_eq!(played(&server, &["--", "GET", "last"]), "\"words\"\n");
+    // The next process goes on with the next file. What a kill leaves can be played.
+    server.restart();
+    server.ok("SET k v");
+    let is_there = |server: &Server| {
+        replay(server.dir(), &["recording", "--", "GET", "k"], "")
+            .1
+            .ends_with("\"v\"\n")
+    };
+    until(SOON, "the change is in the file", || is_there(&server));
+    server.kill();
+    assert!(is_there(&server) && played(&server, &[]).contains("00000002.rec: every input"));
+}
+
+#[test]
+fn each_node_of_a_cluster_is_played_by_itself() {
+    if subject_is_oracle() || oracle().is_none() {
+        return;
+    }
+    let mut cluster = Cluster::create(vec![recorded(), recorded(), subject()], 0);
+    cluster.nodes[2].ok("CONFIG SET record yes");
+    await_recording(&cluster.nodes[2]);
+    let mut client = cluster.client();
+    for n in 0..300 {
+        client.cmd(&["SET", &format!("key:{n}"), "v"]);
+    }
+    for (source, slots) in [(0, "0 2000"), (2, "14000 16383")] {
+        let target = cluster.nodes[2 - source].ok("CLUSTER MYID").text();
+        cluster.nodes[source].ok(&format!(
+            "CLUSTER MIGRATESLOTS SLOTSRANGE {slots} NODE {target}"
+        ));
+        until(SOON * 3, "the slots' keys have left", || {
+            let args = ["recording", "--command", "del"];
+            replay(cluster.nodes[source].dir(), &args, "")
+                .1
+                .contains("its slot has moved")
+        });
+        until(SOON, "each key is on one node", || {
+            let sizes = cluster
+                .nodes
+                .iter()
+                .map(|node| node.ok("INFO keyspace").text());
+            let keys = |info: String| {
+                info.split(['=', ','])
+                    .nth(1)
+                    .and_then(|n| n.parse::<u32>().ok())
+            };
+            sizes.filter_map(keys).sum::<u32>() == 300
+        });
+    }
+    for node in &mut cluster.nodes {
+        node.ok("CLIENT PAUSE 60000 WRITE");
+        check(node);
+    }
+    assert!(
+        played(&cluster.nodes[0], &["--", "CLUSTER", "NODES"]).contains("2001-5460 14000-16383")
+    );
+}
+
+#[test]
+fn a_failover_is_shown_on_one_time_line() {
+    if subject_is_oracle() {
+        return;
+    }
+    let record = |_, launch: Launch| launch.set("record", "yes");
+    let mut group = sentinel::group(3, 2)
+        .servers(record)
+        .sentinels(record)
+        .start();
+    let old = group.primary();
+    group.servers[old].ok("SET </script> 1");
+    group.servers[old].terminate();
+    let new = group.replaced(old);
+    group.servers[new].ok("SET k 2");
+    let named = group.servers[new].port().to_string();
+    check(&mut group.servers[new]);
+    for sentinel in &mut group.sentinels {
+        sentinel.terminate();
+        played(sentinel, &[]);
+    }
+    assert!(played(&group.sentinels[0], &["--", "SENTINEL", "MASTERS"]).contains(&named));
+    let all = group.servers.iter().chain(&group.sentinels);
+    let dirs: Vec<String> = all
+        .map(|s| s.path("recording").display().to_string())
+        .collect();
+    let args: Vec<&str> = dirs
+        .iter()
+        .map(String::as_str)
+        .chain(["--html", "story.html"])
+        .collect();
+    let (succeeded, output) = replay(group.servers[0].dir(), &args, "");
+    assert!(succeeded, "{output}");
+    let page = fs::read_to_string(group.servers[0].path("story.html")).unwrap();
+    assert!(page.contains("+switch-master") && page.contains("SET k 2"));
+    assert!(!page.contains("SET </script>"));
+}
