@@ -17,9 +17,20 @@ fn assert_same(lines: &[&str]) {
         };
         let commands = [benchmark(servers[0].port(), line), theirs];
         let mut seen = servers.iter().zip(commands).map(|(server, mut command)| {
-            server.ok("FLUSHALL");
-            server.ok("CONFIG RESETSTAT");
-            let outcome = start(&mut command).finish();
+            let mut attempts = 0..20;
+            let outcome = loop {
+                server.ok("FLUSHALL");
+                server.ok("CONFIG RESETSTAT");
+                let outcome = start(&mut command).finish();
+                // Redis's tool fails if its timer fires right after a last pipeline that has gone beyond -n.
+                let is_theirs = server.port() == servers[1].port();
+                if !(is_theirs
+                    && (outcome.out.clone() + &outcome.err).contains("All clients disconnected"))
+                    || attempts.next().is_none()
+                {
+                    break outcome;
+                }
+            };
             let calls = all_calls(server);
             (
                 outcome.code,
