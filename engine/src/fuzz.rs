@@ -4,10 +4,12 @@
 //! They live in this crate so that changes that break them are noticed at once. `fuzz/` calls each of them; the tests
 //! below run them on random bytes and on mutated seeds with `cargo test`.
 
+mod changes;
 mod keys;
 mod text;
 mod value;
 
+pub use changes::changes;
 pub use keys::keys;
 pub use text::{config, glob, libraries, patterns};
 pub use value::value;
@@ -417,6 +419,7 @@ mod tests {
         ("bus", include_bytes!("../../fuzz/seeds/bus/ping")),
         ("calls", include_bytes!("../../fuzz/seeds/calls/ledger")),
         ("calls", include_bytes!("../../fuzz/seeds/calls/reply")),
+        ("changes", include_bytes!("../../fuzz/seeds/changes/log")),
         ("config", include_bytes!("../../fuzz/seeds/config/text")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/brackets")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/stars")),
@@ -472,6 +475,7 @@ mod tests {
             "aof" => aof(data),
             "bus" => bus(data),
             "calls" => calls(data),
+            "changes" => changes(data),
             "config" => config(data),
             "glob" => glob(data),
             "group" => group(data),
@@ -516,6 +520,7 @@ mod tests {
         assert!(of("group").all(|data| crate::replication::round_trips(data) >= 8));
         assert!(of("calls").any(|data| Ledger::default().load(data)));
         assert!(of("calls").any(|data| ReplyFramer::default().frame(data) == Ok(Some(data.len()))));
+        assert!(of("changes").all(|data| changes::read(data).is_ok_and(|all| all.len() == 3)));
         assert!(of("keys").all(|data| keys::touched(data) > 15));
         assert!(of("resp").all(|data| requests(data, 64, &limits).len() > 3));
     }
@@ -526,8 +531,8 @@ mod tests {
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
             let targets = [
-                "acl", "aof", "bus", "calls", "config", "glob", "group", "keys", "libraries", "memcached",
-                "patterns", "rdb", "resp", "session", "value",
+                "acl", "aof", "bus", "calls", "changes", "config", "glob", "group", "keys", "libraries",
+                "memcached", "patterns", "rdb", "resp", "session", "value",
             ];
             for target in targets {
                 run(target, &data);
