@@ -218,6 +218,32 @@ fn all_commands_are_played_again_across_files_and_on_a_replica() {
 }
 
 #[test]
+fn an_offset_is_the_same_moment_on_a_primary_and_its_replica() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut primary = recorded().start();
+    let mut replica = recorded()
+        .set("replicaof", &format!("127.0.0.1 {}", primary.port()))
+        .start();
+    let mut conn = primary.conn();
+    until(SOON, "the link is up", || {
+        replica.conn().info("replication", "master_link_status") == "up"
+    });
+    // In one piece, so that the replica applies them in one call of its engine.
+    conn.send_raw("INCR n\r\nROLE\r\n".repeat(3).as_bytes());
+    let offsets = [(); 3].map(|()| (conn.reply(), conn.reply().items()[1].int().unwrap()));
+    assert_eq!(conn.ok("WAIT 1 0").int(), Some(1));
+    for server in [&mut replica, &mut primary] {
+        server.terminate();
+        for (count, offset) in &offsets {
+            let value = played(server, &["--until", &offset.to_string(), "--", "GET", "n"]);
+            assert_eq!(value, format!("\"{}\"\n", count.int().unwrap()));
+        }
+    }
+}
+
+#[test]
 fn old_files_are_deleted_and_others_are_not() {
     if subject_is_oracle() {
         return;

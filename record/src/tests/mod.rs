@@ -376,3 +376,17 @@ fn blocks_of_any_size_are_read_back() {
     let mut moment = play(&end(&mut server), Stop::End);
     assert_eq!(ask(&mut moment, "STRLEN k"), ":40000001");
 }
+
+#[test]
+fn a_file_of_the_first_format_still_plays() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/tests/version-1.rec");
+    let recording = Recording::open(path.as_ref()).unwrap();
+    let author = "127.0.0.1:57078/shop/default";
+    let expected = [
+        format!("{author} set: set k 1"),
+        format!("{author} exec: incr k, lpop l"),
+    ];
+    assert_eq!(changes(&recording), expected);
+    let digest = ask(&mut play(&recording, Stop::End), "DEBUG DIGEST");
+    assert_eq!(digest, "+5a1d9e80d255a35a50cc1964f4fce15f5edb69e2");
+}
