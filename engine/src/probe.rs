@@ -82,6 +82,19 @@ pub struct ClusterProbe {
     pub migrations: usize,
 }
 
+/// What a node of a cluster knows about one of the members, or about itself.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct MemberProbe {
+    /// The member's node ID.
+    pub id: String,
+    /// Its config epoch.
+    pub config_epoch: u64,
+    /// The ID of its primary, if it is a replica.
+    pub follows: Option<String>,
+    /// Whether it counts as failed.
+    pub failed: bool,
+}
+
 /// Work that the engine has left to do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Backlog {
@@ -170,6 +183,25 @@ impl Engine {
         }
         keys.sort();
         keys
+    }
+
+    /// In cluster mode: a number that grows whenever slots, roles or epochs change in its view. Cheap to get.
+    pub fn cluster_version(&self) -> Option<u64> {
+        Some(self.parts.cluster.as_ref()?.version())
+    }
+
+    /// The members of its cluster as it knows them, itself included.
+    pub fn cluster_members(&self) -> Vec<MemberProbe> {
+        let Some(nodes) = self.parts.cluster.as_ref().map(|cluster| cluster.nodes()) else {
+            return Vec::new();
+        };
+        let members = nodes.iter().map(|(_, node)| MemberProbe {
+            id: node.id.as_str().to_string(),
+            config_epoch: node.config_epoch,
+            follows: (node.primary).map(|key| nodes.node(key).id.as_str().to_string()),
+            failed: node.failed(),
+        });
+        members.collect()
     }
 
     /// Its view of the cluster, in cluster mode.
