@@ -22,10 +22,14 @@ pub enum Bug {
     ContinuesAnything,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
+    /// A replica stands for election although it has never synchronised with its primary.
+    ElectsForeignData,
     /// Expired keys are deleted at a fixed rate, whatever clients do.
     ExpiresAtFixedRate,
     /// The deletion of expired keys is not journalled.
     ExpiresInSilence,
+    /// A node declares another one failed on its own suspicion alone.
+    FailsWithoutMajority,
     /// nodes.conf is never synced.
     ForgetsClusterSync,
     /// DEL is not journalled.
@@ -36,6 +40,8 @@ pub enum Bug {
     ForgetsSync,
     /// Directories are never synced.
     ForgetsSyncDir,
+    /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
+    HandsOverEarly,
     /// Harmless: periodic work runs ten times as often.
     KeepsHouseOften,
     /// Subscriptions stay when the user loses permission for the channel.
@@ -68,24 +74,30 @@ pub enum Bug {
     VotesTwice,
     /// WATCH never sees a change.
     WatchesNothing,
+    /// A replica wins an election with a single vote.
+    WinsWithoutMajority,
 }
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 27] = [
+    pub const ALL: [Bug; 34] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
         Bug::ChecksQueuedOnly,
+        Bug::ClaimsUnsafeSlots,
         Bug::ContinuesAnything,
         Bug::DeadlinesAsSpans,
+        Bug::ElectsForeignData,
         Bug::ExpiresAtFixedRate,
         Bug::ExpiresInSilence,
+        Bug::FailsWithoutMajority,
         Bug::ForgetsClusterSync,
         Bug::ForgetsDeletions,
         Bug::ForgetsPromise,
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,
+        Bug::HandsOverEarly,
         Bug::KeepsHouseOften,
         Bug::KeepsListeners,
         Bug::KeepsRehearsals,
@@ -94,12 +106,15 @@ impl Bug {
         Bug::LeadsWithoutMajority,
         Bug::LeadsWithoutQuorum,
         Bug::LeavesOldPrimary,
+        Bug::MovesWithoutChanges,
         Bug::ScriptsInSilence,
+        Bug::ServesOfferedSlots,
         Bug::SplitsTransactions,
         Bug::TrustsLoadedTail,
         Bug::TrustsRestartedMember,
         Bug::VotesTwice,
         Bug::WatchesNothing,
+        Bug::WinsWithoutMajority,
     ];
 }
 

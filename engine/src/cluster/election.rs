@@ -146,7 +146,7 @@ impl Cluster {
             self.election.obstacle = None;
             return;
         }
-        if !manual && !self.data_qualifies() {
+        if !manual && !self.data_qualifies() && !planted::is(Bug::ElectsForeignData) {
             return self.log_obstacle(now, Obstacle::DataAge);
         }
         let timeout = (self.settings.node_timeout_ms * 2).max(2000);
@@ -183,7 +183,11 @@ impl Cluster {
         if !self.election.asked {
             return self.ask_for_votes();
         }
-        if self.election.votes.len() >= self.votes_needed() {
+        let needed = match planted::is(Bug::WinsWithoutMajority) {
+            true => 1,
+            false => self.votes_needed(),
+        };
+        if self.election.votes.len() >= needed {
             self.win(now);
         } else {
             self.log_obstacle(now, Obstacle::Votes);

@@ -7,6 +7,7 @@
 use super::bus::{Body, Kind};
 use super::node::{Flags, NodeKey};
 use super::{Cluster, NodeId};
+use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
 
@@ -80,7 +81,7 @@ impl Cluster {
             .keys()
             .filter(|by| self.nodes.get(**by).is_some_and(|n| n.votes()));
         let voices = voices.count() + usize::from(self.nodes.me().votes());
-        if voices < self.quorum() {
+        if voices < self.quorum() && !planted::is(Bug::FailsWithoutMajority) {
             return;
         }
         let id = self.nodes.node(about).id;

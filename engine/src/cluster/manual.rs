@@ -8,6 +8,7 @@
 use super::bus::{Body, Kind};
 use super::node::NodeKey;
 use super::{Cluster, Decision};
+use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
 
@@ -127,7 +128,8 @@ impl Cluster {
         else {
             return;
         };
-        if !self.manual.can_start && self.view.offset >= offset {
+        let has_all = self.view.offset >= offset || planted::is(Bug::HandsOverEarly);
+        if !self.manual.can_start && has_all {
             self.manual.can_start = true;
             self.log(
                 LogLevel::Warning,
