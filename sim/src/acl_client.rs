@@ -8,7 +8,7 @@
 //!
 //! This client is also its own checker: its keys belong to no group of the workload.
 
-use crate::checkers::Violation;
+use crate::checkers::{Invariant, Violation};
 use crate::client::CLIENT_PORT;
 use crate::marks::Marks;
 use crate::network::{EndRef, Host, Network, Notice};
@@ -301,7 +301,11 @@ impl AclClient {
                     self.on_reply(env, who, reply);
                 }
                 Err(resp::Malformed) => {
-                    return self.report_violation(env, "P1", "what came is no reply".into());
+                    return self.report_violation(
+                        env,
+                        Invariant::Protocol,
+                        "what came is no reply".into(),
+                    );
                 }
             }
         }
@@ -327,7 +331,7 @@ impl AclClient {
         }
         if conn.got.len() > conn.wanted {
             let text = format!("{who:?} got one answer too many: {:?}", conn.got);
-            return self.report_violation(env, "P1", text);
+            return self.report_violation(env, Invariant::Protocol, text);
         }
         conn.wanted = 0;
         let got = std::mem::take(&mut conn.got);
@@ -356,7 +360,7 @@ impl AclClient {
                 "under {:?} a BLPOP of a key with '{key}' that had waited was answered {reply:?}",
                 self.rules
             );
-            return self.report_violation(env, "P2", text);
+            return self.report_violation(env, Invariant::Permissions, text);
         }
         if refused {
             env.marks.hit("acl.refused-after-waiting");
@@ -423,7 +427,7 @@ impl AclClient {
                 let refused = last.error_code() == Some(b"NOPERM");
                 if refused == self.rules.hears {
                     let text = format!("under {:?} SUBSCRIBE was answered {last:?}", self.rules);
-                    return self.report_violation(env, "P2", text);
+                    return self.report_violation(env, Invariant::Permissions, text);
                 }
                 if refused {
                     return self.change_rules(env, Trial::Ask);
@@ -434,11 +438,11 @@ impl AclClient {
             }
             Step::Doubting(Doubt::Missed) => {
                 let text = "PUBLISH did not reach its one subscriber";
-                self.report_violation(env, "P1", text.into());
+                self.report_violation(env, Invariant::Protocol, text.into());
             }
             Step::Doubting(Doubt::Stayed) => {
                 let text = "a subscriber stayed whose right to the channel was gone";
-                self.report_violation(env, "P2", text.into());
+                self.report_violation(env, Invariant::Permissions, text.into());
             }
             Step::Publishing { .. } => {
                 let missed = |reply: &&Reply| matches!(reply, Reply::Int(n) if *n != 1);
@@ -485,7 +489,7 @@ impl AclClient {
             String::from_utf8_lossy(text),
             String::from_utf8_lossy(channel)
         );
-        self.report_violation(env, "P2", text);
+        self.report_violation(env, Invariant::Permissions, text);
     }
 
     /// Takes the right to the channel away once all messages and replies have arrived.
@@ -578,13 +582,13 @@ impl AclClient {
                 "under {:?} a SET of a key with '{key}' {way} was answered {reply:?}",
                 self.rules
             );
-            self.report_violation(env, "P2", text);
+            self.report_violation(env, Invariant::Permissions, text);
         }
     }
 
-    fn report_violation(&mut self, env: &mut Context<'_>, invariant: &'static str, text: String) {
+    fn report_violation(&mut self, env: &mut Context<'_>, invariant: Invariant, text: String) {
         let text = format!("the visitor of node {}: {text}", self.node);
         env.violations
-            .push(Violation::safety(invariant, env.now, text));
+            .push(Violation::new(invariant, env.now, text));
     }
 }

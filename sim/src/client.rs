@@ -4,7 +4,7 @@
 //! out. It records for each operation whether it was answered, refused, or has an unknown outcome. It also checks the
 //! protocol: replies parse, one for each command, in order (P1).
 
-use crate::checkers::Violation;
+use crate::checkers::{Invariant, Violation};
 use crate::history::{History, Op, Outcome, Shape};
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
@@ -498,7 +498,8 @@ impl Client {
                         self.id,
                         String::from_utf8_lossy(&rest[..rest.len().min(200)])
                     );
-                    env.violations.push(Violation::safety("P1", env.now, text));
+                    env.violations
+                        .push(Violation::new(Invariant::Protocol, env.now, text));
                     self.on_connection_end(env, node);
                 }
             }
@@ -516,7 +517,8 @@ impl Client {
             // Redis sends an error without a request when `maxclients` is reached, and after a protocol error.
             if reply.error_code().is_none() {
                 let text = format!("client {}: node {node} sent {reply:?} for nothing", self.id);
-                env.violations.push(Violation::safety("P1", env.now, text));
+                env.violations
+                    .push(Violation::new(Invariant::Protocol, env.now, text));
             }
             return;
         };
@@ -571,7 +573,8 @@ impl Client {
         };
         if got.first().is_some_and(|multi| *multi != Reply::ok()) {
             let text = format!("client {}: MULTI was answered {:?}", self.id, got[0]);
-            env.violations.push(Violation::safety("P1", env.now, text));
+            env.violations
+                .push(Violation::new(Invariant::Protocol, env.now, text));
         }
         let refusal = got
             .iter()
@@ -600,7 +603,8 @@ impl Client {
                     .is_some_and(|code| code != b"WRONGTYPE" && code != b"ERR")
                 {
                     let text = format!("client {}: unexpected {last:?}", self.id);
-                    env.violations.push(Violation::safety("P1", env.now, text));
+                    env.violations
+                        .push(Violation::new(Invariant::Protocol, env.now, text));
                 }
                 Outcome::Done(vec![last])
             }
@@ -609,7 +613,8 @@ impl Client {
             }
             (None, other) => {
                 let text = format!("client {}: EXEC was answered {other:?}", self.id);
-                env.violations.push(Violation::safety("P1", env.now, text));
+                env.violations
+                    .push(Violation::new(Invariant::Protocol, env.now, text));
                 Outcome::Unknown
             }
         };

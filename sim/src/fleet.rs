@@ -1,5 +1,6 @@
 //! Runs many worlds on several threads, one world at a time on each.
 
+use crate::checkers::Invariant;
 use crate::marks::Marks;
 use crate::plan::{Kind, Plan};
 use crate::world::{self, Options, Outcome};
@@ -16,7 +17,27 @@ pub struct Failure {
     /// What is wrong.
     pub text: String,
     /// The first broken invariant.
-    pub invariant: &'static str,
+    pub invariant: Invariant,
+}
+
+/// A world that has been run.
+#[derive(Debug)]
+pub struct Trial {
+    /// Its plan.
+    pub plan: Plan,
+    /// Its outcome. If a second run differed, that is a violation, too.
+    pub outcome: Outcome,
+}
+
+impl Trial {
+    /// Runs a plan; one seed in a hundred twice (X1).
+    pub fn run(plan: Plan) -> Trial {
+        let mut outcome = world::run(&plan, Options::default());
+        if plan.seed % 100 == 7 {
+            outcome.violations.extend(world::run_again(&plan, &outcome));
+        }
+        Trial { plan, outcome }
+    }
 }
 
 /// Statistics of many worlds.
@@ -73,12 +94,9 @@ pub fn run_until(
                         }
                         let mut plan = scenario::plan(seed, kind);
                         adjust(&mut plan);
-                        let outcome = world::run(&plan, Options::default());
-                        let twice = seed % 100 == 7;
-                        let differs =
-                            twice && world::run(&plan, Options::default()).trace != outcome.trace;
+                        let trial = Trial::run(plan);
                         if let Ok(mut report) = report.lock() {
-                            report.add(plan, outcome, differs);
+                            report.add(trial);
                         }
                     }
                 });
@@ -91,7 +109,8 @@ pub fn run_until(
 }
 
 impl Report {
-    fn add(&mut self, plan: Plan, outcome: Outcome, differs: bool) {
+    /// Counts a world.
+    pub fn add(&mut self, Trial { plan, outcome }: Trial) {
         self.worlds += 1;
         self.simulated_us += outcome.lasted;
         self.answered += outcome.fates[0];
@@ -101,23 +120,11 @@ impl Report {
         self.recoveries.extend(outcome.recovered_in);
         self.cores.extend(outcome.core_served_in);
         self.marks.add(&outcome.marks);
-        let first = outcome.violations.first();
-        if let Some(violation) = first {
-            let text = format!(
-                "{} at {} us: {}",
-                violation.invariant, violation.at, violation.text
-            );
+        if let Some(violation) = outcome.violations.first() {
             self.failures.push(Failure {
                 plan,
-                text,
+                text: violation.to_string(),
                 invariant: violation.invariant,
-            });
-        } else if differs {
-            let text = "two runs of one plan differ".to_owned();
-            self.failures.push(Failure {
-                plan,
-                text,
-                invariant: "X1",
             });
         }
     }

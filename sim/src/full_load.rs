@@ -11,7 +11,7 @@
 //! | T3 | the data exceeds `maxmemory` only a little |
 //! | T4 | soon after the load ends, everything is deleted and freed that was due |
 
-use crate::checkers::Violation;
+use crate::checkers::{Invariant, Violation};
 use crate::client::CLIENT_PORT;
 use crate::disk::{Disk, DiskSettings};
 use crate::marks::Marks;
@@ -310,7 +310,7 @@ impl<'p> World<'p> {
         if let Notice::Closed { reason } = notice {
             let text = format!("the server closed a connection: {reason}");
             self.violations
-                .push(Violation::safety("T2", self.now, text));
+                .push(Violation::new(Invariant::NoRefusal, self.now, text));
             return;
         }
         let mut read = 0;
@@ -324,7 +324,7 @@ impl<'p> World<'p> {
                     self.refused += 1;
                     let text = String::from_utf8_lossy(&text).into_owned();
                     self.violations
-                        .push(Violation::safety("T2", self.now, text));
+                        .push(Violation::new(Invariant::NoRefusal, self.now, text));
                 }
                 _ => self.answered += 1,
             }
@@ -379,7 +379,7 @@ impl<'p> World<'p> {
         if turned != TurnResult::Alive {
             let text = format!("the server ended: {turned:?}");
             self.violations
-                .push(Violation::safety("T2", self.now, text));
+                .push(Violation::new(Invariant::NoRefusal, self.now, text));
         }
         self.check_backlog();
         for word in [self.now, sent, self.last.expired, self.last.evicted] {
@@ -396,14 +396,14 @@ impl<'p> World<'p> {
         if backlog.overdue_ms > MAX_OVERDUE_MS {
             let text = format!("something is due for {} ms", backlog.overdue_ms);
             self.violations
-                .push(Violation::liveness("T1", self.now, text));
+                .push(Violation::new(Invariant::TimelyExpiry, self.now, text));
         }
         // One command may add a large value. The excess is evicted before the next command, or in steps.
         let most = self.maxmemory + self.maxmemory / 8 + 8 * self.load.largest;
         if self.maxmemory > 0 && backlog.used_bytes > most {
             let text = format!("{} bytes of {}", backlog.used_bytes, self.maxmemory);
             self.violations
-                .push(Violation::safety("T3", self.now, text));
+                .push(Violation::new(Invariant::MemoryLimit, self.now, text));
         }
     }
 
@@ -415,7 +415,7 @@ impl<'p> World<'p> {
                 self.last.garbage_bytes
             );
             self.violations
-                .push(Violation::liveness("T4", self.now, text));
+                .push(Violation::new(Invariant::Cleanup, self.now, text));
         }
         self.node.invariants();
         let mut marks = Marks::default();

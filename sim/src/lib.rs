@@ -22,7 +22,8 @@
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
 //! | [`marks`] | rare events that the tests must reach |
-//! | [`fleet`], [`shrink`] | runs many worlds; reduces a failing one to a test |
+//! | [`fleet`], [`swarm`] | run many worlds: a range of seeds, or all kinds for a time |
+//! | [`shrink`] | reduces a failing world to a test |
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
 
 pub mod acl_client;
@@ -48,6 +49,7 @@ pub mod rng;
 pub mod scenario;
 pub mod script_debug_client;
 pub mod shrink;
+pub mod swarm;
 pub mod time;
 pub mod toy;
 pub mod workload;

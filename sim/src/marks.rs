@@ -3,7 +3,7 @@
 //! Most marks are recognised by the server's log lines; the world counts the others itself. Each test in
 //! `sim/tests/worlds.rs` names the marks that its worlds must reach.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A mark, and a part of the log line that stands for it.
 const LOGS: &[(&str, &str)] = &[
@@ -59,6 +59,33 @@ const LOGS: &[(&str, &str)] = &[
     ("vote.granted", "Failover auth granted"),
 ];
 
+/// The marks that worlds count themselves.
+const COUNTED: &[&str] = &[
+    "acl.expelled",
+    "acl.refused",
+    "acl.refused-after-waiting",
+    "acl.refused-in-exec",
+    "cluster.cut-off",
+    "core.served",
+    "disk.error",
+    "disk.read-failed",
+    "disk.rot-found",
+    "disk.wiped",
+    "load.evicted",
+    "load.expired",
+    "pubsub.heard",
+    "rehearsal.begun",
+    "rehearsal.ended",
+    "sentinel.failover",
+    "stream.compared",
+];
+
+/// All marks, in order.
+pub fn all() -> BTreeSet<&'static str> {
+    let logged = LOGS.iter().map(|(mark, _)| mark);
+    logged.chain(COUNTED).copied().collect()
+}
+
 /// How often each mark was hit.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Marks(BTreeMap<&'static str, u64>);
@@ -66,7 +93,9 @@ pub struct Marks(BTreeMap<&'static str, u64>);
 impl Marks {
     /// Counts a mark.
     pub fn hit(&mut self, mark: &'static str) {
-        *self.0.entry(mark).or_default() += 1;
+        let hits = self.0.entry(mark).or_default();
+        assert!(*hits > 0 || all().contains(mark), "{mark} is not listed");
+        *hits += 1;
     }
 
     /// Counts the marks of a log line.
@@ -81,6 +110,14 @@ impl Marks {
     /// How often a mark was hit.
     pub fn of(&self, mark: &str) -> u64 {
         self.0.get(mark).copied().unwrap_or_default()
+    }
+
+    /// The marks that were never hit, in order.
+    pub fn never_reached(&self) -> Vec<&'static str> {
+        all()
+            .into_iter()
+            .filter(|mark| self.of(mark) == 0)
+            .collect()
     }
 
     /// Adds the counts of another world.
@@ -112,5 +149,8 @@ mod tests {
         all.add(&marks);
         assert_eq!(all.describe(), "disk.wiped 1, vote.denied.voted 2");
         assert_eq!(all.of("vote.granted"), 0);
+        let missing = all.never_reached();
+        assert_eq!(missing.len(), super::all().len() - 2);
+        assert!(missing.contains(&"vote.granted") && !missing.contains(&"disk.wiped"));
     }
 }

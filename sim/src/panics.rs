@@ -51,7 +51,9 @@ pub fn quietly<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Source location of this thread's last panic.
-pub fn last_place() -> String {
-    LAST.with(|last| last.borrow().clone())
+/// The message and the source location of a panic that this thread has just caught.
+pub fn describe(panic: &(dyn std::any::Any + Send)) -> String {
+    let said = panic.downcast_ref::<String>().map(String::as_str);
+    let said = said.or(panic.downcast_ref::<&str>().copied());
+    LAST.with(|place| format!("{} {}", said.unwrap_or("?"), place.borrow()))
 }

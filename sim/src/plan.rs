@@ -85,6 +85,12 @@ impl Kind {
     }
 }
 
+/// The planted bug with this name, in any case.
+pub fn bug_of_name(name: &str) -> Option<Bug> {
+    let is_named = |bug: &Bug| format!("{bug:?}").eq_ignore_ascii_case(name);
+    Bug::ALL.into_iter().find(is_named)
+}
+
 /// What a single server may lose in a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
@@ -170,8 +176,12 @@ impl Plan {
 
     /// The command that replays this seed.
     pub fn replay(&self) -> String {
+        let (features, plant) = match self.planted {
+            Some(bug) => (" --features planted", format!(" --plant {bug:?}")),
+            None => ("", String::new()),
+        };
         format!(
-            "cargo run --profile sim --bin reprise-sim -- --kind {} --seed {} --verbose",
+            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant} --verbose",
             self.kind.name(),
             self.seed
         )

@@ -3,6 +3,7 @@
 //! Each concern has a random stream of its own, so removing a fault or an operation leaves most of the world as it was.
 //! A smaller plan counts if it breaks the same invariant; the message may differ.
 
+use crate::checkers::Invariant;
 use crate::faults::Fault;
 use crate::plan::Plan;
 use crate::time::Micros;
@@ -11,7 +12,7 @@ use crate::world::{self, Options};
 use std::fmt::Write;
 
 /// Shrinks a plan that breaks `invariant`, with at most `budget` runs. Returns the smallest plan found.
-pub fn shrink(plan: &Plan, invariant: &str, budget: usize) -> Plan {
+pub fn shrink(plan: &Plan, invariant: Invariant, budget: usize) -> Plan {
     let mut search = Search {
         invariant,
         left: budget,
@@ -65,12 +66,12 @@ fn untimed(ops: &[(u64, Planned)]) -> Vec<Planned> {
     ops.iter().map(&mut untimed).collect()
 }
 
-struct Search<'a> {
-    invariant: &'a str,
+struct Search {
+    invariant: Invariant,
     left: usize,
 }
 
-impl Search<'_> {
+impl Search {
     /// When the plan breaks the invariant, if it does.
     fn breaks(&mut self, plan: &Plan) -> Option<Micros> {
         self.left = self.left.checked_sub(1)?;
@@ -116,7 +117,7 @@ impl Search<'_> {
 
 /// A test that contains the whole plan: it still works when the generators change, while a seed then gives another
 /// world.
-pub fn as_test(plan: &Plan, invariant: &str) -> String {
+pub fn as_test(plan: &Plan, invariant: Invariant) -> String {
     let mut text = format!(
         "/// {invariant}; found as `reprise-sim --kind {} --seed {}`.\n#[test]\nfn scenario_{}_{}() {{\n    let plan = Plan {{\n",
         plan.kind.name(),

@@ -1,5 +1,6 @@
 //! Tests of the simulator itself: each bug of the toy server must be found within a number of seeds.
 
+use reprise_sim::checkers::Invariant;
 use reprise_sim::fleet;
 use reprise_sim::node::Program;
 use reprise_sim::plan::Kind;
@@ -8,12 +9,12 @@ use reprise_sim::toy::ToyBug;
 #[test]
 fn each_toy_bug_is_found() {
     let table = [
-        (ToyBug::AcknowledgesBeforeSync, 40, "D1/D2/R6"),
-        (ToyBug::DropsAnIncrement, 20, "D1"),
-        (ToyBug::ForgetsSyncDir, 40, "D1/D2/R6"),
-        (ToyBug::RelativeExpiry, 120, "D1/D2/R6"),
-        (ToyBug::SplitsTransactions, 400, "D1/D2/R6"),
-        (ToyBug::TrustsFailedSync, 240, "D1/D2/R6"),
+        (ToyBug::AcknowledgesBeforeSync, 40, Invariant::Durability),
+        (ToyBug::DropsAnIncrement, 20, Invariant::Linearizability),
+        (ToyBug::ForgetsSyncDir, 40, Invariant::Durability),
+        (ToyBug::RelativeExpiry, 120, Invariant::Expiry),
+        (ToyBug::SplitsTransactions, 400, Invariant::Atomicity),
+        (ToyBug::TrustsFailedSync, 240, Invariant::Durability),
     ];
     for (bug, seeds, invariant) in table {
         let report = fleet::run_until(Kind::Toy, 1..1 + seeds, 1, |plan| {
@@ -28,7 +29,7 @@ fn each_toy_bug_is_found() {
             found.invariant, report.worlds
         );
         assert!(
-            found.invariant.starts_with(invariant),
+            found.invariant == invariant,
             "{bug:?}: found as {}\n{}",
             found.invariant,
             found.text

@@ -3,7 +3,7 @@
 //! C3 and C4 are checked on the messages that a node sends on the bus, across its restarts. C1, C2 and C5 are checked
 //! on the nodes' views of the cluster.
 
-use super::Violation;
+use super::{Invariant, Violation};
 use crate::network::{EndRef, Host};
 use crate::probe::ClusterProbe;
 use crate::time::Micros;
@@ -114,7 +114,7 @@ impl Cluster {
                 let text = format!(
                     "node {node} ({owner}) and {other} both own slot {slot} in epoch {epoch}"
                 );
-                return Some(Violation::safety("C1", at, text));
+                return Some(Violation::new(Invariant::OneOwner, at, text));
             }
             claims.insert((*first, *last, owner.clone()));
         }
@@ -143,7 +143,7 @@ impl Cluster {
                     "{other} and {} share epoch {}",
                     view.my_id, view.config_epoch
                 );
-                return Some(Violation::safety("C2", at, text));
+                return Some(Violation::new(Invariant::DistinctEpochs, at, text));
             }
         }
         None
@@ -180,7 +180,7 @@ fn judge(
             "node {node} names epoch {epoch} after an election of {}",
             before.current
         );
-        return Some(Violation::safety("C4", at, text));
+        return Some(Violation::new(Invariant::DurableEpochs, at, text));
     }
     let is_trial = message[OWN_FLAGS] & TRIAL != 0;
     if matches!(kind, REQUEST | VOTE) && !is_trial {
@@ -192,7 +192,7 @@ fn judge(
                 "node {node} is a primary of epoch {config} after one of {}",
                 before.config
             );
-            return Some(Violation::safety("C4", at, text));
+            return Some(Violation::new(Invariant::DurableEpochs, at, text));
         }
         now.config = now.config.max(config);
     }
@@ -203,7 +203,7 @@ fn judge(
         Some(other) if other != peer => {
             let text =
                 format!("node {node} voted twice in epoch {epoch}: for {other} and for {peer}");
-            Some(Violation::safety("C3", at, text))
+            Some(Violation::new(Invariant::OneVote, at, text))
         }
         _ => None,
     }
@@ -233,7 +233,7 @@ mod tests {
         bytes
     }
 
-    fn found(sent: &[(Host, u16, u64)]) -> Option<&'static str> {
+    fn found(sent: &[(Host, u16, u64)]) -> Option<Invariant> {
         let mut cluster = Cluster::default();
         let bytes: Vec<_> = sent
             .iter()
@@ -257,9 +257,18 @@ mod tests {
             found(&[(1, VOTE, 5), (1, VOTE, 5), (2, VOTE, 6), (2, 0, 6)]),
             None
         );
-        assert_eq!(found(&[(1, VOTE, 5), (2, VOTE, 5)]), Some("C3"));
-        assert_eq!(found(&[(1, REQUEST, 5), (2, 0, 4)]), Some("C4"));
-        assert_eq!(found(&[(1, PONG, 5), (2, PONG, 4)]), Some("C4"));
+        assert_eq!(
+            found(&[(1, VOTE, 5), (2, VOTE, 5)]),
+            Some(Invariant::OneVote)
+        );
+        assert_eq!(
+            found(&[(1, REQUEST, 5), (2, 0, 4)]),
+            Some(Invariant::DurableEpochs)
+        );
+        assert_eq!(
+            found(&[(1, PONG, 5), (2, PONG, 4)]),
+            Some(Invariant::DurableEpochs)
+        );
         assert_eq!(found(&[(1, 0, 5), (2, 0, 4)]), None);
     }
 

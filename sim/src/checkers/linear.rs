@@ -9,12 +9,13 @@
 //! be lost: with `appendfsync always` none that was acknowledged (D2), with `everysec` those of the last two seconds,
 //! after a failover those beyond the promoted replica's offset (R6).
 
+mod diagnosis;
 mod effect;
 
 pub use effect::reads_only;
 
-use super::Violation;
-use crate::history::{Fork, History, Op, Outcome, Shape};
+use super::{Invariant, Violation};
+use crate::history::{Fork, History, Op, Outcome};
 use crate::model::{Keyspace, Window, keys_of};
 use crate::time::Micros;
 use effect::{certain, outcomes, show};
@@ -22,14 +23,13 @@ use foldhash::quality::FixedState;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::BuildHasher;
 
-/// A term with more possible initial states is not searched: it would take long, and everything would be possible.
-const MAX_STARTS: usize = 200;
-
 /// Limits of the search.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// The most configurations to try for one group in one term.
     pub configurations: usize,
+    /// A term with more possible initial states is not searched: it would take long, and everything would be possible.
+    pub starts: usize,
     /// How far the clocks that decide about expiry may be off, in microseconds.
     pub clock_slack_us: u64,
 }
@@ -38,6 +38,7 @@ impl Default for Limits {
     fn default() -> Self {
         Limits {
             configurations: 30_000,
+            starts: 200,
             clock_slack_us: 20_000,
         }
     }
@@ -46,7 +47,7 @@ impl Default for Limits {
 /// The result of the search.
 #[derive(Debug, Default)]
 pub struct Verdict {
-    /// Groups whose history has no explanation.
+    /// The first group whose history has no explanation, if any.
     pub violations: Vec<Violation>,
     /// Number of searches (one for each group and term) that were given up.
     pub undecided: usize,
@@ -54,9 +55,37 @@ pub struct Verdict {
     pub decided: usize,
 }
 
+/// The search for one group in one term.
+enum Finding {
+    Explained,
+    GivenUp,
+    Unexplained(Violation),
+}
+
 /// Checks a whole history.
 pub fn check(history: &History, limits: Limits) -> Verdict {
     let mut verdict = Verdict::default();
+    for (group, terms) in by_group(history) {
+        for (term, finding) in check_group(history, limits, group, &terms) {
+            match finding {
+                Finding::GivenUp => verdict.undecided += 1,
+                Finding::Explained => verdict.decided += 1,
+                Finding::Unexplained(mut violation) => {
+                    verdict.decided += 1;
+                    // (A diagnosis takes several searches, and only the first violation is shown.)
+                    if verdict.violations.is_empty() {
+                        violation.invariant = diagnosis::broken(history, limits, group, term);
+                        verdict.violations.push(violation);
+                    }
+                }
+            }
+        }
+    }
+    verdict
+}
+
+/// The operations that matter, by key group and by the terms in which they may have been executed.
+fn by_group(history: &History) -> BTreeMap<u16, BTreeMap<usize, Vec<&Op>>> {
     let mut groups: BTreeMap<u16, BTreeMap<usize, Vec<&Op>>> = BTreeMap::new();
     for op in &history.ops {
         let terms = groups.entry(op.group).or_default();
@@ -73,19 +102,17 @@ pub fn check(history: &History, limits: Limits) -> Verdict {
             }
         }
     }
-    for (group, terms) in groups {
-        check_group(history, limits, group, &terms, &mut verdict);
-    }
-    verdict
+    groups
 }
 
+/// The findings by term; terms that are not searched are left out.
 fn check_group(
     history: &History,
     limits: Limits,
     group: u16,
     terms: &BTreeMap<usize, Vec<&Op>>,
-    verdict: &mut Verdict,
-) {
+) -> BTreeMap<usize, Finding> {
+    let mut findings = BTreeMap::new();
     // For each term: the states with which it may have started. None if the search of its parent was given up.
     let mut starts: BTreeMap<usize, BTreeSet<Keyspace>> = BTreeMap::new();
     // For each term: all states that it and its ancestors passed through. Without a durability guarantee a crash may
@@ -102,7 +129,7 @@ fn check_group(
             Some(_) => starts.remove(&index),
         };
 
-        let Some(initial) = initial.filter(|states| states.len() <= MAX_STARTS) else {
+        let Some(initial) = initial.filter(|states| states.len() <= limits.starts) else {
             continue;
         };
         let children: Vec<(usize, Fork)> = (index + 1..history.terms.len())
@@ -122,16 +149,15 @@ fn check_group(
             .filter(|state| search.explain((*state).clone()))
             .count();
         if search.exhausted {
-            verdict.undecided += 1;
+            findings.insert(index, Finding::GivenUp);
             continue; // Its children have no initial states, and are not searched.
         }
-        verdict.decided += 1;
         if explained == 0 {
-            verdict
-                .violations
-                .push(search.violation(group, index, &initial));
+            let violation = search.violation(group, index, &initial);
+            findings.insert(index, Finding::Unexplained(violation));
             continue;
         }
+        findings.insert(index, Finding::Explained);
         let mut all = history.terms[index]
             .parent
             .and_then(|(parent, _)| passed.get(&(parent as usize)).cloned())
@@ -148,6 +174,7 @@ fn check_group(
         }
         passed.insert(index, all);
     }
+    findings
 }
 
 /// All states through which these terms passed; `None` if the search of one of them was given up.
@@ -188,6 +215,7 @@ struct Search<'a> {
     forks: usize,
     memo: HashMap<(Bits, u64), bool, FixedState>,
     budget: usize,
+    max_starts: usize,
     exhausted: bool,
     fork_states: Vec<BTreeSet<Keyspace>>,
     /// The largest number of answered operations that any order explained, and the operations that did not fit next.
@@ -247,6 +275,7 @@ impl<'a> Search<'a> {
             forks: forks.len(),
             memo: HashMap::default(),
             budget: limits.configurations,
+            max_starts: limits.starts,
             exhausted,
             fork_states: vec![BTreeSet::new(); forks.len()],
             best: (0, Vec::new()),
@@ -316,7 +345,7 @@ impl<'a> Search<'a> {
 
     /// Whether more initial states for this fork's term make a difference.
     fn wants_states(&self, fork: usize) -> bool {
-        self.fork_states[fork].len() <= MAX_STARTS
+        self.fork_states[fork].len() <= self.max_starts
     }
 
     /// Places all reads that this state explains. That never rules out another order.
@@ -413,12 +442,7 @@ impl<'a> Search<'a> {
             };
             text.push_str(&format!("  {mark} {}\n", step.op.describe()));
         }
-        let invariant = match initial.len() {
-            _ if self.steps.iter().any(|step| step.op.shape != Shape::Single) => "D1/D6",
-            _ => "D1",
-        };
-        let invariant = if term == 0 { invariant } else { "D1/D2/R6" };
-        Violation::safety(invariant, at, text)
+        Violation::new(Invariant::Linearizability, at, text)
     }
 }
 

@@ -4,8 +4,8 @@
 //! reachable. When the node itself is paused, slowed or killed, the time starts again: only time in which it could run
 //! counts.
 
-use super::Violation;
 use super::linear::reads_only;
+use super::{Invariant, Violation};
 use crate::history::{History, Outcome};
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
@@ -76,7 +76,7 @@ impl Minority {
                     "node {node} reached no majority and should have refused from {from} to {until}, but took {}",
                     op.describe()
                 );
-                return Some(Violation::safety("C6", ended, text));
+                return Some(Violation::new(Invariant::MinorityStops, ended, text));
             }
         }
         None

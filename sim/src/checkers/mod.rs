@@ -4,6 +4,7 @@
 //! changes an engine. It returns violations, and the world collects them.
 
 pub mod cluster;
+mod invariant;
 pub mod linear;
 pub mod minority;
 pub mod primary_terms;
@@ -13,50 +14,40 @@ pub mod sentinel;
 pub mod stream;
 pub mod write_errors;
 
+pub use invariant::{Invariant, Kind};
+
 use crate::time::Micros;
+use std::fmt;
 
 /// A broken invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Its code in `docs/simulation.md`.
-    pub invariant: &'static str,
-    /// Whether it is a panic, or concerns safety or liveness.
-    pub kind: Kind,
+    /// Which one.
+    pub invariant: Invariant,
     /// When it was seen.
     pub at: Micros,
-    /// What is wrong, with the evidence.
+    /// What is wrong in one line; the evidence in further lines.
     pub text: String,
 }
 
-/// Kinds of violations; the exit code of `reprise-sim` depends on them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Kind {
-    /// The engine panicked.
-    Crash,
-    /// Something bad happened.
-    Safety,
-    /// Something good did not happen in time.
-    Liveness,
-}
-
 impl Violation {
-    /// A broken safety invariant.
-    pub fn safety(invariant: &'static str, at: Micros, text: String) -> Violation {
+    /// An invariant that was seen broken at this time.
+    pub fn new(invariant: Invariant, at: Micros, text: String) -> Violation {
         Violation {
             invariant,
-            kind: Kind::Safety,
             at,
             text,
         }
     }
+}
 
-    /// A broken liveness invariant.
-    pub fn liveness(invariant: &'static str, at: Micros, text: String) -> Violation {
-        Violation {
-            invariant,
-            kind: Kind::Liveness,
-            at,
-            text,
-        }
+impl fmt::Display for Violation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let seconds = self.at as f64 / 1e6;
+        write!(
+            f,
+            "{} is broken at {seconds:.6} s: {}",
+            self.invariant, self.text
+        )
     }
 }

@@ -5,7 +5,7 @@
 //! its history is a prefix of that id's history. Keepalives at the end of a history change no data and are ignored for
 //! R2 and R3.
 
-use super::Violation;
+use super::{Invariant, Violation};
 use crate::probe::{DumpedKey, Standing};
 use crate::time::Micros;
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ impl Replication {
                     "node {node}: its offset went back from {} to {}",
                     last.offset, standing.offset
                 );
-                Violation::safety("R2", at, text)
+                Violation::new(Invariant::OneStream, at, text)
             });
         }
         if copied {
@@ -64,7 +64,7 @@ impl Replication {
                         "node {node} at offset {} continued with a history that left its own at {bound}",
                         last.offset
                     );
-                    Violation::safety("R3", at, text)
+                    Violation::new(Invariant::PartialSync, at, text)
                 });
             }
             let Some(&(parent, fork)) = self.parents.get(&id) else {
@@ -108,7 +108,7 @@ impl Replication {
                 standing.offset,
                 dump.len(),
             );
-            Violation::safety("R1", at, text)
+            Violation::new(Invariant::EqualReplicas, at, text)
         })
     }
 }
@@ -197,6 +197,9 @@ mod tests {
         };
         assert_eq!(run(10), None);
         assert_eq!(run(8), None);
-        assert_eq!(run(11).map(|violation| violation.invariant), Some("R3"));
+        assert_eq!(
+            run(11).map(|violation| violation.invariant),
+            Some(Invariant::PartialSync)
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! D3: data is the same after an orderly restart.
 
-use super::Violation;
+use super::{Invariant, Violation};
 use crate::probe::DumpedKey;
 use crate::time::Micros;
 
@@ -35,7 +35,7 @@ pub fn compare(
         lost.map(show).collect::<Vec<_>>(),
         gained.map(show).collect::<Vec<_>>(),
     );
-    Some(Violation::safety("D3", at, text))
+    Some(Violation::new(Invariant::CleanRestart, at, text))
 }
 
 #[cfg(test)]

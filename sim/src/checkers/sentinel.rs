@@ -1,7 +1,7 @@
 //! What no Sentinel may contradict later, read from what they send each other: its votes (S1), and in whose name it
 //! promotes a replica (S2).
 
-use super::Violation;
+use super::{Invariant, Violation};
 use crate::network::EndRef;
 use crate::resp::{self, Reply};
 use crate::time::Micros;
@@ -56,10 +56,10 @@ impl Sentinels {
         stream.drain(..read);
         self.streams.insert(end, stream);
         let (invariant, text) = found?;
-        Some(Violation::safety(invariant, at, text))
+        Some(Violation::new(invariant, at, text))
     }
 
-    fn judge(&mut self, node: u16, words: &[Reply]) -> Option<(&'static str, String)> {
+    fn judge(&mut self, node: u16, words: &[Reply]) -> Option<(Invariant, String)> {
         match words {
             // The answer to a request for a vote: the last vote.
             [Reply::Int(_), Reply::Bulk(leader), Reply::Int(epoch)] if leader != b"*" => {
@@ -86,7 +86,7 @@ impl Sentinels {
         }
     }
 
-    fn vote(&mut self, node: u16, epoch: i64, leader: &[u8]) -> Option<(&'static str, String)> {
+    fn vote(&mut self, node: u16, epoch: i64, leader: &[u8]) -> Option<(Invariant, String)> {
         let vote = self
             .votes
             .entry((node, epoch))
@@ -95,19 +95,19 @@ impl Sentinels {
             let [first, second] = [vote, leader].map(|id| String::from_utf8_lossy(id).into_owned());
             let text =
                 format!("node {node} votes in epoch {epoch} for {first}, and then for {second}");
-            ("S1", text)
+            (Invariant::SentinelOneVote, text)
         })
     }
 
-    fn promotes(&mut self, node: u16) -> Option<(&'static str, String)> {
+    fn promotes(&mut self, node: u16) -> Option<(Invariant, String)> {
         let Some(&epoch) = self.candidates.get(&node) else {
             let text = format!("node {node} promotes a replica though it never asked for votes");
-            return Some(("S2", text));
+            return Some((Invariant::SentinelMajority, text));
         };
         let leader = *self.leaders.entry(epoch).or_insert(node);
         if leader != node {
             let text = format!("nodes {leader} and {node} both promote a replica in epoch {epoch}");
-            return Some(("S2", text));
+            return Some((Invariant::SentinelMajority, text));
         }
         let id = self.ids.get(&node)?;
         let voters = self.ids.keys().filter(|&&voter| {
@@ -120,7 +120,7 @@ impl Sentinels {
             let text = format!(
                 "node {node} promotes a replica with {votes} of {all} votes in epoch {epoch}"
             );
-            ("S2", text)
+            (Invariant::SentinelMajority, text)
         })
     }
 }
@@ -162,13 +162,13 @@ mod tests {
         let vote =
             |id: &str| format!("*3\r\n:1\r\n$40\r\n{}\r\n:1\r\n", id.repeat(40)).into_bytes();
         let promotes = || request(&["SLAVEOF", "NO", "ONE"]);
-        assert_eq!(send(4, promotes()), Some("S2"));
+        assert_eq!(send(4, promotes()), Some(Invariant::SentinelMajority));
         assert_eq!(send(4, asks("4")), None);
-        assert_eq!(send(4, promotes()), Some("S2"));
+        assert_eq!(send(4, promotes()), Some(Invariant::SentinelMajority));
         assert_eq!(send(5, vote("4")), None);
         assert_eq!(send(4, promotes()), None);
-        assert_eq!(send(5, vote("6")), Some("S1"));
+        assert_eq!(send(5, vote("6")), Some(Invariant::SentinelOneVote));
         assert_eq!(send(6, asks("6")), None);
-        assert_eq!(send(6, promotes()), Some("S2"));
+        assert_eq!(send(6, promotes()), Some(Invariant::SentinelMajority));
     }
 }

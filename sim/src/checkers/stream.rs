@@ -11,7 +11,7 @@
 //! whether a partial synchronisation (R3) was allowed. An acknowledgement (R5) is compared with what its sender has
 //! applied.
 
-use super::Violation;
+use super::{Invariant, Violation};
 use crate::network::{ConnRef, EndRef};
 use crate::probe::Standing;
 use crate::resp;
@@ -95,14 +95,14 @@ impl Stream {
         };
         self.links.insert(end.conn, link);
         let (invariant, text) = found?;
-        Some(Violation::safety(
+        Some(Violation::new(
             invariant,
             at,
             format!("node {node}: {text}"),
         ))
     }
 
-    fn read_answers(&mut self, link: &mut Link) -> Option<(&'static str, String)> {
+    fn read_answers(&mut self, link: &mut Link) -> Option<(Invariant, String)> {
         loop {
             let answer = &mut link.answer;
             match link.stage {
@@ -132,7 +132,7 @@ impl Stream {
                                     String::from_utf8_lossy(&asked),
                                     String::from_utf8_lossy(&id),
                                 );
-                                return Some(("R3", text));
+                                return Some((Invariant::PartialSync, text));
                             }
                         }
                         _ => {}
@@ -176,7 +176,9 @@ impl Stream {
                 Stage::Stream(id, position) => {
                     let bytes = std::mem::take(answer);
                     link.stage = Stage::Stream(id, position + bytes.len() as u64);
-                    return self.enter(id, position, &bytes).map(|text| ("R2", text));
+                    return self
+                        .enter(id, position, &bytes)
+                        .map(|text| (Invariant::OneStream, text));
                 }
             }
         }
@@ -239,7 +241,7 @@ impl Stream {
     }
 }
 
-fn read_requests(link: &mut Link, standing: &Standing) -> Option<(&'static str, String)> {
+fn read_requests(link: &mut Link, standing: &Standing) -> Option<(Invariant, String)> {
     loop {
         let blanks = link.request.iter().take_while(|&&byte| byte == b'\n');
         let blanks = blanks.count();
@@ -268,7 +270,7 @@ fn read_requests(link: &mut Link, standing: &Standing) -> Option<(&'static str, 
                 if offset > standing.offset {
                     let applied = standing.offset;
                     return Some((
-                        "R2",
+                        Invariant::HonestAcks,
                         format!("acknowledges {offset}, has applied {applied}"),
                     ));
                 }
@@ -332,7 +334,7 @@ mod tests {
     }
 
     /// Sends bytes on connection `conn`, one at a time.
-    fn send(stream: &mut Stream, conn: u32, side: u8, bytes: &str) -> Option<&'static str> {
+    fn send(stream: &mut Stream, conn: u32, side: u8, bytes: &str) -> Option<Invariant> {
         let end = EndRef {
             conn: ConnRef::for_test(conn),
             side,
@@ -377,7 +379,7 @@ mod tests {
         assert_eq!(send(&mut stream, 2, 1, &counted), None);
         assert_eq!(send(&mut stream, 2, 1, "cdefgh"), None);
         assert_eq!(stream.compared, 4);
-        assert_eq!(send(&mut stream, 1, 1, "gX"), Some("R2"));
+        assert_eq!(send(&mut stream, 1, 1, "gX"), Some(Invariant::OneStream));
     }
 
     #[test]
@@ -396,15 +398,15 @@ mod tests {
         assert_eq!(send(&mut stream, 3, 1, "bcXYZ"), None);
         send(&mut stream, 4, 0, &psync(&id(B), 11));
         assert_eq!(send(&mut stream, 4, 1, "+CONTINUE\r\n"), None);
-        assert_eq!(send(&mut stream, 4, 1, "aX"), Some("R2"));
+        assert_eq!(send(&mut stream, 4, 1, "aX"), Some(Invariant::OneStream));
     }
 
     #[test]
     fn wrongly_granted_partial_sync_is_found() {
         for (number, asked, verdict) in [
             (14, A, None),
-            (15, A, Some("R3")),
-            (1, [b'c'; 40], Some("R3")),
+            (15, A, Some(Invariant::PartialSync)),
+            (1, [b'c'; 40], Some(Invariant::PartialSync)),
         ] {
             let mut stream = ledger();
             let promoted = Standing {
@@ -424,7 +426,10 @@ mod tests {
         let mut stream = Stream::default();
         let ack = |n: &str| format!("*3\r\n$8\r\nREPLCONF\r\n$3\r\nACK\r\n$2\r\n{n}\r\n");
         assert_eq!(send(&mut stream, 1, 0, &ack("50")), None);
-        assert_eq!(send(&mut stream, 1, 0, &ack("51")), Some("R2"));
+        assert_eq!(
+            send(&mut stream, 1, 0, &ack("51")),
+            Some(Invariant::HonestAcks)
+        );
         assert_eq!(send(&mut stream, 2, 0, "RCmb*3\r\n"), None);
     }
 }

@@ -10,8 +10,8 @@
 //!
 //! It reports writes that were invoked after the server got the error, and acknowledged before the error was over.
 
-use super::Violation;
 use super::linear::reads_only;
+use super::{Invariant, Violation};
 use crate::disk::DiskEvent;
 use crate::history::{History, Outcome};
 use crate::time::Micros;
@@ -118,7 +118,7 @@ impl WriteErrorChecker {
                     "node {node} acknowledged a write though {what} of its log had failed at {from} (good again at {until}): {}",
                     op.describe()
                 );
-                return Some(Violation::safety("D4", ended, text));
+                return Some(Violation::new(Invariant::WriteErrors, ended, text));
             }
         }
         None

@@ -11,7 +11,7 @@ use crate::checkers::replication::Replication;
 use crate::checkers::sentinel::Sentinels;
 use crate::checkers::stream::Stream;
 use crate::checkers::write_errors::WriteErrorChecker;
-use crate::checkers::{Kind as Breach, Violation, cluster::Cluster, linear};
+use crate::checkers::{Invariant, Kind as Breach, Violation, cluster::Cluster, linear};
 use crate::client::{Client, Context};
 use crate::disk::Disk;
 use crate::full_load;
@@ -20,6 +20,7 @@ use crate::marks::Marks;
 use crate::network::{NetEvent, Network};
 use crate::node::{Node, Program};
 use crate::operator::Operator;
+use crate::panics;
 use crate::plan::{Durability, Kind, Plan};
 use crate::probe::DumpedKey;
 use crate::rng::{Concern, Rng};
@@ -27,6 +28,7 @@ use crate::scenario;
 use crate::script_debug_client::{self, ScriptDebugClient};
 use crate::time::{Micros, NodeClock, Queue};
 use std::collections::{BTreeMap, BTreeSet};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 mod faults;
 mod nodes;
@@ -43,7 +45,7 @@ pub struct Options {
 }
 
 /// The result of a run.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Outcome {
     /// Broken invariants in order of their detection.
     pub violations: Vec<Violation>,
@@ -156,13 +158,35 @@ struct World<'p> {
 pub fn run(plan: &Plan, options: Options) -> Outcome {
     #[cfg(feature = "planted")]
     reprise_engine::planted::plant(plan.planted);
-    crate::panics::enter_world(plan.replay());
-    if plan.kind == Kind::FullLoad {
-        return full_load::run(plan);
-    }
-    let mut world = World::new(plan, options);
-    world.run();
-    world.judge()
+    panics::enter_world(plan.replay());
+    let run = AssertUnwindSafe(|| {
+        if plan.kind == Kind::FullLoad {
+            return full_load::run(plan);
+        }
+        let mut world = World::new(plan, options);
+        world.run();
+        world.judge()
+    });
+    // A world reports the panics of its nodes' turns itself, with their time. No other may end a swarm, either.
+    catch_unwind(run).unwrap_or_else(|panic| {
+        let text = format!("the world panicked: {}", panics::describe(panic.as_ref()));
+        Outcome {
+            violations: vec![Violation::new(Invariant::NoPanic, 0, text)],
+            ..Outcome::default()
+        }
+    })
+}
+
+/// Runs a plan a second time, which must give the same outcome (X1).
+pub fn run_again(plan: &Plan, first: &Outcome) -> Option<Violation> {
+    let second = run(plan, Options::default()).trace;
+    (first.trace != second).then(|| {
+        let text = format!(
+            "two runs differ: traces {:016x} and {second:016x}",
+            first.trace
+        );
+        Violation::new(Invariant::Determinism, first.lasted, text)
+    })
 }
 
 impl<'p> World<'p> {
@@ -287,8 +311,8 @@ impl<'p> World<'p> {
         while self.phase != Phase::Over && self.violations.is_empty() {
             self.deliver_notices();
             let Some((at, event)) = self.queue.pop() else {
-                self.violations.push(Violation::liveness(
-                    "L3",
+                self.violations.push(Violation::new(
+                    Invariant::RequestsEnd,
                     self.now,
                     "nothing happens any more".into(),
                 ));
@@ -299,7 +323,7 @@ impl<'p> World<'p> {
             if self.events > 20_000_000 {
                 let text = "twenty million events: something spins".into();
                 self.violations
-                    .push(Violation::liveness("L5", self.now, text));
+                    .push(Violation::new(Invariant::Progress, self.now, text));
             }
             self.handle_event(event);
         }
@@ -508,7 +532,7 @@ impl<'p> World<'p> {
         if self.stream.compared > 0 {
             self.marks.hit("stream.compared");
         }
-        violations.sort_by_key(|violation| violation.kind != Breach::Crash);
+        violations.sort_by_key(|violation| violation.invariant.kind() != Breach::Crash);
         let mut fates = [0; 3];
         for op in &self.history.ops {
             match op.outcome {

@@ -3,7 +3,7 @@
 use super::{Event, Phase, World, mix_bytes};
 use crate::checkers::minority::Position;
 use crate::checkers::primary_terms::NO_TERM;
-use crate::checkers::{Kind as Breach, Violation, round_trip};
+use crate::checkers::{Invariant, Violation, round_trip};
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
 use crate::node::{NodeContext, Program, TurnResult};
@@ -96,7 +96,8 @@ impl World<'_> {
             if failed && commands_are_real {
                 // The engine refused a command that its primary, or an earlier process, had executed.
                 let text = format!("node {id}: {text}");
-                failed_command.get_or_insert_with(|| Violation::safety("R1", now, text));
+                failed_command
+                    .get_or_insert_with(|| Violation::new(Invariant::EqualReplicas, now, text));
             }
             if options.logs {
                 story.push(format!("{:>12.6} n{id} │ {text}", now as f64 / 1e6));
@@ -184,19 +185,9 @@ impl World<'_> {
     }
 
     pub(super) fn panicked(&mut self, id: u16, panic: &(dyn std::any::Any + Send)) {
-        let said = panic.downcast_ref::<String>().map(String::as_str);
-        let said = said
-            .or(panic.downcast_ref::<&str>().copied())
-            .unwrap_or("?");
-        let place = crate::panics::last_place();
-        let text = format!("node {id} panicked: {said} {place}");
-        let invariant = "P3";
-        self.violations.push(Violation {
-            invariant,
-            kind: Breach::Crash,
-            at: self.now,
-            text,
-        });
+        let text = format!("node {id} panicked: {}", crate::panics::describe(panic));
+        self.violations
+            .push(Violation::new(Invariant::NoPanic, self.now, text));
     }
 
     pub(super) fn boot(&mut self, id: u16) {
@@ -329,7 +320,7 @@ impl World<'_> {
             let text =
                 format!("node {id} ended itself with {code} though nobody asked:\n    {log}");
             self.violations
-                .push(Violation::safety("D3", self.now, text));
+                .push(Violation::new(Invariant::CleanRestart, self.now, text));
         }
         // A supervisor or the operator restarts it (see also `end_fault`).
         let wait = if self.phase == Phase::Chaos {

@@ -9,8 +9,8 @@
 
 use super::nodes::node_timeout;
 use super::{Event, Phase, World};
-use crate::checkers::Violation;
 use crate::checkers::cluster::Cluster;
+use crate::checkers::{Invariant, Violation};
 use crate::client::Client;
 use crate::history::Outcome as Fate;
 use crate::node::Node;
@@ -255,12 +255,11 @@ impl World<'_> {
                 self.waiting_for()
             );
             let invariant = match self.phase {
-                Phase::Core => "L1",
-                Phase::Audit => "L3",
-                _ => "L2",
+                Phase::Core => Invariant::CoreServes,
+                Phase::Audit => Invariant::RequestsEnd,
+                _ => Invariant::Convergence,
             };
-            self.violations
-                .push(Violation::liveness(invariant, now, text));
+            self.violations.push(Violation::new(invariant, now, text));
         }
         self.queue.push(now + 100 * MS, Event::CheckPhase);
     }

@@ -1,7 +1,7 @@
 //! Histories that can and cannot be explained.
 
 use super::*;
-use crate::history::{PrimaryTerm, Stamp};
+use crate::history::{PrimaryTerm, Shape, Stamp};
 use crate::network::ConnRef;
 use crate::resp::Reply;
 
@@ -307,4 +307,37 @@ fn random_results_must_be_possible() {
         ));
     }
     assert!(!holds(&[], &[add, unseen, (0, "7..8 SPOP s → nil")]));
+}
+
+fn broken(history: &History) -> Option<Invariant> {
+    let limits = Limits {
+        clock_slack_us: 0,
+        ..Limits::default()
+    };
+    let violations = check(history, limits).violations;
+    violations.first().map(|violation| violation.invariant)
+}
+
+#[test]
+fn a_violation_is_named_after_the_promise_that_it_breaks() {
+    let set = (0, "1..2 SET a x → OK");
+    let invented = history(&[Fork::Nothing], &[set, (1, "1001..1002 GET a → y")]);
+    assert_eq!(broken(&invented), Some(Invariant::Linearizability));
+
+    let mut lost = history(&[Fork::Nothing], &[set, (1, "1001..1002 GET a → nil")]);
+    assert_eq!(broken(&lost), Some(Invariant::Durability));
+    lost.terms[1].node = 1;
+    assert_eq!(broken(&lost), Some(Invariant::FailoverLoss));
+
+    let half = [
+        (0, "1..2 SET a x; SET b y → ?"),
+        (1, "1001..1002 GET a; GET b → x; nil"),
+    ];
+    assert_eq!(
+        broken(&history(&[Fork::Nothing], &half)),
+        Some(Invariant::Atomicity)
+    );
+
+    let late = [(0, "1..2 SET a x PX 1 → OK"), (0, "90000..90001 GET a → x")];
+    assert_eq!(broken(&history(&[], &late)), Some(Invariant::Expiry));
 }

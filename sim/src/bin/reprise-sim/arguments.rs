@@ -1,0 +1,100 @@
+//! The command line.
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, Parser, Subcommand};
+use reprise_engine::planted::Bug;
+use reprise_sim::plan::Kind;
+use std::convert::Infallible;
+use std::num::NonZeroUsize;
+
+/// Runs seeded worlds of Reprise servers: network, disks, clocks, crashes, clients, checkers.
+#[derive(Parser)]
+#[command(name = "reprise-sim", args_conflicts_with_subcommands = true, after_help = EXIT_CODES)]
+pub struct Arguments {
+    #[command(subcommand)]
+    pub command: Option<Command>,
+    #[command(flatten)]
+    pub world: WorldArguments,
+}
+
+const EXIT_CODES: &str = "Exit codes: 0 all invariants held, 10 an engine panicked, 11 a safety invariant broke, \
+    12 a liveness invariant broke, 13 two runs of one seed differed, 14 a coverage mark was never reached.";
+
+#[derive(Subcommand)]
+pub enum Command {
+    /// Run worlds of all kinds for a time, and list those that fail.
+    Swarm(SwarmArguments),
+    /// Run worlds until every coverage mark is reached, and name those that never are.
+    Marks(SwarmArguments),
+}
+
+#[derive(Args)]
+pub struct WorldArguments {
+    /// The first seed; a commit hash is one, too.
+    #[arg(long, default_value = "1", value_parser = seed)]
+    pub seed: u64,
+    /// The kind of world.
+    #[arg(long, default_value = "always", value_parser = kind())]
+    pub kind: Kind,
+    /// How many seeds, one after the other; more than one prints figures and failures only.
+    #[arg(long, default_value_t = 1)]
+    pub runs: u64,
+    /// With --runs: do not stop after a few failures.
+    #[arg(long)]
+    pub all: bool,
+    /// Plant this bug in the engines (a build with the feature `planted` only).
+    #[arg(long, value_name = "BUG", value_parser = bug)]
+    pub plant: Option<Bug>,
+    /// Print what happened: faults, operations, phases.
+    #[arg(long)]
+    pub story: bool,
+    /// Print the servers' logs and the whole plan, too.
+    #[arg(long)]
+    pub verbose: bool,
+    /// Cut a failing world down and print it as a test; with at most so many runs.
+    #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "2000")]
+    pub shrink: Option<usize>,
+}
+
+#[derive(Args)]
+pub struct SwarmArguments {
+    /// Begin no world after so many seconds.
+    #[arg(long, default_value_t = 60)]
+    pub seconds: u64,
+    /// Stop after so many worlds.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
+    pub worlds: Option<u64>,
+    /// Number of threads [default: one for each processor].
+    #[arg(long)]
+    pub jobs: Option<NonZeroUsize>,
+    /// The kinds of worlds, separated by commas [default: all].
+    #[arg(long, value_delimiter = ',', value_parser = kind())]
+    pub kind: Vec<Kind>,
+    /// The first seed; a commit hash is one, too [default: from the clock].
+    #[arg(long, value_parser = seed)]
+    pub seed: Option<u64>,
+    /// Plant this bug in the engines (a build with the feature `planted` only).
+    #[arg(long, value_name = "BUG", value_parser = bug)]
+    pub plant: Option<Bug>,
+}
+
+fn kind() -> impl TypedValueParser<Value = Kind> {
+    PossibleValuesParser::new(Kind::ALL.map(Kind::name))
+        .try_map(|name| Kind::of_name(&name).ok_or("no such kind"))
+}
+
+fn bug(name: &str) -> Result<Bug, String> {
+    if !cfg!(feature = "planted") {
+        return Err("this build has no planted bugs: add `--features planted`".into());
+    }
+    reprise_sim::plan::bug_of_name(name).ok_or_else(|| format!("the bugs are {:?}", Bug::ALL))
+}
+
+/// A number as it is; any other word, such as a commit's hash, by its digest.
+fn seed(text: &str) -> Result<u64, Infallible> {
+    Ok(text.parse().unwrap_or_else(|_| {
+        text.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
+        })
+    }))
+}

@@ -1,0 +1,141 @@
+//! The invariants, with the codes and names under which `docs/simulation.md` explains them.
+
+use std::fmt;
+
+/// Kinds of invariants; the exit code of `reprise-sim` depends on them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    /// The engine does not panic.
+    Crash,
+    /// Nothing bad happens.
+    Safety,
+    /// Something good happens in time.
+    Liveness,
+    /// A run can be repeated.
+    Determinism,
+}
+
+macro_rules! invariants {
+    ($($(#[$doc:meta])* $variant:ident = $code:literal $name:literal $kind:ident,)*) => {
+        /// A promise that worlds check.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Invariant {
+            $($(#[$doc])* $variant,)*
+        }
+
+        impl Invariant {
+            /// All of them, in order.
+            pub const ALL: &[Invariant] = &[$(Invariant::$variant,)*];
+
+            fn row(self) -> (&'static str, &'static str, Kind) {
+                match self {
+                    $(Invariant::$variant => ($code, $name, Kind::$kind),)*
+                }
+            }
+        }
+    };
+}
+
+invariants! {
+    /// What the clients saw can be explained by one order of their operations.
+    Linearizability = "D1" "linearizability" Safety,
+    /// A crash loses no more than `appendfsync` allows.
+    Durability = "D2" "durability" Safety,
+    /// A server ends only for a reason, and has the same data after an orderly restart.
+    CleanRestart = "D3" "clean-restart" Safety,
+    /// No write is acknowledged while the append-only file cannot be written.
+    WriteErrors = "D4" "write-errors" Safety,
+    /// Keys expire at their deadline, and do not come back.
+    Expiry = "D5" "expiry" Safety,
+    /// Transactions and scripts take effect as a whole or not at all.
+    Atomicity = "D6" "atomicity" Safety,
+    /// Servers with the same replication id and offset have the same data.
+    EqualReplicas = "R1" "equal-replicas" Safety,
+    /// A replication id and offset stand for the same byte for ever.
+    OneStream = "R2" "one-stream" Safety,
+    /// A replica continues only a history of which its own is a part.
+    PartialSync = "R3" "partial-sync" Safety,
+    /// A replica acknowledges only what it has applied.
+    HonestAcks = "R5" "honest-acks" Safety,
+    /// A failover loses only writes that had not reached the promoted replica.
+    FailoverLoss = "R6" "failover-loss" Safety,
+    /// A slot has at most one primary in an epoch.
+    OneOwner = "C1" "one-owner" Safety,
+    /// After convergence the primaries' epochs differ.
+    DistinctEpochs = "C2" "distinct-epochs" Safety,
+    /// A node votes once in an epoch.
+    OneVote = "C3" "one-vote" Safety,
+    /// Epochs to which a node is bound do not go back.
+    DurableEpochs = "C4" "durable-epochs" Safety,
+    /// All nodes come to the same map of slots.
+    SlotAgreement = "C5" "slot-agreement" Liveness,
+    /// A primary that reaches no majority stops accepting writes.
+    MinorityStops = "C6" "minority-stops" Safety,
+    /// In the end no node has keys of another shard's slots.
+    KeysInPlace = "M2" "keys-in-place" Liveness,
+    /// A Sentinel votes once in an epoch.
+    SentinelOneVote = "S1" "sentinel-one-vote" Safety,
+    /// A Sentinel promotes a replica only with a majority of the votes.
+    SentinelMajority = "S2" "sentinel-majority" Safety,
+    /// After the faults the rest serves every key.
+    CoreServes = "L1" "core-serves" Liveness,
+    /// All servers converge.
+    Convergence = "L2" "convergence" Liveness,
+    /// Each request ends.
+    RequestsEnd = "L3" "requests-end" Liveness,
+    /// Nothing runs for ever without progress.
+    Progress = "L5" "progress" Liveness,
+    /// Replies parse, one for each command, in order.
+    Protocol = "P1" "protocol" Safety,
+    /// A user can do what the rules allow, and nothing else.
+    Permissions = "P2" "permissions" Safety,
+    /// The engine never panics.
+    NoPanic = "P3" "no-panic" Crash,
+    /// Expired keys and fields are deleted in time.
+    TimelyExpiry = "T1" "timely-expiry" Liveness,
+    /// A server that may evict everything refuses no command.
+    NoRefusal = "T2" "no-refusal" Safety,
+    /// The data exceeds `maxmemory` only a little.
+    MemoryLimit = "T3" "memory-limit" Safety,
+    /// Soon after the load everything is freed that was due.
+    Cleanup = "T4" "cleanup" Liveness,
+    /// Two runs of one plan are the same.
+    Determinism = "X1" "determinism" Determinism,
+}
+
+impl Invariant {
+    /// The code that comments cite, such as `D2`.
+    pub fn code(self) -> &'static str {
+        self.row().0
+    }
+
+    /// Its name, such as `durability`.
+    pub fn name(self) -> &'static str {
+        self.row().1
+    }
+
+    /// Its kind.
+    pub fn kind(self) -> Kind {
+        self.row().2
+    }
+}
+
+impl fmt::Display for Invariant {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.name(), self.code())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_manual_explains_each_invariant() {
+        let manual = include_str!("../../../docs/simulation.md");
+        for invariant in Invariant::ALL {
+            let row = format!("| {} | `{}` |", invariant.code(), invariant.name());
+            assert!(manual.contains(&row), "{row}");
+        }
+    }
+}
