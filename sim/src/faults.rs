@@ -6,6 +6,9 @@
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 
+/// The bit of a partition's mask that stands for the clients. So a world has at most this many nodes.
+pub const CLIENTS_BIT: u16 = 15;
+
 /// A fault, or an operator's action. Those with `for_us` end after that time.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Fault {
@@ -269,7 +272,8 @@ impl Menu {
                 for_us,
             },
             8 | 9 if self.partition => {
-                let mask = rng.next_u64() as u16;
+                let hosts = ((1 << self.nodes) - 1) | 1 << CLIENTS_BIT;
+                let mask = rng.next_u64() as u16 & hosts;
                 Fault::Split {
                     mask,
                     one_way: bit.is_multiple_of(3),
@@ -347,6 +351,35 @@ impl Menu {
 }
 
 impl Fault {
+    /// The nodes that it names. For a partition, those of its mask.
+    pub fn nodes(&self) -> Vec<u16> {
+        match *self {
+            Fault::Crash { node, .. }
+            | Fault::Wipe { node, .. }
+            | Fault::Shutdown { node, .. }
+            | Fault::Pause { node, .. }
+            | Fault::Slow { node, .. }
+            | Fault::Refuse { node, .. }
+            | Fault::Jump { node, .. }
+            | Fault::Freeze { node, .. }
+            | Fault::DiskFull { node, .. }
+            | Fault::BadReads { node, .. }
+            | Fault::DiskErrors { node, .. }
+            | Fault::Rot { node, .. }
+            | Fault::SlowSync { node, .. }
+            | Fault::Command { node, .. }
+            | Fault::Promote { node } => vec![node],
+            Fault::Clog { from, to, .. } | Fault::Throttle { from, to, .. } => vec![from, to],
+            Fault::Split { mask, .. } => (0..CLIENTS_BIT)
+                .filter(|node| mask >> node & 1 == 1)
+                .collect(),
+            Fault::CrashAll { .. }
+            | Fault::Reset { .. }
+            | Fault::Stall { .. }
+            | Fault::Reshard { .. } => Vec::new(),
+        }
+    }
+
     /// Its duration, if it ends by itself.
     pub fn lasts(&self) -> Option<u64> {
         match *self {

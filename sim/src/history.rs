@@ -5,11 +5,11 @@
 //! split brain, two terms have the same parent.
 
 use crate::checkers::linear::reads_only;
-use crate::model::Argv;
+use crate::model::{Argv, keys_of};
 use crate::network::ConnRef;
 use crate::resp::Reply;
 use crate::time::Micros;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The input of the checkers of client-visible behaviour.
 #[derive(Debug, Default)]
@@ -229,16 +229,24 @@ impl History {
 }
 
 impl Op {
-    /// One line for `--story`.
+    /// The keys that its commands name, each once.
+    pub fn keys(&self) -> BTreeSet<&[u8]> {
+        self.cmds.iter().flat_map(|argv| keys_of(argv)).collect()
+    }
+
+    /// One line with its times, for the evidence of a violation.
     pub fn describe(&self) -> String {
-        let text = |bytes: &[u8]| {
-            let shown = String::from_utf8_lossy(&bytes[..bytes.len().min(40)]).into_owned();
-            if bytes.len() > 40 {
-                format!("{shown}…({} bytes)", bytes.len())
-            } else {
-                shown
-            }
-        };
+        let seconds = |at: Micros| format!("{:.6}", at as f64 / 1e6);
+        let (from, until) = (seconds(self.invoke), self.ended.map_or("…".into(), seconds));
+        let (request, result) = (self.request(), self.result());
+        format!(
+            "[{from} .. {until}] c{} → n{}: {request} → {result}",
+            self.client, self.node
+        )
+    }
+
+    /// What was sent.
+    pub fn request(&self) -> String {
         let line = |argv: &Argv| {
             argv.iter()
                 .map(|arg| text(arg))
@@ -255,17 +263,26 @@ impl Op {
                 format!("WATCH {}={seen} MULTI ", text(key))
             }
         };
-        let outcome = match &self.outcome {
+        shape + &cmds
+    }
+
+    /// The replies, or why there are none.
+    pub fn result(&self) -> String {
+        match &self.outcome {
             Outcome::Done(replies) => replies.iter().map(show).collect::<Vec<_>>().join("; "),
             Outcome::Pending => "(pending)".into(),
             Outcome::Refused(why) => format!("(refused: {})", text(why)),
             Outcome::Unknown => "(unknown)".into(),
-        };
-        let ended = self.ended.map_or("…".into(), |at| at.to_string());
-        format!(
-            "[{} .. {ended}] c{} → n{}: {shape}{cmds} → {outcome}",
-            self.invoke, self.client, self.node
-        )
+        }
+    }
+}
+
+/// The beginning of a value, on one line.
+fn text(bytes: &[u8]) -> String {
+    let shown = bytes[..bytes.len().min(40)].escape_ascii();
+    match bytes.len() {
+        ..=40 => shown.to_string(),
+        all => format!("{shown}…({all} bytes)"),
     }
 }
 
@@ -273,14 +290,7 @@ fn show(reply: &Reply) -> String {
     match reply {
         Reply::Nil => "nil".into(),
         Reply::Int(n) => n.to_string(),
-        Reply::Bulk(text) | Reply::Simple(text) | Reply::Error(text) => {
-            let shown = String::from_utf8_lossy(&text[..text.len().min(40)]).into_owned();
-            if text.len() > 40 {
-                format!("{shown}…({} bytes)", text.len())
-            } else {
-                shown
-            }
-        }
+        Reply::Bulk(bytes) | Reply::Simple(bytes) | Reply::Error(bytes) => text(bytes),
         Reply::Array(items) | Reply::Push(items) => {
             format!("[{}]", items.iter().map(show).collect::<Vec<_>>().join(" "))
         }

@@ -18,8 +18,10 @@
 //! | [`acl_client`] | a user whose ACL rules change while nodes crash |
 //! | [`script_debug_client`] | a client that debugs scripts with `SCRIPT DEBUG YES` |
 //! | [`history`], [`model`], [`checkers`] | what clients saw, a model of the commands, and the invariants |
+//! | [`bus`] | the packets of the cluster bus, as checkers read them |
 //! | [`faults`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
+//! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
 //! | [`marks`] | rare events that the tests must reach |
 //! | [`fleet`], [`swarm`] | run many worlds: a range of seeds, or all kinds for a time |
@@ -27,6 +29,7 @@
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
 
 pub mod acl_client;
+pub mod bus;
 pub mod checkers;
 pub mod client;
 pub mod disk;
@@ -49,6 +52,7 @@ pub mod rng;
 pub mod scenario;
 pub mod script_debug_client;
 pub mod shrink;
+pub mod story;
 pub mod swarm;
 pub mod time;
 pub mod toy;

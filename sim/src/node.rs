@@ -6,7 +6,7 @@
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
-use crate::probe::{Backlog, ClusterProbe, DumpedKey, Standing};
+use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::rng::Rng;
 use crate::time::{ActiveTime, Micros, NodeClock};
 use crate::toy::{Toy, ToyBug};
@@ -129,6 +129,8 @@ pub struct NodeContext<'a> {
     pub disk_due: &'a mut Vec<Micros>,
     /// Called with all bytes that the node sends, with connection and receiver.
     pub sniff: &'a mut dyn FnMut(EndRef, Host, &[u8]),
+    /// Called with the number of bytes that the node has read from a connection.
+    pub read: &'a mut dyn FnMut(EndRef, usize),
     /// Called with each log line.
     pub story: &'a mut dyn FnMut(LogLevel, &str),
 }
@@ -374,6 +376,7 @@ impl Node {
         at += stall.unwrap_or(0);
         for (end, n) in taken {
             machine.net.consume(end, n);
+            (machine.read)(end, n);
             if !machine.net.readable(end).is_empty() {
                 self.readable.insert(end);
             }
@@ -604,6 +607,14 @@ impl Node {
         match &self.process {
             Some(Process::Engine(engine)) => engine.cluster_probe(),
             Some(Process::Toy(_)) | None => None,
+        }
+    }
+
+    /// The members of its cluster, as it knows them.
+    pub fn members(&self) -> Vec<MemberProbe> {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.cluster_members(),
+            Some(Process::Toy(_)) | None => Vec::new(),
         }
     }
 

@@ -203,10 +203,7 @@ impl Plan {
             text.push_str(&format!("  client {index}: {:?}\n", client.settings));
         }
         for (at, fault) in &self.faults {
-            text.push_str(&format!(
-                "  fault at {:.6} s: {fault:?}\n",
-                *at as f64 / 1e6
-            ));
+            text.push_str(&format!("  fault at {:.6} s: {fault}\n", *at as f64 / 1e6));
         }
         text
     }

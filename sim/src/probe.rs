@@ -1,4 +1,4 @@
 //! The parts of a node's internal state that checkers may read, through [`Node`](crate::node::Node). A checker never
 //! changes an engine.
 
-pub use reprise_engine::probe::{Backlog, ClusterProbe, DumpedKey, Standing};
+pub use reprise_engine::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};

@@ -419,6 +419,14 @@ pub fn name(node: u16) -> String {
     format!("{:040x}", u64::from(node) * 0x1111_1111 + 0xabc)
 }
 
+/// The node with this [`name`].
+pub fn number(name: &str) -> Option<u16> {
+    let multiple = u64::from_str_radix(name, 16).ok()?.checked_sub(0xabc)?;
+    u16::try_from(multiple / 0x1111_1111)
+        .ok()
+        .filter(|_| multiple.is_multiple_of(0x1111_1111))
+}
+
 /// The primary of each of a cluster's three replicas. If several replicas have the same one, its elections are
 /// contested.
 fn layout(seed: u64) -> [u16; 3] {

@@ -4,7 +4,8 @@
 //! on the nodes' views of the cluster.
 
 use super::{Invariant, Violation};
-use crate::network::{EndRef, Host};
+use crate::bus::{Packet, REQUEST, VOTE};
+use crate::network::Host;
 use crate::probe::ClusterProbe;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Checks bus messages and the nodes' views.
 #[derive(Debug, Default)]
 pub struct Cluster {
-    streams: BTreeMap<EndRef, Vec<u8>>,
     /// For each voter and epoch: the candidate that got its vote.
     votes: BTreeMap<(u16, u64), Host>,
     /// For each node: the epochs to which its present process is bound, and those of earlier processes.
@@ -36,21 +36,6 @@ struct Bound {
     config: u64,
 }
 
-/// Offsets in the bus message header (`clusterMsg`).
-const LENGTH: usize = 4;
-const TYPE: usize = 12;
-const CURRENT_EPOCH: usize = 16;
-const CONFIG_EPOCH: usize = 24;
-const FLAGS: usize = 2250;
-const OWN_FLAGS: usize = 2255;
-const SHORTEST: usize = 2256;
-/// Bit 0 of the flags; bit 1 marks a replica.
-const PRIMARY: u16 = 1;
-/// Among Reprise's own flags: the request or vote is a trial, and binds nobody.
-const TRIAL: u8 = 8;
-const REQUEST: u16 = 5;
-const VOTE: u16 = 6;
-
 impl Cluster {
     /// The node's process ended: its successors are bound to the same epochs.
     pub fn gone(&mut self, node: u16) {
@@ -60,36 +45,46 @@ impl Cluster {
         *now = Bound::default();
     }
 
-    /// A node sent bytes to a peer. Bytes that are no bus messages are ignored.
-    pub fn sniff(
+    /// Checks a packet that a node sent to a peer.
+    pub fn on_packet(
         &mut self,
         node: u16,
         peer: Host,
         at: Micros,
-        end: EndRef,
-        bytes: &[u8],
+        packet: &Packet,
     ) -> Option<Violation> {
-        let stream = match self.streams.get_mut(&end) {
-            Some(stream) => stream,
-            None if bytes.starts_with(b"RCmb") => self.streams.entry(end).or_default(),
-            None => return None,
-        };
-        stream.extend_from_slice(bytes);
-        let mut found = None;
-        loop {
-            let word = |offset: usize| stream.get(offset..offset + 4);
-            let Some(length) = word(LENGTH).and_then(|bytes| bytes.try_into().ok()) else {
-                break;
-            };
-            let length = u32::from_be_bytes(length) as usize;
-            if length < 16 || stream.len() < length {
-                break;
-            }
-            let message: Vec<u8> = stream.drain(..length).collect();
-            let checked = judge(&mut self.votes, &mut self.bound, node, peer, at, &message);
-            found = found.or(checked);
+        let (epoch, config) = (packet.current_epoch, packet.config_epoch);
+        // One process may send messages on several connections in another order than it created them.
+        let [now, before] = self.bound.entry(node).or_default();
+        if epoch < before.current {
+            let text = format!(
+                "node {node} names epoch {epoch} after an election of {}",
+                before.current
+            );
+            return Some(Violation::new(Invariant::DurableEpochs, at, text));
         }
-        found
+        if matches!(packet.kind, REQUEST | VOTE) && !packet.is_trial {
+            now.current = now.current.max(epoch);
+        }
+        if packet.from_primary {
+            if config < before.config {
+                let text = format!(
+                    "node {node} is a primary of epoch {config} after one of {}",
+                    before.config
+                );
+                return Some(Violation::new(Invariant::DurableEpochs, at, text));
+            }
+            now.config = now.config.max(config);
+        }
+        if packet.kind != VOTE || packet.is_trial {
+            return None;
+        }
+        let other = self
+            .votes
+            .insert((node, epoch), peer)
+            .filter(|other| *other != peer)?;
+        let text = format!("node {node} voted twice in epoch {epoch}: for {other} and for {peer}");
+        Some(Violation::new(Invariant::OneVote, at, text))
     }
 
     /// Checks the view of a node.
@@ -150,105 +145,26 @@ impl Cluster {
     }
 }
 
-fn judge(
-    votes: &mut BTreeMap<(u16, u64), Host>,
-    bound: &mut BTreeMap<u16, [Bound; 2]>,
-    node: u16,
-    peer: Host,
-    at: Micros,
-    message: &[u8],
-) -> Option<Violation> {
-    if message.len() < SHORTEST {
-        return None; // A light header has no epoch.
-    }
-    let short = |offset: usize| {
-        Some(u16::from_be_bytes(
-            message.get(offset..offset + 2)?.try_into().ok()?,
-        ))
-    };
-    let long = |offset: usize| {
-        Some(u64::from_be_bytes(
-            message.get(offset..offset + 8)?.try_into().ok()?,
-        ))
-    };
-    let (kind, flags) = (short(TYPE)?, short(FLAGS)?);
-    let (epoch, config) = (long(CURRENT_EPOCH)?, long(CONFIG_EPOCH)?);
-    // One process may send messages on several connections in another order than it created them.
-    let [now, before] = bound.entry(node).or_default();
-    if epoch < before.current {
-        let text = format!(
-            "node {node} names epoch {epoch} after an election of {}",
-            before.current
-        );
-        return Some(Violation::new(Invariant::DurableEpochs, at, text));
-    }
-    let is_trial = message[OWN_FLAGS] & TRIAL != 0;
-    if matches!(kind, REQUEST | VOTE) && !is_trial {
-        now.current = now.current.max(epoch);
-    }
-    if flags & PRIMARY != 0 {
-        if config < before.config {
-            let text = format!(
-                "node {node} is a primary of epoch {config} after one of {}",
-                before.config
-            );
-            return Some(Violation::new(Invariant::DurableEpochs, at, text));
-        }
-        now.config = now.config.max(config);
-    }
-    if kind != VOTE || is_trial {
-        return None;
-    }
-    match votes.insert((node, epoch), peer) {
-        Some(other) if other != peer => {
-            let text =
-                format!("node {node} voted twice in epoch {epoch}: for {other} and for {peer}");
-            Some(Violation::new(Invariant::OneVote, at, text))
-        }
-        _ => None,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::network::{NetSettings, Network};
-    use crate::rng::Rng;
+    use crate::bus::PONG;
 
-    fn end() -> EndRef {
-        Network::new(2, NetSettings::default(), Rng::from_state(0)).connect(0, 0, 1, 1)
-    }
-
-    const PONG: u16 = 1;
-
-    fn message(kind: u16, epoch: u64) -> Vec<u8> {
-        let mut bytes = vec![0; SHORTEST];
-        bytes[..4].copy_from_slice(b"RCmb");
-        bytes[LENGTH..LENGTH + 4].copy_from_slice(&(SHORTEST as u32).to_be_bytes());
-        bytes[TYPE..TYPE + 2].copy_from_slice(&kind.to_be_bytes());
-        bytes[CURRENT_EPOCH..CURRENT_EPOCH + 8].copy_from_slice(&epoch.to_be_bytes());
-        bytes[CONFIG_EPOCH..CONFIG_EPOCH + 8].copy_from_slice(&epoch.to_be_bytes());
-        bytes[FLAGS..FLAGS + 2]
-            .copy_from_slice(&if kind == PONG { PRIMARY } else { 0 }.to_be_bytes());
-        bytes
-    }
-
+    /// Each packet is sent by a new process of the same node.
     fn found(sent: &[(Host, u16, u64)]) -> Option<Invariant> {
         let mut cluster = Cluster::default();
-        let bytes: Vec<_> = sent
-            .iter()
-            .map(|&(peer, kind, epoch)| (peer, message(kind, epoch)))
-            .collect();
-        let mut sniff = |(peer, bytes): &(Host, Vec<u8>)| {
+        let violation = sent.iter().find_map(|&(peer, kind, epoch)| {
+            let packet = Packet {
+                kind,
+                current_epoch: epoch,
+                config_epoch: epoch,
+                from_primary: kind == PONG,
+                ..Packet::default()
+            };
             cluster.gone(0);
-            // In two pieces, as they may arrive.
-            let first = cluster.sniff(0, *peer, 1, end(), &bytes[..100]);
-            first.or(cluster.sniff(0, *peer, 1, end(), &bytes[100..]))
-        };
-        bytes
-            .iter()
-            .find_map(&mut sniff)
-            .map(|violation| violation.invariant)
+            cluster.on_packet(0, peer, 1, &packet)
+        });
+        violation.map(|violation| violation.invariant)
     }
 
     #[test]

@@ -4,6 +4,7 @@
 //! changes an engine. It returns violations, and the world collects them.
 
 pub mod cluster;
+mod difference;
 mod invariant;
 pub mod linear;
 pub mod minority;

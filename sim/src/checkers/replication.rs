@@ -5,7 +5,7 @@
 //! its history is a prefix of that id's history. Keepalives at the end of a history change no data and are ignored for
 //! R2 and R3.
 
-use super::{Invariant, Violation};
+use super::{Invariant, Violation, difference};
 use crate::probe::{DumpedKey, Standing};
 use crate::time::Micros;
 use std::collections::BTreeMap;
@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 /// Remembers the data of each id and offset.
 #[derive(Debug, Default)]
 pub struct Replication {
-    digests: BTreeMap<([u8; 40], u64), (u64, u16)>,
+    /// For each id and offset: the first node that was seen there, and its data.
+    data: BTreeMap<([u8; 40], u64), (u16, Vec<DumpedKey>)>,
     last: BTreeMap<u16, Standing>,
     /// For each id: the id that it continues, and the offset from which on they differ.
     parents: BTreeMap<[u8; 40], ([u8; 40], u64)>,
@@ -77,7 +78,7 @@ impl Replication {
         None
     }
 
-    /// Compares a digest of the node's whole data with that of others at the same position.
+    /// Compares the node's whole data with that of others at the same position.
     pub fn sample(
         &mut self,
         node: u16,
@@ -93,34 +94,22 @@ impl Replication {
         if standing.loading || !settled {
             return None;
         }
-        let digest = digest(dump);
-        let key = (standing.replid, standing.offset);
-        let &mut (known, first) = self.digests.entry(key).or_insert((digest, node));
-        (known != digest).then(|| {
-            let keys: Vec<_> = dump
-                .iter()
-                .take(40)
-                .map(|key| String::from_utf8_lossy(&key.key))
-                .collect();
+        let position = (standing.replid, standing.offset);
+        let (first, known) = self
+            .data
+            .entry(position)
+            .or_insert_with(|| (node, dump.to_vec()));
+        (known != dump).then(|| {
+            let places = [format!("on n{first}"), format!("on n{node}")];
             let text = format!(
-                "nodes {first} and {node} differ at {}:{}; the second holds {} keys: {keys:?}",
-                String::from_utf8_lossy(&standing.replid),
+                "at offset {} of {}, n{first} and n{node} differ in {}",
                 standing.offset,
-                dump.len(),
+                standing.replid.escape_ascii(),
+                difference::describe([known, dump], [&places[0], &places[1]]),
             );
             Violation::new(Invariant::EqualReplicas, at, text)
         })
     }
-}
-
-/// A digest of a dump.
-pub fn digest(dump: &[DumpedKey]) -> u64 {
-    use std::hash::{DefaultHasher, Hash, Hasher};
-    let mut hasher = DefaultHasher::new();
-    for key in dump {
-        (key.db, &key.key, key.digest, key.expires_ms).hash(&mut hasher);
-    }
-    hasher.finish()
 }
 
 #[cfg(test)]

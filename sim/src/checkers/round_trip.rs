@@ -1,6 +1,6 @@
 //! D3: data is the same after an orderly restart.
 
-use super::{Invariant, Violation};
+use super::{Invariant, Violation, difference};
 use crate::probe::DumpedKey;
 use crate::time::Micros;
 
@@ -13,28 +13,13 @@ pub fn compare(
     after: &[DumpedKey],
 ) -> Option<Violation> {
     let alive = |key: &&DumpedKey| key.expires_ms.is_none_or(|expires| expires > unix_ms);
-    let before: Vec<_> = before.iter().filter(alive).collect();
-    let after: Vec<_> = after.iter().filter(alive).collect();
+    let [before, after] =
+        [before, after].map(|dump| dump.iter().filter(alive).cloned().collect::<Vec<_>>());
     if before == after {
         return None;
     }
-    let lost = before.iter().filter(|key| !after.contains(key)).take(5);
-    let gained = after.iter().filter(|key| !before.contains(key)).take(5);
-    let show = |key: &&DumpedKey| {
-        format!(
-            "db{} {:?} {:?}",
-            key.db,
-            String::from_utf8_lossy(&key.key),
-            key.expires_ms
-        )
-    };
-    let text = format!(
-        "node {node}: the data changed over a restart: {} keys before, {} after; only before: {:?}; only after: {:?}",
-        before.len(),
-        after.len(),
-        lost.map(show).collect::<Vec<_>>(),
-        gained.map(show).collect::<Vec<_>>(),
-    );
+    let keys = difference::describe([&before, &after], ["before", "after"]);
+    let text = format!("an orderly restart of n{node} changed {keys}");
     Some(Violation::new(Invariant::CleanRestart, at, text))
 }
 

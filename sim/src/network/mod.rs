@@ -30,6 +30,27 @@ pub struct ConnRef {
     serial: u32,
 }
 
+impl std::fmt::Display for ConnRef {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}.{}", self.index, self.serial)
+    }
+}
+
+impl std::str::FromStr for ConnRef {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<ConnRef, Self::Err> {
+        let parse = |(index, serial): (&str, &str)| {
+            let (index, serial) = (index.parse().ok()?, serial.parse().ok()?);
+            Some(ConnRef { index, serial })
+        };
+        let parts = text.trim_start_matches('#').split_once('.');
+        parts
+            .and_then(parse)
+            .ok_or("a story names connections like 12.3")
+    }
+}
+
 #[cfg(test)]
 impl ConnRef {
     /// A name for tests without a network.

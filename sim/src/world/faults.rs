@@ -1,10 +1,11 @@
 //! Starts and ends the plan's faults.
 
 use super::{Event, Phase, World};
-use crate::faults::Fault;
+use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
-use crate::network::LinkSettings;
+use crate::network::{ConnRef, LinkSettings};
 use crate::node::Node;
+use crate::story::What;
 use crate::time::MS;
 
 impl World<'_> {
@@ -21,7 +22,13 @@ impl World<'_> {
         }
         self.faults += 1;
         self.add_to_trace(5, u64::from(index));
-        self.tell(|| format!("fault: {fault:?}"));
+        let connection = self.connection_of(fault);
+        let nodes = self.nodes_of(fault, connection);
+        self.tell(|| What::Fault {
+            fault,
+            nodes,
+            connection,
+        });
         if let Some(for_us) = fault.lasts() {
             self.queue.push(at + for_us, Event::EndFault { index });
         }
@@ -80,18 +87,12 @@ impl World<'_> {
                 self.net.shape(from, to, Some(link));
             }
             Fault::Refuse { node, .. } => self.net.refuse(node, true),
-            Fault::Reset { pick } => {
-                let conns: Vec<_> = self.net.live().collect();
-                if let Some(&conn) = conns.get(pick as usize % conns.len().max(1)) {
-                    self.net.reset(now, conn);
-                }
-            }
-            Fault::Stall { pick, for_us } => {
-                let conns: Vec<_> = self.net.live().collect();
-                if let Some(&conn) = conns.get(pick as usize % conns.len().max(1)) {
-                    self.net.stall(conn, now + for_us);
-                }
-            }
+            Fault::Reset { .. } => connection
+                .into_iter()
+                .for_each(|conn| self.net.reset(now, conn)),
+            Fault::Stall { for_us, .. } => connection
+                .into_iter()
+                .for_each(|conn| self.net.stall(conn, now + for_us)),
             Fault::Jump { node, by_us } => self.nodes[usize::from(node)].clock.jump(by_us),
             Fault::Freeze { node, .. } => self.nodes[usize::from(node)].clock.freeze(now, true),
             Fault::DiskFull { node, bytes, .. } => {
@@ -122,7 +123,7 @@ impl World<'_> {
                     self.kill(node, false, fork);
                     let corrupted = self.nodes[usize::from(node)].disk.corrupt(pick, sector);
                     if let Some((path, at)) = corrupted {
-                        self.tell(|| format!("n{node}: {path} rots at {at}"));
+                        self.tell(|| What::Note(node, format!("has {path} damaged at byte {at}")));
                     }
                 }
             }
@@ -146,6 +147,23 @@ impl World<'_> {
                 self.promote(node);
             }
         }
+    }
+
+    /// The connection that a fault strikes, if it strikes one.
+    fn connection_of(&self, fault: Fault) -> Option<ConnRef> {
+        let (Fault::Reset { pick } | Fault::Stall { pick, .. }) = fault else {
+            return None;
+        };
+        let conns: Vec<_> = self.net.live().collect();
+        conns.get(pick as usize % conns.len().max(1)).copied()
+    }
+
+    /// The nodes that a fault strikes.
+    fn nodes_of(&self, fault: Fault, connection: Option<ConnRef>) -> Vec<u16> {
+        let ends = connection.and_then(|conn| self.net.hosts_of(conn));
+        let mut nodes = ends.map_or_else(|| fault.nodes(), Vec::from);
+        nodes.retain(|node| usize::from(*node) < self.nodes.len());
+        nodes
     }
 
     /// Whether this is a promotion after which nothing is promised: see `docs/replication.md`.
@@ -229,7 +247,7 @@ impl World<'_> {
     pub(super) fn split(&mut self, mask: u16, one_way: bool, blocked: bool) {
         let nodes = self.nodes.len() as u16;
         let hosts = nodes + self.clients.len() as u16 + 1;
-        let side = |host: u16| mask >> (if host < nodes { host } else { 15 }) & 1 == 1;
+        let side = |host: u16| mask >> (if host < nodes { host } else { CLIENTS_BIT }) & 1 == 1;
         for from in 0..hosts {
             for to in 0..hosts {
                 let stopped = side(from) && !side(to) || !one_way && side(to) && !side(from);

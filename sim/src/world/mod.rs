@@ -5,6 +5,7 @@
 //! up, and all nodes are restarted (see [`phases`]).
 
 use crate::acl_client::{self, AclClient};
+use crate::bus;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::replication::Replication;
@@ -26,6 +27,7 @@ use crate::probe::DumpedKey;
 use crate::rng::{Concern, Rng};
 use crate::scenario;
 use crate::script_debug_client::{self, ScriptDebugClient};
+use crate::story::{self, Recorder, What};
 use crate::time::{Micros, NodeClock, Queue};
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -33,13 +35,17 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 mod faults;
 mod nodes;
 mod phases;
+mod report;
 mod resharding;
+mod slot_table;
 
 /// What a run records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
-    /// Record faults, phases and violations as lines.
+    /// Record the story: faults, phases, roles, operations and violations.
     pub story: bool,
+    /// Record the messages between nodes, too.
+    pub messages: bool,
     /// Record the nodes' logs, too.
     pub logs: bool,
 }
@@ -69,8 +75,8 @@ pub struct Outcome {
     pub core_served_in: Option<Micros>,
     /// Coverage marks.
     pub marks: Marks,
-    /// The recorded lines.
-    pub story: Vec<String>,
+    /// The recorded events.
+    pub story: Vec<story::Event>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -125,6 +131,7 @@ struct World<'p> {
     terms: PrimaryTerms,
     replication: Replication,
     stream: Stream,
+    bus: bus::Reader,
     cluster: Cluster,
     sentinels: Sentinels,
     write_errors: WriteErrorChecker,
@@ -151,7 +158,7 @@ struct World<'p> {
     shutting_down: BTreeMap<u16, Option<Vec<DumpedKey>>>,
     /// Nodes that were restarted after a graceful shutdown, with the data that they must have after loading.
     restarted: BTreeMap<u16, Vec<DumpedKey>>,
-    story: Vec<String>,
+    story: Recorder,
 }
 
 /// Runs a plan and checks all invariants.
@@ -279,6 +286,7 @@ impl<'p> World<'p> {
             terms: PrimaryTerms::new(plan.programs.iter().map(Program::is_synchronous)),
             replication: Replication::default(),
             stream: Stream::default(),
+            bus: bus::Reader::default(),
             cluster: Cluster::default(),
             sentinels: Sentinels::new(
                 (servers..count as u16)
@@ -303,7 +311,7 @@ impl<'p> World<'p> {
             intended_primary: 0,
             shutting_down: BTreeMap::new(),
             restarted: BTreeMap::new(),
-            story: Vec::new(),
+            story: Recorder::default(),
         }
     }
 
@@ -482,13 +490,6 @@ impl<'p> World<'p> {
         }
     }
 
-    fn tell(&mut self, line: impl FnOnce() -> String) {
-        if self.options.story {
-            self.story
-                .push(format!("{:>12.6} {}", self.now as f64 / 1e6, line()));
-        }
-    }
-
     fn add_to_trace(&mut self, what: u64, which: u64) {
         mix(&mut self.trace, self.now);
         mix(&mut self.trace, what << 32 | which);
@@ -542,19 +543,13 @@ impl<'p> World<'p> {
             }
         }
         if self.options.story {
-            self.story.extend(
-                self.history
-                    .ops
-                    .iter()
-                    .map(|op| format!("{:>12.6} {}", op.invoke as f64 / 1e6, op.describe())),
-            );
-            self.story.sort_by(|a, b| {
-                a[..12]
-                    .trim_start()
-                    .parse::<f64>()
-                    .unwrap_or(0.0)
-                    .total_cmp(&b[..12].trim_start().parse().unwrap_or(0.0))
-            });
+            for op in std::mem::take(&mut self.history.ops) {
+                self.story.add(op.invoke, What::Operation(op));
+            }
+            for violation in &violations {
+                self.story
+                    .add(violation.at, What::Violation(violation.clone()));
+            }
         }
         Outcome {
             violations,
@@ -568,7 +563,7 @@ impl<'p> World<'p> {
             recovered_in: self.recovered_in.filter(|&time| time != Micros::MAX),
             core_served_in: self.core_served_in,
             marks: self.marks,
-            story: self.story,
+            story: self.story.finish(),
         }
     }
 }

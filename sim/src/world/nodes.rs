@@ -9,11 +9,11 @@ use crate::network::{EndRef, Host};
 use crate::node::{NodeContext, Program, TurnResult};
 use crate::plan::{Durability, Kind};
 use crate::probe::Standing;
-use crate::scenario;
+use crate::scenario::number;
+use crate::story::What;
 use crate::time::{MS, Micros, SEC};
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::LazyLock;
 
 impl World<'_> {
     pub(super) fn schedule_node(&mut self, id: u16) {
@@ -39,13 +39,9 @@ impl World<'_> {
             (&mut self.history, &mut self.terms, &mut self.replication);
         let stream = RefCell::new(&mut self.stream);
         let standing_now = Cell::new(Standing::default());
-        let (cluster, sentinels, trace, story, options) = (
-            &mut self.cluster,
-            &mut self.sentinels,
-            &mut self.trace,
-            &mut self.story,
-            self.options,
-        );
+        let (bus, sentinels, trace) = (&mut self.bus, &mut self.sentinels, &mut self.trace);
+        let (story, options) = (RefCell::new(&mut self.story), self.options);
+        let mut packets = Vec::new();
         let mut found = None;
         let mut disk_due = Vec::new();
         let mut stamp = |standing: Standing| {
@@ -70,14 +66,16 @@ impl World<'_> {
         let mut seen = None;
         let mut sniff = |end: EndRef, peer: Host, bytes: &[u8]| {
             mix_bytes(trace, bytes);
+            if options.messages && peer < nodes {
+                story.borrow_mut().on_send(now, [id, peer], end, bytes);
+            }
             if is_sentinel {
                 if peer < nodes {
                     seen = seen.take().or(sentinels.sniff(id, now, end, bytes));
                 }
                 return;
             }
-            seen = seen.take().or(cluster.sniff(id, peer, now, end, bytes));
-            if peer < servers {
+            if peer < servers && !bus.read(end, bytes, |packet| packets.push((peer, packet))) {
                 let standing = standing_now.get();
                 let mut stream = stream.borrow_mut();
                 seen = seen.take().or(stream.sniff(id, now, end, bytes, &standing));
@@ -100,7 +98,12 @@ impl World<'_> {
                     .get_or_insert_with(|| Violation::new(Invariant::EqualReplicas, now, text));
             }
             if options.logs {
-                story.push(format!("{:>12.6} n{id} │ {text}", now as f64 / 1e6));
+                story.borrow_mut().add(now, What::Log(id, text.into()));
+            }
+        };
+        let mut read = |end, count| {
+            if options.messages {
+                story.borrow_mut().on_read(now, end, count);
             }
         };
         let mut machine = NodeContext {
@@ -110,6 +113,7 @@ impl World<'_> {
             stamp: &mut stamp,
             disk_due: &mut disk_due,
             sniff: &mut sniff,
+            read: &mut read,
             story: &mut tell,
         };
         let turned = catch_unwind(AssertUnwindSafe(|| {
@@ -124,14 +128,19 @@ impl World<'_> {
         for due in disk_due {
             self.queue.push(due, Event::Disk { node: id, boot });
         }
+        for (peer, packet) in packets {
+            self.violations
+                .extend(self.cluster.on_packet(id, peer, now, &packet));
+        }
         self.add_to_trace(1, u64::from(id));
         match turned {
             Ok(TurnResult::Alive) => {
                 self.sample(id);
+                self.tell_state(id);
                 self.schedule_node(id);
             }
             Ok(TurnResult::Died) => {
-                self.tell(|| format!("n{id} dies in the middle of its turn"));
+                self.tell(|| What::Note(id, "dies in the middle of its turn".into()));
                 let power = self.nodes[usize::from(id)]
                     .dies_after
                     .is_some_and(|(_, power)| power);
@@ -204,7 +213,7 @@ impl World<'_> {
         }
         self.add_to_trace(2, u64::from(id));
         self.update_reachability_of_all();
-        self.tell(|| format!("n{id} starts"));
+        self.tell_state(id);
         self.schedule_node(id);
         // Its first effects are waiting, so it runs at once, whatever its timers say.
         let node = &mut self.nodes[usize::from(id)];
@@ -246,6 +255,7 @@ impl World<'_> {
             self.net.process_died(now, id);
         }
         self.add_to_trace(4, u64::from(id) << 1 | u64::from(power));
+        self.tell_state(id);
         self.update_reachability_of_all();
     }
 
@@ -284,7 +294,7 @@ impl World<'_> {
             .back()
             .cloned()
             .unwrap_or_default();
-        self.tell(|| format!("n{id} exits with {code}: {last}"));
+        self.tell(|| What::Note(id, format!("exits with {code}: {last}")));
         let orderly = self.nodes[usize::from(id)].shutdown_requested && code == 0;
         let persists = self.nodes[usize::from(id)].persists();
         let fork = if orderly && persists {
@@ -371,14 +381,6 @@ impl World<'_> {
     pub(super) fn update_reachability_of_all(&mut self) {
         (0..self.nodes.len() as u16).for_each(|id| self.update_reachability(id));
     }
-}
-
-/// The number of a cluster node, from its name.
-pub(super) fn number(name: &str) -> Option<u16> {
-    static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| (0..16).map(scenario::name).collect());
-    (0..)
-        .zip(&*NAMES)
-        .find_map(|(node, known)| (known == name).then_some(node))
 }
 
 /// `cluster-node-timeout`, in microseconds.

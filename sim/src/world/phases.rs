@@ -12,10 +12,10 @@ use super::{Event, Phase, World};
 use crate::checkers::cluster::Cluster;
 use crate::checkers::{Invariant, Violation};
 use crate::client::Client;
-use crate::history::Outcome as Fate;
 use crate::node::Node;
 use crate::plan::Kind;
 use crate::probe::Standing;
+use crate::story::What;
 use crate::time::{MS, Micros, SEC};
 use std::collections::BTreeSet;
 
@@ -147,12 +147,12 @@ impl World<'_> {
         let now = self.now;
         let nodes = self.nodes.len() as u16;
         for id in self.kept_away.clone() {
-            self.tell(|| {
-                format!(
-                    "n{id} is {} while the core is tried",
-                    if away { "away" } else { "back" }
-                )
-            });
+            let text = if away {
+                "stays away while the others must serve"
+            } else {
+                "may come back"
+            };
+            self.tell(|| What::Note(id, text.into()));
             let kills = self.plan.seed.is_multiple_of(2);
             if away && kills && self.nodes[usize::from(id)].running() {
                 let fork = self.fork_at_death(id);
@@ -249,7 +249,7 @@ impl World<'_> {
         };
         if self.phase_since + limit < now && self.phase != Phase::Over {
             let text = format!(
-                "{} s after the end of all faults the phase {:?} is not over: {}",
+                "{} s after the end of all faults the phase {:?} is not over{}",
                 (now - self.phase_since) / SEC,
                 self.phase,
                 self.waiting_for()
@@ -257,6 +257,7 @@ impl World<'_> {
             let invariant = match self.phase {
                 Phase::Core => Invariant::CoreServes,
                 Phase::Audit => Invariant::RequestsEnd,
+                Phase::Converge => self.divergence(),
                 _ => Invariant::Convergence,
             };
             self.violations.push(Violation::new(invariant, now, text));
@@ -312,43 +313,22 @@ impl World<'_> {
         sentinels.iter().all(named)
     }
 
-    pub(super) fn waiting_for(&self) -> String {
-        let mut text = String::new();
-        for op in self
-            .history
-            .ops
-            .iter()
-            .filter(|op| op.outcome == Fate::Pending)
-            .take(5)
-        {
-            text.push_str(&format!("\n  {}", op.describe()));
+    /// Why the nodes have not converged.
+    fn divergence(&self) -> Invariant {
+        let views: Vec<_> = self.nodes.iter().filter_map(Node::cluster).collect();
+        if views.windows(2).any(|pair| pair[0].slots != pair[1].slots) {
+            Invariant::SlotAgreement
+        } else if Cluster::audit(self.now, &views).is_some() {
+            Invariant::DistinctEpochs
+        } else if self.plan.kind == Kind::Resharding && !self.keys_are_in_place() {
+            Invariant::KeysInPlace
+        } else {
+            Invariant::Convergence
         }
-        if let Some(op) = self
-            .history
-            .ops
-            .iter()
-            .rev()
-            .find(|op| matches!(op.outcome, Fate::Refused(_)))
-        {
-            text.push_str(&format!("\n  last refused: {}", op.describe()));
-        }
-        for client in self.clients.iter().filter(|client| !client.idle()) {
-            text.push_str(&format!("\n  {}", client.describe()));
-        }
-        for node in &self.nodes {
-            text.push_str(&format!("\n  n{} {:?}", node.id, node.standing()));
-            if node.is_sentinel() {
-                text.push_str(&format!(" names {:?}", node.named_primary()));
-            }
-            for line in node.log.iter().rev().take(4).rev() {
-                text.push_str(&format!("\n     │ {line}"));
-            }
-        }
-        text
     }
 
     pub(super) fn enter(&mut self, phase: Phase) {
-        self.tell(|| format!("phase {phase:?}"));
+        self.tell(|| What::Phase(format!("{phase:?}")));
         self.phase = phase;
         self.phase_since = self.now;
     }

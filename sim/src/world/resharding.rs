@@ -1,11 +1,10 @@
 //! What a world of the kind `resharding` does besides: its operator's orders, and what must hold in the end.
 
 use super::World;
-use super::nodes::number;
 use crate::node::Node;
 use crate::probe::ClusterProbe;
 use crate::resharding::{SHARDS, shard_of};
-use crate::scenario::name;
+use crate::scenario::{name, number};
 use reprise_engine::cluster::slot_of;
 
 impl World<'_> {

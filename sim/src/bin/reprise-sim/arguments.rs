@@ -3,6 +3,7 @@
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use reprise_engine::planted::Bug;
+use reprise_sim::network::ConnRef;
 use reprise_sim::plan::Kind;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;
@@ -45,15 +46,38 @@ pub struct WorldArguments {
     /// Plant this bug in the engines (a build with the feature `planted` only).
     #[arg(long, value_name = "BUG", value_parser = bug)]
     pub plant: Option<Bug>,
-    /// Print what happened: faults, operations, phases.
+    /// Cut a failing world down and print it as a test; with at most so many runs.
+    #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "2000")]
+    pub shrink: Option<usize>,
+    #[command(flatten)]
+    pub story: StoryArguments,
+}
+
+#[derive(Args)]
+#[command(next_help_heading = "The story of one world")]
+#[group(conflicts_with = "runs")]
+pub struct StoryArguments {
+    /// Print what happened: faults, roles, operations, phases. The filters imply this.
     #[arg(long)]
     pub story: bool,
     /// Print the servers' logs and the whole plan, too.
     #[arg(long)]
     pub verbose: bool,
-    /// Cut a failing world down and print it as a test; with at most so many runs.
-    #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "2000")]
-    pub shrink: Option<usize>,
+    /// Print the messages between nodes, too.
+    #[arg(long)]
+    pub messages: bool,
+    /// Only what concerns these nodes, such as 0,3.
+    #[arg(long, value_delimiter = ',')]
+    pub node: Vec<u16>,
+    /// Only the operations that name this key, such as '{g2}s0'.
+    #[arg(long)]
+    pub key: Option<String>,
+    /// Only the operations on keys of this slot.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(..16384))]
+    pub slot: Option<u16>,
+    /// Only the operations and messages on this connection, such as 12.3.
+    #[arg(long)]
+    pub connection: Option<ConnRef>,
 }
 
 #[derive(Args)]

@@ -2,6 +2,7 @@
 
 use crate::arguments::WorldArguments;
 use crate::exit_code;
+use reprise_sim::story::Filter;
 use reprise_sim::world::{self, Options, Outcome};
 use reprise_sim::{panics, scenario, shrink};
 use std::io::{self, Write};
@@ -10,17 +11,25 @@ use std::process::ExitCode;
 pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let mut plan = scenario::plan(arguments.seed, arguments.kind);
     plan.planted = arguments.plant;
-    match arguments.verbose {
+    let story = &arguments.story;
+    match story.verbose {
         true => writeln!(out, "{}", plan.describe())?,
         false => writeln!(out, "{}", plan.summary())?,
     }
+    let filter = Filter {
+        nodes: story.node.clone(),
+        key: story.key.clone(),
+        slot: story.slot,
+        connection: story.connection,
+    };
     let options = Options {
-        story: arguments.story || arguments.verbose,
-        logs: arguments.verbose,
+        story: story.story || story.verbose || story.messages || filter != Filter::default(),
+        messages: story.messages || story.connection.is_some(),
+        logs: story.verbose,
     };
     let mut outcome = panics::quietly(|| world::run(&plan, options));
-    for line in &outcome.story {
-        writeln!(out, "{line}")?;
+    for event in outcome.story.iter().filter(|event| filter.admits(event)) {
+        writeln!(out, "{event}")?;
     }
     let differs = panics::quietly(|| world::run_again(&plan, &outcome));
     outcome.violations.splice(..0, differs);

@@ -1,0 +1,156 @@
+//! Reads the packets that nodes send on the cluster bus, without the engine's decoder.
+
+use crate::network::EndRef;
+use std::collections::BTreeMap;
+
+/// The types of packets, by their numbers.
+const NAMES: [&str; 11] = [
+    "PING",
+    "PONG",
+    "MEET",
+    "FAIL",
+    "PUBLISH",
+    "VOTE-REQUEST",
+    "VOTE",
+    "UPDATE",
+    "MFSTART",
+    "MODULE",
+    "PUBLISHSHARD",
+];
+/// The type of an answer to a ping.
+pub const PONG: u16 = 1;
+/// The type of the news that a node has failed.
+pub const FAIL: u16 = 3;
+/// The type of a request for votes.
+pub const REQUEST: u16 = 5;
+/// The type of a vote.
+pub const VOTE: u16 = 6;
+
+/// What checkers and stories need to know of a packet.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Packet {
+    /// Its type.
+    pub kind: u16,
+    /// The sender's current epoch.
+    pub current_epoch: u64,
+    /// The config epoch of the sender, or of its primary.
+    pub config_epoch: u64,
+    /// The sender is a primary.
+    pub from_primary: bool,
+    /// A request or a vote that binds nobody.
+    pub is_trial: bool,
+    /// A request for votes by an operator's order.
+    pub is_forced: bool,
+    /// The name of the node that has failed, in a packet of that type.
+    pub failed: Option<String>,
+}
+
+impl Packet {
+    /// The name of its type.
+    pub fn name(&self) -> &'static str {
+        NAMES.get(usize::from(self.kind)).unwrap_or(&"UNKNOWN")
+    }
+}
+
+/// Puts packets together from the pieces in which they are sent.
+#[derive(Debug, Default)]
+pub struct Reader {
+    /// For each end that is in the middle of a packet: what it has sent of it.
+    partial: BTreeMap<EndRef, Vec<u8>>,
+}
+
+impl Reader {
+    /// Passes on the packets that these bytes complete. Returns false if they are no bytes of the bus.
+    pub fn read(&mut self, end: EndRef, bytes: &[u8], mut each: impl FnMut(Packet)) -> bool {
+        let mut earlier = self.partial.remove(&end);
+        let mut rest = match &mut earlier {
+            Some(earlier) => {
+                earlier.extend_from_slice(bytes);
+                &earlier[..]
+            }
+            None => bytes,
+        };
+        if !SIGNATURE.starts_with(&rest[..rest.len().min(SIGNATURE.len())]) {
+            return false;
+        }
+        while let Some(length) = field(rest, LENGTH).map(u32::from_be_bytes)
+            && let Some((packet, after)) = rest.split_at_checked(length.max(8) as usize)
+        {
+            parse(packet).into_iter().for_each(&mut each);
+            rest = after;
+        }
+        if !rest.is_empty() {
+            self.partial.insert(end, rest.to_vec());
+        }
+        true
+    }
+}
+
+const SIGNATURE: &[u8] = b"RCmb";
+/// Offsets in the header (`clusterMsg`).
+const LENGTH: usize = 4;
+const TYPE: usize = 12;
+const CURRENT_EPOCH: usize = 16;
+const CONFIG_EPOCH: usize = 24;
+const FLAGS: usize = 2250;
+const MESSAGE_FLAGS: usize = 2253;
+const OWN_FLAGS: usize = 2255;
+const BODY: usize = 2256;
+/// A bit of each of the three kinds of flags.
+const PRIMARY: u16 = 1;
+const FORCED: u8 = 2;
+const TRIAL: u8 = 8;
+
+/// `None` for a light header, which has no epochs.
+fn parse(bytes: &[u8]) -> Option<Packet> {
+    let kind = u16::from_be_bytes(field(bytes, TYPE)?);
+    let name = bytes.get(BODY..BODY + 40).filter(|_| kind == FAIL);
+    Some(Packet {
+        kind,
+        current_epoch: u64::from_be_bytes(field(bytes, CURRENT_EPOCH)?),
+        config_epoch: u64::from_be_bytes(field(bytes, CONFIG_EPOCH)?),
+        from_primary: u16::from_be_bytes(field(bytes, FLAGS)?) & PRIMARY != 0,
+        is_trial: bytes.get(OWN_FLAGS)? & TRIAL != 0,
+        is_forced: bytes.get(MESSAGE_FLAGS)? & FORCED != 0,
+        failed: name.map(|name| String::from_utf8_lossy(name).into_owned()),
+    })
+}
+
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+    bytes.get(offset..)?.first_chunk().copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::network::ConnRef;
+
+    fn encode(kind: u16, epoch: u64, body: &[u8]) -> Vec<u8> {
+        let mut bytes = [&[0; BODY], body].concat();
+        let length = bytes.len() as u32;
+        bytes[..4].copy_from_slice(SIGNATURE);
+        bytes[LENGTH..][..4].copy_from_slice(&length.to_be_bytes());
+        bytes[TYPE..][..2].copy_from_slice(&kind.to_be_bytes());
+        bytes[CURRENT_EPOCH..][..8].copy_from_slice(&epoch.to_be_bytes());
+        bytes
+    }
+
+    #[test]
+    fn packets_are_read_from_pieces_of_any_size() {
+        let bytes = [encode(VOTE, 5, b""), encode(FAIL, 6, &[b'a'; 40])].concat();
+        let conn = ConnRef::for_test(0);
+        let end = EndRef { conn, side: 0 };
+        for size in [1, 3, 2000, bytes.len()] {
+            let (mut reader, mut read) = (Reader::default(), Vec::new());
+            for piece in bytes.chunks(size) {
+                assert!(reader.read(end, piece, |p| read.push((
+                    p.name(),
+                    p.current_epoch,
+                    p.failed
+                ))));
+            }
+            assert_eq!(read, [("VOTE", 5, None), ("FAIL", 6, Some("a".repeat(40)))]);
+            assert!(!reader.read(end, b"+OK\r\n", |_| panic!("no packet")));
+        }
+    }
+}

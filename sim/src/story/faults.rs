@@ -1,0 +1,84 @@
+//! Faults in words.
+
+use super::Span;
+use crate::faults::{CLIENTS_BIT, Fault};
+use std::fmt;
+
+impl fmt::Display for Fault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let text = match *self {
+            Fault::Crash {
+                node, power: true, ..
+            } => format!("n{node} loses power and is down"),
+            Fault::Crash { node, .. } => format!("n{node} is killed and is down"),
+            Fault::CrashAll { .. } => "all nodes lose power and are down".into(),
+            Fault::Wipe { node, .. } => format!("n{node} loses its disk and is down"),
+            Fault::Shutdown { node, .. } => format!("n{node} gets SIGTERM and is down"),
+            Fault::Pause { node, .. } => format!("n{node} is paused"),
+            Fault::Slow { node, factor, .. } => format!("n{node} is {factor} times slower"),
+            Fault::Split { mask, one_way, .. } => {
+                let hosts = (0..=CLIENTS_BIT).filter(|host| mask >> host & 1 == 1);
+                let name = |host| {
+                    if host == CLIENTS_BIT {
+                        "the clients".into()
+                    } else {
+                        format!("n{host}")
+                    }
+                };
+                let side = hosts.map(name).collect::<Vec<String>>().join(", ");
+                let between = if one_way { "from" } else { "between" };
+                let and = if one_way { "to" } else { "and" };
+                format!("nothing passes {between} {{{side}}} {and} the rest")
+            }
+            Fault::Clog { from, to, .. } => format!("nothing passes from n{from} to n{to}"),
+            Fault::Throttle {
+                from,
+                to,
+                bandwidth,
+                ..
+            } => {
+                format!("{bandwidth} bytes a second pass from n{from} to n{to}")
+            }
+            Fault::Refuse { node, .. } => format!("n{node} refuses connections"),
+            Fault::Reset { .. } => "a connection is reset".into(),
+            Fault::Stall { .. } => "a connection stalls".into(),
+            Fault::Jump { node, by_us } => {
+                let direction = if by_us < 0 { "back" } else { "ahead" };
+                format!(
+                    "the clock of n{node} jumps {} {direction}",
+                    Span(by_us.unsigned_abs())
+                )
+            }
+            Fault::Freeze { node, .. } => format!("the clock of n{node} stands still"),
+            Fault::DiskFull { node, bytes, .. } => {
+                format!("the disk of n{node} has only {bytes} bytes left")
+            }
+            Fault::BadReads { node, reads, .. } => {
+                format!("n{node} restarts, and {reads} of 1000 reads fail")
+            }
+            Fault::DiskErrors {
+                node,
+                writes,
+                syncs,
+                ..
+            } => {
+                format!("{writes} of 1000 writes and {syncs} of 1000 syncs fail on n{node}")
+            }
+            Fault::Rot { node, sector, .. } => {
+                let part = if sector { "sector" } else { "bit" };
+                format!("a {part} of its files changes while n{node} is down")
+            }
+            Fault::SlowSync { node, mean_us, .. } => {
+                format!("syncs on n{node} take about {}", Span(mean_us))
+            }
+            Fault::Command { node, line } => format!("the operator sends {line} to n{node}"),
+            Fault::Reshard { group, .. } => {
+                format!("the operator orders the slot of {{g{group}}} to move")
+            }
+            Fault::Promote { node } => format!("the operator promotes n{node}"),
+        };
+        f.write_str(&text)?;
+        self.lasts()
+            .map_or(Ok(()), |us| write!(f, " for {}", Span(us)))
+    }
+}
