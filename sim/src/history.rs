@@ -114,6 +114,13 @@ pub enum Fork {
     Anything,
     /// All: the node has no files.
     Everything,
+    /// As with `Offset`, but none that was answered until a time: the parent had paused its writes for a failover.
+    Handover {
+        /// The parent's offset that the new primary had.
+        offset: u64,
+        /// When the pause may have ended.
+        until: Micros,
+    },
     /// None.
     Nothing,
     /// Those answered when the parent's replication offset was greater than this.
@@ -127,6 +134,7 @@ impl Fork {
     pub fn may_lose(self, ended: Micros, stamp: Stamp) -> bool {
         match self {
             Fork::Anything | Fork::Everything => true,
+            Fork::Handover { offset, until } => stamp.offset > offset && ended > until,
             Fork::Nothing => false,
             Fork::Offset(offset) => stamp.offset > offset,
             Fork::Time(moment) => ended > moment,

@@ -47,10 +47,18 @@ pub enum Program {
 }
 
 impl Program {
+    /// The value that its configuration gives a directive.
+    pub fn directive(&self, name: &str) -> Option<&str> {
+        let (Program::Engine(directives) | Program::Sentinel(directives)) = self else {
+            return None;
+        };
+        let found = directives.iter().rfind(|(known, _)| *known == name);
+        found.map(|(_, value)| value.as_str())
+    }
+
     /// Whether it is a server whose replies wait for replicas.
     pub fn is_synchronous(&self) -> bool {
-        let waits = |(name, _): &(&str, String)| *name == "min-replicas-to-ack";
-        matches!(self, Program::Engine(directives) if directives.iter().any(waits))
+        self.directive("min-replicas-to-ack").is_some()
     }
 }
 
@@ -606,6 +614,14 @@ impl Node {
     pub fn cluster(&self) -> Option<ClusterProbe> {
         match &self.process {
             Some(Process::Engine(engine)) => engine.cluster_probe(),
+            Some(Process::Toy(_)) | None => None,
+        }
+    }
+
+    /// A number that grows with each change of its view of the cluster, if it is in one.
+    pub fn cluster_version(&self) -> Option<u64> {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.cluster_version(),
             Some(Process::Toy(_)) | None => None,
         }
     }

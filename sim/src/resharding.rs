@@ -6,7 +6,7 @@
 //! [`History::as_one_term`]: crate::history::History::as_one_term
 
 use crate::faults::{Fault, Menu};
-use crate::node::{self, Program};
+use crate::node::Program;
 use crate::plan::{Durability, Kind, Plan};
 use crate::rng::{Concern, Rng};
 use crate::scenario;
@@ -195,10 +195,5 @@ fn aimed_fault(node: u16, for_us: u64, rng: &mut Rng) -> Fault {
 
 /// Whether the nodes of a plan forward commands.
 pub fn forwards(plan: &Plan) -> bool {
-    let has = |directives: &[(&str, String)]| {
-        directives
-            .iter()
-            .any(|(name, _)| *name == "cluster-forward")
-    };
-    matches!(plan.programs.first(), Some(node::Program::Engine(directives)) if has(directives))
+    plan.programs[0].directive("cluster-forward").is_some()
 }

@@ -133,12 +133,32 @@ fn with_target_cut_off(plan: &mut Plan) {
     plan.faults.push((end, crash));
 }
 
+/// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
+/// take over.
+fn with_lagging_replicas(plan: &mut Plan) {
+    plan.faults.clear();
+    for primary in 0..3 {
+        let (node, order) = (primary + 3, |node, line| Fault::Command { node, line });
+        plan.faults.extend([
+            (
+                4000 * MS,
+                Fault::Refuse {
+                    node: primary,
+                    for_us: 3000 * MS,
+                },
+            ),
+            (4000 * MS, order(node, "CLIENT KILL TYPE master")),
+            (5000 * MS, order(node, "CLUSTER FAILOVER")),
+        ]);
+    }
+}
+
 type Change = fn(&mut Plan);
 type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 31] = [
+    let bugs: [Case; 35] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -162,13 +182,21 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::ChecksQueuedOnly, Kind::Always, 20, unchanged),
         (Bug::ContinuesAnything, Kind::Replicated, 200, unchanged),
         (Bug::DeadlinesAsSpans, Kind::Always, 150, unchanged),
+        (Bug::ElectsForeignData, Kind::Cluster, 200, unchanged),
         (Bug::ExpiresAtFixedRate, Kind::FullLoad, 20, unchanged),
         (Bug::ExpiresInSilence, Kind::Replicated, 100, unchanged),
+        (Bug::FailsWithoutMajority, Kind::Cluster, 300, unchanged),
         (Bug::ForgetsClusterSync, Kind::Cluster, 200, unchanged),
         (Bug::ForgetsDeletions, Kind::Always, 40, unchanged),
         (Bug::ForgetsPromise, Kind::Synchronous, 600, unchanged),
         (Bug::ForgetsSync, Kind::Always, 60, unchanged),
         (Bug::ForgetsSyncDir, Kind::Always, 100, unchanged),
+        (
+            Bug::HandsOverEarly,
+            Kind::Cluster,
+            30,
+            with_lagging_replicas,
+        ),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
         (Bug::LeadsWithOldData, Kind::Synchronous, 150, unchanged),
@@ -200,11 +228,13 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::VotesTwice, Kind::Cluster, 300, unchanged),
         (Bug::VotesTwice, Kind::Sentinel, 200, unchanged),
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),
+        (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
     ];
     // Without a bug, the special plans must cause no violation.
-    let special: [(Kind, Change); 5] = [
+    let special: [(Kind, Change); 6] = [
         (Kind::Always, killed_before_power_failure),
         (Kind::Always, with_script_debugger),
+        (Kind::Cluster, with_lagging_replicas),
         (Kind::Resharding, with_target_cut_off),
         (Kind::Synchronous, with_replicas_left_alone),
         (Kind::Synchronous, with_wavering_replicas),

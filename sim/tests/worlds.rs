@@ -149,7 +149,10 @@ fn slots_move_and_nothing_is_lost() {
 fn cluster_recovers_and_agrees_on_slots() {
     let marks = [
         "cluster.cut-off",
+        "cluster.failure-judged",
         "cluster.minority",
+        "promotion.automatic",
+        "promotion.coordinated",
         "cluster.taken-over",
         "cluster.won",
         "core.served",

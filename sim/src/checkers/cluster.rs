@@ -19,8 +19,6 @@ pub struct Cluster {
     bound: BTreeMap<u16, [Bound; 2]>,
     /// For each config epoch: the slots that primaries claimed in it.
     claims: BTreeMap<u64, BTreeSet<SlotRange>>,
-    /// For each node: its view when it was last checked. The same view need not be checked again.
-    seen: BTreeMap<u16, (u64, Vec<SlotRange>)>,
 }
 
 /// First slot, last slot, owner.
@@ -89,14 +87,9 @@ impl Cluster {
 
     /// Checks the view of a node.
     pub fn observe(&mut self, node: u16, at: Micros, probe: &ClusterProbe) -> Option<Violation> {
-        let unchanged = |(epoch, slots): &(u64, Vec<SlotRange>)| {
-            *epoch == probe.config_epoch && *slots == probe.slots
-        };
-        if !probe.primary || self.seen.get(&node).is_some_and(unchanged) {
+        if !probe.primary {
             return None;
         }
-        self.seen
-            .insert(node, (probe.config_epoch, probe.slots.clone()));
         for (first, last, owner) in &probe.slots {
             if *owner != probe.my_id {
                 continue;

@@ -59,6 +59,8 @@ invariants! {
     HonestAcks = "R5" "honest-acks" Safety,
     /// A failover loses only writes that had not reached the promoted replica.
     FailoverLoss = "R6" "failover-loss" Safety,
+    /// A failover that the old primary takes part in loses nothing.
+    LosslessHandover = "R7" "lossless-handover" Safety,
     /// A slot has at most one primary in an epoch.
     OneOwner = "C1" "one-owner" Safety,
     /// After convergence the primaries' epochs differ.
@@ -71,6 +73,12 @@ invariants! {
     SlotAgreement = "C5" "slot-agreement" Liveness,
     /// A primary that reaches no majority stops accepting writes.
     MinorityStops = "C6" "minority-stops" Safety,
+    /// An elected replica has the data of the shard whose slots it takes.
+    Descent = "C7" "descent" Safety,
+    /// A node that a majority could reach all the time is not declared failed.
+    Suspicion = "C10" "suspicion" Safety,
+    /// Who becomes a primary in an epoch has a majority of that epoch's votes.
+    ElectedByMajority = "C11" "elected-by-majority" Safety,
     /// In the end no node has keys of another shard's slots.
     KeysInPlace = "M2" "keys-in-place" Liveness,
     /// A Sentinel votes once in an epoch.

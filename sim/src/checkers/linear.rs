@@ -7,7 +7,7 @@
 //!
 //! A term that continues another's data may start from any state of the parent after which all further operations may
 //! be lost: with `appendfsync always` none that was acknowledged (D2), with `everysec` those of the last two seconds,
-//! after a failover those beyond the promoted replica's offset (R6).
+//! after a failover those beyond the promoted replica's offset (R6), after a coordinated one none (R7).
 
 mod diagnosis;
 mod effect;

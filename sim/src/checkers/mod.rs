@@ -4,15 +4,19 @@
 //! changes an engine. It returns violations, and the world collects them.
 
 pub mod cluster;
+pub mod descent;
 mod difference;
+pub mod elections;
 mod invariant;
 pub mod linear;
+pub mod mandates;
 pub mod minority;
 pub mod primary_terms;
 pub mod replication;
 pub mod round_trip;
 pub mod sentinel;
 pub mod stream;
+pub mod suspicion;
 pub mod write_errors;
 
 pub use invariant::{Invariant, Kind};

@@ -4,6 +4,7 @@ use crate::history::{Fork, History, PrimaryTerm};
 use crate::probe::Standing;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 /// The term in the stamp of a node that is no primary.
 pub const NO_TERM: u32 = u32::MAX;
@@ -29,6 +30,8 @@ struct NodeState {
     data: Option<(u32, Fork)>,
     /// All terms whose data it ever had: its files may be from any of them.
     held: BTreeSet<u32>,
+    /// It is about to take over from a primary that has paused its writes in this time.
+    handover: Option<Range<Micros>>,
 }
 
 impl PrimaryTerms {
@@ -80,6 +83,23 @@ impl PrimaryTerms {
                     true => (self.last_synchronous.replace(term)).map(|last| (last, Fork::Nothing)),
                     false => followed.or(state.data),
                 };
+                let parent = match (parent, state.handover.take()) {
+                    // (A term that had ended before the order is not the one that was paused.)
+                    (Some((old, Fork::Offset(offset))), Some(pause))
+                        if history.terms[old as usize]
+                            .end
+                            .is_none_or(|end| end >= pause.start) =>
+                    {
+                        Some((
+                            old,
+                            Fork::Handover {
+                                offset,
+                                until: pause.end,
+                            },
+                        ))
+                    }
+                    _ => parent,
+                };
                 history.terms.push(PrimaryTerm {
                     node,
                     start: now,
@@ -97,9 +117,16 @@ impl PrimaryTerms {
         term
     }
 
+    /// The node is about to be promoted. `pause`: the failover is coordinated, was ordered at the start of this time,
+    /// and the old primary accepts no new write before its end.
+    pub fn on_promotion(&mut self, node: u16, pause: Option<Range<Micros>>) {
+        self.nodes[usize::from(node)].handover = pause;
+    }
+
     /// The node's process ended. After its restart it may lack the operations of `fork`.
     pub fn gone(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
         let state = &mut self.nodes[usize::from(node)];
+        state.handover = None;
         let ruled = state.term.take();
         if let Some(term) = ruled {
             history.terms[term as usize].end = Some(now);
@@ -163,6 +190,31 @@ mod tests {
             NO_TERM
         );
         assert_eq!(history.terms[0].end, Some(4));
+    }
+
+    #[test]
+    fn a_handover_binds_only_the_term_that_was_paused() {
+        let fork = |crash: Option<Micros>| {
+            let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+            terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+            terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
+            crash.inspect(|at| terms.gone(&mut history, 0, *at, Fork::Everything));
+            terms.on_promotion(1, Some(5..50));
+            terms.observe(&mut history, 1, 9, &standing(true, b'b', 7));
+            history.terms[1].parent
+        };
+        assert_eq!(
+            fork(None),
+            Some((
+                0,
+                Fork::Handover {
+                    offset: 7,
+                    until: 50
+                }
+            ))
+        );
+        assert_eq!(fork(Some(6)), fork(None));
+        assert_eq!(fork(Some(4)), Some((0, Fork::Offset(7))));
     }
 
     #[test]

@@ -24,6 +24,7 @@ impl World<'_> {
         self.add_to_trace(5, u64::from(index));
         let connection = self.connection_of(fault);
         let nodes = self.nodes_of(fault, connection);
+        self.cluster.suspicion.on_fault(fault, &nodes);
         self.tell(|| What::Fault {
             fault,
             nodes,

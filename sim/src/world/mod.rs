@@ -5,14 +5,13 @@
 //! up, and all nodes are restarted (see [`phases`]).
 
 use crate::acl_client::{self, AclClient};
-use crate::bus;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::replication::Replication;
 use crate::checkers::sentinel::Sentinels;
 use crate::checkers::stream::Stream;
 use crate::checkers::write_errors::WriteErrorChecker;
-use crate::checkers::{Invariant, Kind as Breach, Violation, cluster::Cluster, linear};
+use crate::checkers::{Invariant, Kind as Breach, Violation, linear};
 use crate::client::{Client, Context};
 use crate::disk::Disk;
 use crate::full_load;
@@ -29,9 +28,11 @@ use crate::scenario;
 use crate::script_debug_client::{self, ScriptDebugClient};
 use crate::story::{self, Recorder, What};
 use crate::time::{Micros, NodeClock, Queue};
+use cluster::ClusterCheckers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+mod cluster;
 mod faults;
 mod nodes;
 mod phases;
@@ -131,8 +132,7 @@ struct World<'p> {
     terms: PrimaryTerms,
     replication: Replication,
     stream: Stream,
-    bus: bus::Reader,
-    cluster: Cluster,
+    cluster: ClusterCheckers,
     sentinels: Sentinels,
     write_errors: WriteErrorChecker,
     minority: Minority,
@@ -286,8 +286,7 @@ impl<'p> World<'p> {
             terms: PrimaryTerms::new(plan.programs.iter().map(Program::is_synchronous)),
             replication: Replication::default(),
             stream: Stream::default(),
-            bus: bus::Reader::default(),
-            cluster: Cluster::default(),
+            cluster: ClusterCheckers::new(plan),
             sentinels: Sentinels::new(
                 (servers..count as u16)
                     .map(|node| (node, scenario::name(node).into_bytes()))

@@ -9,7 +9,6 @@ use crate::network::{EndRef, Host};
 use crate::node::{NodeContext, Program, TurnResult};
 use crate::plan::{Durability, Kind};
 use crate::probe::Standing;
-use crate::scenario::number;
 use crate::story::What;
 use crate::time::{MS, Micros, SEC};
 use std::cell::{Cell, RefCell};
@@ -35,11 +34,11 @@ impl World<'_> {
         if node.paused_until > now {
             return self.schedule_node(id);
         }
-        let (history, terms, replication) =
-            (&mut self.history, &mut self.terms, &mut self.replication);
+        let (history, replication) = (&mut self.history, &mut self.replication);
+        let terms = RefCell::new(&mut self.terms);
         let stream = RefCell::new(&mut self.stream);
         let standing_now = Cell::new(Standing::default());
-        let (bus, sentinels, trace) = (&mut self.bus, &mut self.sentinels, &mut self.trace);
+        let (bus, sentinels, trace) = (&mut self.cluster.bus, &mut self.sentinels, &mut self.trace);
         let (story, options) = (RefCell::new(&mut self.story), self.options);
         let mut packets = Vec::new();
         let mut found = None;
@@ -53,7 +52,7 @@ impl World<'_> {
                     offset: 0,
                 });
             }
-            let term = terms.observe(history, id, now, &standing);
+            let term = terms.borrow_mut().observe(history, id, now, &standing);
             found = found.take().or(replication.observe(id, now, &standing));
             stream.borrow_mut().observe(&standing);
             standing_now.set(standing);
@@ -81,12 +80,17 @@ impl World<'_> {
                 seen = seen.take().or(stream.sniff(id, now, end, bytes, &standing));
             }
         };
-        let marks = &mut self.marks;
+        let (marks, mandates) = (&mut self.marks, &mut self.cluster.mandates);
         let mut failed_command = None;
         // (Commands that a corrupted file makes up fail before its checksum does.)
         let commands_are_real = !node.disk.is_corrupted();
         let mut tell = |_, text: &str| {
             marks.log(text);
+            mandates.on_log(id, now, text);
+            if text.starts_with("MASTER MODE enabled (failover request") {
+                // The old primary has become a replica already.
+                terms.borrow_mut().on_promotion(id, Some(0..Micros::MAX));
+            }
             // (A primary logs the same for a client that poses as a replica and sends garbage.)
             let failed = text
                 .strip_prefix("== CRITICAL == This ")
@@ -129,12 +133,12 @@ impl World<'_> {
             self.queue.push(due, Event::Disk { node: id, boot });
         }
         for (peer, packet) in packets {
-            self.violations
-                .extend(self.cluster.on_packet(id, peer, now, &packet));
+            self.check_packet(id, peer, &packet);
         }
         self.add_to_trace(1, u64::from(id));
         match turned {
             Ok(TurnResult::Alive) => {
+                self.check_view(id);
                 self.sample(id);
                 self.tell_state(id);
                 self.schedule_node(id);
@@ -169,16 +173,8 @@ impl World<'_> {
             }
         }
         let Some(standing) = standing else { return };
-        let node = &self.nodes[usize::from(id)];
-        if let Some(probe) = node.cluster() {
-            // (The target of a migration takes its epoch without an election, and may pick another node's.)
-            if self.plan.kind != Kind::Resharding {
-                (self.violations).extend(self.cluster.observe(id, self.now, &probe));
-            }
-            let owners = probe.slots.iter().filter_map(|(.., owner)| number(owner));
-            self.owners[usize::from(id)] = owners.collect();
-            self.update_reachability(id);
-        }
+        // (A pause may have ended.)
+        self.update_reachability(id);
         if !standing.primary && standing.link_up {
             self.followed.insert(id, (self.now, standing.replid));
         }
@@ -345,6 +341,7 @@ impl World<'_> {
         let node = &mut self.nodes[usize::from(id)];
         if node.running() {
             node.shutdown();
+            self.cluster.suspicion.on_absence(id);
             // The data at its exit counts. During chaos, writes may still arrive before it, so only the last phase
             // compares it.
             // (The next migration may begin at any time.)
@@ -385,11 +382,6 @@ impl World<'_> {
 
 /// `cluster-node-timeout`, in microseconds.
 pub(super) fn node_timeout(program: &Program) -> Micros {
-    let Program::Engine(directives) = program else {
-        return 0;
-    };
-    let found = directives
-        .iter()
-        .find(|(name, _)| *name == "cluster-node-timeout");
-    found.and_then(|(_, ms)| ms.parse().ok()).unwrap_or(15_000) * MS
+    let ms = program.directive("cluster-node-timeout");
+    ms.and_then(|ms| ms.parse().ok()).unwrap_or(15_000) * MS
 }

@@ -153,6 +153,7 @@ impl World<'_> {
                 "may come back"
             };
             self.tell(|| What::Note(id, text.into()));
+            self.cluster.suspicion.on_absence(id);
             let kills = self.plan.seed.is_multiple_of(2);
             if away && kills && self.nodes[usize::from(id)].running() {
                 let fork = self.fork_at_death(id);

@@ -64,10 +64,10 @@ pub(super) fn broken(history: &History, limits: Limits, group: u16, term: usize)
 /// The invariant that limits what a term may lose of its parent's data.
 fn loss(history: &History, term: usize) -> Option<Invariant> {
     let term = &history.terms[term];
-    let (parent, _) = term.parent?;
-    Some(match history.terms[parent as usize].node == term.node {
-        true => Invariant::Durability,
-        false => Invariant::FailoverLoss,
+    Some(match term.parent? {
+        (_, Fork::Handover { .. }) => Invariant::LosslessHandover,
+        (parent, _) if history.terms[parent as usize].node == term.node => Invariant::Durability,
+        _ => Invariant::FailoverLoss,
     })
 }
 

@@ -341,3 +341,24 @@ fn a_violation_is_named_after_the_promise_that_it_breaks() {
     let late = [(0, "1..2 SET a x PX 1 → OK"), (0, "90000..90001 GET a → x")];
     assert_eq!(broken(&history(&[], &late)), Some(Invariant::Expiry));
 }
+
+#[test]
+fn a_coordinated_failover_loses_only_what_came_after_the_pause() {
+    let lines = [(0, "1..20 SET a x → OK"), (1, "1001..1002 GET a → nil")];
+    let after = |fork| broken(&history(&[fork], &lines));
+    assert_eq!(after(Fork::Offset(10)), None);
+    assert_eq!(
+        after(Fork::Handover {
+            offset: 10,
+            until: 500
+        }),
+        Some(Invariant::LosslessHandover)
+    );
+    assert_eq!(
+        after(Fork::Handover {
+            offset: 10,
+            until: 15
+        }),
+        None
+    );
+}

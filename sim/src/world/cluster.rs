@@ -1,0 +1,181 @@
+//! Shows the checkers of a cluster what its nodes send, and their views when these change.
+
+use super::World;
+use super::nodes::node_timeout;
+use crate::bus::{self, Packet};
+use crate::checkers::cluster::Cluster;
+use crate::checkers::descent::Descent;
+use crate::checkers::elections::{Elections, Electorate};
+use crate::checkers::mandates::{Mandate, Mandates};
+use crate::checkers::suspicion::Suspicion;
+use crate::plan::{Kind, Plan};
+use crate::probe::{ClusterProbe, MemberProbe, Standing};
+use crate::scenario::number;
+use crate::time::{MS, Micros};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// How long a primary pauses for `CLUSTER FAILOVER` at least, by a clock that runs fast.
+const PAUSE_US: Micros = 4_990 * MS;
+
+/// The checkers of a cluster.
+pub(super) struct ClusterCheckers {
+    pub bus: bus::Reader,
+    pub mandates: Mandates,
+    pub suspicion: Suspicion,
+    epochs: Cluster,
+    elections: Elections,
+    descent: Descent,
+    /// The last view of each running node.
+    views: BTreeMap<u16, View>,
+}
+
+struct View {
+    /// The view is read again when this changes: its version, the replication id, and whether the node is a primary
+    /// and is loading. (Reading `nodes.conf` makes no new version.)
+    key: (u64, [u8; 40], [bool; 2]),
+    probe: ClusterProbe,
+    members: Vec<MemberProbe>,
+}
+
+impl View {
+    fn owners(&self) -> BTreeSet<u16> {
+        self.probe
+            .slots
+            .iter()
+            .filter_map(|(.., owner)| number(owner))
+            .collect()
+    }
+
+    fn own_slots(&self) -> Vec<(u16, u16)> {
+        let own = self
+            .probe
+            .slots
+            .iter()
+            .filter(|(.., owner)| *owner == self.probe.my_id);
+        own.map(|(first, last, _)| (*first, *last)).collect()
+    }
+
+    /// The number of nodes in the shard of a replica.
+    fn shard_size(&self) -> usize {
+        let me = self
+            .members
+            .iter()
+            .find(|member| member.id == self.probe.my_id);
+        let is_sibling = |member: &&MemberProbe| me.is_some_and(|me| me.follows == member.follows);
+        self.members.iter().filter(is_sibling).count() + 1
+    }
+}
+
+impl ClusterCheckers {
+    pub fn new(plan: &Plan) -> ClusterCheckers {
+        ClusterCheckers {
+            bus: bus::Reader::default(),
+            mandates: Mandates::default(),
+            suspicion: Suspicion::new(plan.servers(), node_timeout(&plan.programs[0])),
+            epochs: Cluster::default(),
+            elections: Elections::default(),
+            descent: Descent::default(),
+            views: BTreeMap::new(),
+        }
+    }
+
+    /// The node's process ended.
+    pub fn gone(&mut self, node: u16) {
+        self.mandates.gone(node);
+        self.suspicion.on_absence(node);
+        self.epochs.gone(node);
+        self.views.remove(&node);
+    }
+}
+
+impl World<'_> {
+    /// Checks a packet that a node has sent on the bus.
+    pub(super) fn check_packet(&mut self, id: u16, peer: u16, packet: &Packet) {
+        let cluster = &mut self.cluster;
+        cluster.mandates.on_packet(id, packet);
+        cluster.elections.on_packet(id, peer, packet);
+        self.violations
+            .extend(cluster.epochs.on_packet(id, peer, self.now, packet));
+        // (Where all links are narrow, a ping may wait behind a snapshot for any time.)
+        if let Some(failed) = packet.failed.as_deref().and_then(number)
+            && self.plan.net.link.bandwidth == 0
+        {
+            self.marks.hit("cluster.failure-judged");
+            self.violations
+                .extend(cluster.suspicion.judge(id, self.now, failed));
+        }
+    }
+
+    /// Checks a node's view of the cluster, if it has changed.
+    pub(super) fn check_view(&mut self, id: u16) {
+        let node = &self.nodes[usize::from(id)];
+        let Some(version) = node.cluster_version() else {
+            return;
+        };
+        let standing = node.standing().unwrap_or_default();
+        let key = (
+            version,
+            standing.replid,
+            [standing.primary, standing.loading],
+        );
+        if self
+            .cluster
+            .views
+            .get(&id)
+            .is_some_and(|view| view.key == key)
+        {
+            return;
+        }
+        let (probe, members) = (node.cluster().unwrap_or_default(), node.members());
+        let view = View {
+            key,
+            probe,
+            members,
+        };
+        if let Some(before) = self.cluster.views.remove(&id)
+            && !before.probe.primary
+            && view.probe.primary
+        {
+            self.check_promotion(id, &standing, &before, &view);
+        }
+        // (The target of a migration takes its epoch without an election, and may pick another node's.)
+        if self.plan.kind != Kind::Resharding {
+            self.violations
+                .extend(self.cluster.epochs.observe(id, self.now, &view.probe));
+        }
+        self.cluster.descent.observe(&standing, &view.own_slots());
+        self.cluster.suspicion.on_view(&view.owners());
+        self.owners[usize::from(id)] = view.owners();
+        self.cluster.views.insert(id, view);
+        self.update_reachability(id);
+    }
+
+    fn check_promotion(&mut self, id: u16, standing: &Standing, before: &View, after: &View) {
+        let (now, cluster) = (self.now, &mut self.cluster);
+        let mandate = cluster.mandates.take(id);
+        let pause = match mandate {
+            Mandate::Coordinated(since) => Some(since..since + PAUSE_US),
+            _ => None,
+        };
+        self.terms.on_promotion(id, pause);
+        self.marks.hit(match mandate {
+            Mandate::Automatic => "promotion.automatic",
+            Mandate::Coordinated(_) => "promotion.coordinated",
+            Mandate::Forced => "promotion.forced",
+            Mandate::Takeover => return,
+        });
+        let by_shard =
+            self.plan.programs[usize::from(id)].directive("cluster-shard-failover") == Some("yes");
+        let electorate = Electorate {
+            primaries: before.owners().len().min(after.owners().len()),
+            shard: by_shard.then(|| before.shard_size()),
+        };
+        let epoch = after.probe.config_epoch;
+        self.violations
+            .extend(cluster.elections.judge(id, now, epoch, electorate));
+        if mandate == Mandate::Automatic {
+            self.violations
+                .extend(cluster.descent.judge(id, now, standing, &after.own_slots()));
+        }
+    }
+}
