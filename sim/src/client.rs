@@ -11,6 +11,7 @@ use crate::resp::{self, Reply};
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 use crate::workload::{self, Act, Planned};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The port on which every node serves clients.
@@ -20,7 +21,7 @@ pub const CLIENT_PORT: u16 = 6379;
 pub const PRIMARY_NAME: &str = "mymaster";
 
 /// How a client behaves.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClientSettings {
     /// Maximum number of operations in flight.
     pub depth: usize,

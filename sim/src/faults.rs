@@ -5,12 +5,16 @@
 
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
+use serde::{Deserialize, Serialize};
 
 /// The bit of a partition's mask that stands for the clients. So a world has at most this many nodes.
 pub const CLIENTS_BIT: u16 = 15;
 
+/// A command line. (Under this name, serde does not try to borrow it from a file.)
+pub type Line = &'static str;
+
 /// A fault, or an operator's action. Those with `for_us` end after that time.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Fault {
     /// NODE-1, NODE-3, NET-7: the process dies (with `power`: the machine) after the effect or output number `after` of
     /// some turn, and starts again later.
@@ -175,7 +179,8 @@ pub enum Fault {
         /// Which node.
         node: u16,
         /// The command line.
-        line: &'static str,
+        #[serde(deserialize_with = "crate::scenario_file::leaked")]
+        line: Line,
     },
     /// OP-2: the operator has the slot of a key group moved to another shard.
     Reshard {

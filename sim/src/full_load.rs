@@ -62,7 +62,7 @@ pub fn plan(seed: u64) -> Plan {
         seed,
         kind: Kind::FullLoad,
         programs: vec![Program::Engine(directives)],
-        files: vec![Vec::new()],
+        layout: None,
         clocks: vec![(0, 0)],
         durability: Durability::Nothing,
         net: NetSettings {

@@ -19,13 +19,13 @@
 //! | [`script_debug_client`] | a client that debugs scripts with `SCRIPT DEBUG YES` |
 //! | [`history`], [`model`], [`checkers`] | what clients saw, a model of the commands, and the invariants |
 //! | [`bus`] | the packets of the cluster bus, as checkers read them |
-//! | [`faults`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
+//! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
 //! | [`marks`] | rare events that the tests must reach |
 //! | [`fleet`], [`swarm`] | run many worlds: a range of seeds, or all kinds for a time |
-//! | [`shrink`] | reduces a failing world to a test |
+//! | [`shrink`], [`scenario_file`] | reduce a failing world, and keep it as a file |
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
 
 pub mod acl_client;
@@ -37,6 +37,7 @@ pub mod faults;
 pub mod fleet;
 pub mod full_load;
 pub mod history;
+pub mod layout;
 pub mod marks;
 pub mod model;
 pub mod network;
@@ -50,6 +51,7 @@ pub mod resharding;
 pub mod resp;
 pub mod rng;
 pub mod scenario;
+pub mod scenario_file;
 pub mod script_debug_client;
 pub mod shrink;
 pub mod story;

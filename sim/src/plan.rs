@@ -3,14 +3,17 @@
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
 use crate::faults::Fault;
+use crate::layout::Layout;
 use crate::network::NetSettings;
-use crate::node::Program;
+use crate::node::{self, Program};
 use crate::time::Micros;
-use crate::workload::Planned;
+use crate::workload::{Act, Planned};
 use reprise_engine::planted::Bug;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 /// Kinds of worlds.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Kind {
     /// One server, `appendfsync always`.
     Always,
@@ -92,7 +95,7 @@ pub fn bug_of_name(name: &str) -> Option<Bug> {
 }
 
 /// What a single server may lose in a crash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Durability {
     /// Nothing that was acknowledged.
     All,
@@ -111,6 +114,34 @@ pub struct ClientPlan {
     pub ops: Vec<Planned>,
 }
 
+/// An operation with the time at which it is due, if its client is never held up. So the others keep their times when
+/// one is removed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimedOperation {
+    /// When it is due.
+    pub at_us: Micros,
+    /// Its client.
+    pub client: u16,
+    /// Its key group.
+    pub group: u16,
+    /// What it does.
+    pub act: Act,
+    /// The number from which its values are made.
+    pub value: u32,
+}
+
+impl TimedOperation {
+    /// The operation as a client takes it, after one that was due at `previous_us`.
+    pub fn after(self, previous_us: Micros) -> Planned {
+        Planned {
+            wait_us: u32::try_from(self.at_us.saturating_sub(previous_us)).unwrap_or(u32::MAX),
+            group: self.group,
+            act: self.act,
+            value: self.value,
+        }
+    }
+}
+
 /// A whole world.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Plan {
@@ -120,8 +151,8 @@ pub struct Plan {
     pub kind: Kind,
     /// What each node runs.
     pub programs: Vec<Program>,
-    /// Initial files on each node's disk.
-    pub files: Vec<Vec<(&'static str, String)>>,
+    /// The shards, if the nodes form a cluster.
+    pub layout: Option<Layout>,
     /// Each node's clock: offset in microseconds, drift in parts per million.
     pub clocks: Vec<(i64, i64)>,
     /// What a crash may lose.
@@ -157,6 +188,61 @@ impl Plan {
     pub fn servers(&self) -> u16 {
         let sentinel = |program: &&Program| matches!(program, Program::Sentinel(_));
         (self.programs.len() - self.programs.iter().filter(sentinel).count()) as u16
+    }
+
+    /// The operations of all clients, in the order of their times.
+    pub fn operations(&self) -> Vec<TimedOperation> {
+        let mut all = Vec::new();
+        for (client, plan) in (0..).zip(&self.clients) {
+            let mut at_us = 0;
+            for &Planned {
+                wait_us,
+                group,
+                act,
+                value,
+            } in &plan.ops
+            {
+                at_us += u64::from(wait_us);
+                all.push(TimedOperation {
+                    at_us,
+                    client,
+                    group,
+                    act,
+                    value,
+                });
+            }
+        }
+        all.sort_by_key(|op| op.at_us);
+        all
+    }
+
+    /// Replaces the operations of all clients.
+    pub fn set_operations(&mut self, all: &[TimedOperation]) {
+        for (client, plan) in (0..).zip(&mut self.clients) {
+            let mut previous_us = 0;
+            let own = all.iter().filter(|op| op.client == client);
+            plan.ops = own
+                .map(|op| op.after(std::mem::replace(&mut previous_us, op.at_us)))
+                .collect();
+        }
+    }
+
+    /// The files with which a node's disk begins.
+    pub fn files(&self, node: u16) -> BTreeMap<String, Vec<u8>> {
+        let has_sentinels = usize::from(self.servers()) < self.programs.len();
+        let file = match (&self.layout, &self.programs[usize::from(node)]) {
+            (Some(layout), _) => Some(("nodes.conf", layout.nodes_conf(node))),
+            // Sentinels rewrite their configuration, and that of the servers.
+            (None, Program::Engine(directives) | Program::Sentinel(directives))
+                if has_sentinels =>
+            {
+                Some((node::CONFIG_FILE, node::config_text(directives)))
+            }
+            _ => None,
+        };
+        file.into_iter()
+            .map(|(path, text)| (path.into(), text.into()))
+            .collect()
     }
 
     /// A one-line summary.

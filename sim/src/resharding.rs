@@ -6,6 +6,7 @@
 //! [`History::as_one_term`]: crate::history::History::as_one_term
 
 use crate::faults::{Fault, Menu};
+use crate::layout::Layout;
 use crate::node::Program;
 use crate::plan::{Durability, Kind, Plan};
 use crate::rng::{Concern, Rng};
@@ -57,14 +58,14 @@ pub fn plan(seed: u64) -> Plan {
     if nodes > 2 * SHARDS && Rng::new(seed, Concern::ShardFailover).chance(300) {
         directives.push(("cluster-shard-failover", "yes".into()));
     }
-    let layout: Vec<u16> = (SHARDS..nodes).map(shard_of).collect();
     plan.kind = Kind::Resharding;
     // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)
     plan.plain_nodes.clear();
     plan.programs = vec![Program::Engine(directives); usize::from(nodes)];
-    plan.files = (0..nodes)
-        .map(|node| scenario::cluster_files(node, &layout))
-        .collect();
+    plan.layout = Some(Layout {
+        primaries: SHARDS,
+        replicas_of: (SHARDS..nodes).map(shard_of).collect(),
+    });
     plan.clocks = (plan.clocks.iter().cycle().take(usize::from(nodes)))
         .copied()
         .collect();

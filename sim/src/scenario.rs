@@ -7,6 +7,7 @@ use crate::client::{ClientSettings, PRIMARY_NAME};
 use crate::disk::DiskSettings;
 use crate::faults::Menu;
 use crate::full_load;
+use crate::layout::Layout;
 use crate::network::{Chop, LinkSettings, NetSettings};
 use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
@@ -163,15 +164,10 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     Plan {
         seed,
         kind,
-        files: (0..nodes)
-            .map(|node| match &programs[usize::from(node)] {
-                Program::Engine(directives) | Program::Sentinel(directives) if sentinels > 0 => {
-                    vec![(node::CONFIG_FILE, node::config_text(directives))]
-                }
-                _ if kind == Kind::Cluster => cluster_files(node, &layout(seed)),
-                _ => Vec::new(),
-            })
-            .collect(),
+        layout: (kind == Kind::Cluster).then(|| Layout {
+            primaries: 3,
+            replicas_of: layout(seed).into(),
+        }),
         programs,
         clocks,
         durability: match kind {
@@ -435,33 +431,4 @@ fn layout(seed: u64) -> [u16; 3] {
         return [0, 1, 2];
     }
     std::array::from_fn(|_| rng.below(3) as u16)
-}
-
-/// The initial `nodes.conf` of a formed cluster. Only the word `myself` differs between nodes.
-/// `layout`: the primary of each replica.
-pub(crate) fn cluster_files(node: u16, layout: &[u16]) -> Vec<(&'static str, String)> {
-    let mut text = String::new();
-    for other in 0..3 + layout.len() as u16 {
-        let (ip, port, bus) = (node::ip(other), node::PORT, node::BUS_PORT);
-        let myself = if other == node { "myself," } else { "" };
-        let line = if other < 3 {
-            let (first, last) = [(0, 5460), (5461, 10922), (10923, 16383)][usize::from(other)];
-            format!(
-                "{} {ip}:{port}@{bus} {myself}master - 0 0 {} connected {first}-{last}\n",
-                name(other),
-                other + 1
-            )
-        } else {
-            let primary = layout[usize::from(other - 3)];
-            format!(
-                "{} {ip}:{port}@{bus} {myself}slave {} 0 0 {} connected\n",
-                name(other),
-                name(primary),
-                primary + 1
-            )
-        };
-        text.push_str(&line);
-    }
-    text.push_str("vars currentEpoch 3 lastVoteEpoch 0\n");
-    vec![("nodes.conf", text)]
 }

@@ -1,247 +1,263 @@
-//! Shrinks a failing world: removes faults and operations, then prints a test that contains the whole plan.
+//! Shrinks a failing world: cuts off its time, and takes away faults, operations, keys, nodes and settings.
 //!
-//! Each concern has a random stream of its own, so removing a fault or an operation leaves most of the world as it was.
-//! A smaller plan counts if it breaks the same invariant; the message may differ.
+//! Each concern has a random stream of its own, so removing a fault or an operation leaves much of the world as it was.
+//! A smaller plan counts if the same invariant is the first to break; the message may differ.
 
-use crate::checkers::Invariant;
-use crate::faults::Fault;
-use crate::plan::Plan;
-use crate::time::Micros;
-use crate::workload::Planned;
+use crate::checkers::Violation;
+use crate::network::Chop;
+use crate::plan::{Kind, Plan};
+use crate::time::{MS, Micros};
 use crate::world::{self, Options};
-use std::fmt::Write;
+use std::time::{Duration, Instant};
 
-/// Shrinks a plan that breaks `invariant`, with at most `budget` runs. Returns the smallest plan found.
-pub fn shrink(plan: &Plan, invariant: Invariant, budget: usize) -> Plan {
+/// When shrinking stops, at the latest.
+#[derive(Clone, Copy, Debug)]
+pub struct Budget {
+    /// The most worlds to run.
+    pub runs: usize,
+    /// No world is begun after this time.
+    pub time: Duration,
+}
+
+/// Shrinks a plan that causes `violation`. Returns the smallest plan found, with its violation.
+pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Violation) {
     let mut search = Search {
-        invariant,
-        left: budget,
+        best: plan.clone(),
+        violation: violation.clone(),
+        runs_left: budget.runs,
+        deadline: Instant::now().checked_add(budget.time),
     };
-    let mut best = plan.clone();
-    // Nothing after the violation matters.
-    if let Some(at) = search.breaks(&best) {
-        let mut cut = best.clone();
-        cut.faults.retain(|(time, _)| *time <= at);
-        search.keep(&mut best, cut);
-    }
-    let faults = best.faults.clone();
-    let kept = search.minimise(faults, |kept| Plan {
-        faults: kept.to_vec(),
-        ..best.clone()
-    });
-    best.faults = kept;
-    for client in (0..best.clients.len()).rev() {
-        let mut without = best.clone();
-        without.clients[client].ops.clear();
-        if !search.keep(&mut best, without) {
-            let ops = timed(&best.clients[client].ops);
-            let kept = search.minimise(ops, |kept| {
-                let mut plan = best.clone();
-                plan.clients[client].ops = untimed(kept);
-                plan
-            });
-            best.clients[client].ops = untimed(&kept);
+    // What saves the most time comes first. Each step may make room for the others.
+    loop {
+        let before = search.best.clone();
+        search.cut_time();
+        search.simplify();
+        search.minimise(
+            |plan| plan.faults.clone(),
+            |plan, faults| plan.faults = faults.to_vec(),
+        );
+        while search.attempt(remove_last_node) {}
+        search.remove_groups();
+        search.minimise(Plan::operations, Plan::set_operations);
+        if search.best == before {
+            return (search.best, search.violation);
         }
     }
-    best
-}
-
-/// Operations with their absolute times, so that the others keep their times when one is removed.
-fn timed(ops: &[Planned]) -> Vec<(u64, Planned)> {
-    let mut at = 0;
-    let mut timed = |op: &Planned| {
-        at += u64::from(op.wait_us);
-        (at, *op)
-    };
-    ops.iter().map(&mut timed).collect()
-}
-
-fn untimed(ops: &[(u64, Planned)]) -> Vec<Planned> {
-    let mut last = 0;
-    let mut untimed = |&(at, op): &(u64, Planned)| {
-        let wait_us = u32::try_from(at - last).unwrap_or(u32::MAX);
-        last = at;
-        Planned { wait_us, ..op }
-    };
-    ops.iter().map(&mut untimed).collect()
 }
 
 struct Search {
-    invariant: Invariant,
-    left: usize,
+    best: Plan,
+    violation: Violation,
+    runs_left: usize,
+    deadline: Option<Instant>,
 }
 
 impl Search {
-    /// When the plan breaks the invariant, if it does.
-    fn breaks(&mut self, plan: &Plan) -> Option<Micros> {
-        self.left = self.left.checked_sub(1)?;
-        let outcome = world::run(plan, Options::default());
-        let found = outcome
+    fn is_over(&self) -> bool {
+        self.runs_left == 0
+            || self
+                .deadline
+                .is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Keeps a change if the plan still fails with it.
+    fn attempt(&mut self, change: impl FnOnce(&mut Plan)) -> bool {
+        let mut plan = self.best.clone();
+        change(&mut plan);
+        if plan == self.best || self.is_over() {
+            return false;
+        }
+        self.runs_left -= 1;
+        let first = world::run(&plan, Options::default())
             .violations
-            .iter()
-            .find(|violation| violation.invariant == self.invariant);
-        found.map(|violation| violation.at)
+            .into_iter()
+            .next();
+        let Some(violation) = first.filter(|found| found.invariant == self.violation.invariant)
+        else {
+            return false;
+        };
+        (self.best, self.violation) = (plan, violation);
+        true
     }
 
-    fn keep(&mut self, best: &mut Plan, candidate: Plan) -> bool {
-        let works = self.breaks(&candidate).is_some();
-        if works {
-            *best = candidate;
+    /// Ends chaos after the violation, or earlier still.
+    fn cut_time(&mut self) {
+        // (Its load is drawn while it runs, and it ends with its violation.)
+        if self.best.kind == Kind::FullLoad {
+            return;
         }
-        works
+        let end = (self.violation.at + 1).next_multiple_of(100 * MS);
+        self.attempt(|plan| end_chaos(plan, end));
+        for tenths in [5, 8, 9] {
+            let end = (self.best.chaos_until / 10 * tenths).next_multiple_of(100 * MS);
+            self.attempt(|plan| end_chaos(plan, end));
+        }
     }
 
-    /// Zeller's ddmin: removes ever smaller parts of a list while the failure remains.
-    fn minimise<T: Clone>(&mut self, mut items: Vec<T>, build: impl Fn(&[T]) -> Plan) -> Vec<T> {
-        let mut part = items.len().div_ceil(2);
-        while part > 0 && !items.is_empty() && self.left > 0 {
-            let mut start = 0;
-            let mut removed = false;
-            while start < items.len() {
-                let end = (start + part).min(items.len());
-                let rest = [&items[..start], &items[end..]].concat();
-                if self.breaks(&build(&rest)).is_some() {
-                    items = rest;
-                    removed = true;
-                } else {
-                    start = end;
+    fn simplify(&mut self) {
+        let changes: [fn(&mut Plan); 9] = [
+            |plan| plan.set_operations(&[]),
+            |plan| plan.acl_client = false,
+            |plan| plan.script_debug_client = false,
+            |plan| plan.plain_nodes.clear(),
+            |plan| plan.clocks.fill((0, 0)),
+            |plan| (plan.net.chop, plan.net.chopped_per_mille) = (Chop::Whole, 0),
+            |plan| plan.net.link.bandwidth = 0,
+            |plan| {
+                for settings in plan.clients.iter_mut().map(|client| &mut client.settings) {
+                    (
+                        settings.depth,
+                        settings.resp3,
+                        settings.slow,
+                        settings.large,
+                    ) = (1, false, None, 0);
                 }
-            }
-            if !removed {
-                part = if part == 1 { 0 } else { part.div_ceil(2) };
-            }
+            },
+            // The first client stays, for the audit.
+            |plan| {
+                let last_busy = plan
+                    .clients
+                    .iter()
+                    .rposition(|client| !client.ops.is_empty());
+                plan.clients.truncate(last_busy.unwrap_or(0) + 1);
+            },
+        ];
+        for change in changes {
+            self.attempt(change);
         }
-        items
+    }
+
+    fn remove_groups(&mut self) {
+        for group in (0..self.best.groups).rev() {
+            self.attempt(|plan| {
+                let mut operations = plan.operations();
+                operations.retain(|op| op.group != group);
+                plan.set_operations(&operations);
+                if group > 0 && group + 1 == plan.groups {
+                    plan.groups = group;
+                }
+            });
+        }
+    }
+
+    /// After Zeller's ddmin: removes ever smaller parts of a list while the failure remains, from its end.
+    fn minimise<T: Clone>(
+        &mut self,
+        list: impl Fn(&Plan) -> Vec<T>,
+        set: impl Fn(&mut Plan, &[T]),
+    ) {
+        let mut items = list(&self.best);
+        let mut part = items.len();
+        while part > 0 {
+            let mut end = items.len();
+            while end > 0 && !self.is_over() {
+                let start = end.saturating_sub(part);
+                let rest = [&items[..start], &items[end..]].concat();
+                if self.attempt(|plan| set(plan, &rest)) {
+                    items = rest;
+                }
+                end = start;
+            }
+            part = part.min(items.len()) / 2;
+        }
     }
 }
 
-/// A test that contains the whole plan: it still works when the generators change, while a seed then gives another
-/// world.
-pub fn as_test(plan: &Plan, invariant: Invariant) -> String {
-    let mut text = format!(
-        "/// {invariant}; found as `reprise-sim --kind {} --seed {}`.\n#[test]\nfn scenario_{}_{}() {{\n    let plan = Plan {{\n",
-        plan.kind.name(),
-        plan.seed,
-        plan.kind.name(),
-        plan.seed
-    );
-    let mut field =
-        |name: &str, value: String| writeln!(text, "        {name}: {value},").unwrap_or_default();
-    field("seed", plan.seed.to_string());
-    field("kind", format!("Kind::{:?}", plan.kind));
-    let programs = plan.programs.iter().map(|program| match program {
-        crate::node::Program::Engine(directives) | crate::node::Program::Sentinel(directives) => {
-            let pairs: Vec<_> = directives
-                .iter()
-                .map(|(name, value)| format!("({name:?}, {value:?}.into())"))
-                .collect();
-            format!("Program::Engine(vec![{}])", pairs.join(", "))
-        }
-        crate::node::Program::Toy(bug) => format!(
-            "Program::Toy({})",
-            prefixed(&format!("{bug:?}"), "ToyBug::")
-        ),
-    });
-    field(
-        "programs",
-        format!("vec![{}]", programs.collect::<Vec<_>>().join(", ")),
-    );
-    let files = plan.files.iter().map(|files| {
-        let files: Vec<_> = files
-            .iter()
-            .map(|(path, text)| format!("({path:?}, {text:?}.into())"))
-            .collect();
-        format!("vec![{}]", files.join(", "))
-    });
-    field(
-        "files",
-        format!("vec![{}]", files.collect::<Vec<_>>().join(", ")),
-    );
-    field("clocks", format!("vec!{:?}", plan.clocks));
-    field("durability", format!("Durability::{:?}", plan.durability));
-    field(
-        "net",
-        format!("{:?}", plan.net).replace("chop: ", "chop: Chop::"),
-    );
-    field("disk", format!("{:?}", plan.disk));
-    let clients = plan.clients.iter().map(|client| {
-        let ops = client.ops.iter().map(|op| {
-            let act = format!("{:?}", op.act);
-            format!(
-                "Planned {{ wait_us: {}, group: {}, act: Act::{act}, value: {} }}",
-                op.wait_us, op.group, op.value
-            )
-        });
-        format!(
-            "ClientPlan {{ settings: {:?}, ops: vec![{}] }}",
-            client.settings,
-            ops.collect::<Vec<_>>().join(", ")
-        )
-    });
-    field(
-        "clients",
-        format!("vec![{}]", clients.collect::<Vec<_>>().join(", ")),
-    );
-    field("acl_client", plan.acl_client.to_string());
-    field("script_debug_client", plan.script_debug_client.to_string());
-    field("groups", plan.groups.to_string());
-    let faults = plan
-        .faults
-        .iter()
-        .map(|(at, fault): &(Micros, Fault)| format!("({at}, Fault::{fault:?})"));
-    field(
-        "faults",
-        format!("vec![{}]", faults.collect::<Vec<_>>().join(", ")),
-    );
-    field("chaos_until", plan.chaos_until.to_string());
-    field("recovery_us", plan.recovery_us.to_string());
-    field("clock_slack_us", plan.clock_slack_us.to_string());
-    field("plain_nodes", format!("vec!{:?}", plan.plain_nodes));
-    field("planted", prefixed(&format!("{:?}", plan.planted), "Bug::"));
-    text.push_str(
-        "    };\n    assert_eq!(world::run(&plan, Options::default()).violations, []);\n}\n",
-    );
-    text
+fn end_chaos(plan: &mut Plan, at: Micros) {
+    let end = plan.chaos_until.min(at);
+    plan.chaos_until = end;
+    plan.faults.retain(|(at, _)| *at < end);
+    let mut operations = plan.operations();
+    operations.retain(|op| op.at_us < end);
+    plan.set_operations(&operations);
 }
 
-fn prefixed(debug: &str, prefix: &str) -> String {
-    debug.replace("Some(", &format!("Some({prefix}"))
+/// Removes the last node with its faults, if it is a replica that the others can do without.
+fn remove_last_node(plan: &mut Plan) {
+    let last = plan.programs.len() as u16 - 1;
+    // Without it, a primary might wait for ever, and break a liveness invariant for another reason.
+    let is_awaited = plan.programs[usize::from(last)]
+        .directive("min-replicas-to-ack")
+        .is_some_and(|count| {
+            plan.layout.is_some() || count.parse().is_ok_and(|count: u16| count >= last)
+        });
+    let is_replica = match &plan.layout {
+        Some(layout) => last >= layout.primaries,
+        None => plan.kind.has_operator() && last > 1,
+    };
+    if is_awaited || !is_replica {
+        return;
+    }
+    if let Some(layout) = &mut plan.layout {
+        layout.replicas_of.pop();
+    }
+    plan.programs.pop();
+    plan.clocks.pop();
+    plan.plain_nodes.retain(|node| *node != last);
+    plan.faults.retain_mut(|(_, fault)| {
+        if let crate::faults::Fault::Split { mask, .. } = fault {
+            *mask &= !(1 << last);
+        }
+        !fault.nodes().contains(&last)
+    });
+    plan.clients
+        .iter_mut()
+        .for_each(|client| client.settings.nodes = last);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::node::Program;
-    use crate::plan::Kind;
-    use crate::scenario;
     use crate::toy::ToyBug;
+    use crate::{scenario, scenario_file};
 
     #[test]
-    fn failure_is_shrunk_and_printed_as_a_test() {
+    fn a_failure_shrinks_to_a_file_that_fails_in_the_same_way() {
         let broken = |seed| {
             let mut plan = scenario::plan(seed, Kind::Toy);
             plan.programs = vec![Program::Toy(Some(ToyBug::AcknowledgesBeforeSync))];
             let found = world::run(&plan, Options::default()).violations;
-            found.first().map(|violation| (plan, violation.invariant))
+            Some((plan, found.into_iter().next()?))
         };
-        let (plan, invariant) = (0..200)
+        let (plan, violation) = (0..200)
             .find_map(broken)
             .expect("the bug is found within 200 seeds");
-        let small = shrink(&plan, invariant, 400);
-        let ops: usize = small.clients.iter().map(|client| client.ops.len()).sum();
+        let budget = |runs| Budget {
+            runs,
+            time: Duration::MAX,
+        };
+        assert!(shrink(&plan, &violation, budget(0)).0 == plan);
+
+        let (small, last) = shrink(&plan, &violation, budget(400));
+        let text = scenario_file::write(&small, &last);
         assert!(
-            small.faults.len() <= 3 && ops <= 20,
-            "{} faults, {ops} operations",
-            small.faults.len()
+            small.faults.len() <= 3 && small.operations().len() <= 20,
+            "{text}"
         );
-        let again = world::run(&small, Options::default());
+        assert!(small.chaos_until < plan.chaos_until, "{text}");
+        let read = scenario_file::parse(&text).expect("it can be read");
+        assert_eq!(read.breaks, violation.invariant);
+        assert_eq!(
+            world::run(&read.plan, Options::default()).violations[0],
+            last
+        );
+    }
+
+    #[test]
+    fn replicas_are_taken_away_with_their_faults_but_no_primaries() {
+        let mut plan = scenario::plan(1, Kind::Cluster);
+        (0..6).for_each(|_| remove_last_node(&mut plan));
+        assert_eq!(
+            (plan.programs.len(), plan.clients[0].settings.nodes),
+            (3, 3)
+        );
         assert!(
-            again
-                .violations
+            plan.faults
                 .iter()
-                .any(|violation| violation.invariant == invariant)
+                .flat_map(|(_, fault)| fault.nodes())
+                .all(|node| node < 3)
         );
-        let test = as_test(&small, invariant);
-        assert!(test.contains("ToyBug::AcknowledgesBeforeSync"), "{test}");
+        assert_eq!(world::run(&plan, Options::default()).violations, []);
     }
 }

@@ -6,10 +6,11 @@ use crate::probe::Standing;
 use crate::resp::{self, Reply};
 use bytes::Bytes;
 use reprise_engine::{ConnId, DiskReply, DiskRequest, Effect, FileId, Input, Now, OpId, OpenMode};
+use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
 
 /// Optional bugs of the toy server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ToyBug {
     /// Replies do not wait for the log to be synced.
     AcknowledgesBeforeSync,

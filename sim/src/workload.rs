@@ -3,6 +3,7 @@
 use crate::model::{Argv, keys_of};
 use crate::rng::Rng;
 use crate::time::{MS, SEC};
+use serde::{Deserialize, Serialize};
 
 /// One operation of a client's plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,7 +19,7 @@ pub struct Planned {
 }
 
 /// Kinds of operations.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Act {
     /// Read every key of the group in one transaction.
     Audit,
@@ -37,7 +38,7 @@ pub enum Act {
 }
 
 /// The commands of the workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(missing_docs, reason = "each is the command of its name; see `argv`")]
 pub enum Verb {
     Append,

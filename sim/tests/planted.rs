@@ -12,8 +12,10 @@ use reprise_sim::fleet;
 use reprise_sim::node::Program;
 use reprise_sim::plan::{Kind, Plan};
 use reprise_sim::resharding::shard_of;
+use reprise_sim::scenario_file::{self, Scenario};
 use reprise_sim::time::MS;
 use reprise_sim::workload::Act;
+use reprise_sim::world::{self, Options};
 
 /// A process is killed while it writes its log; the next one reads the log and serves clients; then power fails. Syncs
 /// are slow and only one client writes: a sync after any write covers all earlier writes.
@@ -153,6 +155,9 @@ fn with_lagging_replicas(plan: &mut Plan) {
     }
 }
 
+/// A scenario with a planted bug must break its invariant with its own seed or one of the next.
+const SCENARIO_SEEDS: u64 = 100;
+
 type Change = fn(&mut Plan);
 type Case = (Bug, Kind, u64, Change);
 
@@ -259,6 +264,27 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
                 found.invariant, report.worlds
             ),
             None => missed.push((bug, kind, worlds)),
+        }
+    }
+    for path in scenario_file::all().expect("the folder can be listed") {
+        let Scenario { plan, breaks } = scenario_file::read(&path).expect("a scenario");
+        let Some(bug) = plan.planted else { continue };
+        let fails = |offset: &u64| {
+            let plan = Plan {
+                seed: plan.seed.wrapping_add(*offset),
+                ..plan.clone()
+            };
+            let violations = world::run(&plan, Options::default()).violations;
+            violations
+                .first()
+                .is_some_and(|violation| violation.invariant == breaks)
+        };
+        match (0..SCENARIO_SEEDS).find(fails) {
+            Some(offset) => println!(
+                "{bug:?}: found as {breaks} in its scenario after {} runs",
+                offset + 1
+            ),
+            None => missed.push((bug, plan.kind, SCENARIO_SEEDS)),
         }
     }
     assert!(missed.is_empty(), "not found: {missed:?}");

@@ -1,6 +1,7 @@
 //! The story of a world: it tells what happened, can be filtered, and changes nothing.
 
 use reprise_sim::faults::Fault;
+use reprise_sim::layout::Layout;
 use reprise_sim::plan::{Kind, Plan};
 use reprise_sim::story::{Event, Filter, Role, What};
 use reprise_sim::time::SEC;
@@ -15,15 +16,13 @@ const EVERYTHING: Options = Options {
 
 /// A cluster that loses a primary for long enough that its replica is elected.
 fn failover() -> Plan {
-    let has_replica = |plan: &Plan| {
-        plan.files[0][0]
-            .1
-            .contains(&format!("slave {}", scenario::name(0)))
-    };
-    let mut plans = (1..).map(|seed| scenario::plan(seed, Kind::Cluster));
-    let mut plan = plans
-        .find(has_replica)
-        .expect("some layout gives n0 a replica");
+    let mut plan = scenario::plan(1, Kind::Cluster);
+    plan.layout = Some(Layout {
+        primaries: 3,
+        replicas_of: vec![0, 1, 2],
+    });
+    plan.programs = vec![plan.programs[0].clone(); 6];
+    assert!(!plan.programs[0].is_synchronous());
     let crash = Fault::Crash {
         node: 0,
         power: false,

@@ -14,6 +14,7 @@ mod file;
 
 pub use file::Survival;
 use file::{Files, Inode};
+use serde::{Deserialize, Serialize};
 
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
@@ -21,7 +22,7 @@ use reprise_engine::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, O
 use std::collections::{BTreeMap, VecDeque};
 
 /// The behaviour of a disk, drawn from the seed.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DiskSettings {
     /// Mean duration of an operation other than a sync.
     pub op_us: u64,

@@ -18,6 +18,7 @@ mod pipe;
 use crate::rng::Rng;
 use crate::time::{Micros, SEC};
 use pipe::{Item, Pipe, Stamps};
+use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
 /// A machine on the network: nodes first, then clients.
@@ -115,7 +116,7 @@ pub enum NetEvent {
 }
 
 /// The behaviour of a link, drawn from the seed and changed by faults.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct LinkSettings {
     /// Minimum latency.
     pub latency_min_us: u64,
@@ -126,7 +127,7 @@ pub struct LinkSettings {
 }
 
 /// How data is split into chunks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Chop {
     /// As it was sent.
     Whole,
@@ -137,7 +138,7 @@ pub enum Chop {
 }
 
 /// Settings of all connections.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NetSettings {
     /// The initial behaviour of all links.
     pub link: LinkSettings,

@@ -209,12 +209,7 @@ impl<'p> World<'p> {
             let id = index as u16;
             let (skew, drift) = plan.clocks[index];
             let mut disk = Disk::new(plan.disk, Rng::new(seed, Concern::Disk(id)));
-            let files = plan.files[index].iter();
-            disk.restore(
-                &files
-                    .map(|(path, text)| ((*path).into(), text.clone().into_bytes()))
-                    .collect(),
-            );
+            disk.restore(&plan.files(id));
             let seeds = Rng::new(seed, Concern::Engine(id));
             let clock = NodeClock::new(skew, drift);
             let mut node = Node::new(id, clock, disk, program.clone(), seeds);

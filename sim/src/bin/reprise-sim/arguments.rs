@@ -7,6 +7,7 @@ use reprise_sim::network::ConnRef;
 use reprise_sim::plan::Kind;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;
+use std::path::PathBuf;
 
 /// Runs seeded worlds of Reprise servers: network, disks, clocks, crashes, clients, checkers.
 #[derive(Parser)]
@@ -31,9 +32,9 @@ pub enum Command {
 
 #[derive(Args)]
 pub struct WorldArguments {
-    /// The first seed; a commit hash is one, too.
-    #[arg(long, default_value = "1", value_parser = seed)]
-    pub seed: u64,
+    /// The first seed; a commit hash is one, too [default: 1, or that of the scenario file].
+    #[arg(long, value_parser = seed)]
+    pub seed: Option<u64>,
     /// The kind of world.
     #[arg(long, default_value = "always", value_parser = kind())]
     pub kind: Kind,
@@ -46,9 +47,15 @@ pub struct WorldArguments {
     /// Plant this bug in the engines (a build with the feature `planted` only).
     #[arg(long, value_name = "BUG", value_parser = bug)]
     pub plant: Option<Bug>,
-    /// Cut a failing world down and print it as a test; with at most so many runs.
-    #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "2000")]
+    /// Run the world of this scenario file, with a planted bug only if --plant names it.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["kind", "runs"])]
+    pub scenario: Option<PathBuf>,
+    /// Cut a failing world down, in at most five minutes and so many runs, and save it as a scenario file.
+    #[arg(long, value_name = "RUNS", num_args = 0..=1, default_missing_value = "10000", conflicts_with = "runs")]
     pub shrink: Option<usize>,
+    /// Where --shrink saves the file [default: in sim/scenarios/].
+    #[arg(long, value_name = "FILE", requires = "shrink")]
+    pub save: Option<PathBuf>,
     #[command(flatten)]
     pub story: StoryArguments,
 }

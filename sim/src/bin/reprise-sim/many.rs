@@ -15,7 +15,8 @@ const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 const MARK_NOT_REACHED: u8 = 14;
 
 pub fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
-    let seeds = arguments.seed..arguments.seed.saturating_add(arguments.runs);
+    let first = arguments.seed.unwrap_or(1);
+    let seeds = first..first.saturating_add(arguments.runs);
     let failures = if arguments.all { usize::MAX } else { 3 };
     let report = fleet::run_until(arguments.kind, seeds, failures, |plan| {
         plan.planted = arguments.plant

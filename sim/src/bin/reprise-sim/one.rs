@@ -2,14 +2,25 @@
 
 use crate::arguments::WorldArguments;
 use crate::exit_code;
+use reprise_sim::shrink::{self, Budget};
 use reprise_sim::story::Filter;
 use reprise_sim::world::{self, Options, Outcome};
-use reprise_sim::{panics, scenario, shrink};
+use reprise_sim::{panics, scenario, scenario_file};
+use std::fs;
 use std::io::{self, Write};
+use std::path::Path;
 use std::process::ExitCode;
+use std::time::Duration;
+
+/// Five minutes, less the time for a last run.
+const SHRINK_TIME: Duration = Duration::from_secs(290);
 
 pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitCode> {
-    let mut plan = scenario::plan(arguments.seed, arguments.kind);
+    let mut plan = match &arguments.scenario {
+        Some(path) => scenario_file::read(path)?.plan,
+        None => scenario::plan(arguments.seed.unwrap_or(1), arguments.kind),
+    };
+    plan.seed = arguments.seed.unwrap_or(plan.seed);
     plan.planted = arguments.plant;
     let story = &arguments.story;
     match story.verbose {
@@ -37,16 +48,32 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
         writeln!(out, "{violation}")?;
     }
     writeln!(out, "{}", figures(&outcome))?;
-    let broken = outcome
-        .violations
-        .first()
-        .map(|violation| violation.invariant);
-    if let (Some(budget), Some(invariant)) = (arguments.shrink, broken) {
-        let small = panics::quietly(|| shrink::shrink(&plan, invariant, budget));
-        writeln!(out, "{}", small.describe())?;
-        writeln!(out, "{}", shrink::as_test(&small, invariant))?;
+    let first = outcome.violations.first();
+    if let (Some(runs), Some(violation)) = (arguments.shrink, first) {
+        let budget = Budget {
+            runs,
+            time: SHRINK_TIME,
+        };
+        let (small, violation) = panics::quietly(|| shrink::shrink(&plan, violation, budget));
+        let text = scenario_file::write(&small, &violation);
+        let name = format!(
+            "{}-{}-{}.ron",
+            violation.invariant.name(),
+            plan.kind.name(),
+            plan.seed
+        );
+        let path = (arguments.save.clone())
+            .unwrap_or_else(|| Path::new(scenario_file::DIRECTORY).join(name));
+        // Printed first: it took minutes, and the path may be wrong.
+        writeln!(out, "shrunk to {}\n{text}", small.summary())?;
+        fs::write(&path, text).map_err(|error| with_path(&path, &error))?;
+        writeln!(out, "saved as {}", path.display())?;
     }
-    Ok(exit_code(broken))
+    Ok(exit_code(first.map(|violation| violation.invariant)))
+}
+
+fn with_path(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::other(format!("{}: {error}", path.display()))
 }
 
 fn figures(outcome: &Outcome) -> String {
