@@ -3,7 +3,7 @@
 use reprise_sim::faults::Fault;
 use reprise_sim::layout::Layout;
 use reprise_sim::plan::{Kind, Plan};
-use reprise_sim::story::{Event, Filter, Role, What};
+use reprise_sim::story::{Event, Filter, Role, What, timeline};
 use reprise_sim::time::SEC;
 use reprise_sim::world::{self, Options};
 use reprise_sim::{scenario, workload};
@@ -106,4 +106,32 @@ fn filters_select_operations_and_keep_what_explains_them() {
         );
         assert_eq!(has_crash(filter), filter.nodes.is_empty(), "{filter:?}");
     }
+}
+
+#[test]
+fn the_page_has_a_lane_for_each_node_and_a_band_for_the_fault() {
+    let plan = failover();
+    let outcome = world::run(&plan, EVERYTHING);
+    let page = timeline(&plan, &outcome.story);
+    assert_eq!(page.lanes.len(), 6);
+    let bands: Vec<_> = page
+        .bands
+        .iter()
+        .map(|band| (band.from_us, band.until_us, &band.lanes[..]))
+        .collect();
+    assert_eq!(bands, [(4 * SEC, 12 * SEC, &[0][..])]);
+    assert!(
+        page.lanes[3]
+            .states
+            .iter()
+            .any(|state| state.epoch > Some(3))
+    );
+    assert!(
+        page.arrows
+            .iter()
+            .any(|arrow| arrow.kind == "VOTE" && arrow.to == 3 && arrow.received_us < 12 * SEC)
+    );
+    assert_eq!(page.operations.len(), outcome.fates.iter().sum());
+    page.write_html(std::io::sink())
+        .expect("every index names a lane");
 }

@@ -6,11 +6,27 @@ use std::fmt;
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = match *self {
+        f.write_str(&self.words())?;
+        self.lasts()
+            .map_or(Ok(()), |us| write!(f, " for {}", Span(us)))
+    }
+}
+
+impl Fault {
+    /// What happens, without for how long.
+    pub(super) fn words(&self) -> String {
+        match *self {
             Fault::Crash {
-                node, power: true, ..
-            } => format!("n{node} loses power and is down"),
-            Fault::Crash { node, .. } => format!("n{node} is killed and is down"),
+                node, power, after, ..
+            } => {
+                let how = if power { "loses power" } else { "is killed" };
+                let when = if after > 0 {
+                    " in one of its next turns"
+                } else {
+                    ""
+                };
+                format!("n{node} {how}{when} and is down")
+            }
             Fault::CrashAll { .. } => "all nodes lose power and are down".into(),
             Fault::Wipe { node, .. } => format!("n{node} loses its disk and is down"),
             Fault::Shutdown { node, .. } => format!("n{node} gets SIGTERM and is down"),
@@ -76,9 +92,6 @@ impl fmt::Display for Fault {
                 format!("the operator orders the slot of {{g{group}}} to move")
             }
             Fault::Promote { node } => format!("the operator promotes n{node}"),
-        };
-        f.write_str(&text)?;
-        self.lasts()
-            .map_or(Ok(()), |us| write!(f, " for {}", Span(us)))
+        }
     }
 }

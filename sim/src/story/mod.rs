@@ -3,9 +3,11 @@
 mod faults;
 mod filter;
 mod recorder;
+mod timeline;
 
 pub use filter::Filter;
 pub use recorder::Recorder;
+pub use timeline::timeline;
 
 use crate::checkers::Violation;
 use crate::faults::Fault;

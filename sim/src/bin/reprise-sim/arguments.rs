@@ -73,6 +73,9 @@ pub struct StoryArguments {
     /// Print the messages between nodes, too.
     #[arg(long)]
     pub messages: bool,
+    /// Write the story with its messages as a web page; with --verbose also the logs.
+    #[arg(long, value_name = "FILE")]
+    pub html: Option<PathBuf>,
     /// Only what concerns these nodes, such as 0,3.
     #[arg(long, value_delimiter = ',')]
     pub node: Vec<u16>,

@@ -3,7 +3,7 @@
 use crate::arguments::WorldArguments;
 use crate::exit_code;
 use reprise_sim::shrink::{self, Budget};
-use reprise_sim::story::Filter;
+use reprise_sim::story::{Filter, What, timeline};
 use reprise_sim::world::{self, Options, Outcome};
 use reprise_sim::{panics, scenario, scenario_file};
 use std::fs;
@@ -33,14 +33,24 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
         slot: story.slot,
         connection: story.connection,
     };
+    let is_printed = story.story || story.verbose || story.messages || filter != Filter::default();
+    let prints_messages = story.messages || story.connection.is_some();
     let options = Options {
-        story: story.story || story.verbose || story.messages || filter != Filter::default(),
-        messages: story.messages || story.connection.is_some(),
+        story: is_printed || story.html.is_some(),
+        messages: prints_messages || story.html.is_some(),
         logs: story.verbose,
     };
     let mut outcome = panics::quietly(|| world::run(&plan, options));
-    for event in outcome.story.iter().filter(|event| filter.admits(event)) {
-        writeln!(out, "{event}")?;
+    let events = outcome.story.iter().filter(|event| filter.admits(event));
+    if let Some(path) = &story.html {
+        let page = timeline(&plan, events.clone());
+        let written = fs::File::create(path).and_then(|file| page.write_html(file));
+        written.map_err(|error| with_path(path, &error))?;
+    }
+    for event in events.filter(|_| is_printed) {
+        if prints_messages || !matches!(event.what, What::Message(_)) {
+            writeln!(out, "{event}")?;
+        }
     }
     let differs = panics::quietly(|| world::run_again(&plan, &outcome));
     outcome.violations.splice(..0, differs);
