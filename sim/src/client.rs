@@ -764,7 +764,7 @@ fn error_text(reply: &Reply) -> Vec<u8> {
 }
 
 /// Nodes have the addresses 10.0.0.(number + 1).
-fn node_of_address(address: &[u8]) -> Option<u16> {
+pub(crate) fn node_of_address(address: &[u8]) -> Option<u16> {
     let text = std::str::from_utf8(address).ok()?;
     let host = text.rsplit_once(':')?.0;
     let last: u16 = host.rsplit('.').next()?.parse().ok()?;

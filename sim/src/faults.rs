@@ -40,6 +40,18 @@ pub enum Fault {
         /// How long it stays down.
         for_us: u64,
     },
+    /// NODE-5: the operator copies the durable files of a node.
+    Backup {
+        /// Which node.
+        node: u16,
+    },
+    /// NODE-5: dies and restarts with its last backup, if there is one; `nodes.conf` remains.
+    Restore {
+        /// Which node.
+        node: u16,
+        /// How long it stays down.
+        for_us: u64,
+    },
     /// NODE-8: SIGTERM under load, then a restart.
     Shutdown {
         /// Which node.
@@ -192,6 +204,13 @@ pub enum Fault {
         around: u16,
         /// The order goes to the target, not to the owner.
         pulls: bool,
+    },
+    /// OP-3: the operator tells a replica of a cluster to follow another primary.
+    Replicate {
+        /// Which node.
+        node: u16,
+        /// Its new primary.
+        primary: u16,
     },
     /// OP-5: the operator promotes this node and makes all others its replicas.
     Promote {
@@ -361,6 +380,8 @@ impl Fault {
         match *self {
             Fault::Crash { node, .. }
             | Fault::Wipe { node, .. }
+            | Fault::Backup { node }
+            | Fault::Restore { node, .. }
             | Fault::Shutdown { node, .. }
             | Fault::Pause { node, .. }
             | Fault::Slow { node, .. }
@@ -375,6 +396,7 @@ impl Fault {
             | Fault::Command { node, .. }
             | Fault::Promote { node } => vec![node],
             Fault::Clog { from, to, .. } | Fault::Throttle { from, to, .. } => vec![from, to],
+            Fault::Replicate { node, primary } => vec![node, primary],
             Fault::Split { mask, .. } => (0..CLIENTS_BIT)
                 .filter(|node| mask >> node & 1 == 1)
                 .collect(),
@@ -391,6 +413,7 @@ impl Fault {
             Fault::Crash { for_us, .. }
             | Fault::CrashAll { for_us }
             | Fault::Wipe { for_us, .. }
+            | Fault::Restore { for_us, .. }
             | Fault::Shutdown { for_us, .. }
             | Fault::Pause { for_us, .. }
             | Fault::Slow { for_us, .. }
@@ -409,6 +432,8 @@ impl Fault {
             | Fault::Jump { .. }
             | Fault::Command { .. }
             | Fault::Reshard { .. }
+            | Fault::Backup { .. }
+            | Fault::Replicate { .. }
             | Fault::Promote { .. } => None,
         }
     }

@@ -78,6 +78,8 @@ pub fn plan(seed: u64) -> Plan {
         clients: Vec::new(),
         acl_client: false,
         script_debug_client: false,
+        apps: Vec::new(),
+        drops_keys: false,
         groups: 0,
         faults: Vec::new(),
         chaos_until: 400 * MS,

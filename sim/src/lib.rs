@@ -17,9 +17,11 @@
 //! | [`workload`], [`client`], [`operator`] | what clients and operators send |
 //! | [`acl_client`] | a user whose ACL rules change while nodes crash |
 //! | [`script_debug_client`] | a client that debugs scripts with `SCRIPT DEBUG YES` |
+//! | [`apps`] | a bank and a queue, with invariants of their own |
 //! | [`history`], [`model`], [`checkers`] | what clients saw, a model of the commands, and the invariants |
 //! | [`bus`] | the packets of the cluster bus, as checkers read them |
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
+//! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
@@ -29,6 +31,7 @@
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
 
 pub mod acl_client;
+pub mod apps;
 pub mod bus;
 pub mod checkers;
 pub mod client;
@@ -58,5 +61,6 @@ pub mod story;
 pub mod swarm;
 pub mod time;
 pub mod toy;
+pub mod varied;
 pub mod workload;
 pub mod world;

@@ -1,5 +1,6 @@
 //! A plan: everything that defines a world, as plain data. It is drawn from a seed; the shrinker reduces it.
 
+use crate::apps::AppPlan;
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
 use crate::faults::Fault;
@@ -33,6 +34,10 @@ pub enum Kind {
     Cluster,
     /// A cluster whose slots move: see [`resharding`](crate::resharding).
     Resharding,
+    /// As `Replicated`, with more of what may happen: see [`varied`](crate::varied).
+    VariedReplicated,
+    /// As `Cluster`, in many shapes and with more of what may happen: see [`varied`](crate::varied).
+    VariedCluster,
     /// One server at full load: see [`full_load`](crate::full_load).
     FullLoad,
     /// The toy server: a test of the simulator itself.
@@ -41,7 +46,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 11] = [
+    pub const ALL: [Kind; 13] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -51,6 +56,8 @@ impl Kind {
         Kind::Sentinel,
         Kind::Cluster,
         Kind::Resharding,
+        Kind::VariedReplicated,
+        Kind::VariedCluster,
         Kind::FullLoad,
         Kind::Toy,
     ];
@@ -67,6 +74,8 @@ impl Kind {
             Kind::Sentinel => "sentinel",
             Kind::Cluster => "cluster",
             Kind::Resharding => "resharding",
+            Kind::VariedReplicated => "varied-replicated",
+            Kind::VariedCluster => "varied-cluster",
             Kind::FullLoad => "full-load",
             Kind::Toy => "toy",
         }
@@ -74,7 +83,10 @@ impl Kind {
 
     /// Whether an operator decides who is the primary.
     pub fn has_operator(self) -> bool {
-        matches!(self, Kind::Replicated | Kind::Synchronous)
+        matches!(
+            self,
+            Kind::Replicated | Kind::Synchronous | Kind::VariedReplicated
+        )
     }
 
     /// Whether the replies of all servers wait for replicas.
@@ -167,6 +179,10 @@ pub struct Plan {
     pub acl_client: bool,
     /// Whether the world has a [`script_debug_client`](crate::script_debug_client).
     pub script_debug_client: bool,
+    /// The applications.
+    pub apps: Vec<AppPlan>,
+    /// Whether operators or eviction remove keys, so that the clients' history cannot be checked.
+    pub drops_keys: bool,
     /// Number of key groups.
     pub groups: u16,
     /// Faults and their times.

@@ -52,6 +52,10 @@ pub enum Concern {
     Versions,
     /// Whether shards elect their primaries themselves.
     ShardFailover,
+    /// What a world of a varied kind has beyond its base.
+    Variety,
+    /// What one application does.
+    App(u16),
 }
 
 impl Concern {
@@ -76,6 +80,8 @@ impl Concern {
             Concern::Resharding => (17, 0),
             Concern::Versions => (18, 0),
             Concern::ShardFailover => (19, 0),
+            Concern::Variety => (20, 0),
+            Concern::App(n) => (21, n),
         };
         kind << 32 | u64::from(index)
     }

@@ -14,6 +14,7 @@ use crate::plan::{ClientPlan, Durability, Kind, Plan};
 use crate::resharding;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, SEC};
+use crate::varied;
 use crate::workload::Mix;
 
 const SAVES: &[&str] = &["BGREWRITEAOF", "BGSAVE", "BGREWRITEAOF", "SAVE"];
@@ -40,6 +41,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => return full_load::plan(seed),
         Kind::Resharding => return resharding::plan(seed),
+        Kind::VariedReplicated => return varied::replicated(seed),
+        Kind::VariedCluster => return varied::cluster(seed),
         _ => {}
     }
     let rng = &mut Rng::new(seed, Concern::Settings);
@@ -181,6 +184,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         acl_client: kind != Kind::Toy && Rng::new(seed, Concern::HasAclClient).chance(400),
         script_debug_client: kind != Kind::Toy
             && Rng::new(seed, Concern::HasScriptDebugClient).chance(300),
+        apps: Vec::new(),
+        drops_keys: false,
         groups,
         faults: menu.schedule(&mut faults, warm_until, chaos_until),
         chaos_until,
@@ -264,7 +269,7 @@ fn network(rng: &mut Rng) -> NetSettings {
 }
 
 /// The servers whose replies wait for replicas.
-struct Group {
+pub(crate) struct Group {
     members: Vec<u16>,
     /// `min-replicas-to-ack`.
     to_ack: u64,
@@ -300,7 +305,7 @@ impl Group {
     }
 }
 
-fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rng) -> Program {
+pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rng) -> Program {
     let mut directives: Vec<(&'static str, String)> =
         vec![("save", "\"\"".into()), ("protected-mode", "no".into())];
     let mut say = |name: &'static str, value: &str| directives.push((name, value.into()));
@@ -318,7 +323,7 @@ fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rng) -> Progr
     }
     match kind {
         Kind::Toy => return Program::Toy(None),
-        Kind::FullLoad | Kind::Resharding => {}
+        Kind::FullLoad | Kind::Resharding | Kind::VariedReplicated | Kind::VariedCluster => {}
         Kind::Always | Kind::EverySec | Kind::NoSync => {
             say("appendonly", "yes");
             let policy = match kind {

@@ -2,6 +2,7 @@
 //!
 //! A seed stands for another world as soon as the generators change. A scenario file does not.
 
+use crate::apps::AppPlan;
 use crate::checkers::{Invariant, Violation};
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
@@ -54,6 +55,10 @@ struct File {
     acl_client: bool,
     #[serde(default)]
     script_debug_client: bool,
+    #[serde(default)]
+    apps: Vec<AppPlan>,
+    #[serde(default)]
+    drops_keys: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -124,6 +129,8 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         clients: file.clients.into_iter().map(client).collect(),
         acl_client: file.acl_client,
         script_debug_client: file.script_debug_client,
+        apps: file.apps,
+        drops_keys: file.drops_keys,
         groups: file.groups,
         faults: file.faults,
         chaos_until: file.chaos_until,
@@ -203,6 +210,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
         ),
         ("faults", list(faults)),
         ("operations", list(operations)),
+        ("apps", list(plan.apps.iter().map(one_line))),
         ("chaos_until", one_line(&plan.chaos_until)),
         ("kind", one_line(&plan.kind)),
         ("seed", one_line(&plan.seed)),
@@ -218,6 +226,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
         ("durability", one_line(&plan.durability)),
         ("recovery_us", one_line(&plan.recovery_us)),
         ("clock_slack_us", one_line(&plan.clock_slack_us)),
+        ("drops_keys", one_line(&plan.drops_keys)),
         ("plain_nodes", one_line(&plan.plain_nodes)),
         ("acl_client", one_line(&plan.acl_client)),
         ("script_debug_client", one_line(&plan.script_debug_client)),

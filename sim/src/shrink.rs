@@ -37,6 +37,10 @@ pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Viol
             |plan, faults| plan.faults = faults.to_vec(),
         );
         while search.attempt(remove_last_node) {}
+        search.minimise(
+            |plan| plan.apps.clone(),
+            |plan, apps| plan.apps = apps.to_vec(),
+        );
         search.remove_groups();
         search.minimise(Plan::operations, Plan::set_operations);
         if search.best == before {

@@ -61,6 +61,8 @@ invariants! {
     FailoverLoss = "R6" "failover-loss" Safety,
     /// A failover that the old primary takes part in loses nothing.
     LosslessHandover = "R7" "lossless-handover" Safety,
+    /// `WAIT` counts only replicas that have had the write.
+    HonestWait = "R8" "honest-wait" Safety,
     /// A slot has at most one primary in an epoch.
     OneOwner = "C1" "one-owner" Safety,
     /// After convergence the primaries' epochs differ.
@@ -85,6 +87,10 @@ invariants! {
     SentinelOneVote = "S1" "sentinel-one-vote" Safety,
     /// A Sentinel promotes a replica only with a majority of the votes.
     SentinelMajority = "S2" "sentinel-majority" Safety,
+    /// Transfers leave the sum of all accounts as it is.
+    Bank = "A1" "bank" Safety,
+    /// A queue loses, doubles and reorders nothing.
+    Queue = "A2" "queue" Safety,
     /// After the faults the rest serves every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.

@@ -15,6 +15,8 @@ pub struct PrimaryTerms {
     nodes: Vec<NodeState>,
     /// The newest term for each replication id.
     by_replid: BTreeMap<[u8; 40], u32>,
+    /// For each term and replica: the highest offset that it has applied.
+    reached: BTreeMap<(u32, u16), u64>,
     /// The newest term of a synchronous node.
     last_synchronous: Option<u32>,
 }
@@ -44,6 +46,7 @@ impl PrimaryTerms {
         PrimaryTerms {
             nodes: synchronous.into_iter().map(node).collect(),
             by_replid: BTreeMap::new(),
+            reached: BTreeMap::new(),
             last_synchronous: None,
         }
     }
@@ -67,6 +70,8 @@ impl PrimaryTerms {
             if let Some(&term) = self.by_replid.get(&standing.replid) {
                 state.data = Some((term, Fork::Offset(standing.offset)));
                 state.held.insert(term);
+                let reached = self.reached.entry((term, node)).or_default();
+                *reached = standing.offset.max(*reached);
             }
             return NO_TERM;
         }
@@ -140,6 +145,12 @@ impl PrimaryTerms {
                 before => before,
             };
         }
+    }
+
+    /// How many replicas have ever applied a term's writes up to this offset.
+    pub fn replicas_at(&self, term: u32, offset: u64) -> usize {
+        let replicas = self.reached.range((term, 0)..=(term, u16::MAX));
+        replicas.filter(|(_, reached)| **reached >= offset).count()
     }
 
     /// The last primary with this replication id.

@@ -91,6 +91,11 @@ impl Fault {
             Fault::Reshard { group, .. } => {
                 format!("the operator orders the slot of {{g{group}}} to move")
             }
+            Fault::Backup { node } => format!("the operator makes a backup of n{node}"),
+            Fault::Restore { node, .. } => format!("n{node} gets its backup back and is down"),
+            Fault::Replicate { node, primary } => {
+                format!("the operator tells n{node} to replicate n{primary}")
+            }
             Fault::Promote { node } => format!("the operator promotes n{node}"),
         }
     }

@@ -25,6 +25,8 @@ pub(super) struct ClusterCheckers {
     epochs: Cluster,
     elections: Elections,
     descent: Descent,
+    /// Some node may have taken an epoch without an election, and so another node's: C1 does not hold.
+    has_unelected_epochs: bool,
     /// The last view of each running node.
     views: BTreeMap<u16, View>,
 }
@@ -75,6 +77,7 @@ impl ClusterCheckers {
             epochs: Cluster::default(),
             elections: Elections::default(),
             descent: Descent::default(),
+            has_unelected_epochs: plan.kind == Kind::Resharding,
             views: BTreeMap::new(),
         }
     }
@@ -138,8 +141,7 @@ impl World<'_> {
         {
             self.check_promotion(id, &standing, &before, &view);
         }
-        // (The target of a migration takes its epoch without an election, and may pick another node's.)
-        if self.plan.kind != Kind::Resharding {
+        if !self.cluster.has_unelected_epochs {
             self.violations
                 .extend(self.cluster.epochs.observe(id, self.now, &view.probe));
         }
@@ -162,8 +164,12 @@ impl World<'_> {
             Mandate::Automatic => "promotion.automatic",
             Mandate::Coordinated(_) => "promotion.coordinated",
             Mandate::Forced => "promotion.forced",
-            Mandate::Takeover => return,
+            Mandate::Takeover => "promotion.takeover",
         });
+        if mandate == Mandate::Takeover {
+            cluster.has_unelected_epochs = true;
+            return;
+        }
         let by_shard =
             self.plan.programs[usize::from(id)].directive("cluster-shard-failover") == Some("yes");
         let electorate = Electorate {

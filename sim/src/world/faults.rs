@@ -5,6 +5,7 @@ use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
 use crate::network::{ConnRef, LinkSettings};
 use crate::node::Node;
+use crate::scenario::name;
 use crate::story::What;
 use crate::time::MS;
 
@@ -63,7 +64,18 @@ impl World<'_> {
                 let mut image = disk.durable_image();
                 image.retain(|path, _| path == "nodes.conf");
                 disk.restore(&image);
+                disk.forget_corruption();
                 self.marks.hit("disk.wiped");
+            }
+            Fault::Backup { node } => {
+                let disk = &self.nodes[usize::from(node)].disk;
+                if !disk.is_corrupted() {
+                    self.backups.insert(node, disk.durable_image());
+                }
+            }
+            Fault::Restore { node, .. } => self.restore(node),
+            Fault::Replicate { node, primary } => {
+                self.operate(node, format!("CLUSTER REPLICATE {}", name(primary)))
             }
             Fault::Shutdown { node, .. } => self.terminate(node),
             Fault::Pause { node, for_us } => {
@@ -150,6 +162,20 @@ impl World<'_> {
         }
     }
 
+    /// Kills a node and replaces its data files by those of its backup.
+    fn restore(&mut self, node: u16) {
+        let Some(mut image) = self.backups.get(&node).cloned() else {
+            return;
+        };
+        self.kill(node, true, Fork::Anything);
+        let disk = &mut self.nodes[usize::from(node)].disk;
+        // With an older one, it would forget its votes.
+        image.extend(disk.durable_image().remove_entry("nodes.conf"));
+        disk.restore(&image);
+        disk.forget_corruption();
+        self.marks.hit("disk.restored");
+    }
+
     /// The connection that a fault strikes, if it strikes one.
     fn connection_of(&self, fault: Fault) -> Option<ConnRef> {
         let (Fault::Reset { pick } | Fault::Stall { pick, .. }) = fault else {
@@ -208,7 +234,9 @@ impl World<'_> {
                 self.boot(node);
             }
             Fault::CrashAll { .. } => (0..self.nodes.len() as u16).for_each(|node| self.boot(node)),
-            Fault::Wipe { node, .. } | Fault::Rot { node, .. } => self.boot(node),
+            Fault::Wipe { node, .. } | Fault::Restore { node, .. } | Fault::Rot { node, .. } => {
+                self.boot(node)
+            }
             Fault::Shutdown { node, .. } => {
                 // If it still runs, another fault has made it abort the shutdown.
                 self.shutting_down.remove(&node);
@@ -241,6 +269,8 @@ impl World<'_> {
             | Fault::Jump { .. }
             | Fault::Command { .. }
             | Fault::Reshard { .. }
+            | Fault::Backup { .. }
+            | Fault::Replicate { .. }
             | Fault::Promote { .. } => {}
         }
     }

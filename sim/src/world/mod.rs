@@ -5,6 +5,7 @@
 //! up, and all nodes are restarted (see [`phases`]).
 
 use crate::acl_client::{self, AclClient};
+use crate::apps::App;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::replication::Replication;
@@ -32,6 +33,7 @@ use cluster::ClusterCheckers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
+mod apps;
 mod cluster;
 mod faults;
 mod nodes;
@@ -89,6 +91,7 @@ enum Event {
     Operator,
     AclClient,
     ScriptDebugClient,
+    App { app: u16 },
     Boot { node: u16 },
     Fault { index: u32 },
     EndFault { index: u32 },
@@ -127,6 +130,7 @@ struct World<'p> {
     operator: Operator,
     acl_client: Option<AclClient>,
     script_debug_client: Option<ScriptDebugClient>,
+    apps: Vec<App>,
     cpu: Rng,
     history: History,
     terms: PrimaryTerms,
@@ -158,6 +162,8 @@ struct World<'p> {
     shutting_down: BTreeMap<u16, Option<Vec<DumpedKey>>>,
     /// Nodes that were restarted after a graceful shutdown, with the data that they must have after loading.
     restarted: BTreeMap<u16, Vec<DumpedKey>>,
+    /// For each node: the files of its last backup.
+    backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
     story: Recorder,
 }
 
@@ -200,9 +206,9 @@ impl<'p> World<'p> {
     fn new(plan: &'p Plan, options: Options) -> World<'p> {
         let count = plan.programs.len();
         let servers = plan.servers();
-        // The last hosts are the operator, the ACL client and the script debug client.
+        // The last hosts are the operator, the ACL client, the script debug client and the applications.
         let extra_hosts = count + plan.clients.len();
-        let hosts = extra_hosts + 3;
+        let hosts = extra_hosts + 3 + plan.apps.len();
         let seed = plan.seed;
         let mut nodes = Vec::new();
         for (index, program) in plan.programs.iter().enumerate() {
@@ -264,6 +270,17 @@ impl<'p> World<'p> {
         {
             queue.push(at, Event::ScriptDebugClient);
         }
+        let mut apps = Vec::new();
+        for (app, own) in (0..).zip(&plan.apps) {
+            let (host, rng) = (
+                extra_hosts as u16 + 3 + app,
+                Rng::new(seed, Concern::App(app)),
+            );
+            let new = App::new(*own, plan, host, rng);
+            new.wake_at
+                .inspect(|at| queue.push(*at, Event::App { app }));
+            apps.push(new);
+        }
         queue.push(plan.chaos_until, Event::Heal);
         World {
             plan,
@@ -276,6 +293,7 @@ impl<'p> World<'p> {
             operator: Operator::new(extra_hosts as u16),
             acl_client,
             script_debug_client,
+            apps,
             cpu: Rng::new(seed, Concern::Cpu),
             history: History::default(),
             terms: PrimaryTerms::new(plan.programs.iter().map(Program::is_synchronous)),
@@ -305,6 +323,7 @@ impl<'p> World<'p> {
             intended_primary: 0,
             shutting_down: BTreeMap::new(),
             restarted: BTreeMap::new(),
+            backups: BTreeMap::new(),
             story: Recorder::default(),
         }
     }
@@ -369,6 +388,8 @@ impl<'p> World<'p> {
                     .on_notice(self.now, &mut self.net, end, &notice);
             } else if host == self.nodes.len() + self.clients.len() + 1 {
                 self.with_acl_client(|acl_client, env| acl_client.on_notice(env, end, &notice));
+            } else if let Some(app) = host.checked_sub(self.nodes.len() + self.clients.len() + 3) {
+                self.with_app(app as u16, |app, env| app.on_notice(env, end, &notice));
             } else {
                 self.with_script_debug_client(|script_debug_client, env| {
                     script_debug_client.on_notice(env, end, &notice)
@@ -435,6 +456,11 @@ impl<'p> World<'p> {
                     }
                 })
             }
+            Event::App { app } => self.with_app(app, |app, env| {
+                if app.wake_at.is_some_and(|at| at <= env.now) {
+                    app.tick(env);
+                }
+            }),
             Event::Boot { node } => self.boot(node),
             Event::Fault { index } => self.start_fault(index),
             Event::EndFault { index } => self.end_fault(self.plan.faults[index as usize].1),
@@ -497,6 +523,7 @@ impl<'p> World<'p> {
         };
         let forwards = crate::resharding::forwards(self.plan);
         let verdict = match (self.plan.kind, self.plan.durability) {
+            _ if self.plan.drops_keys => linear::Verdict::default(),
             (Kind::Resharding, Durability::All) => {
                 let history = self
                     .history

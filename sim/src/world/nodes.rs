@@ -345,7 +345,9 @@ impl World<'_> {
             // The data at its exit counts. During chaos, writes may still arrive before it, so only the last phase
             // compares it.
             // (The next migration may begin at any time.)
-            let is_quiet = self.phase == Phase::Restart && self.plan.kind != Kind::Resharding;
+            let evicts = node.program.directive("maxmemory").is_some();
+            let is_quiet =
+                self.phase == Phase::Restart && self.plan.kind != Kind::Resharding && !evicts;
             let dump = node.dump().filter(|_| is_quiet);
             self.shutting_down.insert(id, dump);
             self.schedule_node(id);

@@ -75,12 +75,12 @@ impl World<'_> {
             .filter(|&id| !self.nodes[usize::from(id)].running())
             .collect();
         match self.plan.kind {
-            Kind::Replicated => down
+            Kind::Replicated | Kind::VariedReplicated => down
                 .into_iter()
                 .filter(|&id| id != self.intended_primary)
                 .collect(),
             Kind::Synchronous if self.group_can_spare_one() => [self.intended_primary].into(),
-            Kind::Cluster => {
+            Kind::Cluster | Kind::VariedCluster => {
                 // Views differ, and may lack a recent failover: a node counts as an owner if it owns slots in any view.
                 let owners: BTreeSet<u16> = self.owners.iter().flatten().copied().collect();
                 let mut wanted = down;
@@ -283,7 +283,7 @@ impl World<'_> {
             .clone()
             .all(|one| one.link_up && primaries.contains(&position(one)));
         let views: Vec<_> = self.nodes.iter().filter_map(Node::cluster).collect();
-        if !self.sentinels_agree() {
+        if !self.sentinels_agree() || !self.apps_are_served() {
             return false;
         }
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
@@ -323,6 +323,8 @@ impl World<'_> {
             Invariant::DistinctEpochs
         } else if self.plan.kind == Kind::Resharding && !self.keys_are_in_place() {
             Invariant::KeysInPlace
+        } else if !self.apps_are_served() {
+            Invariant::RequestsEnd
         } else {
             Invariant::Convergence
         }

@@ -33,6 +33,7 @@ impl World<'_> {
         lines.extend(refused.map(|op| format!("last refused: {}", op.describe())));
         let busy = self.clients.iter().filter(|client| !client.idle());
         lines.extend(busy.map(|client| client.describe()));
+        lines.extend(self.apps.iter().filter_map(|app| app.describe()));
         let column = |node: &Node| {
             Some(Column {
                 node: node.id,

@@ -1,0 +1,229 @@
+//! Worlds of the kinds `varied-cluster` and `varied-replicated`: other shapes, applications, silence, and operators who
+//! do more.
+//!
+//! They begin as a world of the plain kind. All that they add is drawn from a stream of its own, and each addition is
+//! left out of many worlds.
+
+use crate::apps::{AppPlan, Job};
+use crate::faults::{CLIENTS_BIT, Fault, Line, Menu};
+use crate::layout::Layout;
+use crate::node::Program;
+use crate::plan::{Kind, Plan};
+use crate::rng::{Concern, Rng};
+use crate::scenario;
+use crate::time::{MS, SEC};
+
+/// Orders that no client may notice, except by its connection.
+const HARMLESS: &[Line] = &[
+    "BGREWRITEAOF",
+    "BGSAVE",
+    "CLIENT KILL TYPE master",
+    "CLIENT KILL TYPE replica",
+    "CLIENT PAUSE 300 WRITE",
+    "CONFIG SET appendfsync always",
+    "CONFIG SET appendfsync no",
+    "CONFIG SET aof-use-rdb-preamble no",
+    "CONFIG SET hash-max-listpack-entries 2 set-max-listpack-entries 2",
+    "CONFIG SET list-max-listpack-size 1 zset-max-listpack-entries 0",
+    "CONFIG SET repl-backlog-size 16kb",
+    "CONFIG SET repl-diskless-load swapdb",
+    "CONFIG SET repl-diskless-sync no",
+    "SCRIPT FLUSH",
+];
+const DESTRUCTIVE: &[Line] = &["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB", "SWAPDB 0 1"];
+const POLICIES: &[&str] = &["allkeys-lfu", "allkeys-lru", "allkeys-random"];
+
+/// Draws a primary with its replicas.
+pub fn replicated(seed: u64) -> Plan {
+    let rng = &mut Rng::new(seed, Concern::Variety);
+    let mut plan = scenario::plan(seed, Kind::Replicated);
+    plan.kind = Kind::VariedReplicated;
+    vary(&mut plan, Kind::Replicated, rng);
+    add_orders(&mut plan, rng, 500, &["FAILOVER TIMEOUT 1000"]);
+    if rng.chance(100) {
+        let (limit, policy) = (
+            format!("{}kb", rng.log_range(100, 400)),
+            *rng.pick(POLICIES),
+        );
+        for program in &mut plan.programs {
+            if let Program::Engine(directives) = program {
+                directives.extend([
+                    ("maxmemory", limit.clone()),
+                    ("maxmemory-policy", policy.into()),
+                ]);
+            }
+        }
+        for client in &mut plan.clients {
+            client.settings.large = client.settings.large.max(20_000);
+        }
+        (plan.drops_keys, plan.acl_client) = (true, false);
+        plan.apps.clear();
+    }
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+/// Draws a cluster of two to seven primaries, with up to three replicas each.
+pub fn cluster(seed: u64) -> Plan {
+    let rng = &mut Rng::new(seed, Concern::Variety);
+    let mut plan = scenario::plan(seed, Kind::Cluster);
+    let layout = layout(rng);
+    let nodes = layout.nodes();
+    plan.kind = Kind::VariedCluster;
+    plan.programs = (0..nodes)
+        .map(|node| scenario::program(Kind::Cluster, node, None, rng))
+        .collect();
+    plan.clocks = plan
+        .clocks
+        .iter()
+        .cycle()
+        .take(nodes.into())
+        .copied()
+        .collect();
+    plan.plain_nodes.retain(|node| *node < nodes);
+    plan.clients
+        .iter_mut()
+        .for_each(|client| client.settings.nodes = nodes);
+    plan.chaos_until = plan.chaos_until.min(18 * SEC);
+    plan.layout = Some(layout);
+    vary(&mut plan, Kind::Cluster, rng);
+    add_orders(&mut plan, rng, 400, &["CLUSTER FAILOVER"]);
+    // On one node, or on two at once.
+    add(&mut plan, rng, 250, |rng| {
+        let line = "CLUSTER FAILOVER TAKEOVER";
+        let count = rng.range(1, 2);
+        (0..count)
+            .map(|_| Fault::Command {
+                node: any(rng, nodes),
+                line,
+            })
+            .collect()
+    });
+    add(&mut plan, rng, 400, |rng| {
+        vec![Fault::Replicate {
+            node: any(rng, nodes),
+            primary: any(rng, nodes),
+        }]
+    });
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+fn layout(rng: &mut Rng) -> Layout {
+    let (primaries, most) = (*rng.pick(&[2, 3, 3, 4, 4, 5, 6, 7]), rng.range(1, 3));
+    let mut replicas_of = Vec::new();
+    for primary in 0..primaries {
+        replicas_of.extend((0..rng.range(0, most)).map(|_| primary));
+    }
+    rng.shuffle(&mut replicas_of);
+    replicas_of.truncate((CLIENTS_BIT - primaries).into());
+    Layout {
+        primaries,
+        replicas_of,
+    }
+}
+
+/// What both kinds have: new faults, applications and silence.
+fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
+    let nodes = plan.servers();
+    let clock = plan.clock_slack_us == u64::MAX && rng.chance(600);
+    let menu = Menu {
+        disk_errors: rng.chance(500),
+        ..scenario::menu(rng, base, nodes, clock)
+    };
+    plan.faults = menu.schedule(rng, SEC, plan.chaos_until);
+    // As when the server that all take their time from is wrong.
+    add(plan, rng, if clock { 500 } else { 0 }, |rng| {
+        let by_us = rng.log_range(MS, 86_400 * SEC) as i64 * rng.pick(&[-1, 1]);
+        (0..nodes)
+            .filter(|_| rng.chance(700))
+            .map(|node| Fault::Jump { node, by_us })
+            .collect()
+    });
+    if rng.chance(300) {
+        let (node, saved) = (any(rng, nodes), rng.range(SEC, plan.chaos_until));
+        let (at, for_us) = (
+            rng.range(saved, plan.chaos_until),
+            rng.log_range(5 * MS, 3 * SEC),
+        );
+        plan.faults.extend([
+            (saved, Fault::Backup { node }),
+            (at, Fault::Restore { node, for_us }),
+        ]);
+    }
+    add_orders(plan, rng, 600, HARMLESS);
+    plan.drops_keys = add_orders(plan, rng, 120, DESTRUCTIVE);
+    // (It expects its own keys to stay.)
+    plan.acl_client &= !plan.drops_keys;
+    for job in [Job::Bank, Job::Produce, Job::Consume, Job::Consume] {
+        if rng.chance(600) {
+            let pause_us = rng.log_range(10 * MS, 2 * SEC);
+            plan.apps.push(AppPlan { job, pause_us });
+        }
+    }
+    if rng.chance(300) {
+        let from = rng.range(SEC, plan.chaos_until);
+        let silence = from..from + rng.range(2, 10) * SEC;
+        let mut operations = plan.operations();
+        operations.retain(|op| !silence.contains(&op.at_us));
+        plan.set_operations(&operations);
+        (plan.acl_client, plan.script_debug_client) = (false, false);
+        plan.apps
+            .iter_mut()
+            .for_each(|app| app.pause_us = app.pause_us.max(2 * SEC));
+    }
+}
+
+/// In `per_mille` of the worlds, adds faults at a rate of that world's own. Returns whether it did.
+fn add(
+    plan: &mut Plan,
+    rng: &mut Rng,
+    per_mille: u64,
+    mut draw: impl FnMut(&mut Rng) -> Vec<Fault>,
+) -> bool {
+    if !rng.chance(per_mille) {
+        return false;
+    }
+    let every_us = rng.log_range(300 * MS, 8 * SEC);
+    let mut at = SEC + rng.exponential(every_us);
+    while at < plan.chaos_until {
+        plan.faults
+            .extend(draw(rng).into_iter().map(|fault| (at, fault)));
+        at += 1 + rng.exponential(every_us);
+    }
+    true
+}
+
+fn add_orders(plan: &mut Plan, rng: &mut Rng, per_mille: u64, lines: &[Line]) -> bool {
+    let nodes = plan.servers();
+    add(plan, rng, per_mille, |rng| {
+        vec![Fault::Command {
+            node: any(rng, nodes),
+            line: rng.pick::<Line>(lines),
+        }]
+    })
+}
+
+fn any(rng: &mut Rng, nodes: u16) -> u16 {
+    rng.below(nodes.into()) as u16
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn clusters_have_two_to_seven_primaries_with_up_to_three_replicas() {
+        let (mut primaries, mut replicas) = (BTreeSet::new(), BTreeSet::new());
+        for layout in (0..200).map(|seed| layout(&mut Rng::from_state(seed))) {
+            assert!(layout.nodes() <= CLIENTS_BIT);
+            primaries.insert(layout.primaries);
+            replicas.insert(layout.replicas_of.iter().filter(|of| **of == 0).count());
+        }
+        assert_eq!(
+            (primaries, replicas),
+            ((2..=7).collect(), (0..=3).collect())
+        );
+    }
+}

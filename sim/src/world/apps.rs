@@ -1,0 +1,49 @@
+//! Runs the applications, and checks that none stays blocked without a reason.
+
+use super::{Event, World};
+use crate::apps::{self, App, QUEUE};
+use crate::node::Node;
+use reprise_engine::cluster::slot_of;
+
+impl World<'_> {
+    /// Calls an application.
+    pub(super) fn with_app(&mut self, id: u16, act: impl FnOnce(&mut App, &mut apps::Context<'_>)) {
+        let app = &mut self.apps[usize::from(id)];
+        let before = app.wake_at;
+        let mut env = apps::Context {
+            now: self.now,
+            net: &mut self.net,
+            history: &self.history,
+            terms: &self.terms,
+            marks: &mut self.marks,
+            violations: &mut self.violations,
+        };
+        act(app, &mut env);
+        if let Some(at) = app.wake_at.filter(|_| app.wake_at != before) {
+            self.queue.push(at, Event::App { app: id });
+        }
+    }
+
+    /// Whether the requests of all applications have ended, except those that rightly block for ever (L3).
+    pub(super) fn apps_are_served(&self) -> bool {
+        let mut waiting = self.apps.iter().filter_map(App::waits_for);
+        waiting.all(|(node, for_ever)| for_ever && has_empty_queue(&self.nodes[usize::from(node)]))
+    }
+}
+
+/// Whether this is the node that would get the queue's next number, and it has none.
+fn has_empty_queue(node: &Node) -> bool {
+    let slot = slot_of(QUEUE.as_bytes());
+    let is_owner = node.cluster().is_none_or(|view| {
+        let mut ranges = view.slots.iter();
+        ranges.any(|(first, last, owner)| (*first..=*last).contains(&slot) && *owner == view.my_id)
+    });
+    let is_empty = |keys: Vec<crate::probe::DumpedKey>| {
+        !keys
+            .iter()
+            .any(|key| key.db == 0 && key.key == QUEUE.as_bytes())
+    };
+    is_owner
+        && node.standing().is_some_and(|standing| standing.primary)
+        && node.dump().is_some_and(is_empty)
+}
