@@ -24,11 +24,12 @@ pub struct Electorate {
 }
 
 impl Elections {
-    /// A node has sent a packet to a peer.
-    pub fn on_packet(&mut self, node: u16, peer: u16, packet: &Packet) {
+    /// A node has sent a packet to a peer. `is_primary`: it is one now. (A packet shows the role that was durable when
+    /// it was made, and a node that has just been elected votes at once.)
+    pub fn on_packet(&mut self, node: u16, is_primary: bool, peer: u16, packet: &Packet) {
         if packet.kind == VOTE && !packet.is_trial {
             let voters = self.votes.entry((peer, packet.current_epoch)).or_default();
-            voters.insert(node, packet.from_primary);
+            voters.insert(node, is_primary || packet.from_primary);
         }
     }
 
@@ -76,7 +77,7 @@ mod tests {
     fn is_elected(votes: &[(u16, u16, Packet)], primaries: usize, shard: Option<usize>) -> bool {
         let mut elections = Elections::default();
         for (voter, candidate, packet) in votes {
-            elections.on_packet(*voter, *candidate, packet);
+            elections.on_packet(*voter, false, *candidate, packet);
         }
         elections
             .judge(9, 0, 5, Electorate { primaries, shard })
@@ -113,6 +114,33 @@ mod tests {
             ),
             3
         ));
+    }
+
+    #[test]
+    fn a_primary_counts_before_its_packets_say_that_it_is_one() {
+        let mut elections = Elections::default();
+        elections.on_packet(1, false, 9, &vote(5));
+        elections.on_packet(
+            2,
+            true,
+            9,
+            &Packet {
+                from_primary: false,
+                ..vote(5)
+            },
+        );
+        assert_eq!(
+            elections.judge(
+                9,
+                0,
+                5,
+                Electorate {
+                    primaries: 3,
+                    shard: None
+                }
+            ),
+            None
+        );
     }
 
     #[test]

@@ -96,7 +96,11 @@ impl World<'_> {
     pub(super) fn check_packet(&mut self, id: u16, peer: u16, packet: &Packet) {
         let cluster = &mut self.cluster;
         cluster.mandates.on_packet(id, packet);
-        cluster.elections.on_packet(id, peer, packet);
+        let is_primary = cluster
+            .views
+            .get(&id)
+            .is_some_and(|view| view.probe.primary);
+        cluster.elections.on_packet(id, is_primary, peer, packet);
         self.violations
             .extend(cluster.epochs.on_packet(id, peer, self.now, packet));
         // (Where all links are narrow, a ping may wait behind a snapshot for any time.)
