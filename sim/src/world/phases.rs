@@ -12,6 +12,7 @@ use super::{Event, Phase, World};
 use crate::checkers::cluster::Cluster;
 use crate::checkers::{Invariant, Violation};
 use crate::client::Client;
+use crate::faults::Fault;
 use crate::node::Node;
 use crate::plan::Kind;
 use crate::probe::Standing;
@@ -124,10 +125,17 @@ impl World<'_> {
         let mut without = kept_away.clone();
         without.insert(id);
         let left = owners.difference(&without).count();
+        // An order may take effect late, and a replica that has left its shard is not elected before it has data again.
+        let is_ordered_away = |replica: u16| {
+            let mut faults = self.plan.faults.iter();
+            faults.any(
+                |(_, fault)| matches!(fault, Fault::Replicate { node, .. } if *node == replica),
+            )
+        };
         let has_heir = |owner: u16| {
             self.followed.iter().any(|(replica, (at, replid))| {
                 !without.contains(replica)
-                    && !owners.contains(replica)
+                    && !owners.contains(replica) && !is_ordered_away(*replica)
                     && self.nodes[usize::from(*replica)]
                         .standing()
                         .is_some_and(|standing| standing.replid == *replid)
