@@ -20,6 +20,8 @@ pub enum Bug {
     ClaimsUnsafeSlots,
     /// Every PSYNC is answered with a partial resynchronisation, whatever the replica's history.
     ContinuesAnything,
+    /// WAIT counts all replicas that are online, however far behind they are.
+    CountsLaggingReplicas,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
     /// A replica stands for election although it has never synchronised with its primary.
@@ -80,13 +82,14 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 34] = [
+    pub const ALL: [Bug; 35] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
         Bug::ChecksQueuedOnly,
         Bug::ClaimsUnsafeSlots,
         Bug::ContinuesAnything,
+        Bug::CountsLaggingReplicas,
         Bug::DeadlinesAsSpans,
         Bug::ElectsForeignData,
         Bug::ExpiresAtFixedRate,

@@ -163,7 +163,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 35] = [
+    let bugs: [Case; 36] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -186,6 +186,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         ),
         (Bug::ChecksQueuedOnly, Kind::Always, 20, unchanged),
         (Bug::ContinuesAnything, Kind::Replicated, 200, unchanged),
+        (
+            Bug::CountsLaggingReplicas,
+            Kind::VariedReplicated,
+            50,
+            unchanged,
+        ),
         (Bug::DeadlinesAsSpans, Kind::Always, 150, unchanged),
         (Bug::ElectsForeignData, Kind::Cluster, 200, unchanged),
         (Bug::ExpiresAtFixedRate, Kind::FullLoad, 20, unchanged),

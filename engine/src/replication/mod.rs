@@ -62,6 +62,7 @@ pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 
 use crate::journal::Journal;
+use crate::planted::{self, Bug};
 use crate::{ConnId, Now};
 use actions::Outbox;
 use alloc::string::String;
@@ -373,6 +374,9 @@ impl Replication {
 
     /// How many replicas have applied the stream up to this offset.
     pub fn acked_replicas(&self, offset: u64) -> usize {
+        if planted::is(Bug::CountsLaggingReplicas) {
+            return self.serving.online_replicas();
+        }
         self.serving.acked_replicas(offset)
     }
 
