@@ -205,6 +205,15 @@ pub enum Fault {
         /// The order goes to the target, not to the owner.
         pulls: bool,
     },
+    /// OP-3: the operator has a node forget another one, if that is a replica. Later, nodes that lack a member meet it.
+    Forget {
+        /// The node that gets the order, and passes it on.
+        node: u16,
+        /// The node that is forgotten.
+        other: u16,
+        /// How long until the operator introduces it again.
+        for_us: u64,
+    },
     /// OP-3: the operator tells a replica of a cluster to follow another primary.
     Replicate {
         /// Which node.
@@ -396,6 +405,7 @@ impl Fault {
             | Fault::Command { node, .. }
             | Fault::Promote { node } => vec![node],
             Fault::Clog { from, to, .. } | Fault::Throttle { from, to, .. } => vec![from, to],
+            Fault::Forget { node, other, .. } => vec![node, other],
             Fault::Replicate { node, primary } => vec![node, primary],
             Fault::Split { mask, .. } => (0..CLIENTS_BIT)
                 .filter(|node| mask >> node & 1 == 1)
@@ -414,6 +424,7 @@ impl Fault {
             | Fault::CrashAll { for_us }
             | Fault::Wipe { for_us, .. }
             | Fault::Restore { for_us, .. }
+            | Fault::Forget { for_us, .. }
             | Fault::Shutdown { for_us, .. }
             | Fault::Pause { for_us, .. }
             | Fault::Slow { for_us, .. }

@@ -45,19 +45,17 @@ pub fn replicated(seed: u64) -> Plan {
             format!("{}kb", rng.log_range(100, 400)),
             *rng.pick(POLICIES),
         );
-        for program in &mut plan.programs {
-            if let Program::Engine(directives) = program {
-                directives.extend([
-                    ("maxmemory", limit.clone()),
-                    ("maxmemory-policy", policy.into()),
-                ]);
-            }
-        }
+        configure(&mut plan, "maxmemory", &limit);
+        configure(&mut plan, "maxmemory-policy", policy);
         for client in &mut plan.clients {
             client.settings.large = client.settings.large.max(20_000);
         }
         (plan.drops_keys, plan.acl_client) = (true, false);
         plan.apps.clear();
+    }
+    if rng.chance(200) {
+        configure(&mut plan, "repl-backlog-size", "16kb");
+        configure(&mut plan, "client-output-buffer-limit", "replica 16kb 0 0");
     }
     plan.faults.sort_by_key(|(at, _)| *at);
     plan
@@ -105,6 +103,21 @@ pub fn cluster(seed: u64) -> Plan {
             primary: any(rng, nodes),
         }]
     });
+    let forgets = add(&mut plan, rng, 250, |rng| {
+        let (node, other, for_us) = (
+            any(rng, nodes),
+            any(rng, nodes),
+            rng.log_range(SEC, 6 * SEC),
+        );
+        vec![Fault::Forget {
+            node,
+            other,
+            for_us,
+        }]
+    });
+    if forgets {
+        configure(&mut plan, "cluster-blacklist-ttl", "2");
+    }
     plan.faults.sort_by_key(|(at, _)| *at);
     plan
 }
@@ -202,6 +215,14 @@ fn add_orders(plan: &mut Plan, rng: &mut Rng, per_mille: u64, lines: &[Line]) ->
             line: rng.pick::<Line>(lines),
         }]
     })
+}
+
+fn configure(plan: &mut Plan, name: &'static str, value: &str) {
+    for program in &mut plan.programs {
+        if let Program::Engine(directives) = program {
+            directives.push((name, value.into()));
+        }
+    }
 }
 
 fn any(rng: &mut Rng, nodes: u16) -> u16 {

@@ -170,6 +170,36 @@ fn cluster_recovers_and_agrees_on_slots() {
     check_worlds(Kind::Cluster, 100, &marks);
 }
 
+#[test]
+fn applications_keep_their_invariants_while_operators_work() {
+    let marks = [
+        "bank.audited",
+        "disk.error",
+        "disk.restored",
+        "failover.handed-over",
+        "queue.audited",
+        "queue.replicas-awaited",
+        "queue.timed-out",
+        "queue.unblocked",
+    ];
+    check_worlds(Kind::VariedReplicated, 150, &marks);
+}
+
+#[test]
+fn clusters_of_many_shapes_recover() {
+    let marks = [
+        "bank.audited",
+        "cluster.epoch-collision",
+        "cluster.forgotten",
+        "disk.restored",
+        "promotion.automatic",
+        "promotion.coordinated",
+        "promotion.takeover",
+        "queue.unblocked",
+    ];
+    check_worlds(Kind::VariedCluster, 50, &marks);
+}
+
 /// Random faults rarely leave a primary without replicas for long enough.
 #[test]
 fn a_spare_replica_migrates_to_an_orphaned_primary() {

@@ -93,6 +93,9 @@ impl Fault {
             }
             Fault::Backup { node } => format!("the operator makes a backup of n{node}"),
             Fault::Restore { node, .. } => format!("n{node} gets its backup back and is down"),
+            Fault::Forget { node, other, .. } => {
+                format!("the operator has n{node} forget n{other}")
+            }
             Fault::Replicate { node, primary } => {
                 format!("the operator tells n{node} to replicate n{primary}")
             }

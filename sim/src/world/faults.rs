@@ -5,9 +5,10 @@ use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
 use crate::network::{ConnRef, LinkSettings};
 use crate::node::Node;
-use crate::scenario::name;
+use crate::scenario::{name, number};
 use crate::story::What;
 use crate::time::MS;
+use std::collections::BTreeSet;
 
 impl World<'_> {
     /// Starts the fault with this index.
@@ -74,6 +75,11 @@ impl World<'_> {
                 }
             }
             Fault::Restore { node, .. } => self.restore(node),
+            Fault::Forget { node, other, .. } => {
+                if self.nodes[usize::from(other)].follows().is_some() {
+                    self.operate(node, format!("CLUSTER FORGET {}", name(other)));
+                }
+            }
             Fault::Replicate { node, primary } => {
                 self.operate(node, format!("CLUSTER REPLICATE {}", name(primary)))
             }
@@ -242,6 +248,7 @@ impl World<'_> {
                 self.shutting_down.remove(&node);
                 self.boot(node);
             }
+            Fault::Forget { .. } => self.introduce_forgotten(),
             Fault::Slow { node, .. } => self.nodes[usize::from(node)].slowness = 1,
             Fault::Split { mask, one_way, .. } => self.split(mask, one_way, false),
             Fault::Clog { from, to, .. } => self.net.block(now, from, to, false),
@@ -284,6 +291,38 @@ impl World<'_> {
                 let stopped = side(from) && !side(to) || !one_way && side(to) && !side(from);
                 if stopped {
                     self.net.block(self.now, from, to, blocked);
+                }
+            }
+        }
+    }
+
+    /// Has each node meet those that the plan lets it forget, and that it does not know.
+    pub(super) fn introduce_forgotten(&mut self) {
+        let forgotten = self
+            .plan
+            .faults
+            .iter()
+            .filter_map(|(_, fault)| match fault {
+                Fault::Forget { other, .. } => Some(*other),
+                _ => None,
+            });
+        for other in forgotten.collect::<BTreeSet<u16>>() {
+            for node in 0..self.nodes.len() as u16 {
+                let members = self.nodes[usize::from(node)].members();
+                if !members.is_empty()
+                    && !members
+                        .iter()
+                        .any(|member| number(&member.id) == Some(other))
+                {
+                    self.marks.hit("cluster.forgotten");
+                    self.operate(
+                        node,
+                        format!(
+                            "CLUSTER MEET {} {}",
+                            crate::node::ip(other),
+                            crate::node::PORT
+                        ),
+                    );
                 }
             }
         }

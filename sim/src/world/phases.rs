@@ -129,7 +129,7 @@ impl World<'_> {
         let is_ordered_away = |replica: u16| {
             let mut faults = self.plan.faults.iter();
             faults.any(
-                |(_, fault)| matches!(fault, Fault::Replicate { node, .. } if *node == replica),
+                |(_, fault)| matches!(fault, Fault::Replicate { node, .. } | Fault::Forget { other: node, .. } if *node == replica),
             )
         };
         let has_heir = |owner: u16| {
@@ -218,6 +218,9 @@ impl World<'_> {
         {
             self.recovered_in = Some(now - self.phase_since);
             self.enter(Phase::Converge);
+        }
+        if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
+            self.introduce_forgotten();
         }
         // (A synchronous primary answers nobody without its replicas.)
         let needs_replicas =
