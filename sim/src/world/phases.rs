@@ -124,7 +124,9 @@ impl World<'_> {
         }
         let mut without = kept_away.clone();
         without.insert(id);
-        let left = owners.difference(&without).count();
+        let keeps_majority = |owners: &BTreeSet<u16>| {
+            owners.is_empty() || owners.difference(&without).count() > owners.len() / 2
+        };
         // An order may take effect late, and a replica that has left its shard is not elected before it has data again.
         let is_ordered_away = |replica: u16| {
             let mut faults = self.plan.faults.iter();
@@ -147,7 +149,10 @@ impl World<'_> {
             })
         };
         let lost = without.intersection(owners);
-        left > owners.len() / 2 && lost.copied().all(has_heir)
+        // (During a failover, all views together have more owners than any one of them.)
+        keeps_majority(owners)
+            && self.owners.iter().all(keeps_majority)
+            && lost.copied().all(has_heir)
     }
 
     /// Isolates or kills the chosen nodes (`away`), or brings them back.
