@@ -7,6 +7,7 @@
 #![cfg(feature = "planted")]
 
 use reprise_engine::planted::Bug;
+use reprise_sim::apps::{AppPlan, Job};
 use reprise_sim::faults::Fault;
 use reprise_sim::fleet;
 use reprise_sim::node::Program;
@@ -155,6 +156,27 @@ fn with_lagging_replicas(plan: &mut Plan) {
     }
 }
 
+/// The bank works as fast as it can, and nobody else does, while power fails again and again.
+fn with_bank_alone(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    plan.apps = vec![AppPlan {
+        job: Job::Bank,
+        pause_us: MS,
+    }];
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: MS,
+    };
+    plan.chaos_until = 4000 * MS;
+    plan.faults = (1000..4000)
+        .step_by(200)
+        .map(|at| (at * MS, crash))
+        .collect();
+}
+
 /// A scenario with a planted bug must break its invariant with its own seed or one of the next.
 const SCENARIO_SEEDS: u64 = 100;
 
@@ -163,7 +185,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 36] = [
+    let bugs: [Case; 37] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -224,6 +246,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::MovesWithoutChanges, Kind::Resharding, 60, unchanged),
         (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
+        (Bug::SplitsTransactions, Kind::Always, 200, with_bank_alone),
         (
             Bug::TrustsLoadedTail,
             Kind::Always,
@@ -242,8 +265,9 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
     ];
     // Without a bug, the special plans must cause no violation.
-    let special: [(Kind, Change); 6] = [
+    let special: [(Kind, Change); 7] = [
         (Kind::Always, killed_before_power_failure),
+        (Kind::Always, with_bank_alone),
         (Kind::Always, with_script_debugger),
         (Kind::Cluster, with_lagging_replicas),
         (Kind::Resharding, with_target_cut_off),
