@@ -1,13 +1,17 @@
 //! Shrinks a failing world: cuts off its time, and takes away faults, operations, keys, nodes and settings.
 //!
 //! Each concern has a random stream of its own, so removing a fault or an operation leaves much of the world as it was.
-//! A smaller plan counts if the same invariant is the first to break; the message may differ.
+//! A smaller plan counts if the same invariant is the first to break; the message may differ. When nothing more can
+//! be removed, other seeds are tried: within a plan, the seed only decides about latencies and other chances.
 
 use crate::checkers::Violation;
 use crate::network::Chop;
 use crate::plan::{Kind, Plan};
+use crate::story::What;
 use crate::time::{MS, Micros};
+use crate::workload::Act;
 use crate::world::{self, Options};
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// When shrinking stops, at the latest.
@@ -24,9 +28,11 @@ pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Viol
     let mut search = Search {
         best: plan.clone(),
         violation: violation.clone(),
+        tries_other_seeds: false,
         runs_left: budget.runs,
         deadline: Instant::now().checked_add(budget.time),
     };
+    search.attempt(pin_times);
     // What saves the most time comes first. Each step may make room for the others.
     loop {
         let before = search.best.clone();
@@ -44,14 +50,22 @@ pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Viol
         search.remove_groups();
         search.minimise(Plan::operations, Plan::set_operations);
         if search.best == before {
-            return (search.best, search.violation);
+            if search.tries_other_seeds {
+                return (search.best, search.violation);
+            }
+            search.tries_other_seeds = true;
         }
     }
 }
 
+/// With how many other seeds a large part is removed, before it is taken to be needed.
+const OTHER_SEEDS: u64 = 20;
+
 struct Search {
     best: Plan,
     violation: Violation,
+    /// Nothing more can be removed under the present seed, perhaps only because the timing would change.
+    tries_other_seeds: bool,
     runs_left: usize,
     deadline: Option<Instant>,
 }
@@ -157,7 +171,19 @@ impl Search {
             while end > 0 && !self.is_over() {
                 let start = end.saturating_sub(part);
                 let rest = [&items[..start], &items[end..]].concat();
-                if self.attempt(|plan| set(plan, &rest)) {
+                let is_large = part >= items.len() / 8;
+                let others = if self.tries_other_seeds && is_large {
+                    OTHER_SEEDS
+                } else {
+                    0
+                };
+                let remove = |offset| {
+                    self.attempt(|plan| {
+                        plan.seed = plan.seed.wrapping_add(offset);
+                        set(plan, &rest);
+                    })
+                };
+                if (0..=others).any(remove) {
                     items = rest;
                 }
                 end = start;
@@ -165,6 +191,34 @@ impl Search {
             part = part.min(items.len()) / 2;
         }
     }
+}
+
+/// Plans each operation for the time at which it was sent. A client that waits for replies falls behind its plan, and
+/// would catch up, and miss a fault, if earlier operations were removed.
+fn pin_times(plan: &mut Plan) {
+    let options = Options {
+        story: true,
+        ..Options::default()
+    };
+    let mut sent = vec![VecDeque::new(); plan.clients.len()];
+    for event in world::run(plan, options).story {
+        if let What::Operation(op) = event.what
+            && op.invoke < plan.chaos_until
+        {
+            sent[usize::from(op.client)].push_back(op.invoke);
+        }
+    }
+    let mut operations = plan.operations();
+    operations.retain_mut(|op| {
+        let times = &mut sent[usize::from(op.client)];
+        // (Garbage is in no story: it goes with the next operation.)
+        let time = match op.act {
+            Act::Garbage => times.front().copied(),
+            _ => times.pop_front(),
+        };
+        time.inspect(|at| op.at_us = *at).is_some()
+    });
+    plan.set_operations(&operations);
 }
 
 fn end_chaos(plan: &mut Plan, at: Micros) {
@@ -213,7 +267,9 @@ fn remove_last_node(plan: &mut Plan) {
 mod tests {
     use super::*;
     use crate::node::Program;
+    use crate::plan::TimedOperation;
     use crate::toy::ToyBug;
+    use crate::workload::Verb;
     use crate::{scenario, scenario_file};
 
     #[test]
@@ -246,6 +302,31 @@ mod tests {
             world::run(&read.plan, Options::default()).violations[0],
             last
         );
+    }
+
+    #[test]
+    fn an_operation_keeps_its_time_when_those_that_held_it_up_are_removed() {
+        let mut plan = scenario::plan(1, Kind::Toy);
+        plan.faults.clear();
+        plan.clients.truncate(1);
+        plan.clients[0].settings.depth = 1;
+        let op = |value| TimedOperation {
+            at_us: 500 * MS,
+            client: 0,
+            group: 0,
+            act: Act::One(Verb::Set),
+            value,
+        };
+        plan.set_operations(&[op(1), op(2), op(3)]);
+        let trace = |plan: &Plan| world::run(plan, Options::default()).trace;
+        let before = trace(&plan);
+        pin_times(&mut plan);
+        let times: Vec<Micros> = plan.operations().iter().map(|op| op.at_us).collect();
+        assert!(
+            times[0] == 500 * MS && times[0] < times[1] && times[1] < times[2],
+            "{times:?}"
+        );
+        assert_eq!(trace(&plan), before);
     }
 
     #[test]
