@@ -18,6 +18,7 @@ pub mod sentinel;
 pub mod stream;
 pub mod suspicion;
 pub mod write_errors;
+pub mod write_pauses;
 
 pub use invariant::{Invariant, Kind};
 

@@ -12,6 +12,7 @@ use crate::checkers::replication::Replication;
 use crate::checkers::sentinel::Sentinels;
 use crate::checkers::stream::Stream;
 use crate::checkers::write_errors::WriteErrorChecker;
+use crate::checkers::write_pauses::WritePauses;
 use crate::checkers::{Invariant, Kind as Breach, Violation, linear};
 use crate::client::{Client, Context};
 use crate::disk::Disk;
@@ -139,6 +140,7 @@ struct World<'p> {
     cluster: ClusterCheckers,
     sentinels: Sentinels,
     write_errors: WriteErrorChecker,
+    write_pauses: WritePauses,
     minority: Minority,
     /// For each node: the owners of slots in its last view.
     owners: Vec<BTreeSet<u16>>,
@@ -306,6 +308,7 @@ impl<'p> World<'p> {
                     .collect(),
             ),
             write_errors: WriteErrorChecker::default(),
+            write_pauses: WritePauses::default(),
             minority: Minority::default(),
             owners: vec![BTreeSet::new(); count],
             marks: Marks::default(),
@@ -522,17 +525,19 @@ impl<'p> World<'p> {
             ..linear::Limits::default()
         };
         let forwards = crate::resharding::forwards(self.plan);
+        let excused = (slack == u64::MAX)
+            .then(|| self.write_pauses.without_hidden_keys(&self.history))
+            .flatten();
+        let history = excused.as_ref().unwrap_or(&self.history);
         let verdict = match (self.plan.kind, self.plan.durability) {
             _ if self.plan.drops_keys => linear::Verdict::default(),
             (Kind::Resharding, Durability::All) => {
-                let history = self
-                    .history
-                    .as_one_term(crate::resharding::shard_of, forwards);
+                let history = history.as_one_term(crate::resharding::shard_of, forwards);
                 linear::check(&history, limits)
             }
             // What an asynchronous failover may lose is not followed from shard to shard.
             (Kind::Resharding, _) => linear::Verdict::default(),
-            _ => linear::check(&self.history, limits),
+            _ => linear::check(history, limits),
         };
         // If one bug broke several invariants, what the clients saw explains it best: it comes first.
         let mut violations = verdict.violations;

@@ -81,12 +81,14 @@ impl World<'_> {
             }
         };
         let (marks, mandates) = (&mut self.marks, &mut self.cluster.mandates);
+        let write_pauses = &mut self.write_pauses;
         let mut failed_command = None;
         // (Commands that a corrupted file makes up fail before its checksum does.)
         let commands_are_real = !node.disk.is_corrupted();
         let mut tell = |_, text: &str| {
             marks.log(text);
             mandates.on_log(id, now, text);
+            write_pauses.on_log(id, now, text);
             if text.starts_with("MASTER MODE enabled (failover request") {
                 // The old primary has become a replica already.
                 terms.borrow_mut().on_promotion(id, Some(0..Micros::MAX));

@@ -36,7 +36,9 @@ fn a_swarm_counts_its_worlds_by_kind() {
 #[test]
 fn marks_that_are_never_reached_are_named() {
     let (code, text) = run("marks --kind toy --worlds 1 --seed 1", &[]);
-    let missing = text.lines().find(|line| line.starts_with("never reached: "));
+    let missing = text
+        .lines()
+        .find(|line| line.starts_with("never reached: "));
     assert!(
         missing.is_some_and(|line| line.contains("vote.granted")),
         "{text}"

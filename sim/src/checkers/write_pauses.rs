@@ -1,0 +1,110 @@
+//! The one exception to D5: a key that a primary has only hidden as expired, while its writes were paused for a
+//! failover, is back on a successor whose clock is behind. See "What is not promised" in `docs/replication.md`.
+
+use super::linear::reads_only;
+use crate::history::{History, Op};
+use crate::time::{MS, Micros};
+use std::collections::BTreeSet;
+
+/// The log line with which a pause begins, and how long it lasts at most, by the orders that worlds give.
+const PAUSES: [(&str, Micros); 2] = [
+    ("FAILOVER requested to", 1_200 * MS),
+    ("Manual failover requested by replica", 5_200 * MS),
+];
+
+/// When which primary may have paused its writes: node, start and end.
+#[derive(Debug, Default)]
+pub struct WritePauses(Vec<(u16, Micros, Micros)>);
+
+impl WritePauses {
+    /// A node has logged a line.
+    pub fn on_log(&mut self, node: u16, at: Micros, line: &str) {
+        if let Some((_, us)) = PAUSES.iter().find(|(start, _)| line.starts_with(start)) {
+            self.0.push((node, at, at + us));
+        }
+    }
+
+    /// The history without the reads that may have seen such a key: those in a pause, of keys that had a deadline.
+    /// `None` if there was no pause.
+    pub fn without_hidden_keys(&self, history: &History) -> Option<History> {
+        if self.0.is_empty() {
+            return None;
+        }
+        let mut volatile = BTreeSet::new();
+        for argv in history.ops.iter().flat_map(|op| &op.cmds) {
+            if argv[0] == b"PEXPIRE" || argv.iter().any(|word| word == b"PX") {
+                volatile.insert(&argv[1][..]);
+            } else if argv[0] == b"RENAME" && volatile.contains(&argv[1][..]) {
+                volatile.insert(&argv[2][..]);
+            }
+        }
+        let is_excused = |op: &Op| {
+            let is_during = |&(node, start, end): &(u16, Micros, Micros)| {
+                op.node == node && op.invoke <= end && op.ended.is_some_and(|at| at >= start)
+            };
+            op.cmds.iter().all(|argv| reads_only(argv))
+                && self.0.iter().any(is_during)
+                && !op.keys().is_disjoint(&volatile)
+        };
+        Some(History {
+            ops: history
+                .ops
+                .iter()
+                .filter(|op| !is_excused(op))
+                .cloned()
+                .collect(),
+            terms: history.terms.clone(),
+            stamps: history.stamps.clone(),
+            server_closed: history.server_closed.clone(),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{Outcome, Shape};
+
+    fn op((node, at_ms, line): (u16, u64, &str)) -> Op {
+        Op {
+            client: 0,
+            group: 0,
+            cmds: vec![line.split(' ').map(Vec::from).collect()],
+            shape: Shape::Single,
+            invoke: at_ms * MS,
+            ended: Some(at_ms * MS + 1),
+            outcome: Outcome::Unknown,
+            node,
+            conn: None,
+            stamp: 0,
+        }
+    }
+
+    #[test]
+    fn only_reads_of_volatile_keys_on_the_paused_node_are_left_out() {
+        let ops = [
+            (0, 1, "SET a x PX 5"),
+            (0, 50, "GET a"),
+            (0, 200, "GET a"),
+            (0, 201, "GET b"),
+            (1, 202, "GET a"),
+            (0, 203, "DEL a"),
+            (0, 2000, "GET a"),
+        ];
+        let history = History {
+            ops: ops.map(op).into(),
+            ..History::default()
+        };
+        let mut pauses = WritePauses::default();
+        assert!(pauses.without_hidden_keys(&history).is_none());
+        pauses.on_log(0, 100 * MS, "FAILOVER requested to any replica.");
+        let kept = pauses
+            .without_hidden_keys(&history)
+            .expect("there was a pause")
+            .ops;
+        assert_eq!(
+            Vec::from_iter(kept.iter().map(|op| op.invoke / MS)),
+            [1, 50, 201, 202, 203, 2000]
+        );
+    }
+}
