@@ -266,7 +266,8 @@ impl Aof {
             Purpose::Prepare { file, path, .. } => {
                 outbox.disk(DiskRequest::Close { file }, Ticket::Nobody);
                 outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
-                self.scheduled = false;
+                // If the append-only file was restarted meanwhile, its first rewrite is still needed.
+                self.scheduled &= self.state != State::On;
                 self.count_failure(outbox);
                 return Verdict::Fine;
             }
