@@ -29,6 +29,9 @@ const STALL_US: u64 = 10_000_000;
 /// How long after an error recording begins again.
 const RETRY_US: u64 = 10_000_000;
 
+/// How soon it is tried again if the disk is still busy with the last file.
+const BUSY_RETRY_US: u64 = 100_000;
+
 /// A file that is being written.
 #[derive(Clone, Copy)]
 struct OpenFile {
@@ -165,10 +168,10 @@ impl Recorder {
 
     /// See [`crate::Recorded::recording_deadline`]. All else is noticed with the engine's own timers.
     pub fn deadline(&self, tapped: &Tapped) -> Option<u64> {
-        let writer = self.writer.as_ref()?;
+        self.writer.as_ref()?;
         match self.next {
-            Some(_) if writer.backlog() < SNAPSHOT_BACKLOG_BYTES => Some(0),
-            Some(_) => Some(self.now.mono_us + 1000),
+            Some(_) if self.is_disk_busy() => Some(self.now.mono_us + 1000),
+            Some(_) => Some(0),
             None if self.can_begin_first_file(tapped) => Some(self.retry_us),
             None => self.flush_us,
         }
@@ -185,6 +188,11 @@ impl Recorder {
         let path = self.current.map(|f| file::path(&writer.dir, f.number));
         writer.finish();
         path.map(Into::into)
+    }
+
+    /// Whether a snapshot has to wait for the disk.
+    fn is_disk_busy(&self) -> bool {
+        (self.writer.as_ref()).is_some_and(|writer| writer.backlog() >= SNAPSHOT_BACKLOG_BYTES)
     }
 
     fn is_recording(&self) -> bool {
@@ -204,7 +212,9 @@ impl Recorder {
 
     fn failure(&self) -> Option<String> {
         let writer = self.writer.as_ref()?;
-        let is_stalled = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
+        // (The process may have been paused.)
+        let is_late = (self.next).is_some_and(|(_, at)| self.now.mono_us > at + STALL_US);
+        let is_stalled = is_late && self.is_disk_busy();
         let is_behind = is_stalled || writer.backlog_without_largest() > BACKLOG_BYTES;
         let why = (writer.take_error())
             .or_else(|| is_behind.then(|| "the disk does not keep up".into()))?;
@@ -276,10 +286,11 @@ impl Recorder {
     }
 
     fn begin_file(&mut self, tapped: &mut Tapped) {
-        let is_behind = |writer: &Writer| writer.backlog() >= SNAPSHOT_BACKLOG_BYTES;
-        if !can_begin(tapped)
-            || self.current.is_none() && self.writer.as_ref().is_some_and(is_behind)
-        {
+        if !can_begin(tapped) {
+            return;
+        }
+        if self.current.is_none() && self.is_disk_busy() {
+            self.retry_us = self.now.mono_us + BUSY_RETRY_US;
             return;
         }
         self.flush(tapped);
@@ -324,12 +335,9 @@ impl Recorder {
     }
 
     fn continue_snapshot(&mut self, tapped: &mut Tapped) {
-        let (Some((number, _)), Some(writer)) = (self.next, &self.writer) else {
+        let Some((number, _)) = self.next.filter(|_| !self.is_disk_busy()) else {
             return;
         };
-        if writer.backlog() >= SNAPSHOT_BACKLOG_BYTES {
-            return;
-        }
         self.next = Some((number, self.now.mono_us));
         match tapped.checkpoint_step(self.now) {
             Checkpoint::Part(bytes) if bytes.is_empty() => {}

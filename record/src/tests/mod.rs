@@ -341,6 +341,21 @@ fn recording_goes_on_after_an_error() {
 }
 
 #[test]
+fn a_pause_of_the_process_is_not_taken_for_a_slow_disk() {
+    let mut server = Server::start(|_| {});
+    server.run(0, "DEBUG POPULATE 5000");
+    server.send(0, "CONFIG SET record yes");
+    server.send(0, "PING");
+    assert!(server.engine.snapshot_under_way());
+    server.pass(60_000);
+    assert!(!server.log.concat().contains("stopped"), "{:?}", server.log);
+    assert_eq!(
+        ask(&mut play(&end(&mut server), Stop::End), "DBSIZE"),
+        ":5000"
+    );
+}
+
+#[test]
 fn configurations_are_stored_exactly() {
     let text = "bind 127.0.0.1 -::1\nsave 1 2 3 4\nreplicaof host 7\nrequirepass \"a b\"\nmaxmemory-clients 10%\n\
         notify-keyspace-events KEA\nclient-output-buffer-limit pubsub 1mb 2kb 3\nunixsocketperm 770\ndir /a\n\

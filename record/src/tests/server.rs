@@ -59,8 +59,8 @@ impl Server {
         self.dir.path().join("recording")
     }
 
-    /// Sends commands, which are separated by ` ; `, in one piece. Returns the replies, with spaces for line ends.
-    pub fn run(&mut self, client: u32, commands: &str) -> String {
+    /// Sends commands, which are separated by ` ; `, in one piece; runs a single turn.
+    pub fn send(&mut self, client: u32, commands: &str) {
         let mut request = Vec::new();
         for command in commands.split(" ; ") {
             let words = split_words(command.as_bytes()).unwrap();
@@ -70,6 +70,11 @@ impl Server {
             );
         }
         self.turn(&[(ConnId::accepted(client, 0), &request)]);
+    }
+
+    /// Like [`Server::send`], and does all that follows. Returns the replies, with spaces for line ends.
+    pub fn run(&mut self, client: u32, commands: &str) -> String {
+        self.send(client, commands);
         self.pass(0);
         let replies = std::mem::take(&mut self.replies[client as usize]);
         String::from_utf8_lossy(&replies)
