@@ -111,6 +111,8 @@ fn a_wrong_value_leads_to_its_author_and_a_flush_is_undone() {
             &server,
             &["--before", first_id(&flush), "--export", "undo.rdb"],
         );
+        std::os::unix::fs::symlink("/dev/stdout", server.path("out")).unwrap();
+        assert!(played(&server, &["--export", "out"]).contains("REDIS00"));
         for name in ["undo.rdb", "recording", "recording/00000001.rec"] {
             let mode = fs::metadata(server.path(name))
                 .unwrap()

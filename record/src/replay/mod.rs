@@ -84,7 +84,7 @@ fn perform(options: &Options, out: &mut dyn Write) -> Result<(), Error> {
     let recording = &recordings[0].1;
     let mut moment = seek(recording, stop, &mut |_| true)?;
     if let Some(path) = &options.export {
-        export(&mut moment, path, out)?;
+        export(&mut moment, path)?;
     }
     if !options.words.is_empty() {
         let words: Vec<&[u8]> = options.words.iter().map(|w| w.as_encoded_bytes()).collect();
@@ -141,13 +141,14 @@ fn seek(recording: &Recording, stop: Stop, observer: Observer<'_>) -> Result<Mom
 }
 
 /// Writes the data as a snapshot.
-fn export(moment: &mut Moment, path: &Path, out: &mut dyn Write) -> Result<(), Error> {
+fn export(moment: &mut Moment, path: &Path) -> Result<(), Error> {
     let engine = moment.engine.as_mut().expect("a moment that was sought");
     write_file(path, |file| {
         engine.export(moment.now, |bytes| file.write_all(bytes))
     })?;
     let (path, last) = (path.display(), moment.last);
-    Ok(writeln!(out, "{path} has the data after change {last}")?)
+    eprintln!("{path} has the data after change {last}");
+    Ok(())
 }
 
 /// Writes a file for its owner alone, since it has the server's data. It appears whole, or not at all.
@@ -158,6 +159,11 @@ fn write_file(
     let temporary = path.with_file_name(format!(".replay-{}.tmp", std::process::id()));
     let attempt = || {
         let mut options = OpenOptions::new();
+        // A pipe, a device or a link, such as /dev/stdout, must not be replaced.
+        if path.symlink_metadata().is_ok_and(|found| !found.is_file()) {
+            let mut file = BufWriter::new(options.write(true).truncate(true).open(path)?);
+            return write(&mut file).and_then(|()| file.flush());
+        }
         let file = options.write(true).create_new(true).mode(0o600);
         let mut file = BufWriter::new(file.open(&temporary)?);
         write(&mut file)?;

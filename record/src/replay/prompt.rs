@@ -115,9 +115,7 @@ impl Prompt<'_> {
                     self.out,
                 )?;
             }
-            (b":export", [path]) => {
-                export(&mut self.moment, OsStr::from_bytes(path).as_ref(), self.out)?
-            }
+            (b":export", [path]) => export(&mut self.moment, OsStr::from_bytes(path).as_ref())?,
             (b"select", [_]) => {
                 let db = count()? as usize;
                 if ask(&mut self.moment, db, &[b"ECHO", b"OK"], &mut Vec::new())? {
