@@ -6,7 +6,7 @@ use super::incoming::IncomingSnapshot;
 use super::snapshot::Reader;
 use crate::changes;
 use crate::client::{Session, alert};
-use crate::config::Config;
+use crate::config::{Config, ProtectedAction};
 use crate::exec::execute::{self, Request};
 use crate::exec::parts::condition;
 use crate::exec::table::flag;
@@ -118,7 +118,12 @@ impl Engine {
                 };
                 // Expired keys are hidden, not deleted.
                 parts.set(condition::REHEARSAL, true);
+                let debug = parts.config.enable_debug_command;
+                if command.name == "debug" {
+                    parts.config.enable_debug_command = ProtectedAction::Yes;
+                }
                 execute::execute(parts, &mut session, now, number, command, &request);
+                parts.config.enable_debug_command = debug;
                 parts.set(condition::REHEARSAL, false);
             }
             Some(Ok(_)) => (session.out).error("ERR a recording answers only commands that read"),
