@@ -96,7 +96,7 @@ pub fn configure(config: &Config) {
     }
 }
 
-/// Sets the engine that reports read. It must not move before [`clear_engine`].
+/// Sets the engine that a report reads, and whose recording it ends. It must not move before [`clear_engine`].
 pub fn set_engine(engine: &mut Recorded) {
     ENGINE.store(engine, Ordering::Relaxed);
 }
