@@ -359,6 +359,10 @@ fn a_failover_is_shown_on_one_time_line() {
     group.servers[old].ok("SET </script> 1");
     group.servers[old].terminate();
     let new = group.replaced(old);
+    // The leader names the new primary before it has finished the failover.
+    until(SOON * 2, "all Sentinels have switched", || {
+        !group.events("+switch-master").contains(&0)
+    });
     group.servers[new].ok("SET k 2");
     let named = group.servers[new].port().to_string();
     check(&mut group.servers[new]);
