@@ -152,6 +152,8 @@ fn values_arrive_as_they_are() {
     }
     let launch = || {
         alone(node())
+            // The script below may take seconds on a busy machine.
+            .set("cluster-node-timeout", "15000")
             .set("cluster-allow-cross-slot", "yes")
             .set("cluster-allow-replica-migration", "no")
     };
@@ -177,6 +179,7 @@ fn values_arrive_as_they_are() {
     }
     order(source, "0 16383", target);
     while slots_of(source) > 0 {
+        assert_ne!(latest(source, "state"), "failed");
         rounds += 1;
         let n = rounds;
         for line in [
