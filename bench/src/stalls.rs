@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 /// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 14] = [
+const COMMANDS: [&str; 17] = [
     "KEYS nothing*",
     "KEYS key:0*",
     "SMEMBERS set",
@@ -34,7 +34,10 @@ const COMMANDS: [&str; 14] = [
     "SUNIONSTORE copy set",
     "COPY hash hash2",
     "DUMP zset",
+    "LPOS list none",
     "LREM list 0 none",
+    "LTRIM list 0 9",
+    "ZREMRANGEBYRANK zset2 1 -2",
     "DEL union",
     "DEL zset zset2",
     "FLUSHALL",

@@ -256,6 +256,8 @@ pub struct Session {
     pub skip_bytes: u32,
     /// It waits for a long command, its own or another's, or has not gone on yet after that.
     pub(crate) waits_for_steps: bool,
+    /// While [`Session::commands`] has this value, the next request is known to be a long write.
+    pub(crate) long_write_at: u64,
     /// CLIENT IMPORT-SOURCE.
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
@@ -324,6 +326,7 @@ impl Session {
             has_forwarded_writes: false,
             transaction_flags: 0,
             waits_for_steps: false,
+            long_write_at: u64::MAX,
             imports: false,
             goes_elsewhere: false,
             last_command: None,

@@ -12,7 +12,8 @@ use super::{
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
-    list_blocking, list_move, object, scan, set, set_algebra, sort, stream, string, vector, zset,
+    list_blocking, list_move, list_search, object, scan, set, set_algebra, sort, stream, string,
+    vector, zset,
 };
 use crate::exec::table::Handler::{Container, Data, Server};
 use crate::exec::table::key::{
@@ -24,7 +25,7 @@ use crate::exec::table::{
 use crate::exec::{
     function, hotkeys, latency, migrate, monitor, pubsub, script, slowlog, tracking, transaction,
 };
-use crate::snapshot::dump;
+use crate::snapshot::{dump, restore};
 
 /// All commands, by group.
 pub static GROUPS: &[&[Command]] = &[
@@ -116,12 +117,12 @@ static LIST: &[Command] = &commands! {
     "rpop" -2 [WRITE FAST] [WRITE LIST FAST] [at(1, RW | ACCESS | DELETE)] [] Data(list::rpop);
     "llen" 2 [READONLY FAST] [READ LIST FAST] [at(1, RO)] [] Data(list::llen);
     "lindex" 3 [READONLY] [READ LIST SLOW] [at(1, RO | ACCESS)] [] Data(list::lindex);
-    "linsert" 5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | INSERT)] [] Data(list::linsert);
+    "linsert" 5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | INSERT)] [] Data(list_search::linsert);
     "lset" 4 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | UPDATE)] [] Data(list::lset);
     "lrange" 4 [READONLY] [READ LIST SLOW] [at(1, RO | ACCESS)] [] Data(list::lrange);
     "ltrim" 4 [WRITE] [WRITE LIST SLOW] [at(1, RW | DELETE)] [] Data(list::ltrim);
-    "lrem" 4 [WRITE] [WRITE LIST SLOW] [at(1, RW | DELETE)] [] Data(list::lrem);
-    "lpos" -3 [READONLY] [READ LIST SLOW] [at(1, RO | ACCESS)] [] Data(list::lpos);
+    "lrem" 4 [WRITE] [WRITE LIST SLOW] [at(1, RW | DELETE)] [] Data(list_search::lrem);
+    "lpos" -3 [READONLY] [READ LIST SLOW] [at(1, RO | ACCESS)] [] Data(list_search::lpos);
     "lmove" 5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::lmove);
     "lmovem" -5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::lmovem);
     "rpoplpush" 3 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::rpoplpush);
@@ -218,9 +219,9 @@ static OBJECT: &[Command] = &commands! {
 
 static DUMP: &[Command] = &commands! {
     "dump" 2 [READONLY] [KEYSPACE READ SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(dump::dump);
-    "restore" -4 [WRITE DENYOOM] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(dump::restore);
+    "restore" -4 [WRITE DENYOOM] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(restore::restore);
     "migrate" -6 [WRITE MOVABLE_KEYS] [KEYSPACE WRITE SLOW DANGEROUS] [at(3, RW | ACCESS | DELETE), keyword("KEYS", -2, -1, 1, 0, RW | ACCESS | DELETE | INCOMPLETE)] ["nondeterministic_output"] Server(migrate::migrate), migrate::keys;
-    "restore-asking" -4 [WRITE DENYOOM ASKING] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(dump::restore);
+    "restore-asking" -4 [WRITE DENYOOM ASKING] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(restore::restore);
 };
 
 static EXPIRE: &[Command] = &commands! {

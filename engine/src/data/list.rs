@@ -1,11 +1,8 @@
-//! Commands on one list. Those that move elements between lists are in `list_move.rs`, those that block in
-//! `list_blocking.rs`.
-
-use alloc::vec::Vec;
+//! Commands on one list. Those that search it are in `list_search.rs`, those that move elements between lists in
+//! `list_move.rs`, those that block in `list_blocking.rs`.
 
 use super::collection::{Reading, delete_if_empty, edit, find, of, read};
 use super::context::Data;
-use super::draw::negatable_integer;
 use super::error::{CommandError, Outcome};
 use super::limits::list_limits;
 use super::long;
@@ -19,6 +16,9 @@ use crate::value::listpack::Entry;
 use crate::value::number::ItoaBuffer;
 
 const INDEX_OUT_OF_RANGE: CommandError = CommandError::fixed("ERR index out of range");
+
+/// Units of work of removing a whole node.
+const REMOVED_NODE: usize = 4;
 
 impl End {
     /// Parses `LEFT` or `RIGHT`, in any case.
@@ -380,7 +380,7 @@ pub(super) async fn visit(
 }
 
 /// Makes room for an element. Redis does so before it knows whether the element will be added.
-fn make_room_for(d: &mut Data<'_>, key: Key<'_>, place: Place, element: &[u8]) {
+pub(super) fn make_room_for(d: &mut Data<'_>, key: Key<'_>, place: Place, element: &[u8]) {
     let limits = list_limits(d.config);
     let lacks_room = |list: &List| list.lacks_room(1, element.len(), &limits);
     if of::<List>(d.value(place)).is_ok_and(lacks_room) {
@@ -388,33 +388,6 @@ fn make_room_for(d: &mut Data<'_>, key: Key<'_>, place: Place, element: &[u8]) {
             list.make_room(1, element.len(), &limits);
         });
     }
-}
-
-/// `LINSERT key BEFORE|AFTER pivot element`. <https://redis.io/commands/linsert/>
-pub(crate) fn linsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let behind = args[2].eq_ignore_ascii_case(b"after");
-    if !behind && !args[2].eq_ignore_ascii_case(b"before") {
-        return Err(CommandError::SYNTAX);
-    }
-    let key = d.first_key(args[1]);
-    let Some(place) = find::<List>(d, key)? else {
-        d.out.int(0);
-        return Ok(());
-    };
-    make_room_for(d, key, place, args[4]);
-    let Some(index) = of::<List>(d.value(place))?.find(args[3], End::Front) else {
-        d.out.int(-1);
-        return Ok(());
-    };
-    let limits = list_limits(d.config);
-    let len = edit::<List, _>(d, key, Some(place), |list| {
-        list.insert(index + usize::from(behind), args[4], &limits);
-        list.len()
-    });
-    d.changed(key.bytes);
-    d.notify(NotifyEvents::LIST, "linsert", key.bytes);
-    d.out.int(len as i64);
-    Ok(())
 }
 
 /// `LSET key index element`. <https://redis.io/commands/lset/>
@@ -450,11 +423,25 @@ pub(crate) fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.keyspace.store.delete(d.db, key, place);
     } else if count < len || of::<List>(d.value(place))?.as_chunk().is_none() {
         let limits = list_limits(d.config);
-        edit::<List, _>(d, key, Some(place), |list| {
-            list.remove(start + count, len, &limits);
-            list.remove(0, start, &limits);
+        let per_node = len / of::<List>(d.value(place))?.nodes();
+        let is_long = (len - count) / per_node * REMOVED_NODE > d.step_units();
+        let trim = async move |list: &mut List, pace: &mut Pace| {
+            for (end, keep) in [(End::Back, start + count), (End::Front, count)] {
+                while list.len() > keep {
+                    let nodes = pace.left().div_ceil(REMOVED_NODE);
+                    let n = (list.len() - keep).min(nodes.saturating_mul(per_node));
+                    match end {
+                        End::Back => list.remove(list.len() - n, list.len(), &limits),
+                        End::Front => list.remove(0, n, &limits),
+                    }
+                    pace.spend(n.div_ceil(per_node) * REMOVED_NODE).await;
+                }
+            }
             list.shrink(&limits);
-        });
+        };
+        if !long::edit(d, key, place, is_long, trim) {
+            return Ok(());
+        }
     }
     // As in Redis, watchers are notified even if nothing was removed; the journal gets only real changes.
     d.keyspace.watches.touch(d.db, key.bytes);
@@ -464,129 +451,5 @@ pub(crate) fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.notify(NotifyEvents::GENERIC, "del", key.bytes);
     }
     d.out.ok();
-    Ok(())
-}
-
-/// `LREM key count element`. <https://redis.io/commands/lrem/>
-pub(crate) fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let count = negatable_integer(args[2])?;
-    let key = d.first_key(args[1]);
-    let Some(place) = find::<List>(d, key)? else {
-        d.out.int(0);
-        return Ok(());
-    };
-    let end = if count < 0 { End::Back } else { End::Front };
-    let max_removed = match count {
-        0 => usize::MAX,
-        n => usize::try_from(n.unsigned_abs()).unwrap_or(usize::MAX),
-    };
-    let limits = list_limits(d.config);
-    let removed = edit::<List, _>(d, key, Some(place), |list| {
-        let removed = list.remove_equal(args[3], end, max_removed, &limits);
-        list.shrink(&limits);
-        removed
-    });
-    if removed > 0 {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += removed as u64 - 1;
-        d.notify(NotifyEvents::LIST, "lrem", key.bytes);
-        delete_if_empty::<List>(d, key, place);
-    }
-    d.out.int(removed as i64);
-    Ok(())
-}
-
-/// The options of LPOS.
-struct Search {
-    /// RANK: the first match to return.
-    rank: i64,
-    from: End,
-    /// COUNT: how many matches to return, 0 for all. `None`: one, which is not replied as an array.
-    count: Option<usize>,
-    /// MAXLEN: how many elements to compare, 0 for all.
-    max_compared: usize,
-}
-
-impl Search {
-    fn parse(mut args: &[&[u8]]) -> Result<Search, CommandError> {
-        let mut search = Search {
-            rank: 1,
-            from: End::Front,
-            count: None,
-            max_compared: 0,
-        };
-        while let [word, rest @ ..] = args {
-            let [value, rest @ ..] = rest else {
-                return Err(CommandError::SYNTAX);
-            };
-            args = rest;
-            if word.eq_ignore_ascii_case(b"rank") {
-                search.rank = negatable_integer(value)?;
-                if search.rank == 0 {
-                    return Err(CommandError::fixed(
-                        "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... \
-                         or use negative to start from the end of the list",
-                    ));
-                }
-            } else if word.eq_ignore_ascii_case(b"count") {
-                search.count = Some(at_least(value, 0, "ERR COUNT can't be negative")?);
-            } else if word.eq_ignore_ascii_case(b"maxlen") {
-                search.max_compared = at_least(value, 0, "ERR MAXLEN can't be negative")?;
-            } else {
-                return Err(CommandError::SYNTAX);
-            }
-        }
-        if search.rank < 0 {
-            search.rank = -search.rank;
-            search.from = End::Back;
-        }
-        Ok(search)
-    }
-
-    /// The indices of the matches.
-    fn run(&self, list: &List, element: &[u8]) -> Vec<usize> {
-        let needle = crate::value::list::chunk::Needle::new(element);
-        let wanted = match self.count {
-            None => 1,
-            Some(0) => usize::MAX,
-            Some(n) => n,
-        };
-        let max_compared = if self.max_compared == 0 {
-            usize::MAX
-        } else {
-            self.max_compared
-        };
-        let (mut found, mut index, mut matches) = (Vec::new(), 0, 0);
-        list.visit(0, max_compared, self.from, |entry| {
-            if needle.is(entry) {
-                matches += 1;
-                if matches >= self.rank {
-                    found.push(match self.from {
-                        End::Front => index,
-                        End::Back => list.len() - 1 - index,
-                    });
-                }
-            }
-            index += 1;
-            found.len() < wanted
-        });
-        found
-    }
-}
-
-/// `LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len]`. <https://redis.io/commands/lpos/>
-pub(crate) fn lpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let search = Search::parse(&args[3..])?;
-    let Reading { value, out, .. } = read::<List>(d, args[1])?;
-    let found = value.map_or_else(Vec::new, |list| search.run(list, args[2]));
-    if search.count.is_some() {
-        out.array(found.len());
-        found.iter().for_each(|&index| out.int(index as i64));
-    } else {
-        match found.first() {
-            Some(&index) => out.int(index as i64),
-            None => out.null(),
-        }
-    }
     Ok(())
 }

@@ -4,7 +4,8 @@
 //! changes, so a view stays as it was when the command began. [`crate::exec::long`] runs the steps.
 //!
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
-//! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`].
+//! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
+//!   [`edit`] and [`decode`].
 //!
 //! Small values, and commands that cannot wait, run through the same code without interruption.
 
@@ -13,13 +14,16 @@ use alloc::vec::Vec;
 use core::future::Future;
 use core::pin::Pin;
 
+use bytes::Bytes;
 use smallvec::SmallVec;
 
+use super::collection;
 use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
-use crate::resp::Output;
-use crate::store::{Collection, ListingId, Object, Store, ValueRef};
+use super::waiting::keep;
+use crate::resp::{Arg, Output};
+use crate::store::{Collection, Key, ListingId, Object, OwnedValue, Place, Store, ValueRef};
 
 /// The values of a command's keys; `None` for those that do not exist.
 pub(crate) type Values<'a> = [Option<&'a Object>];
@@ -32,7 +36,7 @@ pub(crate) enum Work {
     /// To write the reply of a read.
     Reply(Views, Task<Output>),
     /// To prepare the value that a write stores.
-    Build(Views, Task<Object>),
+    Build(Views, Task<OwnedValue>),
     /// To list the keys of a database.
     Keys(ListingId),
 }
@@ -43,7 +47,9 @@ pub(crate) struct Handover {
     /// The command that has just run is not complete.
     pub begun: Option<Work>,
     /// The result of [`Work::Build`], while its command is executed once more.
-    pub prepared: Option<(Views, Result<Object, CommandError>)>,
+    pub prepared: Option<(Views, Result<OwnedValue, CommandError>)>,
+    /// The request of `begun`, if its handler has made a copy of it.
+    pub request: Option<(Bytes, Box<[Arg]>)>,
 }
 
 /// The keys of a command, and their values when it began.
@@ -205,12 +211,14 @@ pub(crate) fn build<C: Collection + 'static>(
         .flatten()
         .filter(|values| are_large(units, values) && values.iter().flatten().all(|v| accepts(v)))
         .map(|values| Views::new(d.db, keys, &values));
-    let unwrapped = |mut object: Object| C::of_mut(&mut object).map(core::mem::take);
     if let Some(views) = large {
         let own = views.values.clone();
-        let mut task: Task<Object> = Box::pin(async move {
+        let mut task: Task<OwnedValue> = Box::pin(async move {
             let values: Vec<_> = own.iter().map(Option::as_ref).collect();
-            Ok(make(&values, &mut Pace::new(units)).await?.into_object())
+            Ok(make(&values, &mut Pace::new(units))
+                .await?
+                .into_object()
+                .into())
         });
         let Some(result) = step(task.as_mut()) else {
             d.keyspace.long.begun = Some(Work::Build(views, task));
@@ -226,4 +234,97 @@ pub(crate) fn build<C: Collection + 'static>(
         Some((_, result)) => result.map(unwrapped),
         None => at_once(make(&values, &mut Pace::endless())).map(Some),
     }
+}
+
+/// The collection that a task has made.
+fn unwrapped<C: Collection>(value: OwnedValue) -> Option<C> {
+    match value {
+        OwnedValue::Object(mut object) => C::of_mut(&mut object).map(core::mem::take),
+        _ => None,
+    }
+}
+
+/// Whether the running command is executed once more, because its result is prepared.
+pub(crate) fn is_prepared(d: &Data<'_>) -> bool {
+    d.keyspace.long.prepared.is_some()
+}
+
+/// Has `change` edit the collection at `place`, which has the type `C`. If that `is_long`, it works on a clone, which
+/// then takes the place of the value.
+///
+/// False if that takes more than a step: the handler must then return, as with [`build`].
+#[inline]
+pub(crate) fn edit<C: Collection + 'static>(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    place: Place,
+    is_long: bool,
+    change: impl AsyncFnOnce(&mut C, &mut Pace) + 'static,
+) -> bool {
+    let units = d.step_units();
+    let result = match d.keyspace.store.entry(d.db, place).value() {
+        ValueRef::Object(value) if is_prepared(d) => {
+            let prepared = &mut d.keyspace.long.prepared;
+            let prepared = prepared.take_if(|(views, _)| views.show(&[Some(value)]));
+            prepared.map(|(_, result)| result).ok_or(change)
+        }
+        ValueRef::Object(value) if is_long && units < usize::MAX => {
+            let (views, mut clone) = (
+                Views::new(d.db, &[key.bytes], &[Some(value)]),
+                value.clone(),
+            );
+            let mut task: Task<OwnedValue> = Box::pin(async move {
+                if let Some(collection) = C::of_mut(&mut clone) {
+                    change(collection, &mut Pace::new(units)).await;
+                }
+                Ok(clone.into())
+            });
+            let Some(result) = step(task.as_mut()) else {
+                d.keyspace.long.begun = Some(Work::Build(views, task));
+                return false;
+            };
+            Ok(result)
+        }
+        _ => Err(change),
+    };
+    match result {
+        Ok(Ok(OwnedValue::Object(new))) => {
+            let store = &mut d.keyspace.store;
+            let old = store.modify(d.db, key, place, |value| core::mem::replace(value, new));
+            old.into_iter().for_each(|old| store.discard_object(old));
+        }
+        Ok(_) => unreachable!("the task of an edit ends with its clone"),
+        Err(change) => collection::edit(d, key, Some(place), |collection| {
+            at_once(change(collection, &mut Pace::endless()));
+        }),
+    }
+    true
+}
+
+/// Returns what `make` makes of the argument `args[at]`, for the key `args[1]`; in steps if it `is_long`.
+///
+/// `None` if that takes more than a step: the handler must then return, as with [`build`].
+///
+/// # Errors
+/// Those of `make`.
+pub(crate) fn decode(
+    d: &mut Data<'_>,
+    (args, at): (&[&[u8]], usize),
+    is_long: bool,
+    make: impl AsyncFnOnce(&[u8], &mut Pace) -> Result<OwnedValue, CommandError> + 'static,
+) -> Result<Option<OwnedValue>, CommandError> {
+    if let Some((_, result)) = d.keyspace.long.prepared.take() {
+        return result.map(Some);
+    }
+    if !is_long {
+        return at_once(make(args[at], &mut Pace::endless())).map(Some);
+    }
+    let (units, (request, words)) = (d.step_units(), keep(args));
+    let request = Bytes::from(request);
+    let text = request.slice_ref(words[at].of(&request));
+    let task = Box::pin(async move { make(&text, &mut Pace::new(units)).await });
+    let views = Views::new(d.db, &args[1..2], &[None]);
+    d.keyspace.long.begun = Some(Work::Build(views, task));
+    d.keyspace.long.request = Some((request, words));
+    Ok(None)
 }

@@ -30,6 +30,7 @@ pub mod limits;
 pub(crate) mod list;
 pub(crate) mod list_blocking;
 pub(crate) mod list_move;
+pub(crate) mod list_search;
 #[cfg(test)]
 mod list_tests;
 pub(crate) mod long;

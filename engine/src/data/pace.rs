@@ -56,6 +56,11 @@ impl Pace {
             self.left = left;
             return;
         }
+        self.end_step().await;
+    }
+
+    /// Ends the step, whose units are used up.
+    pub async fn end_step(&mut self) {
         self.left = self.step;
         let mut has_paused = false;
         poll_fn(|_| match mem::replace(&mut has_paused, true) {

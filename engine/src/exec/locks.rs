@@ -18,6 +18,10 @@ pub(super) fn must_wait(
     flags: u32,
     request: &Request<'_>,
 ) -> bool {
+    if session.long_write_at == session.commands && parts.long.is_preparing() {
+        // Or each of many that wait would do its first step again whenever one of them has ended.
+        return true;
+    }
     if command.name != "exec" {
         let word = |i: usize| request.args[i];
         let queued = session.is(alert::MULTI);

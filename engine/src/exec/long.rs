@@ -16,6 +16,8 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
 use super::execute::{self, Request};
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
@@ -28,7 +30,7 @@ use crate::data::pace;
 use crate::data::waiting::keep;
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, Output, Partial};
-use crate::store::{Object, Store};
+use crate::store::{OwnedValue, Store};
 
 /// So many commands take turns, and the others wait: each has an incomplete result in memory.
 const AT_A_TIME: usize = 4;
@@ -52,7 +54,7 @@ pub(crate) struct LongCommands {
 struct Call {
     conn: ConnId,
     number: usize,
-    request: Box<[u8]>,
+    request: Bytes,
     args: Box<[Arg]>,
     /// The slot of its keys, if it has any.
     slot: Option<u16>,
@@ -125,10 +127,12 @@ pub(super) fn begin(
     let Some(work) = parts.keyspace.long.begun.take() else {
         return true;
     };
+    let copy = parts.keyspace.long.request.take();
     session.waits_for_steps = true;
     let is_write = matches!(work, Work::Build(..));
     if let Work::Build(views, _) = &work {
         if parts.long.is_preparing() {
+            session.long_write_at = session.commands;
             execute::wait_for_pause(parts, session);
             return false;
         }
@@ -141,7 +145,10 @@ pub(super) fn begin(
         Work::Reply(views, _) | Work::Build(views, _) => views.keys.first().map(|key| slot_of(key)),
         Work::Keys(_) => None,
     };
-    let (request, args) = keep(args);
+    let (request, args) = copy.unwrap_or_else(|| {
+        let (request, args) = keep(args);
+        (request.into(), args)
+    });
     let call = Call {
         conn: session.conn,
         number,
@@ -264,7 +271,7 @@ fn end_write(
     now: Now,
     call: &mut Call,
     views: Views,
-    result: Result<Object, CommandError>,
+    result: Result<OwnedValue, CommandError>,
 ) -> bool {
     unlock(parts);
     parts.keyspace.long.prepared = Some((views, result));
@@ -293,7 +300,9 @@ fn end_write(
     if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
         let store = &mut parts.keyspace.store;
         views.release(store);
-        (unused.into_iter()).for_each(|value| store.discard_object(value));
+        if let Ok(OwnedValue::Object(value)) = unused {
+            store.discard_object(value);
+        }
     }
     parts.stats.processed != processed
 }

@@ -165,7 +165,12 @@ impl Decoder {
 
     /// A decoder for a single value without a key, as in a DUMP payload from a server of type `origin`.
     pub(super) fn object(payload: &[u8], origin: Origin) -> Decoder {
-        let mut decoder = Decoder::new(Some(payload.len() as u64), false);
+        Decoder::object_of(payload.len() as u64, payload, origin)
+    }
+
+    /// Like [`Decoder::object`], for a value of `len` bytes, of which `payload` has the first.
+    pub(super) fn object_of(len: u64, payload: &[u8], origin: Origin) -> Decoder {
+        let mut decoder = Decoder::new(Some(len), false);
         decoder.origin = origin;
         decoder.feed(payload);
         decoder.state = match payload.first() {

@@ -8,7 +8,7 @@
 
 use super::stream::kind_of;
 use super::{
-    Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
+    CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
 };
 use crate::value::listpack::Entry;
 use crate::value::vector::VectorSet;
@@ -205,6 +205,76 @@ pub fn restore(payload: &[u8]) -> Result<Value, DumpError> {
     }
 }
 
+/// A payload that is verified and decoded piece by piece, with the same outcome as by [`restore`].
+pub(crate) struct Unpacking<'a> {
+    /// The bytes that `digest` has not got yet, and the sum that it must come to.
+    unsummed: &'a [u8],
+    digest: crc::Digest<'static, u64, crc::Table<16>>,
+    sum: u64,
+    /// The bytes that the decoder has not got yet, and the length of all.
+    unread: &'a [u8],
+    decoder: Decoder,
+    len: u64,
+}
+
+/// What [`Unpacking::next`] has come to.
+pub(crate) enum Part {
+    /// It has taken more bytes.
+    Nothing,
+    /// Some elements of a collection, and how many will follow.
+    Elements(Value, u64),
+    /// The whole value, or the rest of a collection; `None` if that is empty.
+    Last(Option<Value>),
+}
+
+impl<'a> Unpacking<'a> {
+    /// Checks the length and the version.
+    pub fn new(payload: &'a [u8]) -> Result<Unpacking<'a>, DumpError> {
+        let (body, origin, sum) = split_footer(payload)?;
+        let (&kind, unread) = body.split_first().ok_or(DumpError::Footer)?;
+        let len = body.len() as u64;
+        Ok(Unpacking {
+            unsummed: &payload[..payload.len() - size_of_val(&sum)],
+            digest: CRC.digest(),
+            sum,
+            unread,
+            decoder: Decoder::object_of(len, &[kind], origin).in_parts(),
+            len,
+        })
+    }
+
+    /// Adds up to so many bytes to the checksum; returns whether it is complete, and right.
+    pub fn verify(&mut self, bytes: usize) -> Result<bool, DumpError> {
+        self.digest.update(take_up_to(&mut self.unsummed, bytes));
+        match self.unsummed {
+            [] if self.digest.clone().finalize() != self.sum => Err(DumpError::Footer),
+            rest => Ok(rest.is_empty()),
+        }
+    }
+
+    /// Goes on decoding; takes up to so many more bytes, if it needs any.
+    pub fn next(&mut self, bytes: usize) -> Result<Part, DumpError> {
+        let event = self.decoder.next_event();
+        let is_at_end = self.decoder.offset() == self.len;
+        match event {
+            Ok(Event::NeedMore) if !self.unread.is_empty() => {
+                self.decoder.feed(take_up_to(&mut self.unread, bytes));
+                Ok(Part::Nothing)
+            }
+            Ok(Event::Part { value, left }) => Ok(Part::Elements(value, left)),
+            Ok(Event::Key { value, .. }) if is_at_end => Ok(Part::Last(Some(value))),
+            Ok(Event::EmptyKey { .. }) if is_at_end => Ok(Part::Last(None)),
+            _ => Err(DumpError::Format),
+        }
+    }
+}
+
+fn take_up_to<'a>(rest: &mut &'a [u8], bytes: usize) -> &'a [u8] {
+    let taken;
+    (taken, *rest) = rest.split_at(bytes.min(rest.len()));
+    taken
+}
+
 /// Checks the footer and returns the payload without it.
 pub fn verify(payload: &[u8]) -> Result<&[u8], DumpError> {
     verified(payload).map(|(body, _)| body)
@@ -219,16 +289,22 @@ fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
 
 /// Like [`verified`], but accepts a payload that consists only of the footer.
 fn without_footer(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
+    let (body, origin, sum) = split_footer(payload)?;
+    if sum == checksum(&payload[..payload.len() - size_of_val(&sum)]) {
+        Ok((body, origin))
+    } else {
+        Err(DumpError::Footer)
+    }
+}
+
+/// The value's bytes, who wrote them, and the checksum that the payload claims.
+fn split_footer(payload: &[u8]) -> Result<(&[u8], Origin, u64), DumpError> {
     let (checked, sum) = payload.split_last_chunk().ok_or(DumpError::Footer)?;
     let (body, version) = checked.split_last_chunk().ok_or(DumpError::Footer)?;
     let (sum, version) = (u64::from_le_bytes(*sum), u16::from_le_bytes(*version));
     // No server writes version 0, but Redis accepts it.
     let origin = Origin::of_version(u32::from(version).max(1)).ok_or(DumpError::Footer)?;
-    if sum == checksum(checked) {
-        Ok((body, origin))
-    } else {
-        Err(DumpError::Footer)
-    }
+    Ok((body, origin, sum))
 }
 
 fn with_footer(mut encoder: Encoder, version: u32) -> Vec<u8> {

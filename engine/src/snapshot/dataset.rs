@@ -500,6 +500,16 @@ impl Building {
         Ok(())
     }
 
+    /// The number of elements so far.
+    pub fn len(&self) -> usize {
+        self.0.as_ref().map_or(0, Object::len)
+    }
+
+    /// Takes the collection as it is.
+    pub fn take(&mut self) -> Option<Object> {
+        self.0.take()
+    }
+
     /// Frees an incomplete collection, in steps.
     pub fn discard(self, store: &mut Store) {
         if let Some(object) = self.0 {

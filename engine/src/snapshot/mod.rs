@@ -6,4 +6,5 @@ pub(crate) mod dump;
 pub mod examine;
 pub mod preview;
 pub(crate) mod rebuild;
+pub(crate) mod restore;
 pub(crate) mod slots;

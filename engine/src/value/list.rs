@@ -92,6 +92,30 @@ impl Limits {
     }
 }
 
+/// How far the removal of equal elements has come, node by node. Nothing else may change the list meanwhile.
+pub(crate) struct Sweep {
+    /// Elements that may still be removed.
+    left: usize,
+    /// Elements of the nodes that are done.
+    kept: usize,
+    /// Elements that may still be compared in this part.
+    budget: usize,
+}
+
+impl Sweep {
+    /// So many bytes of a node count as a further element.
+    const BYTES_PER_ELEMENT: usize = 64;
+
+    /// To remove up to `count` elements.
+    pub fn new(count: usize) -> Sweep {
+        Sweep {
+            left: count,
+            kept: 0,
+            budget: 0,
+        }
+    }
+}
+
 /// A list. See the module's documentation.
 #[derive(Clone, Debug)]
 pub struct List(Form);
@@ -348,21 +372,37 @@ impl List {
 
     /// Removes up to `count` elements equal to `text`, starting at the given end; returns their number.
     pub fn remove_equal(&mut self, text: &[u8], end: End, count: usize, limits: &Limits) -> usize {
+        let mut sweep = Sweep::new(count);
+        self.sweep(text, end, &mut sweep, usize::MAX, limits);
+        count - sweep.left
+    }
+
+    /// A part of [`List::remove_equal`], which compares about `budget` elements; returns whether it was the last.
+    pub(crate) fn sweep(
+        &mut self,
+        text: &[u8],
+        end: End,
+        sweep: &mut Sweep,
+        budget: usize,
+        limits: &Limits,
+    ) -> bool {
         let needle = Needle::new(text);
         match &mut self.0 {
             Form::Chunk(chunk) => {
                 let hits = chunk.iter().filter(|entry| needle.is(*entry)).count();
-                let count = hits.min(count);
+                let count = hits.min(sweep.left);
                 let skip = if end == End::Back { hits - count } else { 0 };
                 if count > 0 {
                     chunk.remove_equal(&needle, skip, count);
                 }
-                count
+                sweep.left -= count;
+                true
             }
             Form::Tree(tree) => {
-                let removed = tree.remove_equal(&needle, end, count);
+                sweep.budget = budget;
+                tree.remove_equal(&needle, end, sweep);
                 self.nodes_changed(limits);
-                removed
+                sweep.left == 0 || sweep.kept == self.len()
             }
         }
     }

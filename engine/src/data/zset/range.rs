@@ -2,13 +2,14 @@
 
 use core::ops::Range;
 
-use super::{at, edit, from_sorted, reply_members, reply_members_in_steps, store};
+use super::{at, from_sorted, reply_members, reply_members_in_steps, store};
 use crate::config::NotifyEvents;
 use crate::data::collection::{Reading, find, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
 use crate::data::long;
+use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::store::{Collection, Object};
 use crate::value::number::parse_f64_bound;
@@ -17,6 +18,9 @@ use crate::value::zset::{LexBound, LexRange, ScoreRange, ZSet};
 const INVALID_SCORE: CommandError = CommandError::fixed("ERR min or max is not a float");
 const INVALID_MEMBER: CommandError =
     CommandError::fixed("ERR min or max not valid string range item");
+
+/// Units of work of removing a member from a clone, whose piece of the index may have to be copied.
+const REMOVED_MEMBER: usize = 3 * LOOKUP;
 
 /// A range as given in the arguments.
 #[derive(Clone, Copy)]
@@ -306,9 +310,20 @@ fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outc
     };
     let removed = ranks.len();
     if removed < len {
-        edit(d, key, found, |set, _| {
-            set.remove_range(ranks.start, removed)
-        });
+        // (A copy of the pieces that change costs more than the removal: it is only worth it for several steps.)
+        let is_long = removed * 2 > d.step_units();
+        let remove = async move |set: &mut ZSet, pace: &mut Pace| {
+            let mut left = removed;
+            while left > 0 {
+                let count = left.min(pace.left().div_ceil(REMOVED_MEMBER));
+                set.remove_range(ranks.start, count);
+                left -= count;
+                pace.spend(count * REMOVED_MEMBER).await;
+            }
+        };
+        if !long::edit(d, key, place, is_long, remove) {
+            return Ok(());
+        }
     }
     d.changed(key.bytes);
     d.keyspace.effects.dirty += removed as u64 - 1;

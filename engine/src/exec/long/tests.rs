@@ -9,6 +9,8 @@ use proptest::prelude::*;
 use crate::Engine;
 use crate::config::{Config, ProtectedAction};
 use crate::face::{ConnId, Input};
+use crate::rdb::{self, dump::DumpError};
+use crate::snapshot::dataset::{Limits, decode_value};
 use crate::testing::*;
 
 /// An engine with steps of so many units, and values of each type that have so many elements.
@@ -16,6 +18,7 @@ fn filled(step: u32, len: usize) -> Engine {
     let mut e = engine_with(Config {
         long_command_step: step,
         hash_max_listpack_entries: 128,
+        list_max_listpack_size: 8,
         enable_debug_command: ProtectedAction::Yes,
         ..Config::default()
     });
@@ -52,6 +55,8 @@ const READS: &[&str] = &[
     "HVALS h",
     "KEYS *",
     "KEYS k1*",
+    "LPOS l 7 RANK -2 COUNT 0",
+    "LPOS l none MAXLEN 190",
     "LRANGE l 1 -2",
     "SDIFF s t",
     "SDIFF s n x",
@@ -77,6 +82,11 @@ const READS: &[&str] = &[
 ];
 
 const STORES: &[&str] = &[
+    "LINSERT l AFTER 0 new",
+    "LINSERT l BEFORE none new",
+    "LREM l 0 7",
+    "LREM l -2 0",
+    "LTRIM l 90 -95",
     "SDIFFSTORE d s t",
     "SDIFFSTORE s s n",
     "SINTERSTORE d s t",
@@ -87,6 +97,8 @@ const STORES: &[&str] = &[
     "ZDIFFSTORE d 2 y z",
     "ZINTERSTORE y 2 y z",
     "ZRANGESTORE d z 2 -2",
+    "ZREMRANGEBYRANK z 3 -4",
+    "ZREMRANGEBYSCORE y 2 7",
     "ZUNIONSTORE d 3 y z s",
     "ZUNIONSTORE d 2 y none AGGREGATE COUNT",
 ];
@@ -114,6 +126,7 @@ const CHANGES: &[&str] = &[
     "EVAL \"redis.call('sadd', 's', 'secret')\" 0",
     "EVAL \"redis.call('zincrby', 'y', 1, 'm2')\" 0",
     "EVAL \"redis.call('del', 'l', 't')\" 0",
+    "EVAL \"redis.call('lpush', 'l', 7, 100)\" 0",
 ];
 
 /// The reply of KEYS has no order.
@@ -123,6 +136,18 @@ fn comparable(command: &str, reply: &str) -> Vec<String> {
         words.sort();
     }
     words
+}
+
+fn payload_of(e: &Engine, key: &str) -> Vec<u8> {
+    let store = &e.parts.keyspace.store;
+    let place = store.find(0, store.hasher().key(key.as_bytes())).unwrap();
+    crate::snapshot::dump::payload(store.entry(0, place), &e.parts.config)
+}
+
+fn restore_request(payload: &[u8]) -> Vec<u8> {
+    let mut request = Vec::new();
+    crate::resp::write_command(&mut request, &[b"RESTORE", b"r", b"0", payload]);
+    request
 }
 
 proptest! {
@@ -143,6 +168,34 @@ proptest! {
         reply += &finish(&mut e, reader);
         prop_assert_eq!(comparable(read, &reply), comparable(read, &expected));
         prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
+        e.invariants();
+    }
+
+    #[test]
+    fn a_payload_is_restored_or_refused_in_steps_as_it_is_as_a_whole(
+        key in prop::sample::select(&["h", "l", "n", "s", "x", "y"][..]),
+        damage in prop::option::of((any::<prop::sample::Index>(), any::<u8>(), any::<bool>())),
+        (step, len) in (1u32..300, prop_oneof![Just(20usize), Just(600)]),
+    ) {
+        let mut e = filled(step, len);
+        let mut payload = payload_of(&e, key);
+        if let Some((at, byte, is_sealed)) = damage {
+            *at.get_mut(&mut payload) = byte;
+            if let Some((checked, sum)) = payload.split_last_chunk_mut().filter(|_| is_sealed) {
+                *sum = rdb::checksum(checked).to_le_bytes();
+            }
+        }
+        let limits = Limits::new(&e.parts.config, &e.parts.keyspace.store);
+        let whole = rdb::dump::restore(&payload)
+            .and_then(|value| decode_value(value, &limits).map_err(|_| DumpError::Format));
+        let expected = whole.map_or_else(|error| format!("-ERR {error}"), |_| "+OK".into());
+        let mut reply = send_raw(&mut e, conn(), &restore_request(&payload));
+        reply += &finish(&mut e, conn());
+        prop_assert_eq!(reply, expected);
+        for command in ["DEBUG DIGEST-VALUE", "OBJECT ENCODING"].iter().filter(|_| damage.is_none()) {
+            let [old, new] = [key, "r"].map(|key| run(&mut e, &format!("{command} {key}")));
+            prop_assert_eq!(old, new);
+        }
         e.invariants();
     }
 
@@ -176,10 +229,7 @@ proptest! {
 #[test]
 fn others_are_served_between_the_steps_of_each_long_command() {
     for command in READS.iter().chain(STORES).filter(|c| !c.ends_with(" x")) {
-        let mut e = filled(20, 300);
-        // (A list is dumped node by node.)
-        run(&mut e, "CONFIG SET list-max-listpack-size 8");
-        run(&mut e, "SORT l STORE l");
+        let mut e = filled(10, 300);
         let client = join(&mut e, 1);
         assert_eq!(send(&mut e, client, NOW, command), "", "{command}");
         assert_eq!(send(&mut e, conn(), NOW, "INCR k1"), ":2");
@@ -351,5 +401,55 @@ fn a_deleted_value_that_only_a_view_holds_is_freed_in_steps() {
             send_raw(&mut e, conn(), b"");
         }
         assert_eq!(e.parts.keyspace.store.garbage(), freed);
+    }
+}
+
+#[test]
+fn long_writes_that_queue_up_do_not_begin_again_and_again() {
+    let mut e = filled(10, 200);
+    // The use counter of a key then tells how often a command has looked it up.
+    run(
+        &mut e,
+        "CONFIG SET maxmemory-policy allkeys-lfu lfu-log-factor 0",
+    );
+    let clients: Vec<ConnId> = (1..=8).map(|n| join(&mut e, n)).collect();
+    for n in 0..8 {
+        run(&mut e, &format!("COPY l l{n}"));
+    }
+    for (n, client) in clients.iter().enumerate() {
+        send(&mut e, *client, NOW, &format!("LREM l{n} 0 7"));
+    }
+    assert_eq!(finish(&mut e, clients[7]), ":2");
+    let uses = ["l1", "l7"].map(|key| run(&mut e, &format!("OBJECT FREQ {key}")));
+    assert_eq!(uses[0], uses[1]);
+}
+
+#[test]
+fn a_restored_key_appears_at_once_unless_another_has_come_first() {
+    for (change, reply) in [
+        ("redis.call('ping')", "+OK"),
+        ("redis.call('set', 'r', 1)", "-BUSYKEY"),
+    ] {
+        let mut e = filled(100, 600);
+        let (client, request) = (join(&mut e, 1), restore_request(&payload_of(&e, "z")));
+        assert_eq!(send_raw(&mut e, client, &request), "");
+        assert_eq!(send(&mut e, conn(), NOW, "EXISTS r"), ":0");
+        send(&mut e, conn(), NOW, &format!("EVAL \"{change}\" 0"));
+        assert!(finish(&mut e, client).starts_with(reply));
+        assert_eq!(run(&mut e, "ZCARD r") == ":600", reply == "+OK");
+        e.invariants();
+    }
+}
+
+#[test]
+fn what_is_found_early_in_a_long_list_takes_no_steps() {
+    let mut e = filled(10, 600);
+    for (command, reply) in [
+        ("LPOS l 14", ":1"),
+        ("LINSERT l AFTER 14 new", ":601"),
+        ("LREM l 1 new", ":1"),
+        ("LTRIM l 1 -2", "+OK"),
+    ] {
+        assert_eq!(send(&mut e, conn(), NOW, command), reply);
     }
 }

@@ -163,7 +163,14 @@ fn apply(list: &mut List, model: &mut Model, op: Op, limits: &Limits) {
         }
         Op::RemoveEqual(back, text, n) => {
             let hits = model.iter().filter(|t| **t == text).count();
-            assert_eq!(list.remove_equal(&text, end(back), n, limits), hits.min(n));
+            if len.is_multiple_of(2) {
+                assert_eq!(list.remove_equal(&text, end(back), n, limits), hits.min(n));
+            } else {
+                let mut sweep = Sweep::new(n);
+                while !list.sweep(&text, end(back), &mut sweep, 1 + len % 7, limits) {
+                    list.invariants();
+                }
+            }
             let skip = if back { hits - hits.min(n) } else { 0 };
             let mut seen = 0;
             model.retain(|t| {

@@ -12,7 +12,7 @@ use core::ops::Range;
 
 use super::chunk::Needle;
 use super::node::Node;
-use super::{End, Limits};
+use super::{End, Limits, Sweep};
 use crate::value::listpack::Entry;
 
 /// Maximum number of children of a branch.
@@ -69,6 +69,35 @@ impl Slot<Node> {
         t.len = t.len - self.len + len;
         self.len = len;
         result
+    }
+
+    /// Sweeps the node. If nothing is left of it, the slot's length is 0, and the caller must remove it.
+    fn remove_equal(&mut self, needle: &Needle<'_>, end: End, sweep: &mut Sweep, t: &mut Totals) {
+        let mut hits = 0;
+        self.child.visit(0, self.len, false, &mut |entry| {
+            hits += usize::from(needle.is(entry));
+            true
+        });
+        let count = hits.min(sweep.left);
+        let skip = if end == End::Back { hits - count } else { 0 };
+        sweep.left -= count;
+        sweep.kept += self.len - count;
+        let cost = self.len + self.child.memory_bytes() / Sweep::BYTES_PER_ELEMENT;
+        sweep.budget = sweep.budget.saturating_sub(cost);
+        if count == self.len {
+            t.drop(&self.child);
+            self.len = 0;
+        } else if count > 0 {
+            self.change(t, |node| {
+                let packed = matches!(node, Node::Compressed(_));
+                if let Some(chunk) = node.chunk_mut() {
+                    chunk.remove_equal(needle, skip, count);
+                }
+                if packed {
+                    node.compress();
+                }
+            });
+        }
     }
 }
 
@@ -334,56 +363,32 @@ impl Branch {
         }
     }
 
-    /// Removes up to `left` elements that equal `needle`, starting at the given end.
-    fn remove_equal(&mut self, needle: &Needle<'_>, end: End, left: &mut usize, t: &mut Totals) {
-        let backwards = end == End::Back;
-        match self {
-            Branch::AdjacentNodes(slots) => {
-                let n = slots.len();
-                for i in (0..n).map(|i| if backwards { n - 1 - i } else { i }) {
-                    if *left == 0 {
-                        break;
-                    }
-                    let slot = &mut slots[i];
-                    let mut hits = 0;
-                    slot.child.visit(0, slot.len, false, &mut |entry| {
-                        hits += usize::from(needle.is(entry));
-                        true
-                    });
-                    let count = hits.min(*left);
-                    let skip = if backwards { hits - count } else { 0 };
-                    *left -= count;
-                    if count > 0 && count < slot.len {
-                        slot.change(t, |node| {
-                            let packed = matches!(node, Node::Compressed(_));
-                            if let Some(chunk) = node.chunk_mut() {
-                                chunk.remove_equal(needle, skip, count);
-                            }
-                            if packed {
-                                node.compress();
-                            }
-                        });
-                    } else if count > 0 {
-                        t.drop(&slot.child);
-                        slot.len = 0;
-                    }
-                }
-                slots.retain(|slot| slot.len > 0);
+    /// Goes on with a sweep from the given end, after `skip` elements.
+    fn remove_equal(
+        &mut self,
+        needle: &Needle<'_>,
+        end: End,
+        skip: &mut usize,
+        sweep: &mut Sweep,
+        t: &mut Totals,
+    ) {
+        let (backwards, n) = (end == End::Back, self.children());
+        for i in (0..n).map(|i| if backwards { n - 1 - i } else { i }) {
+            if sweep.left == 0 || sweep.budget == 0 {
+                break;
             }
+            match self {
+                Branch::AdjacentNodes(slots) if slots[i].len <= *skip => *skip -= slots[i].len,
+                Branch::Branches(slots) if slots[i].len <= *skip => *skip -= slots[i].len,
+                Branch::AdjacentNodes(slots) => slots[i].remove_equal(needle, end, sweep, t),
+                Branch::Branches(slots) => slots[i].change(t, |child, t| {
+                    child.remove_equal(needle, end, skip, sweep, t)
+                }),
+            }
+        }
+        match self {
+            Branch::AdjacentNodes(slots) => slots.retain(|slot| slot.len > 0),
             Branch::Branches(slots) => {
-                let n = slots.len();
-                for i in (0..n).map(|i| if backwards { n - 1 - i } else { i }) {
-                    if *left == 0 {
-                        break;
-                    }
-                    let slot = &mut slots[i];
-                    // Do not copy a shared branch without matching elements.
-                    let spared = Rc::strong_count(&slot.child) > 1
-                        && (slot.child).visit(0, slot.len, false, &mut |entry| !needle.is(entry));
-                    if !spared {
-                        slot.change(t, |child, t| child.remove_equal(needle, end, left, t));
-                    }
-                }
                 slots.retain(|slot| slot.len > 0);
                 join(slots);
             }
@@ -753,13 +758,11 @@ impl Tree {
         self.shrink();
     }
 
-    /// Removes up to `count` elements that equal `needle`, starting at the given end; returns their number.
-    pub fn remove_equal(&mut self, needle: &Needle<'_>, end: End, count: usize) -> usize {
-        let mut left = count;
-        self.root
-            .remove_equal(needle, end, &mut left, &mut self.totals);
+    /// Goes on with a sweep that removes the elements equal to `needle`, from the given end.
+    pub fn remove_equal(&mut self, needle: &Needle<'_>, end: End, sweep: &mut Sweep) {
+        let mut skip = sweep.kept;
+        (self.root).remove_equal(needle, end, &mut skip, sweep, &mut self.totals);
         self.shrink();
-        count - left
     }
 
     /// Calls `change` with the nodes around the element at `index`, which must exist, the index of its node, and its
