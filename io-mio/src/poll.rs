@@ -54,8 +54,11 @@ const MOST_LISTENERS: usize = 61;
 /// Bytes read in a turn. Such a turn still takes only milliseconds, and the arguments stay in the CPU cache until they
 /// are executed.
 const ARENA: usize = 256 * 1024;
-/// Maximum number of bytes written to one connection in a turn.
-const WRITE: usize = 1024 * 1024;
+/// Maximum number of bytes written to one connection in a turn: the kernel takes some 0.2 ms to copy them.
+const WRITE: usize = 256 * 1024;
+/// So many more are written if it has got new output meanwhile, and again for each turn in a row in which it has: a
+/// replica or a subscriber must not fall behind because of the limit.
+const WRITE_TO_CATCH_UP: usize = 16 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;
 /// How long to wait for more requests while all replies wait for a sync anyway.
@@ -626,7 +629,7 @@ impl Server {
         if self.threads.any() {
             self.written.push(id);
         }
-        if let Some(reply) = self.engine.whole_output(id) {
+        if let Some(reply) = (self.engine.whole_output(id)).filter(|reply| reply.len() <= WRITE) {
             let offered = reply.len();
             if offered == 0 {
                 return;
@@ -639,19 +642,25 @@ impl Server {
                 return;
             }
         }
-        let mut written = 0;
-        while written < WRITE {
+        let is_behind = self.unsent.contains(&id);
+        let (mut written, most) = (0, if is_behind { WRITE_TO_CATCH_UP } else { WRITE });
+        while written < most {
+            let mut room = most - written;
             let slices: SmallVec<[IoSlice<'_>; SLICES]> = self
                 .engine
                 .output(id)
                 .take(SLICES)
-                .map(IoSlice::new)
+                .map_while(|slice| {
+                    let slice = (room > 0).then(|| &slice[..slice.len().min(room)])?;
+                    room -= slice.len();
+                    Some(IoSlice::new(slice))
+                })
                 .collect();
             let offered: usize = slices.iter().map(|slice| slice.len()).sum();
             if offered == 0 {
                 return;
             }
-            let more = slices.len() == SLICES;
+            let more = slices.len() == SLICES || room == 0;
             let answer = self.sockets.write(id, &slices, offered);
             drop(slices);
             if answer.taken > 0 {
