@@ -9,6 +9,7 @@
 #![allow(unsafe_code)]
 
 use crate::mapped::{self, Mapped};
+use crate::prefault;
 use libmimalloc_sys::{
     mi_free, mi_is_in_heap_region, mi_malloc, mi_malloc_aligned, mi_realloc, mi_realloc_aligned,
     mi_zalloc, mi_zalloc_aligned,
@@ -149,7 +150,7 @@ unsafe impl GlobalAlloc for Allocator {
                 return block;
             }
         }
-        match layout.align() {
+        let block = match layout.align() {
             // SAFETY: any size is allowed.
             ..=MIN_ALIGNMENT => unsafe { mi_malloc(size) }.cast(),
             SIXTEEN => {
@@ -159,7 +160,9 @@ unsafe impl GlobalAlloc for Allocator {
             }
             // SAFETY: as above; a layout's alignment is a power of two.
             align => unsafe { mi_malloc_aligned(size, align) }.cast(),
-        }
+        };
+        prefault::note(block, size);
+        block
     }
 
     #[inline]
@@ -177,6 +180,7 @@ unsafe impl GlobalAlloc for Allocator {
             // SAFETY: as in `alloc`.
             unsafe { mi_zalloc_aligned(layout.size(), layout.align()) }
         };
+        prefault::note(block.cast(), layout.size());
         block.cast()
     }
 
@@ -197,7 +201,7 @@ unsafe impl GlobalAlloc for Allocator {
             return unsafe { realloc_large(block, layout, size) };
         }
         let block = block.cast();
-        match layout.align() {
+        let block = match layout.align() {
             // SAFETY: the block is from this allocator, and is not used again if it moves.
             ..=MIN_ALIGNMENT => unsafe { mi_realloc(block, size) }.cast(),
             SIXTEEN => {
@@ -207,7 +211,9 @@ unsafe impl GlobalAlloc for Allocator {
             }
             // SAFETY: as above.
             align => unsafe { mi_realloc_aligned(block, size, align) }.cast(),
-        }
+        };
+        prefault::note(block, size);
+        block
     }
 }
 

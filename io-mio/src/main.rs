@@ -29,6 +29,7 @@ mod metrics;
 mod oom;
 mod pages;
 mod poll;
+mod prefault;
 mod programs;
 mod purge;
 mod report;

@@ -4,9 +4,9 @@
 //! four levels each. But a page fault must then clear 2 MiB, which makes for the longest turns, and a small server
 //! needs some megabytes more. So huge pages are allowed when the process has reached a certain size, and neither during a
 //! snapshot, which must not slow down clients, nor after [defragmentation](crate::defrag) has left holes. When they are
-//! first allowed, a thread converts the memory that is mapped already.
+//! first allowed, a thread converts the memory that is mapped already. While they are, [`prefault`] maps them ahead.
 
-use crate::sys;
+use crate::{prefault, sys};
 use std::fs;
 use std::thread;
 
@@ -18,6 +18,8 @@ pub struct Pages {
     huge: bool,
     /// The memory that was mapped before has been converted.
     collapsed: bool,
+    /// The most memory that the process has had since [`prefault`] was told of less.
+    peak_bytes: u64,
 }
 
 impl Pages {
@@ -27,13 +29,20 @@ impl Pages {
         Pages {
             huge: false,
             collapsed: false,
+            peak_bytes: 0,
         }
     }
 
     /// Allows or forbids huge pages for a process of `rss_bytes`. One that is `busy` enough for I/O threads gets
     /// them at any size.
     pub fn update(&mut self, rss_bytes: u64, busy: bool, harmful: bool) {
+        self.peak_bytes = self.peak_bytes.max(rss_bytes);
+        if rss_bytes < self.peak_bytes - self.peak_bytes / 8 {
+            self.peak_bytes = rss_bytes;
+            prefault::has_shrunk();
+        }
         let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !harmful;
+        prefault::set(huge && rss_bytes >= MIN_RSS_BYTES);
         if huge == self.huge {
             return;
         }

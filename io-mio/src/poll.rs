@@ -25,6 +25,7 @@ use crate::log::{Logger, words};
 use crate::metrics::Endpoint;
 use crate::oom::OomScore;
 use crate::pages::Pages;
+use crate::prefault;
 use crate::programs::Programs;
 use crate::purge;
 use crate::report::{INTERVAL_US, Reporter, TurnMeter};
@@ -146,6 +147,7 @@ impl Server {
         let config = engine.config();
         let bio = config.bio_cpulist.clone();
         purge::start(bio.clone())?;
+        prefault::start(bio.clone())?;
         let threads = IoThreads::start(config, Arc::clone(&waker))?;
         let mut server = Server {
             sockets,

@@ -124,6 +124,18 @@ pub fn collapse(range: std::ops::Range<usize>) {
 #[cfg(not(target_os = "linux"))]
 pub fn collapse(_range: std::ops::Range<usize>) {}
 
+/// Maps the pages of a range as a write would, without changing its content. Kernels before 5.14 refuse.
+#[cfg(target_os = "linux")]
+pub fn populate(start: usize, len: usize) {
+    let start = std::ptr::without_provenance_mut(start);
+    // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses.
+    unsafe { libc::madvise(start, len, libc::MADV_POPULATE_WRITE) };
+}
+
+/// Other systems map pages when they are written.
+#[cfg(not(target_os = "linux"))]
+pub fn populate(_start: usize, _len: usize) {}
+
 /// Uses the batch scheduling policy for this thread: when it wakes, it does not interrupt other threads. (It still gets
 /// an idle CPU at once.)
 #[cfg(target_os = "linux")]
