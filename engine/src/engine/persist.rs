@@ -118,7 +118,7 @@ impl Engine {
         }
     }
 
-    /// Begins to write a snapshot file; false if a snapshot is in progress.
+    /// Begins to write a snapshot file; false if a snapshot is in progress, or a script is half done.
     pub(super) fn begin_save(&mut self, now: Now, background: bool) -> bool {
         self.begin_save_for(now, background, self.file_origin())
     }
@@ -128,7 +128,9 @@ impl Engine {
         // Process the end of an earlier save first, so that it is not mistaken for the end of this one.
         self.run_persistence_actions(now);
         let changes = self.parts.keyspace.changes;
-        if self.snapshot_under_way() || !self.parts.persistence.begin_save(now, background, changes)
+        if self.snapshot_under_way()
+            || self.parts.suspended.is_half_done()
+            || !self.parts.persistence.begin_save(now, background, changes)
         {
             return false;
         }
@@ -169,11 +171,11 @@ impl Engine {
         }
     }
 
-    /// Begins BGREWRITEAOF; later, if a snapshot is in progress.
+    /// Begins BGREWRITEAOF; later, if a snapshot is in progress or a script is suspended.
     pub(super) fn begin_rewrite(&mut self, now: Now) {
         // As in `begin_save`: the end of an earlier rewrite would end this one's snapshot.
         self.run_persistence_actions(now);
-        if self.snapshot_under_way() {
+        if self.snapshot_under_way() || self.parts.suspended.owns_data() {
             return self.parts.persistence.schedule_rewrite();
         }
         let parts = &mut self.parts;

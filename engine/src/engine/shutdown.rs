@@ -70,12 +70,18 @@ impl Engine {
         if self.parts.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
-        if self.shutdown.is_some() {
+        if let Some(shutdown) = &mut self.shutdown {
+            // That is the way out if it waits for a script that never ends.
+            shutdown.wish.nosave |= wish.nosave;
             return;
         }
         self.parts
             .log(LogLevel::Warning, "User requested shutdown...");
         self.report_status(Status::Stopping);
+        if self.parts.suspended.is_half_done() && self.saves_at(wish) {
+            let text = "The final snapshot waits for the running script. SHUTDOWN NOSAVE exits without it.";
+            self.parts.log(LogLevel::Warning, text);
+        }
         let wait = !wish.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
         // Writes wait from here on: replicas and files must contain the last one.
         self.parts.pauses.shutting_down = true;
@@ -121,6 +127,12 @@ impl Engine {
         }
     }
 
+    /// Whether such a shutdown writes a final snapshot.
+    fn saves_at(&self, wish: ShutdownWish) -> bool {
+        let points = !self.parts.config.save.0.is_empty();
+        !wish.nosave && (wish.save || points) && !self.parts.is(condition::LOADING)
+    }
+
     fn replicas_lag(&self) -> bool {
         let replication = &self.parts.replication;
         replication.replica_count() > replication.acked_replicas(self.parts.keyspace.journal.end())
@@ -139,8 +151,7 @@ impl Engine {
             Stage::Replicas(until) if self.replicas_lag() && now.mono_us < until => {}
             Stage::Replicas(_) => self.stop_waiting_for_replicas(now, wish.force),
             Stage::Save => {
-                let points = !self.parts.config.save.0.is_empty();
-                if wish.nosave || !(wish.save || points) || self.parts.is(condition::LOADING) {
+                if !self.saves_at(wish) {
                     self.abort_background_save();
                     return self.flush();
                 }

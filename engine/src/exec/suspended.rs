@@ -25,6 +25,11 @@ impl Suspended {
         self.script.is_some() || self.transaction.is_some()
     }
 
+    /// Whether the data may have a part of what a script or a transaction changes: it must not be saved now.
+    pub fn is_half_done(&self) -> bool {
+        self.script.as_ref().is_some_and(|running| running.wrote) || self.transaction.is_some()
+    }
+
     /// Whether the transaction must wait for one of its scripts, or for a MIGRATE.
     pub fn delays_transaction(&self) -> bool {
         self.script.is_some() || self.transfers.suspends_server()

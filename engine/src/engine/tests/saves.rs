@@ -5,6 +5,7 @@ use alloc::string::String;
 
 use super::node::{Node, client, config};
 use super::replica::{asked, hello};
+use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Loss};
 
 /// A replica that asks during an earlier save gets a snapshot that matches its offset, however far that save is.
@@ -133,4 +134,75 @@ fn second_node_with_the_same_nodes_conf_does_not_start() {
     assert!(node.disk.paths().is_empty());
     let node = Node::start(enabled, Disk::default());
     assert_eq!(node.exited, None);
+}
+
+/// Sends requests of which the last is a script that counts up `a`, and `b` after a loop; returns while it is in the loop.
+fn begin_slow_script(settings: &str, before: &str, first: &str, rounds: &str) -> Node {
+    let settings = format!("busy-reply-threshold 1\n{settings}");
+    let mut node = Node::start(config(&settings), Disk::default());
+    node.advance(1000);
+    node.join(1);
+    let script = format!("{first} for i = 1, {rounds} do end redis.call('incr', 'b')");
+    node.hold = true;
+    node.feed(0, format!("{before}EVAL \"{script}\" 0\r\n").as_bytes(), 0);
+    for _ in 0..3 {
+        node.advance(1);
+        node.turn();
+    }
+    assert!(node.engine.parts.suspended.busy().is_some());
+    node
+}
+
+const INCR: &str = "redis.call('incr', 'a')";
+
+fn terminate(node: &mut Node) {
+    node.engine
+        .handle(node.now, Input::Shutdown { signal: "SIGTERM" });
+}
+
+#[test]
+fn no_file_has_half_of_a_script() {
+    let flush = format!("redis.call('flushall') {INCR}");
+    for (settings, before, first) in [
+        ("", "BGSAVE\r\n", INCR),
+        ("appendonly yes", "BGREWRITEAOF\r\n", INCR),
+        ("save 3600 1", "", &flush),
+        ("save 3600 2", "", INCR),
+    ] {
+        let mut node = begin_slow_script(settings, before, first, "3e6");
+        if settings == "save 3600 2" {
+            terminate(&mut node);
+        }
+        node.settle();
+        node.hold = false;
+        node.settle();
+        if node.exited.is_none() {
+            node.advance(3000);
+        }
+        let mut node = node.restart(Loss::Nothing, 0);
+        assert_eq!(node.run("MGET a b"), "*2 $1 1 $1 1", "{settings} {before}");
+    }
+}
+
+#[test]
+fn an_endless_script_delays_a_shutdown_only_if_it_has_written_and_until_nosave() {
+    let works = |node: &mut Node| {
+        for _ in 0..100 {
+            node.turn();
+            node.settle();
+            node.answer_one();
+        }
+    };
+    for first in ["", INCR] {
+        let mut node = begin_slow_script("save 3600 1", "", first, "math.huge");
+        terminate(&mut node);
+        works(&mut node);
+        assert_eq!(node.exited, first.is_empty().then_some(0));
+        if node.exited.is_none() {
+            assert_eq!(node.logged("waits for the running script"), 1);
+            node.send(1, "SHUTDOWN NOSAVE");
+            works(&mut node);
+            assert_eq!(node.exited, Some(0));
+        }
+    }
 }

@@ -161,7 +161,7 @@ pub struct Running {
     cross_slot: bool,
     /// Memory was above `maxmemory` when it began.
     oom: bool,
-    wrote: bool,
+    pub(super) wrote: bool,
     /// The slot of its keys, once known.
     slot: Option<u16>,
     /// When it began; its commands see this time.
