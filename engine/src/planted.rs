@@ -44,6 +44,10 @@ pub enum Bug {
     ForgetsSyncDir,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
+    /// Clients that track a key are not told when it expires or is evicted.
+    KeepsCachesAtExpiry,
+    /// Clients that track keys are not told when all data is deleted or replaced.
+    KeepsCachesAtFlush,
     /// Harmless: periodic work runs ten times as often.
     KeepsHouseOften,
     /// Subscriptions stay when the user loses permission for the channel.
@@ -82,7 +86,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 35] = [
+    pub const ALL: [Bug; 37] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -101,6 +105,8 @@ impl Bug {
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,
         Bug::HandsOverEarly,
+        Bug::KeepsCachesAtExpiry,
+        Bug::KeepsCachesAtFlush,
         Bug::KeepsHouseOften,
         Bug::KeepsListeners,
         Bug::KeepsRehearsals,

@@ -165,6 +165,12 @@ impl Engine {
         self.parts.replication.spare_members()
     }
 
+    /// Whether the first database has this key, be it expired or not.
+    pub fn stores(&self, key: &[u8]) -> bool {
+        let store = &self.parts.keyspace.store;
+        store.find(0, store.hasher().key(key)).is_some()
+    }
+
     /// All keys, sorted: O(n).
     pub fn dump(&self) -> Vec<DumpedKey> {
         let mut keys = Vec::new();

@@ -294,7 +294,8 @@ fn text(bytes: &[u8]) -> String {
     }
 }
 
-fn show(reply: &Reply) -> String {
+/// A reply, on one line.
+pub(crate) fn show(reply: &Reply) -> String {
     match reply {
         Reply::Nil => "nil".into(),
         Reply::Int(n) => n.to_string(),

@@ -105,6 +105,8 @@ const COUNTED: &[&str] = &[
     "acl.refused-after-waiting",
     "acl.refused-in-exec",
     "bank.audited",
+    "cache.flushed",
+    "cache.invalidated",
     "cluster.cut-off",
     "cluster.failure-judged",
     "cluster.forgotten",

@@ -594,6 +594,11 @@ impl Node {
         }
     }
 
+    /// Whether it has this key, be it expired or not.
+    pub fn stores(&self, key: &[u8]) -> bool {
+        matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
+    }
+
     /// How many other members of its replication group may fail.
     pub fn spare_members(&self) -> usize {
         match &self.process {

@@ -56,6 +56,8 @@ pub enum Concern {
     Variety,
     /// What one application does.
     App(u16),
+    /// One of the variations that have a stream each, by its number.
+    Variation(u16),
 }
 
 impl Concern {
@@ -82,6 +84,7 @@ impl Concern {
             Concern::ShardFailover => (19, 0),
             Concern::Variety => (20, 0),
             Concern::App(n) => (21, n),
+            Concern::Variation(n) => (22, n),
         };
         kind << 32 | u64::from(index)
     }

@@ -1,7 +1,7 @@
 //! Worlds of the kinds `varied-cluster` and `varied-replicated`: other shapes, applications, silence, and operators who
 //! do more.
 //!
-//! They begin as a world of the plain kind. All that they add is drawn from a stream of its own, and each addition is
+//! They begin as a world of the plain kind. All that they add is drawn from streams of its own, and each addition is
 //! left out of many worlds.
 
 use crate::apps::{AppPlan, Job};
@@ -57,7 +57,7 @@ pub fn replicated(seed: u64) -> Plan {
         configure(&mut plan, "repl-backlog-size", "16kb");
         configure(&mut plan, "client-output-buffer-limit", "replica 16kb 0 0");
     }
-    plan.faults.sort_by_key(|(at, _)| *at);
+    add_variations(&mut plan);
     plan
 }
 
@@ -118,7 +118,7 @@ pub fn cluster(seed: u64) -> Plan {
     if forgets {
         configure(&mut plan, "cluster-blacklist-ttl", "2");
     }
-    plan.faults.sort_by_key(|(at, _)| *at);
+    add_variations(&mut plan);
     plan
 }
 
@@ -185,6 +185,32 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
             .iter_mut()
             .for_each(|app| app.pause_us = app.pause_us.max(2 * SEC));
     }
+}
+
+/// Adds the variations that have a random stream each: a new one leaves what the others draw as it is.
+fn add_variations(plan: &mut Plan) {
+    let variations = [add_caches as fn(&mut Plan, &mut Rng)];
+    for (number, variation) in (0..).zip(variations) {
+        variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
+    }
+    plan.faults.sort_by_key(|(at, _)| *at);
+}
+
+/// Clients with a local cache. In some worlds the servers remember only a few keys for them.
+fn add_caches(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(400) {
+        return;
+    }
+    for _ in 0..rng.range(1, 2) {
+        add_app(plan, Job::Cache, rng.log_range(30 * MS, SEC));
+    }
+    if rng.chance(200) {
+        configure(plan, "tracking-table-max-keys", "4");
+    }
+}
+
+fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {
+    plan.apps.push(AppPlan { job, pause_us });
 }
 
 /// In `per_mille` of the worlds, adds faults at a rate of that world's own. Returns whether it did.

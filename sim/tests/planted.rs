@@ -177,6 +177,18 @@ fn with_bank_alone(plan: &mut Plan) {
         .collect();
 }
 
+/// A client caches a key that nobody touches until it expires.
+fn with_expiring_key(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    plan.groups = 1;
+    plan.apps = vec![AppPlan {
+        job: Job::Cache,
+        pause_us: 20 * MS,
+    }];
+    let line = "SET {g0}s0 x PX 300";
+    plan.faults = vec![(1000 * MS, Fault::Command { node: 0, line })];
+}
+
 /// A scenario with a planted bug must break its invariant with its own seed or one of the next.
 const SCENARIO_SEEDS: u64 = 100;
 
@@ -185,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 37] = [
+    let bugs: [Case; 39] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -230,6 +242,18 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             30,
             with_lagging_replicas,
         ),
+        (
+            Bug::KeepsCachesAtExpiry,
+            Kind::Always,
+            20,
+            with_expiring_key,
+        ),
+        (
+            Bug::KeepsCachesAtFlush,
+            Kind::VariedReplicated,
+            300,
+            unchanged,
+        ),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
         (Bug::LeadsWithOldData, Kind::Synchronous, 150, unchanged),
@@ -265,9 +289,10 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
     ];
     // Without a bug, the special plans must cause no violation.
-    let special: [(Kind, Change); 7] = [
+    let special: [(Kind, Change); 8] = [
         (Kind::Always, killed_before_power_failure),
         (Kind::Always, with_bank_alone),
+        (Kind::Always, with_expiring_key),
         (Kind::Always, with_script_debugger),
         (Kind::Cluster, with_lagging_replicas),
         (Kind::Resharding, with_target_cut_off),

@@ -174,6 +174,8 @@ fn cluster_recovers_and_agrees_on_slots() {
 fn applications_keep_their_invariants_while_operators_work() {
     let marks = [
         "bank.audited",
+        "cache.flushed",
+        "cache.invalidated",
         "disk.error",
         "disk.restored",
         "failover.handed-over",
@@ -189,6 +191,7 @@ fn applications_keep_their_invariants_while_operators_work() {
 fn clusters_of_many_shapes_recover() {
     let marks = [
         "bank.audited",
+        "cache.invalidated",
         "cluster.epoch-collision",
         "cluster.forgotten",
         "disk.restored",

@@ -23,6 +23,7 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 
 use crate::acl::User;
+use crate::planted::{self, Bug};
 
 /// The tracking mode of a session.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -237,7 +238,7 @@ impl Tracking {
     /// A key was changed by the server itself: it expired or was evicted.
     #[inline]
     pub fn touch_by_nobody(&mut self, key: &[u8]) {
-        if self.on {
+        if self.on && !planted::is(Bug::KeepsCachesAtExpiry) {
             self.record_change(key, 0);
         }
     }
@@ -293,7 +294,7 @@ impl Tracking {
 
     /// All data was deleted or replaced.
     pub fn touch_all(&mut self) {
-        if !self.on {
+        if !self.on || planted::is(Bug::KeepsCachesAtFlush) {
             return;
         }
         let by = self.current;

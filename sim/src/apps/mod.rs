@@ -1,19 +1,25 @@
-//! Applications with invariants of their own: a bank, and a queue with its producers and patient consumers.
+//! Applications with invariants of their own. This file runs the bank, and the queue with its producers and patient
+//! consumers; the others have a file each.
 //!
-//! Their invariants hold for every prefix of the writes. So they need no history, and are checked on any node, replicas
+//! The invariants hold for every prefix of the writes. So they need no history, and are checked on any node, replicas
 //! too, and after any loss.
 
+mod application;
 mod bank;
+mod cache;
+mod connection;
 mod queue;
 
+pub use application::{Application, start};
 pub use queue::QUEUE;
 
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::{Invariant, Violation};
-use crate::client::{CLIENT_PORT, node_of_address};
+use crate::client::CLIENT_PORT;
 use crate::history::{History, Stamp};
 use crate::marks::Marks;
 use crate::network::{EndRef, Host, Network, Notice};
+use crate::node::Node;
 use crate::plan::Plan;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
@@ -32,6 +38,8 @@ pub enum Job {
     Produce,
     /// Waits for the next number: for many seconds or for ever, and never gives up.
     Consume,
+    /// Keeps the keys of a group in a local cache, and checks that it is told of their changes.
+    Cache,
 }
 
 /// One application of a plan.
@@ -43,9 +51,9 @@ pub struct AppPlan {
     pub pause_us: u64,
 }
 
-/// A client that runs a [`Job`], one request at a time.
+/// A client of the bank or the queue, with one request at a time.
 #[derive(Debug)]
-pub struct App {
+struct App {
     plan: AppPlan,
     host: Host,
     nodes: u16,
@@ -55,8 +63,7 @@ pub struct App {
     /// Where it believes the primary of its keys to be.
     primary: u16,
     session: Option<Session>,
-    /// When to call [`App::tick`] next.
-    pub wake_at: Option<Micros>,
+    wake_at: Option<Micros>,
 }
 
 /// A request, on a connection of its own.
@@ -90,6 +97,8 @@ pub struct Context<'a> {
     pub now: Micros,
     /// The network.
     pub net: &'a mut Network,
+    /// The nodes, for checks only.
+    pub nodes: &'a [Node],
     /// Has the stamps of replies.
     pub history: &'a History,
     /// Knows how far replicas have come.
@@ -101,8 +110,7 @@ pub struct Context<'a> {
 }
 
 impl App {
-    /// An application of a world, on this host. It begins no request after the end of chaos.
-    pub fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> App {
+    fn new(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> App {
         App {
             plan,
             host,
@@ -115,15 +123,19 @@ impl App {
             wake_at: Some(SEC / 2),
         }
     }
+}
 
-    /// The node whose reply it waits for, and whether it has asked that to wait for ever.
-    pub fn waits_for(&self) -> Option<(u16, bool)> {
+impl Application for App {
+    fn wake_at(&self) -> Option<Micros> {
+        self.wake_at
+    }
+
+    fn waits_for(&self) -> Option<(u16, bool)> {
         let session = self.session.as_ref()?;
         Some((session.node, session.request == Request::Pop(0)))
     }
 
-    /// What it waits for, for a failure report.
-    pub fn describe(&self) -> Option<String> {
+    fn describe(&self) -> Option<String> {
         let Session {
             node, request, end, ..
         } = self.session.as_ref()?;
@@ -133,8 +145,7 @@ impl App {
         ))
     }
 
-    /// Gives up the request that has timed out, or begins the next one.
-    pub fn tick(&mut self, env: &mut Context<'_>) {
+    fn tick(&mut self, env: &mut Context<'_>) {
         self.wake_at = None;
         if self.session.is_some() {
             self.primary = self.any_node();
@@ -149,8 +160,8 @@ impl App {
             (Job::Produce, 0..3) => Request::AuditQueue,
             (Job::Produce, 3) => Request::Probe,
             (Job::Produce, _) => Request::Push,
-            (Job::Consume, 0..2) => Request::Pop(0),
-            (Job::Consume, _) => Request::Pop(self.rng.log_range(1, 15)),
+            (_, 0..2) => Request::Pop(0),
+            _ => Request::Pop(self.rng.log_range(1, 15)),
         };
         let node = match request {
             Request::AuditBank | Request::AuditQueue => self.any_node(),
@@ -167,8 +178,7 @@ impl App {
         self.wake_at = Some(env.now + TIMEOUT_US);
     }
 
-    /// Handles an event of its connection.
-    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
+    fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
         let Some(request) = self
             .session
             .as_ref()
@@ -187,7 +197,9 @@ impl App {
             Notice::Accepted { .. } | Notice::Writable => {}
         }
     }
+}
 
+impl App {
     fn send(&mut self, env: &mut Context<'_>, request: Request) {
         let mut commands = match request {
             Request::AuditBank => bank::audit(),
@@ -266,15 +278,11 @@ impl App {
         stamp: Stamp,
     ) {
         let is_audit = matches!(request, Request::AuditBank | Request::AuditQueue);
-        if let Some(Reply::Error(text)) = replies.iter().find(|reply| reply.error_code().is_some())
-        {
-            if text.starts_with(b"UNBLOCKED") {
+        if let Some(error) = replies.iter().find(|reply| reply.error_code().is_some()) {
+            if error.error_code() == Some(b"UNBLOCKED") {
                 env.marks.hit("queue.unblocked");
             }
-            let address = text
-                .strip_prefix(b"MOVED ")
-                .and_then(|rest| rest.rsplit(|byte| *byte == b' ').next());
-            match address.and_then(node_of_address) {
+            match connection::moved_to(error) {
                 Some(node) => self.primary = node,
                 None if is_audit => {}
                 None => self.primary = self.any_node(),

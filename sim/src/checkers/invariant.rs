@@ -91,6 +91,8 @@ invariants! {
     Bank = "A1" "bank" Safety,
     /// A queue loses, doubles and reorders nothing.
     Queue = "A2" "queue" Safety,
+    /// A client that tracks a key is told when it changes.
+    FreshCache = "A3" "fresh-cache" Safety,
     /// After the faults the rest serves every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.

@@ -3,6 +3,7 @@
 //! A checker reads what the world records (histories, probes of nodes, bytes on the network, disk answers) and never
 //! changes an engine. It returns violations, and the world collects them.
 
+pub mod cache;
 pub mod cluster;
 pub mod descent;
 mod difference;

@@ -1,32 +1,37 @@
 //! Runs the applications, and checks that none stays blocked without a reason.
 
 use super::{Event, World};
-use crate::apps::{self, App, QUEUE};
+use crate::apps::{self, Application, QUEUE};
 use crate::node::Node;
 use reprise_engine::cluster::slot_of;
 
 impl World<'_> {
     /// Calls an application.
-    pub(super) fn with_app(&mut self, id: u16, act: impl FnOnce(&mut App, &mut apps::Context<'_>)) {
+    pub(super) fn with_app(
+        &mut self,
+        id: u16,
+        act: impl FnOnce(&mut dyn Application, &mut apps::Context<'_>),
+    ) {
         let app = &mut self.apps[usize::from(id)];
-        let before = app.wake_at;
+        let before = app.wake_at();
         let mut env = apps::Context {
             now: self.now,
             net: &mut self.net,
+            nodes: &self.nodes,
             history: &self.history,
             terms: &self.terms,
             marks: &mut self.marks,
             violations: &mut self.violations,
         };
-        act(app, &mut env);
-        if let Some(at) = app.wake_at.filter(|_| app.wake_at != before) {
+        act(app.as_mut(), &mut env);
+        if let Some(at) = app.wake_at().filter(|_| app.wake_at() != before) {
             self.queue.push(at, Event::App { app: id });
         }
     }
 
     /// Whether the requests of all applications have ended, except those that rightly block for ever (L3).
     pub(super) fn apps_are_served(&self) -> bool {
-        let mut waiting = self.apps.iter().filter_map(App::waits_for);
+        let mut waiting = self.apps.iter().filter_map(|app| app.waits_for());
         waiting.all(|(node, for_ever)| for_ever && has_empty_queue(&self.nodes[usize::from(node)]))
     }
 }

@@ -5,7 +5,7 @@
 //! up, and all nodes are restarted (see [`phases`]).
 
 use crate::acl_client::{self, AclClient};
-use crate::apps::App;
+use crate::apps::Application;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::replication::Replication;
@@ -131,7 +131,7 @@ struct World<'p> {
     operator: Operator,
     acl_client: Option<AclClient>,
     script_debug_client: Option<ScriptDebugClient>,
-    apps: Vec<App>,
+    apps: Vec<Box<dyn Application>>,
     cpu: Rng,
     history: History,
     terms: PrimaryTerms,
@@ -278,8 +278,8 @@ impl<'p> World<'p> {
                 extra_hosts as u16 + 3 + app,
                 Rng::new(seed, Concern::App(app)),
             );
-            let new = App::new(*own, plan, host, rng);
-            new.wake_at
+            let new = crate::apps::start(*own, plan, host, rng);
+            new.wake_at()
                 .inspect(|at| queue.push(*at, Event::App { app }));
             apps.push(new);
         }
@@ -460,7 +460,7 @@ impl<'p> World<'p> {
                 })
             }
             Event::App { app } => self.with_app(app, |app, env| {
-                if app.wake_at.is_some_and(|at| at <= env.now) {
+                if app.wake_at().is_some_and(|at| at <= env.now) {
                     app.tick(env);
                 }
             }),

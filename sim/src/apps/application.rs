@@ -1,0 +1,38 @@
+//! What the world needs of an application.
+
+use super::cache::CachingClient;
+use super::{App, AppPlan, Context, Job};
+use crate::network::{EndRef, Host, Notice};
+use crate::plan::Plan;
+use crate::rng::Rng;
+use crate::time::Micros;
+
+/// A client with a job and checks of its own.
+pub trait Application {
+    /// When to call [`Application::tick`] next.
+    fn wake_at(&self) -> Option<Micros>;
+
+    /// Gives up the request that has timed out, or begins the next one.
+    fn tick(&mut self, env: &mut Context<'_>);
+
+    /// Handles an event of a connection.
+    fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice);
+
+    /// The node whose reply it must still get (L3), and whether it has asked that to wait for ever.
+    fn waits_for(&self) -> Option<(u16, bool)> {
+        None
+    }
+
+    /// What it waits for, for a failure report.
+    fn describe(&self) -> Option<String> {
+        None
+    }
+}
+
+/// An application of a world, on this host. It begins nothing after the end of chaos.
+pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
+    match plan.job {
+        Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        _ => Box::new(App::new(plan, world, host, rng)),
+    }
+}

@@ -1,0 +1,135 @@
+//! A connection that an application keeps for several requests.
+
+use super::Context;
+use crate::checkers::{Invariant, Violation};
+use crate::client::{CLIENT_PORT, node_of_address};
+use crate::history::Stamp;
+use crate::network::{EndRef, Host, Notice};
+use crate::resp::{self, Reply};
+
+/// Sends commands, and parses replies and pushes (P1).
+#[derive(Debug)]
+pub(super) struct Connection {
+    pub node: u16,
+    end: EndRef,
+    is_open: bool,
+    unsent: Vec<u8>,
+    unparsed: Vec<u8>,
+}
+
+/// What an event has brought.
+#[derive(Debug, Default)]
+pub(super) struct Received {
+    /// Each with the state of the node when it was sent.
+    pub replies: Vec<(Reply, Stamp)>,
+    /// The connection has ended after these.
+    pub is_closed: bool,
+}
+
+impl Connection {
+    pub fn open(env: &mut Context<'_>, host: Host, node: u16) -> Connection {
+        Connection {
+            node,
+            end: env.net.connect(env.now, host, node, CLIENT_PORT),
+            is_open: false,
+            unsent: Vec::new(),
+            unparsed: Vec::new(),
+        }
+    }
+
+    pub fn close(self, env: &mut Context<'_>) {
+        env.net.close(env.now, self.end);
+    }
+
+    /// Sends a command, as soon as the connection is open.
+    pub fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
+        resp::encode_request(&mut self.unsent, argv);
+        self.flush(env);
+    }
+
+    /// Handles an event; those of other connections bring nothing.
+    pub fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) -> Received {
+        match notice {
+            _ if end != self.end => Received::default(),
+            Notice::Connected | Notice::Writable | Notice::Accepted { .. } => {
+                self.is_open = true;
+                self.flush(env);
+                Received::default()
+            }
+            Notice::Readable | Notice::Closed { .. } => Received {
+                replies: self.read(env),
+                is_closed: matches!(notice, Notice::Closed { .. }),
+            },
+        }
+    }
+
+    fn flush(&mut self, env: &mut Context<'_>) {
+        if self.is_open && !self.unsent.is_empty() {
+            let sent = env.net.send(env.now, self.end, &self.unsent, 0);
+            self.unsent.drain(..sent);
+        }
+    }
+
+    fn read(&mut self, env: &mut Context<'_>) -> Vec<(Reply, Stamp)> {
+        let (earlier, stamps) = (self.unparsed.len(), env.net.stamps(self.end));
+        self.unparsed.extend_from_slice(env.net.readable(self.end));
+        env.net.consume(self.end, self.unparsed.len() - earlier);
+        let (mut replies, mut at) = (Vec::new(), 0);
+        loop {
+            match resp::parse(&self.unparsed[at..]) {
+                Ok(None) => break,
+                Ok(Some((reply, length))) if !contains_push(&reply) => {
+                    at += length;
+                    replies.push((
+                        reply,
+                        env.history.stamps[stamps.at(at - 1 - earlier) as usize],
+                    ));
+                }
+                _ => {
+                    let bytes = self.unparsed[at..].escape_ascii().to_string();
+                    let text = format!("n{} sent what is no reply: {bytes:.400}", self.node);
+                    env.violations
+                        .push(Violation::new(Invariant::Protocol, env.now, text));
+                    break;
+                }
+            }
+        }
+        self.unparsed.drain(..at);
+        replies
+    }
+}
+
+/// The node that a `MOVED` error names.
+pub(super) fn moved_to(reply: &Reply) -> Option<u16> {
+    let Reply::Error(text) = reply else {
+        return None;
+    };
+    node_of_address(
+        text.strip_prefix(b"MOVED ")?
+            .rsplit(|byte| *byte == b' ')
+            .next()?,
+    )
+}
+
+/// Whether a push has landed inside a reply.
+fn contains_push(reply: &Reply) -> bool {
+    let (Reply::Array(items) | Reply::Push(items)) = reply else {
+        return false;
+    };
+    items
+        .iter()
+        .any(|item| matches!(item, Reply::Push(_)) || contains_push(item))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_push_inside_a_reply_is_found() {
+        let has_push = |bytes: &[u8]| contains_push(&resp::parse(bytes).unwrap().unwrap().0);
+        assert!(!has_push(b">2\r\n+invalidate\r\n*1\r\n+k\r\n"));
+        assert!(has_push(b"*2\r\n:1\r\n>1\r\n+invalidate\r\n"));
+        assert!(has_push(b"*1\r\n*1\r\n>1\r\n+invalidate\r\n"));
+    }
+}
