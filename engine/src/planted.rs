@@ -22,6 +22,10 @@ pub enum Bug {
     ContinuesAnything,
     /// WAIT counts all replicas that are online, however far behind they are.
     CountsLaggingReplicas,
+    /// WAITAOF counts the local append-only file before it is synced.
+    CountsUnsyncedLog,
+    /// WAITAOF counts replicas that have the write only in memory.
+    CountsUnsyncedReplicas,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
     /// A replica stands for election although it has never synchronised with its primary.
@@ -86,7 +90,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 37] = [
+    pub const ALL: [Bug; 39] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -94,6 +98,8 @@ impl Bug {
         Bug::ClaimsUnsafeSlots,
         Bug::ContinuesAnything,
         Bug::CountsLaggingReplicas,
+        Bug::CountsUnsyncedLog,
+        Bug::CountsUnsyncedReplicas,
         Bug::DeadlinesAsSpans,
         Bug::ElectsForeignData,
         Bug::ExpiresAtFixedRate,

@@ -131,6 +131,8 @@ const COUNTED: &[&str] = &[
     "rehearsal.ended",
     "sentinel.failover",
     "stream.compared",
+    "waitaof.local",
+    "waitaof.replicas",
 ];
 
 /// All marks, in order.

@@ -189,7 +189,7 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
 
 /// Adds the variations that have a random stream each: a new one leaves what the others draw as it is.
 fn add_variations(plan: &mut Plan) {
-    let variations = [add_caches as fn(&mut Plan, &mut Rng)];
+    let variations = [add_caches, add_waitaof];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
     }
@@ -206,6 +206,16 @@ fn add_caches(plan: &mut Plan, rng: &mut Rng) {
     }
     if rng.chance(200) {
         configure(plan, "tracking-table-max-keys", "4");
+    }
+}
+
+/// A client that uses `WAITAOF`. (A key that is dropped at once may never be in a file.)
+fn add_waitaof(plan: &mut Plan, rng: &mut Rng) {
+    if rng.chance(400) && !plan.drops_keys {
+        add_app(plan, Job::WaitForDisks, rng.log_range(10 * MS, SEC));
+        if rng.chance(500) {
+            configure(plan, "appendonly", "yes");
+        }
     }
 }
 

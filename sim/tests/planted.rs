@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 39] = [
+    let bugs: [Case; 41] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -224,6 +224,18 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             Bug::CountsLaggingReplicas,
             Kind::VariedReplicated,
             50,
+            unchanged,
+        ),
+        (
+            Bug::CountsUnsyncedLog,
+            Kind::VariedReplicated,
+            60,
+            unchanged,
+        ),
+        (
+            Bug::CountsUnsyncedReplicas,
+            Kind::VariedReplicated,
+            60,
             unchanged,
         ),
         (Bug::DeadlinesAsSpans, Kind::Always, 150, unchanged),

@@ -183,6 +183,8 @@ fn applications_keep_their_invariants_while_operators_work() {
         "queue.replicas-awaited",
         "queue.timed-out",
         "queue.unblocked",
+        "waitaof.local",
+        "waitaof.replicas",
     ];
     check_worlds(Kind::VariedReplicated, 150, &marks);
 }

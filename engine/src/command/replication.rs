@@ -13,6 +13,7 @@ use crate::exec::moves;
 use crate::exec::parts::Server;
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
+use crate::planted::{self, Bug};
 use crate::replication::{
     FailoverRequest, ReplconfReply, Replication, Role, SyncReply, SyncRequest, mark_text,
 };
@@ -339,7 +340,9 @@ impl WaitWish {
             None => (false, replication.acked_replicas(self.offset) as i64),
             Some(_) => {
                 let synced = persistence.synced_offset();
-                let ours = synced.is_some_and(|synced| synced >= self.offset);
+                let ours = synced.is_some_and(|synced| {
+                    synced >= self.offset || planted::is(Bug::CountsUnsyncedLog)
+                });
                 (ours, replication.synced_replicas(self.offset) as i64)
             }
         }

@@ -363,6 +363,9 @@ impl Replication {
 
     /// How many replicas have the stream up to this offset on disk.
     pub fn synced_replicas(&self, offset: u64) -> usize {
+        if planted::is(Bug::CountsUnsyncedReplicas) {
+            return self.serving.acked_replicas(offset);
+        }
         self.serving.synced_replicas(offset)
     }
 

@@ -1,8 +1,10 @@
 //! What the world needs of an application.
 
 use super::cache::CachingClient;
+use super::durable::DurableWriter;
 use super::{App, AppPlan, Context, Job};
 use crate::network::{EndRef, Host, Notice};
+use crate::node::Node;
 use crate::plan::Plan;
 use crate::rng::Rng;
 use crate::time::Micros;
@@ -17,6 +19,9 @@ pub trait Application {
 
     /// Handles an event of a connection.
     fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice);
+
+    /// A node's disk has synced a file or a directory.
+    fn on_sync(&mut self, _node: &Node) {}
 
     /// The node whose reply it must still get (L3), and whether it has asked that to wait for ever.
     fn waits_for(&self) -> Option<(u16, bool)> {
@@ -33,6 +38,7 @@ pub trait Application {
 pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        Job::WaitForDisks => Box::new(DurableWriter::new(plan, world, host, rng)),
         _ => Box::new(App::new(plan, world, host, rng)),
     }
 }

@@ -8,6 +8,7 @@ mod application;
 mod bank;
 mod cache;
 mod connection;
+mod durable;
 mod queue;
 
 pub use application::{Application, start};
@@ -40,6 +41,8 @@ pub enum Job {
     Consume,
     /// Keeps the keys of a group in a local cache, and checks that it is told of their changes.
     Cache,
+    /// Writes a key, and checks what `WAITAOF` says of it.
+    WaitForDisks,
 }
 
 /// One application of a plan.

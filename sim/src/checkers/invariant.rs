@@ -49,6 +49,8 @@ invariants! {
     Expiry = "D5" "expiry" Safety,
     /// Transactions and scripts take effect as a whole or not at all.
     Atomicity = "D6" "atomicity" Safety,
+    /// `WAITAOF` counts only nodes on which the write is durable.
+    HonestWaitAof = "D7" "honest-waitaof" Safety,
     /// Servers with the same replication id and offset have the same data.
     EqualReplicas = "R1" "equal-replicas" Safety,
     /// A replication id and offset stand for the same byte for ever.

@@ -18,6 +18,7 @@ pub mod round_trip;
 pub mod sentinel;
 pub mod stream;
 pub mod suspicion;
+pub mod synced_write;
 pub mod write_errors;
 pub mod write_pauses;
 

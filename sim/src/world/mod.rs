@@ -15,7 +15,7 @@ use crate::checkers::write_errors::WriteErrorChecker;
 use crate::checkers::write_pauses::WritePauses;
 use crate::checkers::{Invariant, Kind as Breach, Violation, linear};
 use crate::client::{Client, Context};
-use crate::disk::Disk;
+use crate::disk::{Disk, DiskEvent};
 use crate::full_load;
 use crate::history::{History, Outcome as Fate};
 use crate::marks::Marks;
@@ -422,6 +422,10 @@ impl<'p> World<'p> {
                     {
                         let at = if seen.is_failure() { heard } else { now };
                         self.write_errors.observe(node, at, &seen);
+                        if matches!(seen, DiskEvent::Sync { .. } | DiskEvent::SyncDir { .. }) {
+                            let synced = &self.nodes[usize::from(node)];
+                            self.apps.iter_mut().for_each(|app| app.on_sync(synced));
+                        }
                     }
                     self.add_to_trace(3, u64::from(node));
                     self.schedule_node(node);
