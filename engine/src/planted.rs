@@ -13,6 +13,8 @@ pub enum Bug {
     AcknowledgesFromMemory,
     /// A member of a replication group follows a primary of an earlier term than it has promised.
     BreaksPromise,
+    /// Keys can be written while MIGRATE sends them.
+    ChangesKeysInTransit,
     /// Permissions are checked when a command comes, but not when it is executed later, by EXEC or after blocking on
     /// a key.
     ChecksQueuedOnly,
@@ -90,10 +92,11 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 39] = [
+    pub const ALL: [Bug; 40] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
+        Bug::ChangesKeysInTransit,
         Bug::ChecksQueuedOnly,
         Bug::ClaimsUnsafeSlots,
         Bug::ContinuesAnything,

@@ -34,6 +34,8 @@ pub enum Kind {
     Cluster,
     /// A cluster whose slots move: see [`resharding`](crate::resharding).
     Resharding,
+    /// Three primaries between which slots move key by key: see [`resharding`](crate::resharding).
+    KeyByKey,
     /// As `Replicated`, with more of what may happen: see [`varied`](crate::varied).
     VariedReplicated,
     /// As `Cluster`, in many shapes and with more of what may happen: see [`varied`](crate::varied).
@@ -46,7 +48,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 13] = [
+    pub const ALL: [Kind; 14] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -56,6 +58,7 @@ impl Kind {
         Kind::Sentinel,
         Kind::Cluster,
         Kind::Resharding,
+        Kind::KeyByKey,
         Kind::VariedReplicated,
         Kind::VariedCluster,
         Kind::FullLoad,
@@ -74,6 +77,7 @@ impl Kind {
             Kind::Sentinel => "sentinel",
             Kind::Cluster => "cluster",
             Kind::Resharding => "resharding",
+            Kind::KeyByKey => "key-by-key",
             Kind::VariedReplicated => "varied-replicated",
             Kind::VariedCluster => "varied-cluster",
             Kind::FullLoad => "full-load",
@@ -87,6 +91,11 @@ impl Kind {
             self,
             Kind::Replicated | Kind::Synchronous | Kind::VariedReplicated
         )
+    }
+
+    /// Whether slots move between its shards.
+    pub fn moves_slots(self) -> bool {
+        matches!(self, Kind::Resharding | Kind::KeyByKey)
     }
 
     /// Whether the replies of all servers wait for replicas.

@@ -1,10 +1,13 @@
 //! Worlds of the kind `resharding`: a cluster whose slots move all the time, by orders, by `CLUSTER DRAIN` and by
 //! `cluster-rebalance`, with faults aimed at the moments in which they change hands.
 //!
+//! In worlds of the kind `key-by-key` an operator moves them with `CLUSTER SETSLOT` and `MIGRATE` instead.
+//!
 //! In most of them nothing may be lost at all, whichever node has a key: see [`History::as_one_term`].
 //!
 //! [`History::as_one_term`]: crate::history::History::as_one_term
 
+use crate::apps::{AppPlan, Job};
 use crate::faults::{Fault, Menu};
 use crate::layout::Layout;
 use crate::node::Program;
@@ -12,6 +15,7 @@ use crate::plan::{Durability, Kind, Plan};
 use crate::rng::{Concern, Rng};
 use crate::scenario;
 use crate::time::{MS, Micros, SEC};
+use crate::workload::Act;
 
 /// The first nodes are the primaries of so many shards.
 pub const SHARDS: u16 = 3;
@@ -91,6 +95,49 @@ pub fn plan(seed: u64) -> Plan {
     let moves = moves(&plan, rng);
     plan.faults.extend(moves);
     plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+/// Draws a world of the kind `key-by-key`: three primaries with `appendfsync always`.
+pub fn key_by_key(seed: u64) -> Plan {
+    let mut plan = scenario::plan(seed, Kind::Cluster);
+    let rng = &mut Rng::new(seed, Concern::Resharding);
+    let mut directives = directives(Keeper::Disks, rng);
+    directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
+    plan.kind = Kind::KeyByKey;
+    plan.plain_nodes.clear();
+    plan.programs = vec![Program::Engine(directives); usize::from(SHARDS)];
+    plan.layout = Some(Layout {
+        primaries: SHARDS,
+        replicas_of: Vec::new(),
+    });
+    plan.clocks.truncate(SHARDS.into());
+    plan.durability = Durability::All;
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.clients
+        .iter_mut()
+        .for_each(|client| client.settings.nodes = SHARDS);
+    plan.chaos_until = plan.chaos_until.min(14 * SEC);
+    plan.apps = vec![AppPlan {
+        job: Job::MoveSlots,
+        pause_us: rng.log_range(100, 100 * MS),
+    }];
+    // As in Redis, a script fails half-way if it deletes a key of a slot that is being moved, and then uses it again.
+    for planned in plan.clients.iter_mut().flat_map(|client| &mut client.ops) {
+        if let Act::Scripted(a, b, c) = planned.act {
+            planned.act = Act::Many(a, b, c);
+        }
+    }
+    // `MIGRATE` sends the time that a key has left, so its deadline moves by however long that takes.
+    plan.clock_slack_us = u64::MAX;
+    let clock = rng.chance(200);
+    let menu = Menu {
+        commands: &["BGREWRITEAOF", "BGSAVE"],
+        wipe: false,
+        every_us: rng.log_range(100 * MS, 3 * SEC),
+        ..scenario::menu(rng, Kind::Cluster, SHARDS, clock)
+    };
+    plan.faults = menu.schedule(rng, 2 * SEC, plan.chaos_until);
     plan
 }
 

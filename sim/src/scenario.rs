@@ -41,6 +41,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => return full_load::plan(seed),
         Kind::Resharding => return resharding::plan(seed),
+        Kind::KeyByKey => return resharding::key_by_key(seed),
         Kind::VariedReplicated => return varied::replicated(seed),
         Kind::VariedCluster => return varied::cluster(seed),
         _ => {}
@@ -323,7 +324,11 @@ pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rn
     }
     match kind {
         Kind::Toy => return Program::Toy(None),
-        Kind::FullLoad | Kind::Resharding | Kind::VariedReplicated | Kind::VariedCluster => {}
+        Kind::FullLoad
+        | Kind::Resharding
+        | Kind::KeyByKey
+        | Kind::VariedReplicated
+        | Kind::VariedCluster => {}
         Kind::Always | Kind::EverySec | Kind::NoSync => {
             say("appendonly", "yes");
             let policy = match kind {

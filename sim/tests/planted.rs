@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 41] = [
+    let bugs: [Case; 42] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -218,6 +218,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             400,
             with_wavering_replicas,
         ),
+        (Bug::ChangesKeysInTransit, Kind::KeyByKey, 200, unchanged),
         (Bug::ChecksQueuedOnly, Kind::Always, 20, unchanged),
         (Bug::ContinuesAnything, Kind::Replicated, 200, unchanged),
         (

@@ -146,6 +146,12 @@ fn slots_move_and_nothing_is_lost() {
 }
 
 #[test]
+fn slots_move_key_by_key_and_nothing_is_lost() {
+    let marks = ["keys.in-doubt", "keys.migrated", "keys.slot-moved"];
+    check_worlds(Kind::KeyByKey, 80, &marks);
+}
+
+#[test]
 fn cluster_recovers_and_agrees_on_slots() {
     let marks = [
         "cluster.cut-off",

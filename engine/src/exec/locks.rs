@@ -7,6 +7,7 @@ use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
+use crate::planted::{self, Bug};
 
 /// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
 /// script declares.
@@ -71,7 +72,7 @@ fn writes_locked_key<'a>(
     words: usize,
     word: impl Fn(usize) -> &'a [u8],
 ) -> bool {
-    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
+    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 || planted::is(Bug::ChangesKeysInTransit) {
         return false;
     }
     let db = match command.name {

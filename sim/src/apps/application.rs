@@ -2,6 +2,7 @@
 
 use super::cache::CachingClient;
 use super::durable::DurableWriter;
+use super::slot_mover::SlotMover;
 use super::{App, AppPlan, Context, Job};
 use crate::network::{EndRef, Host, Notice};
 use crate::node::Node;
@@ -28,6 +29,11 @@ pub trait Application {
         None
     }
 
+    /// Whether it may have left keys of this group on two nodes, so that their history cannot be checked.
+    fn has_doubts_about(&self, _group: u16) -> bool {
+        false
+    }
+
     /// What it waits for, for a failure report.
     fn describe(&self) -> Option<String> {
         None
@@ -38,6 +44,7 @@ pub trait Application {
 pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        Job::MoveSlots => Box::new(SlotMover::new(plan, world, host, rng)),
         Job::WaitForDisks => Box::new(DurableWriter::new(plan, world, host, rng)),
         _ => Box::new(App::new(plan, world, host, rng)),
     }

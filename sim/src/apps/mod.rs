@@ -10,6 +10,7 @@ mod cache;
 mod connection;
 mod durable;
 mod queue;
+mod slot_mover;
 
 pub use application::{Application, start};
 pub use queue::QUEUE;
@@ -43,6 +44,8 @@ pub enum Job {
     Cache,
     /// Writes a key, and checks what `WAITAOF` says of it.
     WaitForDisks,
+    /// Moves the slots of the key groups key by key.
+    MoveSlots,
 }
 
 /// One application of a plan.

@@ -8,7 +8,7 @@ use crate::checkers::descent::Descent;
 use crate::checkers::elections::{Elections, Electorate};
 use crate::checkers::mandates::{Mandate, Mandates};
 use crate::checkers::suspicion::Suspicion;
-use crate::plan::{Kind, Plan};
+use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
 use crate::time::{MS, Micros};
@@ -77,7 +77,7 @@ impl ClusterCheckers {
             epochs: Cluster::default(),
             elections: Elections::default(),
             descent: Descent::default(),
-            has_unelected_epochs: plan.kind == Kind::Resharding,
+            has_unelected_epochs: plan.kind.moves_slots(),
             views: BTreeMap::new(),
         }
     }

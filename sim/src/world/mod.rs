@@ -535,8 +535,11 @@ impl<'p> World<'p> {
         let history = excused.as_ref().unwrap_or(&self.history);
         let verdict = match (self.plan.kind, self.plan.durability) {
             _ if self.plan.drops_keys => linear::Verdict::default(),
-            (Kind::Resharding, Durability::All) => {
-                let history = history.as_one_term(crate::resharding::shard_of, forwards);
+            (Kind::Resharding | Kind::KeyByKey, Durability::All) => {
+                let mut history = history.as_one_term(crate::resharding::shard_of, forwards);
+                history
+                    .ops
+                    .retain(|op| !self.apps.iter().any(|app| app.has_doubts_about(op.group)));
                 linear::check(&history, limits)
             }
             // What an asynchronous failover may lose is not followed from shard to shard.

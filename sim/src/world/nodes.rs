@@ -7,7 +7,7 @@ use crate::checkers::{Invariant, Violation, round_trip};
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
 use crate::node::{NodeContext, Program, TurnResult};
-use crate::plan::{Durability, Kind};
+use crate::plan::Durability;
 use crate::probe::Standing;
 use crate::story::What;
 use crate::time::{MS, Micros, SEC};
@@ -348,8 +348,7 @@ impl World<'_> {
             // compares it.
             // (The next migration may begin at any time.)
             let evicts = node.program.directive("maxmemory").is_some();
-            let is_quiet =
-                self.phase == Phase::Restart && self.plan.kind != Kind::Resharding && !evicts;
+            let is_quiet = self.phase == Phase::Restart && !self.plan.kind.moves_slots() && !evicts;
             let dump = node.dump().filter(|_| is_quiet);
             self.shutting_down.insert(id, dump);
             self.schedule_node(id);

@@ -305,7 +305,7 @@ impl World<'_> {
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
             return false;
         }
-        if self.plan.kind == Kind::Resharding
+        if self.plan.kind.moves_slots()
             && (Cluster::audit(self.now, &views).is_some() || !self.keys_are_in_place())
         {
             return false;
@@ -337,7 +337,7 @@ impl World<'_> {
             Invariant::SlotAgreement
         } else if Cluster::audit(self.now, &views).is_some() {
             Invariant::DistinctEpochs
-        } else if self.plan.kind == Kind::Resharding && !self.keys_are_in_place() {
+        } else if self.plan.kind.moves_slots() && !self.keys_are_in_place() {
             Invariant::KeysInPlace
         } else if !self.apps_are_served() {
             Invariant::RequestsEnd

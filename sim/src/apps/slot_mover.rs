@@ -1,0 +1,242 @@
+//! An operator who moves slots key by key, as `redis-cli --cluster reshard` does, and finishes an interrupted move, as
+//! `--cluster fix` does. The cluster has only primaries.
+//!
+//! A node gets each slot at most once: a client's `ASKING` may arrive late, and must not meet a later import.
+
+use super::connection::Connection;
+use super::{AppPlan, Application, Context, words};
+use crate::network::{EndRef, Host, Notice};
+use crate::node::{self, Node};
+use crate::plan::Plan;
+use crate::resp::Reply;
+use crate::rng::Rng;
+use crate::scenario::{name, number};
+use crate::time::{MS, Micros, SEC};
+use crate::workload;
+use std::collections::BTreeSet;
+
+/// See the module's documentation.
+#[derive(Debug)]
+pub(super) struct SlotMover {
+    pause_us: u64,
+    host: Host,
+    until: Micros,
+    rng: Rng,
+    /// The key groups with the nodes to which they are still to move.
+    planned: Vec<(u16, u16)>,
+    current: Option<Move>,
+    /// It waits for the reply however long that takes, so that no order overtakes an earlier one.
+    connection: Option<Connection>,
+    /// The groups for which a `MIGRATE` had an unknown outcome.
+    in_doubt: BTreeSet<u16>,
+    wake_at: Option<Micros>,
+}
+
+#[derive(Debug)]
+struct Move {
+    group: u16,
+    source: u16,
+    target: u16,
+    step: Step,
+}
+
+#[derive(Debug)]
+enum Step {
+    Importing,
+    Migrating,
+    ListKeys,
+    Migrate(Vec<String>),
+    AssignOnTarget,
+    AssignOnSource,
+    /// From here on no crash can open the slot again.
+    SaveOnTarget,
+    SaveOnSource,
+    /// Waits until all nodes name the target; so many times more, and then it begins again.
+    Check(u8),
+}
+
+impl SlotMover {
+    pub fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> SlotMover {
+        let targets = |group| (0..world.servers()).map(move |target| (group, target));
+        let mut planned: Vec<_> = (0..world.groups).flat_map(targets).collect();
+        rng.shuffle(&mut planned);
+        SlotMover {
+            pause_us: plan.pause_us,
+            host,
+            until: world.chaos_until,
+            rng,
+            planned,
+            current: None,
+            connection: None,
+            in_doubt: BTreeSet::new(),
+            // (A primary that has just started serves after two seconds.)
+            wake_at: Some(2 * SEC),
+        }
+    }
+
+    fn next_move(&mut self, nodes: &[Node]) -> Option<Move> {
+        let &(group, target) = self.planned.last()?;
+        let source = agreed_owner(nodes, group)?;
+        self.planned.pop();
+        (source != target).then_some(Move {
+            group,
+            source,
+            target,
+            step: Step::Importing,
+        })
+    }
+
+    /// Handles the reply to the current step, or the loss of its connection.
+    fn on_outcome(&mut self, env: &mut Context<'_>, reply: Option<Reply>) {
+        let Some(current) = &mut self.current else {
+            return;
+        };
+        let says = |start: &str| matches!(&reply, Some(Reply::Error(text)) if text.starts_with(start.as_bytes()));
+        // (The target's error may answer a second attempt, after it has executed the first.)
+        if matches!(current.step, Step::Migrate(_))
+            && (reply.is_none() || says("IOERR") || says("ERR Target"))
+        {
+            env.marks.hit("keys.in-doubt");
+            self.in_doubt.insert(current.group);
+        }
+        current.step = match (&current.step, &reply) {
+            _ if says("ERR I'm already the owner") || says("ERR I'm not the owner") => {
+                Step::AssignOnTarget
+            }
+            (_, None | Some(Reply::Error(_))) => {
+                self.wake_at = Some(env.now + 100 * MS);
+                Step::Importing
+            }
+            (Step::Importing, _) => Step::Migrating,
+            (Step::ListKeys, Some(Reply::Array(keys))) if !keys.is_empty() => {
+                Step::Migrate(keys.iter().map(crate::history::show).collect())
+            }
+            (Step::ListKeys, _) => Step::AssignOnTarget,
+            (Step::Migrating, _) => Step::ListKeys,
+            (Step::Migrate(_), _) => {
+                env.marks.hit("keys.migrated");
+                Step::ListKeys
+            }
+            (Step::AssignOnTarget, _) => Step::AssignOnSource,
+            (Step::AssignOnSource, _) => Step::SaveOnTarget,
+            (Step::SaveOnTarget, _) => Step::SaveOnSource,
+            (Step::SaveOnSource | Step::Check(_), _) => Step::Check(30),
+        };
+    }
+
+    fn check(&mut self, env: &mut Context<'_>, tries: u8) {
+        let Some(current) = &mut self.current else {
+            return;
+        };
+        current.step = tries.checked_sub(1).map_or(Step::Importing, Step::Check);
+        if agreed_owner(env.nodes, current.group) == Some(current.target) {
+            env.marks.hit("keys.slot-moved");
+            self.current = None;
+        }
+    }
+}
+
+impl Move {
+    /// The node and the command of its step.
+    fn order(&self, in_doubt: bool, rng: &mut Rng) -> (u16, String) {
+        let (source, target, slot) = (self.source, self.target, workload::slot(self.group));
+        let set = |what: &str, node| format!("CLUSTER SETSLOT {slot} {what} {}", name(node));
+        match &self.step {
+            Step::Importing => (target, set("IMPORTING", source)),
+            Step::Migrating => (source, set("MIGRATING", target)),
+            Step::ListKeys => (
+                source,
+                format!("CLUSTER GETKEYSINSLOT {slot} {}", rng.pick(&[1, 3, 10])),
+            ),
+            Step::Migrate(keys) => {
+                let (ip, port, keys) = (node::ip(target), node::PORT, keys.join(" "));
+                let (ms, replace) = (
+                    rng.pick(&[1000, 60_000]),
+                    if in_doubt { " REPLACE" } else { "" },
+                );
+                // (Between the two blanks is the empty key.)
+                (
+                    source,
+                    format!("MIGRATE {ip} {port}  0 {ms}{replace} KEYS {keys}"),
+                )
+            }
+            Step::AssignOnTarget => (target, set("NODE", target)),
+            Step::AssignOnSource => (source, set("NODE", target)),
+            Step::SaveOnTarget => (target, "CLUSTER SAVECONFIG".into()),
+            Step::SaveOnSource | Step::Check(_) => (source, "CLUSTER SAVECONFIG".into()),
+        }
+    }
+}
+
+impl Application for SlotMover {
+    fn wake_at(&self) -> Option<Micros> {
+        self.wake_at
+    }
+
+    fn tick(&mut self, env: &mut Context<'_>) {
+        self.wake_at = Some(env.now + 100 * MS);
+        match &self.current {
+            None if env.now >= self.until => self.wake_at = None,
+            None => self.current = self.next_move(env.nodes),
+            Some(Move {
+                step: Step::Check(tries),
+                ..
+            }) => self.check(env, *tries),
+            Some(current) => {
+                let (node, line) =
+                    current.order(self.in_doubt.contains(&current.group), &mut self.rng);
+                let mut connection = Connection::open(env, self.host, node);
+                connection.send(env, &words(&line));
+                (self.connection, self.wake_at) = (Some(connection), None);
+            }
+        }
+    }
+
+    fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
+        let Some(mut connection) = self.connection.take() else {
+            return;
+        };
+        let mut received = connection.on_notice(env, end, notice);
+        if received.replies.is_empty() && !received.is_closed {
+            self.connection = Some(connection);
+            return;
+        }
+        connection.close(env);
+        self.wake_at = Some(env.now + 1 + self.rng.exponential(self.pause_us));
+        self.on_outcome(env, received.replies.pop().map(|(reply, _)| reply));
+    }
+
+    fn waits_for(&self) -> Option<(u16, bool)> {
+        Some((self.current.as_ref()?.source, false))
+    }
+
+    fn describe(&self) -> Option<String> {
+        Some(format!(
+            "the operator has not finished {:?}",
+            self.current.as_ref()?
+        ))
+    }
+
+    fn has_doubts_about(&self, group: u16) -> bool {
+        self.in_doubt.contains(&group)
+    }
+}
+
+/// The owner of a group's slot, if all nodes run and name the same.
+fn agreed_owner(nodes: &[Node], group: u16) -> Option<u16> {
+    let slot = workload::slot(group);
+    let owner = |node: &Node| {
+        let ranges = node.cluster()?.slots;
+        number(
+            &ranges
+                .iter()
+                .find(|(first, last, _)| (*first..=*last).contains(&slot))?
+                .2,
+        )
+    };
+    let first = owner(nodes.first()?)?;
+    nodes
+        .iter()
+        .all(|node| owner(node) == Some(first))
+        .then_some(first)
+}
