@@ -60,6 +60,8 @@ pub enum Bug {
     KeepsListeners,
     /// Changes of a debugged script that should be rolled back stay if a snapshot is in progress.
     KeepsRehearsals,
+    /// SCRIPT KILL also ends a script that has written.
+    KillsWritingScripts,
     /// Harmless: expired keys are only deleted when they are accessed.
     LazyExpiryOnly,
     /// A candidate counts the votes of replicas with newer data, and overwrites it.
@@ -92,7 +94,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 40] = [
+    pub const ALL: [Bug; 41] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -119,6 +121,7 @@ impl Bug {
         Bug::KeepsHouseOften,
         Bug::KeepsListeners,
         Bug::KeepsRehearsals,
+        Bug::KillsWritingScripts,
         Bug::LazyExpiryOnly,
         Bug::LeadsWithOldData,
         Bug::LeadsWithoutMajority,

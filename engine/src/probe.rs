@@ -165,6 +165,11 @@ impl Engine {
         self.parts.replication.spare_members()
     }
 
+    /// Whether a script has run for longer than `busy-reply-threshold`, and has not ended yet.
+    pub fn is_busy(&self) -> bool {
+        self.parts.suspended.busy().is_some()
+    }
+
     /// Whether the first database has this key, be it expired or not.
     pub fn stores(&self, key: &[u8]) -> bool {
         let store = &self.parts.keyspace.store;

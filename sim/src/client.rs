@@ -753,7 +753,7 @@ fn was_not_executed(reply: &Reply) -> bool {
         b"TRYAGAIN",
         b"UNBLOCKED",
     ];
-    reply.error_code().is_some_and(|code| codes.contains(&code))
+    reply.error_code().is_some_and(|code| codes.contains(&code)) || reply.is_killed_script()
 }
 
 fn error_text(reply: &Reply) -> Vec<u8> {

@@ -35,6 +35,9 @@ static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("RE
 /// The most bytes that are read from one connection in one turn.
 const READ_CHUNK: usize = 16 * 1024;
 
+/// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
+const BUSY_STEP_US: Micros = 2_000;
+
 /// What runs on a node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Program {
@@ -382,6 +385,9 @@ impl Node {
             self.clock.now(at)
         });
         at += stall.unwrap_or(0);
+        if matches!(process, Process::Engine(engine) if engine.is_busy()) {
+            at += BUSY_STEP_US;
+        }
         for (end, n) in taken {
             machine.net.consume(end, n);
             (machine.read)(end, n);
@@ -586,10 +592,12 @@ impl Node {
         }
     }
 
-    /// All keys, in order.
+    /// All keys, in order; `None` in the middle of a script.
     pub fn dump(&self) -> Option<Vec<DumpedKey>> {
         match &self.process {
-            Some(Process::Engine(engine)) if !self.is_sentinel() => Some(engine.dump()),
+            Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_busy() => {
+                Some(engine.dump())
+            }
             _ => None,
         }
     }

@@ -34,6 +34,11 @@ impl Reply {
         Reply::Simple(b"OK".to_vec())
     }
 
+    /// Whether it is the reply of a script that `SCRIPT KILL` has ended.
+    pub fn is_killed_script(&self) -> bool {
+        matches!(self, Reply::Error(text) if text.starts_with(b"ERR Script killed by user"))
+    }
+
     /// The first word of an error.
     pub fn error_code(&self) -> Option<&[u8]> {
         match self {

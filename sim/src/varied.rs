@@ -189,7 +189,7 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
 
 /// Adds the variations that have a random stream each: a new one leaves what the others draw as it is.
 fn add_variations(plan: &mut Plan) {
-    let variations = [add_caches, add_waitaof];
+    let variations = [add_caches, add_waitaof, add_long_scripts];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
     }
@@ -217,6 +217,20 @@ fn add_waitaof(plan: &mut Plan, rng: &mut Rng) {
             configure(plan, "appendonly", "yes");
         }
     }
+}
+
+/// Scripts that keep a server busy for up to half a second, and somebody who tries to kill them.
+fn add_long_scripts(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(200) || plan.drops_keys {
+        return;
+    }
+    configure(plan, "busy-reply-threshold", "1");
+    add_app(plan, Job::SlowBank, rng.log_range(100 * MS, SEC));
+    if rng.chance(700) {
+        add_app(plan, Job::KillScripts, rng.log_range(30 * MS, 300 * MS));
+    }
+    // (They do not expect BUSY.)
+    (plan.acl_client, plan.script_debug_client) = (false, false);
 }
 
 fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {

@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 42] = [
+    let bugs: [Case; 43] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -269,6 +269,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         ),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
+        (
+            Bug::KillsWritingScripts,
+            Kind::VariedReplicated,
+            200,
+            unchanged,
+        ),
         (Bug::LeadsWithOldData, Kind::Synchronous, 150, unchanged),
         (Bug::LeadsWithoutMajority, Kind::Sentinel, 200, unchanged),
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),

@@ -189,6 +189,9 @@ fn applications_keep_their_invariants_while_operators_work() {
         "queue.replicas-awaited",
         "queue.timed-out",
         "queue.unblocked",
+        "script.busy",
+        "script.killed",
+        "script.unkillable",
         "waitaof.local",
         "waitaof.replicas",
     ];

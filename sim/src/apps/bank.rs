@@ -10,6 +10,31 @@ const ACCOUNTS: [&str; 4] = ["{app}a", "{app}b", "{app}c", "{app}d"];
 const TRANSFER: &str =
     "redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])";
 
+/// A transfer that takes `ARGV[2]` steps before its first write, and `ARGV[3]` between the two. (Each look at the clock
+/// ends a step, and costs the simulator far less than the instructions that would fill one.)
+const SLOW_TRANSFER: &str = "for i = 1, ARGV[2] do os.clock() end redis.call('DECRBY', KEYS[1], ARGV[1]) \
+    for i = 1, ARGV[3] do os.clock() end return redis.call('INCRBY', KEYS[2], ARGV[1])";
+
+/// A transfer by a script that runs for longer than `busy-reply-threshold`, and sometimes within a transaction.
+pub(super) fn slow_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
+    let mut steps = [rng.range(200, 400), rng.below(50)];
+    rng.shuffle(&mut steps);
+    let mut script: Vec<String> = [
+        "EVAL",
+        SLOW_TRANSFER,
+        "2",
+        *rng.pick(&ACCOUNTS),
+        *rng.pick(&ACCOUNTS),
+    ]
+    .map(String::from)
+    .into();
+    script.extend([rng.range(1, 1000), steps[0], steps[1]].map(|number| number.to_string()));
+    match rng.chance(250) {
+        true => vec![words("MULTI"), script, words("EXEC")],
+        false => vec![script],
+    }
+}
+
 /// A transfer, as a transaction or as a script.
 pub(super) fn transfer(rng: &mut Rng) -> Vec<Vec<String>> {
     let (from, to, amount) = (

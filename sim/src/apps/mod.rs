@@ -46,6 +46,10 @@ pub enum Job {
     WaitForDisks,
     /// Moves the slots of the key groups key by key.
     MoveSlots,
+    /// As `Bank`, with scripts that keep the server busy.
+    SlowBank,
+    /// Sends `SCRIPT KILL` to any node.
+    KillScripts,
 }
 
 /// One application of a plan.
@@ -88,12 +92,14 @@ struct Session {
 enum Request {
     AuditBank,
     AuditQueue,
+    Kill,
     /// Blocks for so many seconds; 0 is for ever.
     Pop(u64),
     Push,
     /// A ping, whose reply shows the node's offset before a `PushAndWait`.
     Probe,
     PushAndWait(Stamp),
+    SlowTransfer,
     Transfer,
 }
 
@@ -161,8 +167,10 @@ impl Application for App {
             return;
         }
         let request = match (self.plan.job, self.rng.below(6)) {
-            (Job::Bank, 0..3) => Request::AuditBank,
+            (Job::Bank | Job::SlowBank, 0..3) => Request::AuditBank,
             (Job::Bank, _) => Request::Transfer,
+            (Job::SlowBank, _) => Request::SlowTransfer,
+            (Job::KillScripts, _) => Request::Kill,
             (Job::Produce, 0..3) => Request::AuditQueue,
             (Job::Produce, 3) => Request::Probe,
             (Job::Produce, _) => Request::Push,
@@ -170,7 +178,7 @@ impl Application for App {
             _ => Request::Pop(self.rng.log_range(1, 15)),
         };
         let node = match request {
-            Request::AuditBank | Request::AuditQueue => self.any_node(),
+            Request::AuditBank | Request::AuditQueue | Request::Kill => self.any_node(),
             _ => self.primary,
         };
         self.session = Some(Session {
@@ -210,6 +218,7 @@ impl App {
         let mut commands = match request {
             Request::AuditBank => bank::audit(),
             Request::AuditQueue => queue::audit(),
+            Request::Kill => vec![words("SCRIPT KILL")],
             Request::Pop(seconds) => vec![queue::pop(seconds)],
             Request::Probe => vec![words("PING")],
             Request::Push => vec![queue::push()],
@@ -217,6 +226,7 @@ impl App {
                 let (replicas, ms) = (self.rng.range(1, 3), self.rng.log_range(1, 2000));
                 vec![queue::push(), words(&format!("WAIT {replicas} {ms}"))]
             }
+            Request::SlowTransfer => bank::slow_transfer(&mut self.rng),
             Request::Transfer => bank::transfer(&mut self.rng),
         };
         if self.in_cluster && matches!(request, Request::AuditBank | Request::AuditQueue) {
@@ -285,8 +295,12 @@ impl App {
     ) {
         let is_audit = matches!(request, Request::AuditBank | Request::AuditQueue);
         if let Some(error) = replies.iter().find(|reply| reply.error_code().is_some()) {
-            if error.error_code() == Some(b"UNBLOCKED") {
-                env.marks.hit("queue.unblocked");
+            match error.error_code() {
+                Some(b"BUSY") => env.marks.hit("script.busy"),
+                Some(b"UNBLOCKED") => env.marks.hit("queue.unblocked"),
+                Some(b"UNKILLABLE") => env.marks.hit("script.unkillable"),
+                _ if error.is_killed_script() => env.marks.hit("script.killed"),
+                _ => {}
             }
             match connection::moved_to(error) {
                 Some(node) => self.primary = node,

@@ -16,6 +16,7 @@ use crate::exec::logs::Ended;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{blocking, execute, pubsub};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::planted::{self, Bug};
 use crate::script::{self, Event, Finished, Kind};
 
 /// A script that was suspended and has ended, until its time is known.
@@ -231,7 +232,7 @@ pub fn kill(parts: &mut Parts, kind: Kind) -> Result<(), CommandError> {
         ));
     };
     // (A debugged script can be killed even if it has written.)
-    if running.wrote && running.debug.is_none() {
+    if running.wrote && running.debug.is_none() && !planted::is(Bug::KillsWritingScripts) {
         return Err(CommandError::fixed(
             "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.",
         ));
