@@ -32,6 +32,8 @@ pub enum Bug {
     DeadlinesAsSpans,
     /// A replica stands for election although it has never synchronised with its primary.
     ElectsForeignData,
+    /// The `volatile-` policies also evict keys without a deadline.
+    EvictsLastingKeys,
     /// Expired keys are deleted at a fixed rate, whatever clients do.
     ExpiresAtFixedRate,
     /// The deletion of expired keys is not journalled.
@@ -94,7 +96,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 41] = [
+    pub const ALL: [Bug; 42] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -107,6 +109,7 @@ impl Bug {
         Bug::CountsUnsyncedReplicas,
         Bug::DeadlinesAsSpans,
         Bug::ElectsForeignData,
+        Bug::EvictsLastingKeys,
         Bug::ExpiresAtFixedRate,
         Bug::ExpiresInSilence,
         Bug::FailsWithoutMajority,

@@ -121,6 +121,7 @@ const COUNTED: &[&str] = &[
     "keys.slot-moved",
     "load.evicted",
     "load.expired",
+    "memory.refused",
     "promotion.automatic",
     "promotion.coordinated",
     "promotion.forced",

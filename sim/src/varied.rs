@@ -32,6 +32,12 @@ const HARMLESS: &[Line] = &[
 ];
 const DESTRUCTIVE: &[Line] = &["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB", "SWAPDB 0 1"];
 const POLICIES: &[&str] = &["allkeys-lfu", "allkeys-lru", "allkeys-random"];
+const VOLATILE_POLICIES: &[&str] = &[
+    "volatile-lfu",
+    "volatile-lru",
+    "volatile-random",
+    "volatile-ttl",
+];
 
 /// Draws a primary with its replicas.
 pub fn replicated(seed: u64) -> Plan {
@@ -189,7 +195,7 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
 
 /// Adds the variations that have a random stream each: a new one leaves what the others draw as it is.
 fn add_variations(plan: &mut Plan) {
-    let variations = [add_caches, add_waitaof, add_long_scripts];
+    let variations = [add_caches, add_waitaof, add_long_scripts, add_memory_limit];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
     }
@@ -230,6 +236,25 @@ fn add_long_scripts(plan: &mut Plan, rng: &mut Rng) {
         add_app(plan, Job::KillScripts, rng.log_range(30 * MS, 300 * MS));
     }
     // (They do not expect BUSY.)
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+}
+
+/// `maxmemory` with a policy under which writes may be refused. The applications' keys have no deadline, and must stay.
+fn add_memory_limit(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(150) || plan.programs[0].directive("maxmemory").is_some() {
+        return;
+    }
+    let policy = if rng.chance(400) {
+        "noeviction"
+    } else {
+        *rng.pick(VOLATILE_POLICIES)
+    };
+    configure(plan, "maxmemory", &format!("{}kb", rng.log_range(100, 400)));
+    configure(plan, "maxmemory-policy", policy);
+    for client in &mut plan.clients {
+        client.settings.large = client.settings.large.max(20_000);
+    }
+    plan.drops_keys |= policy != "noeviction";
     (plan.acl_client, plan.script_debug_client) = (false, false);
 }
 

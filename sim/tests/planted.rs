@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 43] = [
+    let bugs: [Case; 44] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -241,6 +241,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         ),
         (Bug::DeadlinesAsSpans, Kind::Always, 150, unchanged),
         (Bug::ElectsForeignData, Kind::Cluster, 200, unchanged),
+        (
+            Bug::EvictsLastingKeys,
+            Kind::VariedReplicated,
+            900,
+            unchanged,
+        ),
         (Bug::ExpiresAtFixedRate, Kind::FullLoad, 20, unchanged),
         (Bug::ExpiresInSilence, Kind::Replicated, 100, unchanged),
         (Bug::FailsWithoutMajority, Kind::Cluster, 300, unchanged),

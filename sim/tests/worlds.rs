@@ -185,6 +185,7 @@ fn applications_keep_their_invariants_while_operators_work() {
         "disk.error",
         "disk.restored",
         "failover.handed-over",
+        "memory.refused",
         "queue.audited",
         "queue.replicas-awaited",
         "queue.timed-out",

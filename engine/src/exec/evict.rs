@@ -13,6 +13,7 @@
 //! <https://redis.io/docs/latest/develop/reference/eviction/>
 
 use crate::data::keyspace::{DeletionCause, Keyspace};
+use crate::planted::{self, Bug};
 use alloc::vec::Vec;
 
 use super::parts::{Parts, condition};
@@ -182,7 +183,11 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
             (0..count).find_map(|_| {
                 parts.pool.next_db = (parts.pool.next_db + 1) % count;
                 let db = parts.pool.next_db;
-                let place = sample(parts, db, policy == VolatileRandom)?;
+                let place = sample(
+                    parts,
+                    db,
+                    policy == VolatileRandom && !planted::is(Bug::EvictsLastingKeys),
+                )?;
                 Some((db, parts.keyspace.store.entry(db, place).key().to_vec()))
             })
         }
@@ -230,7 +235,8 @@ fn sample_any(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
 fn by_score(parts: &mut Parts, now: Now, policy: MaxmemoryPolicy) -> Option<(usize, Vec<u8>)> {
     use MaxmemoryPolicy::{VolatileLfu, VolatileLru, VolatileTtl};
     let lfu = access::is_lfu(&parts.config);
-    let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
+    let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl)
+        && !planted::is(Bug::EvictsLastingKeys);
     if parts.pool.policy.replace(policy) != Some(policy) {
         parts.pool.candidates.clear();
     }

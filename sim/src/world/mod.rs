@@ -567,6 +567,16 @@ impl<'p> World<'p> {
             self.marks.hit("stream.compared");
         }
         violations.sort_by_key(|violation| violation.invariant.kind() != Breach::Crash);
+        let is_out_of_memory =
+            |fate: &Fate| matches!(fate, Fate::Refused(why) if why.starts_with(b"OOM"));
+        if self
+            .history
+            .ops
+            .iter()
+            .any(|op| is_out_of_memory(&op.outcome))
+        {
+            self.marks.hit("memory.refused");
+        }
         let mut fates = [0; 3];
         for op in &self.history.ops {
             match op.outcome {
