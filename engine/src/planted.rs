@@ -82,6 +82,8 @@ pub enum Bug {
     ServesOfferedSlots,
     /// The writes of a transaction are journalled one by one.
     SplitsTransactions,
+    /// The number of gossip entries in a packet is not compared with its length.
+    TrustsGossipCount,
     /// After a restart, the end of the append-only file counts as durable without an fsync.
     TrustsLoadedTail,
     /// A member that has restarted without `appendfsync always` counts as if it had all that it acknowledged.
@@ -96,7 +98,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 42] = [
+    pub const ALL: [Bug; 43] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -134,6 +136,7 @@ impl Bug {
         Bug::ScriptsInSilence,
         Bug::ServesOfferedSlots,
         Bug::SplitsTransactions,
+        Bug::TrustsGossipCount,
         Bug::TrustsLoadedTail,
         Bug::TrustsRestartedMember,
         Bug::VotesTwice,

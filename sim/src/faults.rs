@@ -3,6 +3,7 @@
 //! Swarm testing: each seed allows a random subset of the kinds of faults, so that some worlds see one fault many times
 //! and others see rare combinations.
 
+use crate::bus_damage::Damage;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 use serde::{Deserialize, Serialize};
@@ -120,6 +121,17 @@ pub enum Fault {
     Stall {
         /// Selects the connection: modulo the number of open ones.
         pick: u32,
+        /// How long.
+        for_us: u64,
+    },
+    /// NET-13: packets of the cluster bus are damaged on their way to a node.
+    Garble {
+        /// Which node.
+        node: u16,
+        /// How they are damaged.
+        damage: Damage,
+        /// Damaged packets per thousand.
+        packets: u32,
         /// How long.
         for_us: u64,
     },
@@ -395,6 +407,7 @@ impl Fault {
             | Fault::Pause { node, .. }
             | Fault::Slow { node, .. }
             | Fault::Refuse { node, .. }
+            | Fault::Garble { node, .. }
             | Fault::Jump { node, .. }
             | Fault::Freeze { node, .. }
             | Fault::DiskFull { node, .. }
@@ -432,6 +445,7 @@ impl Fault {
             | Fault::Clog { for_us, .. }
             | Fault::Throttle { for_us, .. }
             | Fault::Refuse { for_us, .. }
+            | Fault::Garble { for_us, .. }
             | Fault::Stall { for_us, .. }
             | Fault::Freeze { for_us, .. }
             | Fault::DiskFull { for_us, .. }

@@ -17,9 +17,9 @@
 //! | [`workload`], [`client`], [`operator`] | what clients and operators send |
 //! | [`acl_client`] | a user whose ACL rules change while nodes crash |
 //! | [`script_debug_client`] | a client that debugs scripts with `SCRIPT DEBUG YES` |
-//! | [`apps`] | a bank and a queue, with invariants of their own |
+//! | [`apps`] | a bank, a queue, a cache and other applications, with invariants of their own |
 //! | [`history`], [`model`], [`checkers`] | what clients saw, a model of the commands, and the invariants |
-//! | [`bus`] | the packets of the cluster bus, as checkers read them |
+//! | [`bus`], [`bus_damage`] | the packets of the cluster bus, as checkers read them and as faults change them |
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
@@ -33,6 +33,7 @@
 pub mod acl_client;
 pub mod apps;
 pub mod bus;
+pub mod bus_damage;
 pub mod checkers;
 pub mod client;
 pub mod disk;

@@ -24,6 +24,8 @@ const LOGS: &[(&str, &str)] = &[
         "aof.unsure-after-restart",
         "and no rewrite has succeeded since",
     ),
+    ("bus.bad-frame", "Bad message length or signature"),
+    ("bus.impossible-epoch", "with an impossible epoch"),
     ("cluster.epoch-collision", "configEpoch collision with node"),
     (
         "cluster.failure-cleared",

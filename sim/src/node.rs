@@ -3,6 +3,7 @@
 //! This is the only file that calls the engine. Each turn passes in what has happened, lets the engine execute the
 //! requests that were read, applies its effects in order, and then sends as much output as the window takes.
 
+use crate::bus_damage::{Damage, DamagedBus};
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
@@ -101,6 +102,11 @@ pub struct Node {
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
     pub plain_nodes: Vec<u16>,
     plain_links: BTreeMap<EndRef, PlainBus>,
+    /// How packets that arrive on its bus are damaged now, and how many of a thousand (NET-13).
+    pub bus_fault: Option<(Damage, u32)>,
+    /// Chooses the damage, if the plan has any for this node.
+    pub bus_damage: Option<Rng>,
+    damaged_links: BTreeMap<EndRef, DamagedBus>,
     process: Option<Process>,
     seeds: Rng,
     inbox: Vec<Input>,
@@ -165,6 +171,9 @@ impl Node {
             sentinels: 0..0,
             plain_nodes: Vec::new(),
             plain_links: BTreeMap::new(),
+            bus_fault: None,
+            bus_damage: None,
+            damaged_links: BTreeMap::new(),
             process: None,
             seeds,
             inbox: Vec::new(),
@@ -244,6 +253,7 @@ impl Node {
         self.closed.clear();
         self.conns.clear();
         self.plain_links.clear();
+        self.damaged_links.clear();
         self.ends.clear();
         self.writers.clear();
         self.free_slots.clear();
@@ -420,9 +430,20 @@ impl Node {
         if self.plain_nodes.iter().any(is_end) && net.ports(end).0 == BUS_PORT {
             self.plain_links.entry(end).or_default();
         }
-        match self.plain_links.get_mut(&end) {
+        let bytes: Cow<'a, [u8]> = match self.plain_links.get_mut(&end) {
             Some(bus) => bus.pass(bytes).into(),
             None => bytes.into(),
+        };
+        match &mut self.bus_damage {
+            Some(rng) if net.ports(end).0 == BUS_PORT => {
+                let new = || DamagedBus::new(Rng::from_state(rng.next_u64()));
+                self.damaged_links
+                    .entry(end)
+                    .or_insert_with(new)
+                    .pass(&bytes, self.bus_fault)
+                    .into()
+            }
+            _ => bytes,
         }
     }
 
@@ -530,6 +551,7 @@ impl Node {
         let conn = self.conns.remove(&end)?;
         self.ends.remove(&conn);
         self.plain_links.remove(&end);
+        self.damaged_links.remove(&end);
         self.readable.remove(&end);
         self.writers.remove(&conn);
         self.closed.retain(|(closed, _)| *closed != end);

@@ -58,6 +58,8 @@ pub enum Concern {
     App(u16),
     /// One of the variations that have a stream each, by its number.
     Variation(u16),
+    /// Which packets to a node are damaged, and where.
+    BusDamage(u16),
 }
 
 impl Concern {
@@ -85,6 +87,7 @@ impl Concern {
             Concern::Variety => (20, 0),
             Concern::App(n) => (21, n),
             Concern::Variation(n) => (22, n),
+            Concern::BusDamage(n) => (23, n),
         };
         kind << 32 | u64::from(index)
     }

@@ -5,6 +5,7 @@
 //! left out of many worlds.
 
 use crate::apps::{AppPlan, Job};
+use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault, Line, Menu};
 use crate::layout::Layout;
 use crate::node::Program;
@@ -195,7 +196,13 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
 
 /// Adds the variations that have a random stream each: a new one leaves what the others draw as it is.
 fn add_variations(plan: &mut Plan) {
-    let variations = [add_caches, add_waitaof, add_long_scripts, add_memory_limit];
+    let variations = [
+        add_caches,
+        add_waitaof,
+        add_long_scripts,
+        add_memory_limit,
+        add_damaged_packets,
+    ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
     }
@@ -256,6 +263,27 @@ fn add_memory_limit(plan: &mut Plan, rng: &mut Rng) {
     }
     plan.drops_keys |= policy != "noeviction";
     (plan.acl_client, plan.script_debug_client) = (false, false);
+}
+
+fn add_damaged_packets(plan: &mut Plan, rng: &mut Rng) {
+    let (nodes, per_mille) = (plan.servers(), if plan.layout.is_some() { 300 } else { 0 });
+    let damage = if rng.chance(200) {
+        Damage::Any
+    } else {
+        Damage::Evident
+    };
+    add(plan, rng, per_mille, |rng| {
+        let (packets, for_us) = (
+            rng.log_range(20, 1000) as u32,
+            rng.log_range(100 * MS, 8 * SEC),
+        );
+        vec![Fault::Garble {
+            node: any(rng, nodes),
+            damage,
+            packets,
+            for_us,
+        }]
+    });
 }
 
 fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {

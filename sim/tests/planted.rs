@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 44] = [
+    let bugs: [Case; 45] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -296,6 +296,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 200, with_bank_alone),
+        (Bug::TrustsGossipCount, Kind::VariedCluster, 150, unchanged),
         (
             Bug::TrustsLoadedTail,
             Kind::Always,

@@ -203,6 +203,8 @@ fn applications_keep_their_invariants_while_operators_work() {
 fn clusters_of_many_shapes_recover() {
     let marks = [
         "bank.audited",
+        "bus.bad-frame",
+        "bus.impossible-epoch",
         "cache.invalidated",
         "cluster.epoch-collision",
         "cluster.forgotten",

@@ -51,7 +51,9 @@ impl Suspicion {
             }
             // The backlog of these outlasts them.
             Fault::Throttle { .. } => self.separate(Micros::MAX, |a, b| has(a) && has(b)),
-            Fault::Slow { node, .. } | Fault::Forget { other: node, .. } => self.on_absence(node),
+            Fault::Slow { node, .. }
+            | Fault::Garble { node, .. }
+            | Fault::Forget { other: node, .. } => self.on_absence(node),
             _ => {}
         }
     }

@@ -1,6 +1,7 @@
 //! Faults in words.
 
 use super::Span;
+use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault};
 use std::fmt;
 
@@ -56,6 +57,19 @@ impl Fault {
                 format!("{bandwidth} bytes a second pass from n{from} to n{to}")
             }
             Fault::Refuse { node, .. } => format!("n{node} refuses connections"),
+            Fault::Garble {
+                node,
+                damage,
+                packets,
+                ..
+            } => {
+                let how = if damage == Damage::Evident {
+                    "evidently"
+                } else {
+                    "anywhere"
+                };
+                format!("{packets} of 1000 packets to n{node} are damaged {how}")
+            }
             Fault::Reset { .. } => "a connection is reset".into(),
             Fault::Stall { .. } => "a connection stalls".into(),
             Fault::Jump { node, by_us } => {

@@ -1,6 +1,7 @@
 //! Starts and ends the plan's faults.
 
 use super::{Event, Phase, World};
+use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
 use crate::network::{ConnRef, LinkSettings};
@@ -104,6 +105,15 @@ impl World<'_> {
                     ..self.plan.net.link
                 };
                 self.net.shape(from, to, Some(link));
+            }
+            Fault::Garble {
+                node,
+                damage,
+                packets,
+                ..
+            } => {
+                self.nodes[usize::from(node)].bus_fault = Some((damage, packets));
+                self.has_false_packets |= damage == Damage::Any;
             }
             Fault::Refuse { node, .. } => self.net.refuse(node, true),
             Fault::Reset { .. } => connection
@@ -253,6 +263,7 @@ impl World<'_> {
             Fault::Split { mask, one_way, .. } => self.split(mask, one_way, false),
             Fault::Clog { from, to, .. } => self.net.block(now, from, to, false),
             Fault::Throttle { from, to, .. } => self.net.shape(from, to, None),
+            Fault::Garble { node, .. } => self.nodes[usize::from(node)].bus_fault = None,
             Fault::Refuse { node, .. } => self.net.refuse(node, false),
             Fault::Freeze { node, .. } => self.nodes[usize::from(node)].clock.freeze(now, false),
             Fault::DiskFull { node, .. } => {

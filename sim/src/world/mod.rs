@@ -16,6 +16,7 @@ use crate::checkers::write_pauses::WritePauses;
 use crate::checkers::{Invariant, Kind as Breach, Violation, linear};
 use crate::client::{Client, Context};
 use crate::disk::{Disk, DiskEvent};
+use crate::faults::Fault;
 use crate::full_load;
 use crate::history::{History, Outcome as Fate};
 use crate::marks::Marks;
@@ -147,6 +148,8 @@ struct World<'p> {
     marks: Marks,
     violations: Vec<Violation>,
     phase: Phase,
+    /// Packets may have been damaged so that no node can notice it: from then on only panics count.
+    has_false_packets: bool,
     phase_since: Micros,
     trace: u64,
     events: u64,
@@ -223,6 +226,12 @@ impl<'p> World<'p> {
             let mut node = Node::new(id, clock, disk, program.clone(), seeds);
             node.sentinels = servers..count as u16;
             node.plain_nodes.clone_from(&plan.plain_nodes);
+            let is_garbled = |(_, fault): &(Micros, Fault)| matches!(fault, Fault::Garble { node, .. } if *node == id);
+            node.bus_damage = plan
+                .faults
+                .iter()
+                .any(is_garbled)
+                .then(|| Rng::new(seed, Concern::BusDamage(id)));
             nodes.push(node);
         }
         let clients = plan.clients.iter().enumerate().map(|(index, client)| {
@@ -314,6 +323,7 @@ impl<'p> World<'p> {
             marks: Marks::default(),
             violations: Vec::new(),
             phase: Phase::Chaos,
+            has_false_packets: false,
             phase_since: 0,
             trace: seed,
             events: 0,
@@ -350,6 +360,10 @@ impl<'p> World<'p> {
                     .push(Violation::new(Invariant::Progress, self.now, text));
             }
             self.handle_event(event);
+            if self.has_false_packets {
+                self.violations
+                    .retain(|violation| violation.invariant == Invariant::NoPanic);
+            }
         }
     }
 
@@ -471,6 +485,7 @@ impl<'p> World<'p> {
             Event::Boot { node } => self.boot(node),
             Event::Fault { index } => self.start_fault(index),
             Event::EndFault { index } => self.end_fault(self.plan.faults[index as usize].1),
+            Event::Heal if self.has_false_packets => self.enter(Phase::Over),
             Event::Heal => self.heal(),
             Event::CheckPhase => self.check_phase(),
         }
@@ -534,7 +549,7 @@ impl<'p> World<'p> {
             .flatten();
         let history = excused.as_ref().unwrap_or(&self.history);
         let verdict = match (self.plan.kind, self.plan.durability) {
-            _ if self.plan.drops_keys => linear::Verdict::default(),
+            _ if self.plan.drops_keys || self.has_false_packets => linear::Verdict::default(),
             (Kind::Resharding | Kind::KeyByKey, Durability::All) => {
                 let mut history = history.as_one_term(crate::resharding::shard_of, forwards);
                 history
@@ -550,7 +565,7 @@ impl<'p> World<'p> {
         let mut violations = verdict.violations;
         violations.append(&mut self.violations);
         // (A node in a minority may still forward to the others.)
-        if !forwards {
+        if !forwards && !self.has_false_packets {
             violations.extend(self.minority.judge(&self.history));
         }
         if self.minority.windows() > 0 {

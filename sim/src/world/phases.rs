@@ -58,6 +58,7 @@ impl World<'_> {
         *node.disk.faults() = Default::default();
         node.clock.heal();
         node.slowness = 1;
+        node.bus_fault = None;
         node.paused_until = now;
         node.dies_after = None;
         if !node.running() {

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::cluster::announced::{is_ipv4, is_ipv6};
+use crate::planted::{self, Bug};
 use thiserror::Error;
 
 /// Why bytes are not a valid packet.
@@ -128,7 +129,7 @@ impl<'a> Reader<'a> {
         Ok(match self.kind {
             Kind::Ping | Kind::Pong | Kind::Meet => {
                 let entries = count * GOSSIP;
-                if body.len() < entries {
+                if body.len() < entries && !planted::is(Bug::TrustsGossipCount) {
                     return Err(self.wrong_length(entries as u64));
                 }
                 let (entries, rest) = body.split_at(entries);
