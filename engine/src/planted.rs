@@ -52,6 +52,8 @@ pub enum Bug {
     ForgetsSyncDir,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
+    /// Clients stay blocked on keys when their primary becomes a replica.
+    KeepsBlockedAtDemotion,
     /// Clients that track a key are not told when it expires or is evicted.
     KeepsCachesAtExpiry,
     /// Clients that track keys are not told when all data is deleted or replaced.
@@ -98,7 +100,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 43] = [
+    pub const ALL: [Bug; 44] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::BreaksPromise,
@@ -121,6 +123,7 @@ impl Bug {
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,
         Bug::HandsOverEarly,
+        Bug::KeepsBlockedAtDemotion,
         Bug::KeepsCachesAtExpiry,
         Bug::KeepsCachesAtFlush,
         Bug::KeepsHouseOften,

@@ -197,7 +197,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 45] = [
+    let bugs: [Case; 46] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -260,6 +260,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             Kind::Cluster,
             30,
             with_lagging_replicas,
+        ),
+        (
+            Bug::KeepsBlockedAtDemotion,
+            Kind::VariedReplicated,
+            100,
+            unchanged,
         ),
         (
             Bug::KeepsCachesAtExpiry,

@@ -249,6 +249,9 @@ pub(crate) fn unblock_timed_out(parts: &mut Parts, now: Now) {
 
 /// Unblocks all sessions with an error: this server has become a replica.
 pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
+    if planted::is(Bug::KeepsBlockedAtDemotion) {
+        return;
+    }
     for conn in parts.keyspace.watches.waits.conns() {
         refuse(
             parts,
