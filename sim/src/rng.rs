@@ -60,6 +60,8 @@ pub enum Concern {
     Variation(u16),
     /// Which packets to a node are damaged, and where.
     BusDamage(u16),
+    /// Whether and when the replicas are paused while Sentinels promote one.
+    StalledPromotion,
 }
 
 impl Concern {
@@ -88,6 +90,7 @@ impl Concern {
             Concern::App(n) => (21, n),
             Concern::Variation(n) => (22, n),
             Concern::BusDamage(n) => (23, n),
+            Concern::StalledPromotion => (24, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -5,7 +5,7 @@
 
 use crate::client::{ClientSettings, PRIMARY_NAME};
 use crate::disk::DiskSettings;
-use crate::faults::Menu;
+use crate::faults::{Fault, Menu};
 use crate::full_load;
 use crate::layout::Layout;
 use crate::network::{Chop, LinkSettings, NetSettings};
@@ -13,7 +13,7 @@ use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
 use crate::resharding;
 use crate::rng::{Concern, Rng};
-use crate::time::{MS, SEC};
+use crate::time::{MS, Micros, SEC};
 use crate::varied;
 use crate::workload::Mix;
 
@@ -164,7 +164,15 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         ClientPlan { settings, ops }
     });
     let client_plans = client_plans.collect();
-    let mut faults = Rng::new(seed, Concern::Faults);
+    let mut faults = menu.schedule(
+        &mut Rng::new(seed, Concern::Faults),
+        warm_until,
+        chaos_until,
+    );
+    if kind == Kind::Sentinel {
+        faults.extend(stalled_promotion(seed, servers, warm_until));
+        faults.sort_by_key(|(at, _)| *at);
+    }
     Plan {
         seed,
         kind,
@@ -188,13 +196,30 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         apps: Vec::new(),
         drops_keys: false,
         groups,
-        faults: menu.schedule(&mut faults, warm_until, chaos_until),
+        faults,
         chaos_until,
         recovery_us: 100 * SEC,
         planted: None,
         clock_slack_us,
         plain_nodes: plain_nodes(seed, kind),
     }
+}
+
+/// In a few worlds the primary dies, and its replicas are paused at about the time at which one of them is chosen.
+fn stalled_promotion(seed: u64, servers: u16, at: Micros) -> Vec<(Micros, Fault)> {
+    let rng = &mut Rng::new(seed, Concern::StalledPromotion);
+    if !rng.chance(80) {
+        return Vec::new();
+    }
+    let (paused_at, for_us) = (at + rng.range(500 * MS, 2 * SEC), 7 * SEC);
+    let crash = Fault::Crash {
+        node: 0,
+        power: false,
+        after: 0,
+        for_us,
+    };
+    let pauses = (1..servers).map(|node| (paused_at, Fault::Pause { node, for_us }));
+    pauses.chain([(at, crash)]).collect()
 }
 
 /// In a quarter of the clusters about half of the nodes are of an older version.

@@ -202,6 +202,7 @@ fn add_variations(plan: &mut Plan) {
         add_long_scripts,
         add_memory_limit,
         add_damaged_packets,
+        add_slow_snapshots,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -284,6 +285,34 @@ fn add_damaged_packets(plan: &mut Plan, rng: &mut Rng) {
             for_us,
         }]
     });
+}
+
+/// Snapshots take so long that faults strike them: a replica leaves during its synchronisation, or a server dies before
+/// the rewrite that a failed sync has begun.
+fn add_slow_snapshots(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(150) {
+        return;
+    }
+    configure(
+        plan,
+        "rdb-key-save-delay",
+        &rng.log_range(2 * MS, 30 * MS).to_string(),
+    );
+    let (node, at) = (any(rng, plan.servers()), rng.range(SEC, plan.chaos_until));
+    let errors = Fault::DiskErrors {
+        node,
+        writes: 0,
+        syncs: 400,
+        for_us: SEC,
+    };
+    let crash = Fault::Crash {
+        node,
+        power: rng.chance(500),
+        after: 0,
+        for_us: 100 * MS,
+    };
+    plan.faults
+        .extend([(at, errors), (at + rng.range(SEC / 2, SEC), crash)]);
 }
 
 fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {

@@ -124,6 +124,7 @@ fn sentinels_agree_on_a_primary_and_lose_nothing() {
         "sentinel.elected",
         "sentinel.failover",
         "sentinel.not-elected",
+        "sentinel.promotion-timed-out",
         "sentinel.returned-primary",
         "sentinel.tilt",
     ];
@@ -179,6 +180,7 @@ fn cluster_recovers_and_agrees_on_slots() {
 #[test]
 fn applications_keep_their_invariants_while_operators_work() {
     let marks = [
+        "aof.unsure-after-restart",
         "bank.audited",
         "cache.flushed",
         "cache.invalidated",
@@ -193,6 +195,7 @@ fn applications_keep_their_invariants_while_operators_work() {
         "script.busy",
         "script.killed",
         "script.unkillable",
+        "sync.last-replica-dropped",
         "waitaof.local",
         "waitaof.replicas",
     ];
