@@ -124,6 +124,13 @@ pub enum Fault {
         /// How long.
         for_us: u64,
     },
+    /// NET-12: a node of a cluster loses power, and a new, empty one has its address until it returns.
+    Stranger {
+        /// Which node.
+        node: u16,
+        /// How long.
+        for_us: u64,
+    },
     /// NET-13: packets of the cluster bus are damaged on their way to a node.
     Garble {
         /// Which node.
@@ -407,6 +414,7 @@ impl Fault {
             | Fault::Pause { node, .. }
             | Fault::Slow { node, .. }
             | Fault::Refuse { node, .. }
+            | Fault::Stranger { node, .. }
             | Fault::Garble { node, .. }
             | Fault::Jump { node, .. }
             | Fault::Freeze { node, .. }
@@ -445,6 +453,7 @@ impl Fault {
             | Fault::Clog { for_us, .. }
             | Fault::Throttle { for_us, .. }
             | Fault::Refuse { for_us, .. }
+            | Fault::Stranger { for_us, .. }
             | Fault::Garble { for_us, .. }
             | Fault::Stall { for_us, .. }
             | Fault::Freeze { for_us, .. }

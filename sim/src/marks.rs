@@ -112,6 +112,7 @@ const COUNTED: &[&str] = &[
     "cluster.cut-off",
     "cluster.failure-judged",
     "cluster.forgotten",
+    "cluster.stranger",
     "core.served",
     "disk.error",
     "disk.read-failed",

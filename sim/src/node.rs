@@ -79,6 +79,8 @@ pub struct Node {
     pub clock: NodeClock,
     /// Its disk, which survives its processes.
     pub disk: Disk,
+    /// Its own disk, while a stranger runs in its place with `disk` (NET-12).
+    pub own_disk: Option<Disk>,
     /// What it runs.
     pub program: Program,
     /// How many processes were started.
@@ -159,6 +161,7 @@ impl Node {
             id,
             clock,
             disk,
+            own_disk: None,
             program,
             boots: 0,
             slowness: 1,
@@ -211,6 +214,11 @@ impl Node {
     /// Whether it is a Sentinel, which has no data.
     pub fn is_sentinel(&self) -> bool {
         matches!(self.program, Program::Sentinel(_))
+    }
+
+    /// Whether a stranger runs in its place. That shows the checkers no data, role or view.
+    pub fn is_stranger(&self) -> bool {
+        self.own_disk.is_some()
     }
 
     /// Whether its process runs.
@@ -593,7 +601,10 @@ impl Node {
 
     /// See [`Standing`]; `None` for a Sentinel.
     pub fn standing(&self) -> Option<Standing> {
-        let process = self.process.as_ref().filter(|_| !self.is_sentinel());
+        let process = self
+            .process
+            .as_ref()
+            .filter(|_| !self.is_sentinel() && !self.is_stranger());
         process.map(Process::standing)
     }
 
@@ -648,16 +659,16 @@ impl Node {
     /// Its view of the cluster, if it is in one.
     pub fn cluster(&self) -> Option<ClusterProbe> {
         match &self.process {
-            Some(Process::Engine(engine)) => engine.cluster_probe(),
-            Some(Process::Toy(_)) | None => None,
+            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_probe(),
+            _ => None,
         }
     }
 
     /// A number that grows with each change of its view of the cluster, if it is in one.
     pub fn cluster_version(&self) -> Option<u64> {
         match &self.process {
-            Some(Process::Engine(engine)) => engine.cluster_version(),
-            Some(Process::Toy(_)) | None => None,
+            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_version(),
+            _ => None,
         }
     }
 

@@ -203,6 +203,7 @@ fn add_variations(plan: &mut Plan) {
         add_memory_limit,
         add_damaged_packets,
         add_slow_snapshots,
+        add_strangers,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -313,6 +314,20 @@ fn add_slow_snapshots(plan: &mut Plan, rng: &mut Rng) {
     };
     plan.faults
         .extend([(at, errors), (at + rng.range(SEC / 2, SEC), crash)]);
+}
+
+fn add_strangers(plan: &mut Plan, rng: &mut Rng) {
+    // (The operator who introduces forgotten nodes again would invite the stranger.)
+    let meets = plan.programs[0]
+        .directive("cluster-blacklist-ttl")
+        .is_some();
+    if rng.chance(300) && plan.layout.is_some() && !meets {
+        let (node, for_us) = (any(rng, plan.servers()), rng.log_range(100 * MS, 8 * SEC));
+        plan.faults.push((
+            rng.range(SEC, plan.chaos_until),
+            Fault::Stranger { node, for_us },
+        ));
+    }
 }
 
 fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {

@@ -211,6 +211,7 @@ fn clusters_of_many_shapes_recover() {
         "cache.invalidated",
         "cluster.epoch-collision",
         "cluster.forgotten",
+        "cluster.stranger",
         "disk.restored",
         "promotion.automatic",
         "promotion.coordinated",

@@ -70,6 +70,9 @@ impl Fault {
                 };
                 format!("{packets} of 1000 packets to n{node} are damaged {how}")
             }
+            Fault::Stranger { node, .. } => {
+                format!("n{node} loses power, and a new node has its address")
+            }
             Fault::Reset { .. } => "a connection is reset".into(),
             Fault::Stall { .. } => "a connection stalls".into(),
             Fault::Jump { node, by_us } => {

@@ -20,7 +20,10 @@ impl World<'_> {
 
     fn start_fault_now(&mut self, index: u32) {
         let (at, fault) = self.plan.faults[index as usize];
-        if self.phase != Phase::Chaos || self.begins_second_group(fault) {
+        if self.phase != Phase::Chaos
+            || self.begins_second_group(fault)
+            || self.strikes_stranger(fault)
+        {
             return;
         }
         self.faults += 1;
@@ -115,6 +118,7 @@ impl World<'_> {
                 self.nodes[usize::from(node)].bus_fault = Some((damage, packets));
                 self.has_false_packets |= damage == Damage::Any;
             }
+            Fault::Stranger { node, .. } => self.admit_stranger(node),
             Fault::Refuse { node, .. } => self.net.refuse(node, true),
             Fault::Reset { .. } => connection
                 .into_iter()
@@ -264,6 +268,10 @@ impl World<'_> {
             Fault::Clog { from, to, .. } => self.net.block(now, from, to, false),
             Fault::Throttle { from, to, .. } => self.net.shape(from, to, None),
             Fault::Garble { node, .. } => self.nodes[usize::from(node)].bus_fault = None,
+            Fault::Stranger { node, .. } => {
+                self.remove_stranger(node);
+                self.boot(node);
+            }
             Fault::Refuse { node, .. } => self.net.refuse(node, false),
             Fault::Freeze { node, .. } => self.nodes[usize::from(node)].clock.freeze(now, false),
             Fault::DiskFull { node, .. } => {

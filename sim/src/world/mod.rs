@@ -43,6 +43,7 @@ mod phases;
 mod report;
 mod resharding;
 mod slot_table;
+mod strangers;
 
 /// What a run records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

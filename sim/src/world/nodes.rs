@@ -31,6 +31,7 @@ impl World<'_> {
         let is_sentinel = id >= servers;
         let node = &mut self.nodes[usize::from(id)];
         node.wake_at = None;
+        let is_stranger = node.is_stranger();
         if node.paused_until > now {
             return self.schedule_node(id);
         }
@@ -44,8 +45,8 @@ impl World<'_> {
         let mut found = None;
         let mut disk_due = Vec::new();
         let mut stamp = |standing: Standing| {
-            if is_sentinel {
-                // It has no data.
+            if is_sentinel || is_stranger {
+                // It has none of the data.
                 return history.stamp(Stamp {
                     node: id,
                     term: NO_TERM,
@@ -74,7 +75,10 @@ impl World<'_> {
                 }
                 return;
             }
-            if peer < servers && !bus.read(end, bytes, |packet| packets.push((peer, packet))) {
+            if peer < servers
+                && !is_stranger
+                && !bus.read(end, bytes, |packet| packets.push((peer, packet)))
+            {
                 let standing = standing_now.get();
                 let mut stream = stream.borrow_mut();
                 seen = seen.take().or(stream.sniff(id, now, end, bytes, &standing));

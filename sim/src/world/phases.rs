@@ -24,6 +24,7 @@ impl World<'_> {
     /// Ends chaos: all faults end, except for the nodes that stay away in the phase `Core`.
     pub(super) fn heal(&mut self) {
         let now = self.now;
+        (0..self.nodes.len() as u16).for_each(|id| self.remove_stranger(id));
         self.kept_away = self.choose_kept_away();
         for client in &mut self.clients {
             client.stop();

@@ -66,6 +66,7 @@ impl World<'_> {
 fn state(node: &Node) -> State {
     let view = node.cluster();
     let (role, detail) = match node.standing() {
+        _ if node.is_stranger() => (Role::Down, Some("while a stranger has its address".into())),
         _ if !node.running() => (Role::Down, None),
         None => (
             Role::Sentinel,
