@@ -413,7 +413,8 @@ impl<'a> Turn<'a> {
                 memcached::process(parts, &mut session, now, (frame, bytes), hash);
             }
         }
-        if parts.suspended.transaction.is_some() {
+        // (The transaction may be another client's, whose script keeps the server busy.)
+        if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
             source.done = item.start + item.len;
             self.exec = Some(at);
             return parts.sessions.clients.put(session);
