@@ -166,13 +166,16 @@ impl Engine {
         }
     }
 
-    /// Begins a snapshot for replicas; later, if another is in progress.
+    /// Begins a snapshot for replicas; later, if another is in progress or a script is suspended.
     pub(super) fn snapshot_for_replicas(&mut self, now: Now, filter: Filter, diskless: bool) {
         let origin = match self.parts.replication.snapshot_is_for_valkey() {
             true => Origin::Valkey,
             false => Origin::Redis,
         };
-        let begun = if diskless || filter != Filter::ALL {
+        let begun = if self.parts.suspended.owns_data() {
+            // The replicas would get the script's writes so far twice: in the snapshot, and in the stream.
+            false
+        } else if diskless || filter != Filter::ALL {
             self.begin_snapshot(now, Reader::Replicas, filter, origin)
         } else {
             self.begin_sync_file(now, origin)
