@@ -139,6 +139,10 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
     if parts.is(condition::PAUSED) || follows {
         return Room::Enough;
     }
+    // Other clients' requests come here while a script keeps the server busy. It must not see keys vanish.
+    if parts.suspended.busy().is_some() {
+        return Room::Enough;
+    }
     for evicted in 0.. {
         let used = used(parts);
         if used <= limit {
