@@ -181,8 +181,9 @@ pub(super) struct Link {
     /// Up to where it has said so by REPLCONF ACK. A replica asks to continue after what it has applied, but with
     /// `appendfsync always` it acknowledges only what is durable.
     confirmed_offset: u64,
-    /// The acknowledged offset up to which its disk has the stream.
-    pub synced_offset: u64,
+    /// The acknowledged offset up to which its disk has the stream. `None` if it has not even the snapshot, which may
+    /// have writes at offset 0: without a journal they do not move the offset.
+    pub synced_offset: Option<u64>,
     pub ack_us: u64,
     /// It counts for `min-replicas-to-ack`. A server that can be a member of our group does when it is one.
     pub counts: bool,
@@ -208,7 +209,7 @@ impl Link {
             progress_us: now.mono_us,
             ack_offset: 0,
             confirmed_offset: 0,
-            synced_offset: 0,
+            synced_offset: None,
             ack_us: now.mono_us,
             caught_up: false,
             over_soft_since_us: None,
@@ -347,7 +348,7 @@ impl Serving {
         let readers = self.links.iter().filter(|link| link.needs_journal());
         for link in readers {
             assert!(journal.start() <= link.position);
-            assert!(link.synced_offset <= link.ack_offset);
+            assert!(link.synced_offset <= Some(link.ack_offset));
         }
     }
 
@@ -512,7 +513,7 @@ impl Serving {
             link.ack_offset = link.ack_offset.max(offset);
             link.confirmed_offset = link.confirmed_offset.max(offset);
             // (This may decrease if its append-only file is switched off or restarted.)
-            link.synced_offset = synced.unwrap_or(0).min(offset);
+            link.synced_offset = synced.map(|synced| synced.min(offset));
         }
         if link.state == LinkState::Background {
             // It has loaded its snapshot.
@@ -554,7 +555,9 @@ impl Serving {
     }
 
     pub fn synced_replicas(&self, offset: u64) -> usize {
-        let links = self.online().filter(|link| link.synced_offset >= offset);
+        let links = self
+            .online()
+            .filter(|link| link.synced_offset >= Some(offset));
         count_servers(links)
     }
 
