@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::client::{Blocked, WaitWish, alert};
+use crate::cluster::Cluster;
 use crate::cluster::ledger;
 use crate::config::Config;
 use crate::data::error::{CommandError, Outcome};
@@ -180,6 +181,16 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `PSYNC replicationid offset`, sent by replicas. <https://redis.io/commands/psync/>
 pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    // A new node may have got the address of a primary that is down. That one's replicas must keep their data.
+    let is_new =
+        |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();
+    if s.parts.cluster.as_deref().is_some_and(is_new)
+        && s.parts.replication.is_server(s.session.conn)
+    {
+        return Err(CommandError::fixed(
+            "NOMASTERLINK Can't SYNC while I know no other node and have no slots",
+        ));
+    }
     let client = crate::exec::describe::describe(s.parts, s.session, s.now);
     let request = SyncRequest {
         conn: s.session.conn,

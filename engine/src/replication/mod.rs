@@ -311,6 +311,11 @@ impl Replication {
         Ok(())
     }
 
+    /// Whether a client has announced a port, as a replica does. Those that only fetch a snapshot announce none.
+    pub fn is_server(&self, conn: ConnId) -> bool {
+        (self.serving.replconf.get(&conn)).is_some_and(|options| options.port != 0)
+    }
+
     /// An empty line from a replica that is busy loading: it is still alive.
     pub fn keepalive(&mut self, now: Now, conn: ConnId) {
         self.serving.keepalive(now, conn);
