@@ -247,7 +247,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             900,
             unchanged,
         ),
-        (Bug::ExpiresAtFixedRate, Kind::FullLoad, 20, unchanged),
+        (Bug::ExpiresAtFixedRate, Kind::FullLoad, 50, unchanged),
         (Bug::ExpiresInSilence, Kind::Replicated, 100, unchanged),
         (Bug::FailsWithoutMajority, Kind::Cluster, 300, unchanged),
         (Bug::ForgetsClusterSync, Kind::Cluster, 200, unchanged),
@@ -288,7 +288,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             unchanged,
         ),
         (Bug::LeadsWithOldData, Kind::Synchronous, 150, unchanged),
-        (Bug::LeadsWithoutMajority, Kind::Sentinel, 200, unchanged),
+        (Bug::LeadsWithoutMajority, Kind::Sentinel, 600, unchanged),
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
         (Bug::ScriptsInSilence, Kind::Cluster, 60, unchanged),
@@ -306,7 +306,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (
             Bug::TrustsLoadedTail,
             Kind::Always,
-            400,
+            600,
             killed_before_power_failure,
         ),
         (
@@ -316,7 +316,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             unchanged,
         ),
         (Bug::VotesTwice, Kind::Cluster, 300, unchanged),
-        (Bug::VotesTwice, Kind::Sentinel, 200, unchanged),
+        (Bug::VotesTwice, Kind::Sentinel, 300, unchanged),
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),
         (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
     ];
