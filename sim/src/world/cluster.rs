@@ -151,7 +151,10 @@ impl World<'_> {
         }
         self.cluster.descent.observe(&standing, &view.own_slots());
         self.cluster.suspicion.on_view(&view.owners());
-        self.owners[usize::from(id)] = view.owners();
+        // (A node that is loading may not have read its map yet.)
+        if !standing.loading {
+            self.owners[usize::from(id)] = view.owners();
+        }
         self.cluster.views.insert(id, view);
         self.update_reachability(id);
     }
