@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::{Call, Running};
 use crate::acl;
 use crate::client::{Session, alert};
-use crate::cluster::slot_of;
+use crate::cluster::{Offer, slot_of};
 use crate::data::error::CommandError;
 use crate::exec::describe::describe;
 use crate::exec::execute::Request;
@@ -146,9 +146,6 @@ pub(super) fn check_command(
     if running.oom && is(flag::DENYOOM) && !running.allow_oom && !running.wrote && !trusted {
         return fail("OOM command not allowed when used memory > 'maxmemory'.");
     }
-    if is(flag::WRITE) {
-        running.wrote = true;
-    }
     if parts.cluster.is_some() && !trusted {
         let request = Request {
             args,
@@ -157,7 +154,14 @@ pub(super) fn check_command(
             first_hash: None,
         };
         let session = &running.session;
-        if let Some(error) = redirect(parts, session, running.start, command, &request) {
+        // The cluster may go down while a slow script runs. One that has written must not end halfway for that.
+        let goes_on = |error: &CommandError| {
+            running.wrote
+                && error.0.starts_with(b"CLUSTERDOWN")
+                && has_slots_of(parts, command, args)
+        };
+        let refusal = redirect(parts, session, running.start, command, &request);
+        if let Some(error) = refusal.filter(|error| !goes_on(error)) {
             return fail(match &error.0[..] {
                 b"CLUSTERDOWN The cluster is down and only accepts read commands" => {
                     "ERR Script attempted to execute a write command while the cluster is down and readonly"
@@ -180,7 +184,24 @@ pub(super) fn check_command(
             running.slot = running.slot.or(slot);
         }
     }
+    running.wrote |= is(flag::WRITE);
     Ok((number, command))
+}
+
+/// Whether this node owns the slots of all keys of a command, and none of them is moving.
+fn has_slots_of(parts: &Parts, command: &Command, args: &[&[u8]]) -> bool {
+    let (cluster, mut has_all) = (parts.in_cluster(), true);
+    let _ = command.each_key(
+        args.len(),
+        |i| args[i],
+        |i, _| {
+            let slot = slot_of(args[i]);
+            has_all &= cluster.nodes().me().slots.contains(slot)
+                && !cluster.is_open(slot)
+                && cluster.offer_of(slot) == Offer::Open;
+        },
+    );
+    has_all
 }
 
 /// Commands that may be propagated although they have no WRITE flag (COMMAND INFO does not show this).
