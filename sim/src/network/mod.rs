@@ -268,6 +268,9 @@ impl Network {
 
     /// Opens a connection. [`Notice::Connected`] or [`Notice::Closed`] follows.
     pub fn connect(&mut self, now: Micros, from: Host, to: Host, port: u16) -> EndRef {
+        // A damaged packet can name any address. One that no host has is refused, like a port on which nobody listens.
+        let exists = usize::from(to) < self.hosts.len();
+        let (to, port) = if exists { (to, port) } else { (from, 0) };
         let chop = if self.rng.chance(self.settings.chopped_per_mille) {
             self.settings.chop
         } else {

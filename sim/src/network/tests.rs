@@ -140,6 +140,14 @@ fn single_byte_chunks_are_delivered_one_by_one() {
 }
 
 #[test]
+fn an_address_that_no_host_has_is_refused() {
+    let mut bench = Bench::new(settings(Chop::Whole), 1);
+    let end = bench.net.connect(bench.now, B, 260, 1);
+    bench.run(10 * SEC);
+    assert_eq!(bench.closed(end), Some("Connection refused"));
+}
+
+#[test]
 fn full_window_stops_the_sender() {
     let config = NetSettings {
         window: 100,
