@@ -150,6 +150,12 @@ impl World<'_> {
                     && self.terms.last_primary(replid, &self.history) == Some(owner)
             })
         };
+        // A replica may have been forgotten in the moment of its election: then nobody replaces it.
+        let forgets_it =
+            |(_, fault): &(_, Fault)| matches!(fault, Fault::Forget { other, .. } if *other == id);
+        if owners.contains(&id) && self.plan.faults.iter().any(forgets_it) {
+            return false;
+        }
         let lost = without.intersection(owners);
         // (During a failover, all views together have more owners than any one of them.)
         keeps_majority(owners)
