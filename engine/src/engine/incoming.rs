@@ -133,7 +133,7 @@ impl IncomingSnapshot {
     }
 
     /// Whether everything has been received and loaded, or has failed.
-    fn is_over(&self) -> bool {
+    pub fn is_over(&self) -> bool {
         self.ended && (self.is_loaded() || !self.has_input())
     }
 
@@ -235,7 +235,8 @@ impl Engine {
                 self.parts.log(level, text);
             }
         }
-        if incoming.is_over() {
+        // A suspended script keeps the data with which it began.
+        if incoming.is_over() && !self.parts.suspended.owns_data() {
             self.finish_incoming(now);
         }
     }

@@ -191,6 +191,10 @@ impl Engine {
 
     /// This server has become a replica.
     fn demoted(&mut self) {
+        // A slow script has changes that the journal has not yet: our data continues nobody's history.
+        if self.parts.suspended.is_half_done() {
+            self.parts.replication.change_id();
+        }
         let now = self.time();
         if self.parts.config.min_replicas_to_ack > 0 {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
