@@ -235,10 +235,15 @@ impl Engine {
                 self.parts.log(level, text);
             }
         }
-        // A suspended script keeps the data with which it began.
-        if incoming.is_over() && !self.parts.suspended.owns_data() {
+        if incoming.is_over() && self.may_replace_data() {
             self.finish_incoming(now);
         }
+    }
+
+    /// Whether a primary's data may take the place of ours now. A suspended script keeps the data with which it began,
+    /// and so does a shutdown, whose files would be void.
+    pub(super) fn may_replace_data(&self) -> bool {
+        !self.parts.suspended.owns_data() && self.shutdown.is_none()
     }
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our

@@ -68,7 +68,7 @@ use links::{LinkKind, Links};
 use primary_stream::PrimaryStream;
 use reload::Reload;
 use rewrite::Rewrites;
-use shutdown::Shutdown;
+use shutdown::{Asker, Shutdown};
 use snapshot::SnapshotJob;
 use sync_file::SyncFile;
 use upkeep::Upkeep;
@@ -516,7 +516,7 @@ impl Engine {
                     self.save_wanted = true;
                 }
             }
-            Wish::Shutdown(wish) => self.shut_down(now, wish),
+            Wish::Shutdown(wish) => self.shut_down(now, wish, Asker::Client),
         }
     }
 

@@ -99,7 +99,7 @@ impl Engine {
             Action::WantRewrite
                 if self.snapshot_under_way()
                     || self.reload_uses_files()
-                    || self.shutdown.is_some()
+                    || self.shutdown_forbids_rewrite()
                     || self.parts.suspended.owns_data() => {}
             Action::WantRewrite => self.begin_rewrite(now),
             Action::WantSave if self.shutdown.is_some() => {}

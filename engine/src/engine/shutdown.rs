@@ -10,11 +10,15 @@ use crate::exec::requests::ShutdownWish;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::persistence::FlushState;
 
+const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
+
 /// The stages of a shutdown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
     /// Waiting for replicas to catch up, until this monotonic time in microseconds.
     Replicas(u64),
+    /// Waiting for the first base of the append-only file.
+    FirstBase,
     /// Beginning the final snapshot.
     Save,
     /// Writing the final snapshot.
@@ -23,10 +27,20 @@ pub(crate) enum Stage {
     Flush,
 }
 
+/// Who has asked for a shutdown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Asker {
+    /// It gets an error if the server cannot exit now.
+    Client,
+    /// Its sender hears of no error and does not ask again: the shutdown waits for what only takes time.
+    Signal,
+}
+
 /// A shutdown in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shutdown {
     wish: ShutdownWish,
+    asker: Asker,
     pub stage: Stage,
     aborted_jobs: AbortedJobs,
 }
@@ -62,17 +76,18 @@ impl Engine {
             now: flags.now,
             force: flags.force,
         };
-        self.shut_down(now, wish);
+        self.shut_down(now, wish, Asker::Signal);
     }
 
     /// Begins a shutdown.
-    pub(super) fn shut_down(&mut self, now: Now, wish: ShutdownWish) {
+    pub(super) fn shut_down(&mut self, now: Now, wish: ShutdownWish, asker: Asker) {
         if self.parts.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
         if let Some(shutdown) = &mut self.shutdown {
-            // That is the way out if it waits for a script that never ends.
+            // These are the ways out if it waits for a script that never ends, or for the first base.
             shutdown.wish.nosave |= wish.nosave;
+            shutdown.wish.force |= wish.force;
             return;
         }
         self.parts
@@ -90,6 +105,7 @@ impl Engine {
         let begin = |stage| {
             Some(Shutdown {
                 wish,
+                asker,
                 stage,
                 aborted_jobs,
             })
@@ -107,24 +123,46 @@ impl Engine {
             begin(Stage::Save)
         };
         if !wait {
-            self.stop_waiting_for_replicas(now, wish.force);
+            self.stop_waiting_for_replicas(now);
         }
     }
 
-    /// Ends the wait for replicas and goes on to save. If the append-only file has no base file yet, a restart would
-    /// load nothing from it: then the shutdown fails, unless it is forced.
-    fn stop_waiting_for_replicas(&mut self, now: Now, force: bool) {
+    /// Ends the wait for replicas and goes on to save.
+    fn stop_waiting_for_replicas(&mut self, now: Now) {
         self.log_replicas(now);
         // A PING after the final snapshot would put the replicas ahead of it: they could not continue after a restart.
         self.parts.replication.hold_stream(true);
         self.set_stage(Stage::Save);
         if self.parts.persistence.writes_first_base() {
-            if !force {
-                return self.fail_shutdown("Writing initial AOF, can't exit.");
-            }
+            self.first_base_is_missing();
+        }
+    }
+
+    /// The append-only file has no base file yet, so a restart would not find the data in it.
+    fn first_base_is_missing(&mut self) {
+        let Some(Shutdown { wish, asker, .. }) = self.shutdown else {
+            return;
+        };
+        if wish.force {
             let text = "Writing initial AOF. Exit anyway.";
             self.parts.log(LogLevel::Warning, text);
+            return self.set_stage(Stage::Save);
         }
+        if asker == Asker::Client {
+            return self.fail_shutdown(NO_FIRST_BASE);
+        }
+        let text = "The shutdown waits for the initial AOF. SHUTDOWN FORCE exits without it.";
+        self.parts.log(LogLevel::Warning, text);
+        self.abort_background_save();
+        self.parts.persistence.end_flush();
+        self.parts.persistence.schedule_rewrite();
+        self.set_stage(Stage::FirstBase);
+    }
+
+    /// Whether a shutdown is in progress that has no use for a rewrite of the append-only file.
+    pub(super) fn shutdown_forbids_rewrite(&self) -> bool {
+        self.shutdown
+            .is_some_and(|shutdown| shutdown.stage != Stage::FirstBase)
     }
 
     /// Whether such a shutdown writes a final snapshot.
@@ -147,9 +185,16 @@ impl Engine {
         if self.parts.suspended.transfers.suspends_server() {
             return;
         }
+        let lacks_base = self.parts.persistence.writes_first_base();
         match stage {
             Stage::Replicas(until) if self.replicas_lag() && now.mono_us < until => {}
-            Stage::Replicas(_) => self.stop_waiting_for_replicas(now, wish.force),
+            Stage::Replicas(_) => self.stop_waiting_for_replicas(now),
+            Stage::FirstBase if !lacks_base => self.set_stage(Stage::Save),
+            Stage::FirstBase if wish.force => self.first_base_is_missing(),
+            Stage::FirstBase if self.parts.persistence.rewrite_has_failed() => {
+                self.fail_shutdown(NO_FIRST_BASE)
+            }
+            Stage::FirstBase => {}
             Stage::Save => {
                 if !self.saves_at(wish) {
                     self.abort_background_save();
@@ -175,6 +220,8 @@ impl Engine {
                 }
             }
             Stage::Saving => {}
+            // The file was turned on, or has begun anew, since the shutdown began.
+            Stage::Flush if lacks_base && !wish.force => self.first_base_is_missing(),
             Stage::Flush => {
                 let conf = self
                     .parts
@@ -274,6 +321,7 @@ impl Engine {
             wish,
             stage: Stage::Saving,
             aborted_jobs,
+            ..
         }) = &mut self.shutdown
         else {
             return;

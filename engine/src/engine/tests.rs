@@ -9,6 +9,7 @@ mod propagation;
 mod renamed;
 mod replica;
 mod saves;
+mod signals;
 mod snapshots;
 
 use alloc::format;

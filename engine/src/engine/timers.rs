@@ -63,7 +63,7 @@ impl Engine {
         let incoming = self
             .incoming
             .as_ref()
-            .filter(|incoming| !(incoming.is_over() && self.parts.suspended.owns_data()))
+            .filter(|incoming| !incoming.is_over() || self.may_replace_data())
             .is_some_and(IncomingSnapshot::has_work);
         let table = [
             (Timer::BlockedClient, blocked),

@@ -562,6 +562,11 @@ impl Persistence {
         self.aof.rewriting()
     }
 
+    /// Whether a rewrite has failed since one was [scheduled](Persistence::schedule_rewrite) or has succeeded.
+    pub(crate) fn rewrite_has_failed(&self) -> bool {
+        self.aof.figures.consecutive_failures > 0
+    }
+
     /// BGREWRITEAOF: [`Action::WantRewrite`] follows at the next [`tick`](Persistence::tick) when a rewrite can
     /// start.
     pub fn schedule_rewrite(&mut self) {

@@ -446,7 +446,7 @@ fn replicaof_no_one_keeps_the_data() {
     }
 }
 
-/// The same if a shutdown holds the stream back, and is aborted when a new primary's data arrives.
+/// The same if a shutdown holds the stream back, and is aborted after a new primary's data has arrived.
 #[test]
 fn aborted_shutdown_does_not_mix_two_primaries() {
     let payload = &payloads(&snapshot(&["SET new 1"]))[0];
@@ -468,8 +468,9 @@ fn aborted_shutdown_does_not_mix_two_primaries() {
         node.turn();
         node.settle();
     }
-    assert_eq!(node.logged("Errors trying to shut down the server."), 1);
+    assert_eq!(node.run("SHUTDOWN ABORT"), "+OK");
     node.hold = false;
+    node.settle();
     node.receive(conn, append);
     assert_eq!(node.run("MGET a new"), "*2 $1 x $1 1");
     assert_eq!(offset(&mut node), 70 + append.len() as u64);

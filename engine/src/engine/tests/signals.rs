@@ -1,0 +1,124 @@
+//! A supervisor sends SIGTERM once: the server must exit with its data, whatever it is doing.
+
+use alloc::format;
+
+use super::node::{Node, config, later};
+use super::replica::{asked, payloads, snapshot};
+use crate::face::Input;
+use crate::persistence::tests::disk::{Disk, Fault, Loss};
+
+fn terminate(node: &mut Node) {
+    node.engine
+        .handle(node.now, Input::Shutdown { signal: "SIGTERM" });
+    node.settle();
+}
+
+/// Lets the disk answer so many requests, with a turn before each.
+fn work(node: &mut Node, answers: usize) {
+    for _ in 0..answers {
+        if node.exited.is_none() {
+            node.now = later(node.now, 50);
+            node.turn();
+            node.settle();
+            node.answer_one();
+            node.settle();
+        }
+    }
+}
+
+fn wait_for_exit(node: &mut Node) {
+    work(node, 200);
+    assert_eq!(node.exited, Some(0), "{:?}", node.log);
+}
+
+#[test]
+fn a_replica_exits_at_any_point_of_a_full_synchronisation() {
+    let payload = &payloads(&snapshot(&["SET k new"]))[0];
+    for settings in [
+        "appendonly yes",
+        "save 3600 1",
+        "appendonly yes\nsave 3600 1",
+    ] {
+        for (signal_is_first, answers) in (0..80).map(|n| (n % 2 == 0, n / 2)) {
+            let mut node = Node::start(config(settings), Disk::default());
+            node.run("SET k old");
+            node.run("REPLICAOF 10.0.0.9 7000");
+            let (conn, _) = asked(&mut node);
+            node.receive(
+                conn,
+                format!("+FULLRESYNC {} 7\r\n", "a".repeat(40)).as_bytes(),
+            );
+            node.hold = true;
+            if signal_is_first {
+                terminate(&mut node);
+                work(&mut node, answers);
+                node.receive(conn, payload);
+            } else {
+                node.receive(conn, payload);
+                node.turn();
+                work(&mut node, answers);
+                terminate(&mut node);
+            }
+            wait_for_exit(&mut node);
+            let expected = if signal_is_first { "$3 old" } else { "$3 new" };
+            let mut node = node.restart(Loss::All, 0);
+            assert_eq!(node.run("GET k"), expected, "{settings} {answers}");
+        }
+    }
+}
+
+/// A server with a key, whose disk does not answer by itself.
+fn with_slow_disk() -> Node {
+    let mut node = Node::start(config("save 3600 1"), Disk::default());
+    node.run("SET k 1");
+    node.join(1);
+    node.hold = true;
+    node
+}
+
+#[test]
+fn the_first_base_is_completed_whenever_the_file_is_turned_on() {
+    for answers in 0..4 {
+        let mut node = with_slow_disk();
+        if answers > 0 {
+            terminate(&mut node);
+            work(&mut node, answers);
+        }
+        node.run("CONFIG SET appendonly yes");
+        terminate(&mut node);
+        wait_for_exit(&mut node);
+        assert!(node.disk.content(MANIFEST).is_some(), "{answers}");
+        let mut node = node.restart_as(config("appendonly yes"), Loss::All, 0);
+        assert_eq!(node.run("GET k"), "$1 1");
+    }
+}
+
+const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
+
+#[test]
+fn a_client_is_told_of_the_missing_base_and_can_force_the_exit() {
+    let mut node = with_slow_disk();
+    node.run("CONFIG SET appendonly yes");
+    let refusal = "-ERR Errors trying to SHUTDOWN. Check logs.";
+    assert_eq!(node.send(1, "SHUTDOWN"), refusal);
+    terminate(&mut node);
+    node.send(1, "SHUTDOWN FORCE");
+    wait_for_exit(&mut node);
+    assert!(node.disk.content(MANIFEST).is_none());
+}
+
+#[test]
+fn a_base_that_cannot_be_written_ends_the_shutdown() {
+    let mut node = with_slow_disk();
+    node.run("CONFIG SET appendonly yes");
+    while node.answer_one() {
+        node.settle();
+    }
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    terminate(&mut node);
+    work(&mut node, 200);
+    assert_eq!(node.exited, None);
+    assert_eq!(node.logged("Writing initial AOF, can't exit."), 1);
+    assert_eq!(node.send(1, "GET k"), "$1 1");
+}
