@@ -420,12 +420,10 @@ impl Engine {
         while let Some(wish) = self.parts.pending.requests.pop_front() {
             self.perform(now, wish);
         }
-        // A snapshot must not contain a part of a script's or transaction's changes.
-        let script = self.parts.suspended.owns_data();
-        if !script && core::mem::take(&mut self.save_wanted) {
+        if core::mem::take(&mut self.save_wanted) {
             self.perform(now, Wish::Save);
         }
-        if !script && let Some((filter, diskless)) = self.snapshot_wanted.take() {
+        if let Some((filter, diskless)) = self.snapshot_wanted.take() {
             self.snapshot_for_replicas(now, filter, diskless);
         }
         self.reload_step(now);
@@ -467,7 +465,7 @@ impl Engine {
             self.answer_waits(now);
         }
         crate::exec::blocking::unblock_timed_out(&mut self.parts, now);
-        if !script {
+        if !self.parts.suspended.owns_data() {
             crate::exec::blocking::serve(&mut self.parts, now);
         }
         crate::exec::pubsub::publish_events(&mut self.parts, None, now);

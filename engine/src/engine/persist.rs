@@ -97,10 +97,9 @@ impl Engine {
             }
             // If a rewrite cannot begin now, it stays scheduled.
             Action::WantRewrite
-                if self.snapshot_under_way()
+                if !self.may_begin_snapshot(Reader::Base)
                     || self.reload_uses_files()
-                    || self.shutdown_forbids_rewrite()
-                    || self.parts.suspended.owns_data() => {}
+                    || self.shutdown_forbids_rewrite() => {}
             Action::WantRewrite => self.begin_rewrite(now),
             Action::WantSave if self.shutdown.is_some() => {}
             Action::WantSave => {
@@ -128,8 +127,7 @@ impl Engine {
         // Process the end of an earlier save first, so that it is not mistaken for the end of this one.
         self.run_persistence_actions(now);
         let changes = self.parts.keyspace.changes;
-        if self.snapshot_under_way()
-            || self.parts.suspended.is_half_done()
+        if !self.may_begin_snapshot(Reader::File)
             || !self.parts.persistence.begin_save(now, background, changes)
         {
             return false;
@@ -175,7 +173,7 @@ impl Engine {
     pub(super) fn begin_rewrite(&mut self, now: Now) {
         // As in `begin_save`: the end of an earlier rewrite would end this one's snapshot.
         self.run_persistence_actions(now);
-        if self.snapshot_under_way() || self.parts.suspended.owns_data() {
+        if !self.may_begin_snapshot(Reader::Base) {
             return self.parts.persistence.schedule_rewrite();
         }
         let parts = &mut self.parts;

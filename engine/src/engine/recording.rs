@@ -44,8 +44,10 @@ impl Engine {
         let parts = &self.parts;
         let is_wanted = self.save_wanted || self.snapshot_wanted.is_some();
         self.is_between_changes()
-            && !(self.snapshot_under_way() || is_wanted || !parts.pending.requests.is_empty())
-            && !(parts.is(condition::LOADING) || self.data_is_frozen() || self.shutdown.is_some())
+            && self.may_begin_snapshot(Reader::Checkpoint)
+            && !is_wanted
+            && parts.pending.requests.is_empty()
+            && !(parts.is(condition::LOADING) || parts.debug.reloading || self.shutdown.is_some())
             && !(parts.persistence.saving() || parts.persistence.rewriting())
     }
 

@@ -172,8 +172,7 @@ impl Engine {
             true => Origin::Valkey,
             false => Origin::Redis,
         };
-        let begun = if self.parts.suspended.owns_data() {
-            // The replicas would get the script's writes so far twice: in the snapshot, and in the stream.
+        let begun = if !self.may_begin_snapshot(Reader::Replicas) {
             false
         } else if diskless || filter != Filter::ALL {
             self.begin_snapshot(now, Reader::Replicas, filter, origin)

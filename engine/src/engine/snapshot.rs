@@ -141,6 +141,18 @@ impl Engine {
         self.snapshot_job.is_some() || self.parts.keyspace.store.walking()
     }
 
+    /// Whether a snapshot for `reader` may begin: no other is in progress, and it would not have a part of a script or
+    /// transaction.
+    pub(super) fn may_begin_snapshot(&self, reader: Reader) -> bool {
+        let suspended = &self.parts.suspended;
+        let would_be_torn = match reader {
+            Reader::File => suspended.is_half_done(),
+            // These readers go on with a log, which may have something even of a script that only reads.
+            Reader::Base | Reader::Checkpoint | Reader::Replicas => suspended.owns_data(),
+        };
+        !self.snapshot_under_way() && !would_be_torn
+    }
+
     /// The format of snapshot files and DUMP payloads (`rdb-compatibility`).
     pub(super) fn file_origin(&self) -> Origin {
         match self.parts.config.rdb_compatibility {
