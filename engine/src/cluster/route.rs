@@ -1,7 +1,9 @@
 //! Decides which node must execute a command.
 
+use super::ledger::Stage;
 use super::node::{Node, NodeKey};
 use super::settings::EndpointType;
+use super::slots::SlotSet;
 use super::state::State;
 use super::{ClientSide, Cluster, Offer};
 use crate::Now;
@@ -89,6 +91,18 @@ impl Cluster {
     pub fn is_open(&self, slot: u16) -> bool {
         let table = &self.nodes.slots;
         table.importing.contains_key(&slot) || table.migrating.contains_key(&slot)
+    }
+
+    /// The slots of this node that are not moving.
+    pub(crate) fn settled_slots(&self) -> SlotSet {
+        let (mut slots, table) = (self.nodes.me().slots.clone(), &self.nodes.slots);
+        let offered = self.ledger().slots_in(Stage::Offered);
+        let offered = (offered.iter()).filter(|slot| self.offer_of(*slot) != Offer::Open);
+        let open = table.importing.keys().chain(table.migrating.keys());
+        for slot in offered.chain(open.copied()) {
+            slots.remove(slot);
+        }
+        slots
     }
 
     /// Whether a slot has an owner.

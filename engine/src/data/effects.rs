@@ -32,6 +32,8 @@ pub struct Effects {
     apart: bool,
     /// Whether a transaction or script is running, whose commands share one MULTI and EXEC.
     nested: bool,
+    /// What `wanted` becomes when the open transaction ends, if it stays as it is until then.
+    wanted_after_close: Option<bool>,
 }
 
 impl Effects {
@@ -119,9 +121,25 @@ impl Effects {
         self.nested
     }
 
+    /// Whether the open transaction has effects that the journal gets when it ends.
+    pub(crate) fn has_collected(&self) -> bool {
+        !self.commands.is_empty()
+    }
+
+    /// Journals the rest of the open transaction like its beginning, whatever [`Effects::want`] says meanwhile.
+    pub(crate) fn keep_until_close(&mut self) {
+        self.wanted_after_close = self.nested.then_some(self.wanted);
+    }
+
+    /// Says whether the journal has a reader.
+    pub(crate) fn want(&mut self, wanted: bool) {
+        *(self.wanted_after_close.as_mut()).unwrap_or(&mut self.wanted) = wanted;
+    }
+
     /// Ends the transaction, and journals the effects of its commands.
     pub fn close(&mut self, journal: &mut Journal) {
         self.nested = false;
+        self.wanted = self.wanted_after_close.take().unwrap_or(self.wanted);
         let wrap = self.commands.len() > 1 && !planted::is(Bug::SplitsTransactions);
         self.write_list(journal, wrap);
         if wrap {

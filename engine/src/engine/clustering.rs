@@ -13,7 +13,7 @@ use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, SLOTS, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
-use crate::exec::{blocking, moves, pubsub};
+use crate::exec::{blocking, moves, pubsub, scripting};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::random::Random;
 
@@ -102,6 +102,7 @@ impl Engine {
         if self.boot.is_some() {
             return;
         }
+        scripting::remember_slots(&mut self.parts);
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
         let (view, data) = (self.parts.view(now), moves::data_state(&self.parts, now));

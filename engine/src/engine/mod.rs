@@ -483,9 +483,10 @@ impl Engine {
         let others = others.into_iter().flatten().min();
         let needed = others.map_or(replicas, |others| others.min(replicas));
         parts.keyspace.journal.retain_from(needed);
-        parts.keyspace.effects.wanted = !parts.replication.following()
+        let is_read = !parts.replication.following()
             && !parts.is(condition::LOADING)
             && (parts.replication.wants_journal() || others.is_some());
+        parts.keyspace.effects.want(is_read);
     }
 
     /// Updates the condition that makes commands wait.

@@ -190,14 +190,19 @@ impl Engine {
 
     /// This server has become a replica.
     fn demoted(&mut self) {
-        // A slow script has changes that the journal has not yet: our data continues nobody's history.
-        if self.parts.suspended.is_half_done() {
-            self.parts.replication.change_id();
-        }
         let now = self.time();
-        if self.parts.config.min_replicas_to_ack > 0 {
+        let parts = &mut self.parts;
+        if parts.suspended.is_half_done() || parts.keyspace.effects.has_collected() {
+            // A slow script goes on to its end, and into the journal: our data continues nobody's history.
+            parts.keyspace.effects.keep_until_close();
+            parts.replication.change_id();
+        }
+        if parts.config.min_replicas_to_ack > 0 {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
-            self.parts.sessions.clients.doom_waiting();
+            parts.sessions.clients.doom_waiting();
+            if let Some(caller) = parts.suspended.caller() {
+                parts.sessions.clients.doom(caller);
+            }
         }
         self.parts.update_conditions();
         self.parts.pending.outbox.push_back(Effect::Role('S'));

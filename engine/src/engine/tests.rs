@@ -10,6 +10,7 @@ mod renamed;
 mod replica;
 mod saves;
 mod signals;
+mod slow_scripts;
 mod snapshots;
 
 use alloc::format;

@@ -6,6 +6,7 @@ use super::migrate::Transfers;
 use super::scripting::{BUSY_EVAL, BUSY_FUNCTION, Running};
 use super::transaction::Transaction;
 use crate::data::error::CommandError;
+use crate::face::ConnId;
 use crate::script::Kind;
 
 /// A script, a transaction and transfers of MIGRATE that are suspended between two turns.
@@ -28,6 +29,12 @@ impl Suspended {
     /// Whether the data may have a part of what a script or a transaction changes: it must not be saved now.
     pub fn is_half_done(&self) -> bool {
         self.script.as_ref().is_some_and(|running| running.wrote) || self.transaction.is_some()
+    }
+
+    /// The client that waits for the script or the transaction.
+    pub fn caller(&self) -> Option<ConnId> {
+        let of_script = self.script.as_ref().map(|running| running.caller);
+        of_script.or(self.transaction.as_ref().map(|running| running.conn))
     }
 
     /// Whether the transaction must wait for one of its scripts, or for a MIGRATE.

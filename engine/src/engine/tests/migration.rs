@@ -16,7 +16,7 @@ const OTHER: &str = "1111111111111111111111111111111111111111";
 const ME: &str = "2222222222222222222222222222222222222222";
 
 /// A node of a cluster of two. With `owns` it has all slots, else only slot 0. (The slot of `{a}` is 15495.)
-fn node(owns: bool, settings: &str) -> Node {
+pub fn node(owns: bool, settings: &str) -> Node {
     let (mine, its) = if owns {
         (" 0-16383", "")
     } else {
@@ -80,12 +80,17 @@ fn pong(owns: bool) -> Vec<u8> {
     for slot in (1..SLOTS).filter(|_| !owns) {
         slots.insert(slot);
     }
+    claim(&slots, 1)
+}
+
+/// A PONG in which the other node claims these slots.
+pub fn claim(slots: &SlotSet, epoch: u64) -> Vec<u8> {
     let header = Header {
         port: 1,
         plain_port: 0,
         bus_port: 10001,
-        current_epoch: 2,
-        config_epoch: 1,
+        current_epoch: epoch.max(2),
+        config_epoch: epoch,
         offset: 0,
         sender: NodeId::parse(OTHER.as_bytes()).unwrap(),
         slots: slots.bitmap(),

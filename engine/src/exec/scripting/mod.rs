@@ -27,6 +27,7 @@ use cache::Cache;
 pub use cache::Script;
 use debugging::Debug;
 use drive::{Driven, drive};
+pub(crate) use parked::remember_slots;
 use parked::{EndedScript, park};
 pub use parked::{advance, count_step_time, kill};
 pub use permit::effective_flags;
@@ -39,6 +40,7 @@ use super::table::Command;
 use super::tracking;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
+use crate::cluster::slots::SlotSet;
 use crate::config;
 use crate::data::error::CommandError;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
@@ -151,7 +153,7 @@ pub struct Running {
     /// The number of the command that started it (EVAL, FCALL, …).
     number: Option<usize>,
     /// The client that called it.
-    caller: ConnId,
+    pub(super) caller: ConnId,
     /// The client's description for ACL LOG, if its permissions are limited.
     client: String,
     /// The words of the command that started it, for FUNCTION STATS.
@@ -164,6 +166,8 @@ pub struct Running {
     pub(super) wrote: bool,
     /// The slot of its keys, once known.
     slot: Option<u16>,
+    /// The slots that this node had for itself when it began; `None` as long as the cluster cannot have changed.
+    slots_at_start: Option<SlotSet>,
     /// When it began; its commands see this time.
     pub start: Now,
     /// When the first step and the current one began, in monotonic microseconds.
@@ -326,6 +330,7 @@ fn start(
             .first()
             .filter(|_| call.keys > 0)
             .map(|key| slot_of(key)),
+        slots_at_start: None,
         start: now,
         began_us,
         step_us: began_us,

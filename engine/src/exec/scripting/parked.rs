@@ -42,6 +42,13 @@ pub fn park(parts: &mut Parts, caller: &mut Session, running: Box<Running>) {
     parts.keyspace.effects.begin();
 }
 
+/// To be called before the cluster may change: the suspended script goes on with the slots with which it began.
+pub(crate) fn remember_slots(parts: &mut Parts) {
+    if let (Some(running), Some(cluster)) = (&mut parts.suspended.script, &parts.cluster) {
+        (running.slots_at_start).get_or_insert_with(|| cluster.settled_slots());
+    }
+}
+
 /// Runs one step of the suspended script. False if other clients still have to wait: until the script has ended, and
 /// for one more step, whose time tells how long the last one took.
 pub fn advance(parts: &mut Parts, now: Now) -> bool {

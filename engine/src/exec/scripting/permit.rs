@@ -7,12 +7,12 @@ use alloc::vec::Vec;
 use super::{Call, Running};
 use crate::acl;
 use crate::client::{Session, alert};
-use crate::cluster::{Offer, slot_of};
+use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::exec::describe::describe;
 use crate::exec::execute::Request;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::redirect::redirect;
+use crate::exec::redirect::{CROSS_SLOT, redirect};
 use crate::exec::table::{Command, flag};
 use crate::exec::{compatibility, evict, execute, permission};
 use crate::face::Now;
@@ -154,11 +154,10 @@ pub(super) fn check_command(
             first_hash: None,
         };
         let session = &running.session;
-        // The cluster may go down while a slow script runs. One that has written must not end halfway for that.
+        // The cluster may go down while a slow script runs, or give its slots to another node. One that has written must
+        // not end halfway for that.
         let goes_on = |error: &CommandError| {
-            running.wrote
-                && error.0.starts_with(b"CLUSTERDOWN")
-                && has_slots_of(parts, command, args)
+            running.wrote && *error != CROSS_SLOT && had_slots_of(running, command, args)
         };
         let refusal = redirect(parts, session, running.start, command, &request);
         if let Some(error) = refusal.filter(|error| !goes_on(error)) {
@@ -188,20 +187,17 @@ pub(super) fn check_command(
     Ok((number, command))
 }
 
-/// Whether this node owns the slots of all keys of a command, and none of them is moving.
-fn has_slots_of(parts: &Parts, command: &Command, args: &[&[u8]]) -> bool {
-    let (cluster, mut has_all) = (parts.in_cluster(), true);
-    let _ = command.each_key(
-        args.len(),
-        |i| args[i],
-        |i, _| {
-            let slot = slot_of(args[i]);
-            has_all &= cluster.nodes().me().slots.contains(slot)
-                && !cluster.is_open(slot)
-                && cluster.offer_of(slot) == Offer::Open;
-        },
-    );
-    has_all
+/// Whether this node had the slots of all keys of a command for itself when the script began.
+fn had_slots_of(running: &Running, command: &Command, args: &[&[u8]]) -> bool {
+    let Some(slots) = &running.slots_at_start else {
+        return false;
+    };
+    let mut had_all = true;
+    let word = |i: usize| args[i];
+    let _ = command.each_key(args.len(), word, |i, _| {
+        had_all &= slots.contains(slot_of(args[i]));
+    });
+    had_all
 }
 
 /// Commands that may be propagated although they have no WRITE flag (COMMAND INFO does not show this).
