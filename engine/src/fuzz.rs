@@ -20,6 +20,7 @@ use crate::cluster::{bus, conf};
 use crate::config::Config;
 use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
+use crate::rdb::dump::{DumpError, Part, Unpacking};
 use crate::rdb::{self, Decoder, Event};
 use crate::resp::{self, Decoded, Limits, Partial, RawReply, ReplyFramer};
 use crate::{Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine};
@@ -136,9 +137,20 @@ pub fn rdb(data: &[u8]) {
     for step in [1, 13] {
         assert_eq!(events(data, step), whole, "in pieces of {step}");
     }
-    let _ = rdb::dump::restore(data);
-    let _ = rdb::dump::restore(&sealed(data, 11));
+    for payload in [data, &sealed(data, 11)] {
+        let in_pieces = unpack(payload, usize::MAX);
+        assert_eq!(unpack(payload, 13), in_pieces);
+        assert!(in_pieces.is_ok() || rdb::dump::restore(payload).is_err());
+    }
     let _ = rdb::lzf::decompress(data, data.len() * 4);
+}
+
+/// Verifies and decodes a payload as RESTORE does, so many bytes at a time.
+fn unpack(payload: &[u8], step: usize) -> Result<(), DumpError> {
+    let mut unpacking = Unpacking::new(payload)?;
+    while !unpacking.verify(step)? {}
+    while !matches!(unpacking.next(step)?, Part::Last(_)) {}
+    Ok(())
 }
 
 fn events(data: &[u8], step: usize) -> (Vec<Event>, Option<rdb::RdbErrorKind>) {

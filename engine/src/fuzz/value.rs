@@ -258,7 +258,8 @@ const VECTORS: &[&str] = &[
 
 /// KB-113. Values in the form of RESTORE: what is accepted is in order, and no command on it breaks anything.
 pub fn value(data: &[u8]) {
-    let Ok(value) = rdb::dump::restore(&super::sealed(data, 10)) else {
+    let payload = super::sealed(data, 10);
+    let Ok(value) = rdb::dump::restore(&payload) else {
         return;
     };
     let commands = match &value {
@@ -270,16 +271,34 @@ pub fn value(data: &[u8]) {
         Value::ZSet(_) | Value::ZSetListpack(_) => ZSET,
         _ => LIST,
     };
-    run(value, commands);
+    run(&payload, value, commands);
 }
 
-fn run(value: Value, commands: &[&str]) {
+/// Sends a command, and waits for its last step.
+fn call(world: &mut World, conn: ConnId, now: Now, words: &[&[u8]]) {
+    let mut request = Vec::new();
+    write_command(&mut request, words);
+    let mut reads = &[(conn, &request[..])][..];
+    while !reads.is_empty() || !world.engine.parts.long.is_empty() {
+        let mut turn = world.engine.receive(core::mem::take(&mut reads));
+        while turn.step(now) {}
+        drop(turn);
+        world.settle(now);
+    }
+}
+
+/// Restores `payload`, which holds `value`, and sends the commands. Half of the inputs go in short steps.
+fn run(payload: &[u8], value: Value, commands: &[&str]) {
+    let config = Config {
+        long_command_step: payload.len() as u32 % 2 * 8,
+        ..Config::default()
+    };
     let mut now = Now {
         mono_us: 1_000_000,
         unix_us: 1_700_000_000_000_000,
     };
     let mut world = World {
-        engine: crate::Engine::new(Config::default(), [7; 32], now),
+        engine: crate::Engine::new(config, [7; 32], now),
         over: false,
         answered: 0,
         closed: Vec::new(),
@@ -299,31 +318,15 @@ fn run(value: Value, commands: &[&str]) {
     // As if a replica read it.
     parts.keyspace.effects.wanted = true;
     let limits = dataset::Limits::new(&parts.config, &parts.keyspace.store);
-    if dataset::insert(
-        &mut parts.keyspace.store,
-        0,
-        b"k",
-        None,
-        value,
-        None,
-        0,
-        &limits,
-    )
-    .is_err()
-    {
-        return;
-    }
-    for command in commands {
+    let is_valid = dataset::decode_value(value, &limits).is_ok();
+    call(&mut world, conn, now, &[b"RESTORE", b"k", b"0", payload]);
+    let is_stored = !world.engine.parts.keyspace.store.databases()[0].is_empty();
+    assert_eq!(is_stored, is_valid);
+    for command in commands.iter().filter(|_| is_stored) {
         let words: Vec<&[u8]> = command.split(' ').map(str::as_bytes).collect();
-        let mut request = Vec::new();
-        write_command(&mut request, &words);
-        let reads = [(conn, &request[..])];
-        let mut turn = world.engine.receive(&reads);
-        while turn.step(now) {}
-        drop(turn);
+        call(&mut world, conn, now, &words);
         now.mono_us += 3000;
         now.unix_us += 3000;
-        world.settle(now);
         check(&world.engine);
     }
     world.engine.invariants();
