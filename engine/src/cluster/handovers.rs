@@ -2,13 +2,12 @@
 //!
 //! `SETSLOT … NODE` is answered at once on both sides of a move: a reshard sends thousands of these commands, one
 //! after the other, and must not wait for the disk each time. To keep the slot's ownership safe from crashes, the old
-//! owner remembers it. Its nodes.conf shows the slot as its own, migrating, until the new owner claims it in a
-//! packet; and a node claims only what is durable. After a crash
+//! owner remembers it until the new owner claims it in a packet; and a node claims only what is durable. If the new
+//! owner has lost the command in a crash, the old one repeats it with an UPDATE about the new owner itself. (Redis
+//! ignores that; then the result is as after a power failure of Redis nodes.)
 //!
-//! - of the old owner, it owns the slot again, and the new owner's claim, which is newer, takes it away;
-//! - of the new owner, which may have lost the command, the old owner repeats it with an UPDATE about the new owner
-//!   itself (Redis ignores that; then the result is as after a power failure of Redis nodes);
-//! - of both, the slot belongs to the old owner, as before the command.
+//! In nodes.conf such a slot is the new owner's, and marked as migrating to it. It must not be ours there: we may have
+//! taken a higher epoch than the new owner's since, and after a restart our claim would make it delete the keys.
 
 use super::node::{Flags, NodeKey};
 use super::nodes::Nodes;
@@ -36,21 +35,33 @@ impl Handovers {
         self.0.clear();
     }
 
-    /// The nodes as nodes.conf must show them, with these slots still ours; `None` if there are none.
-    pub fn nodes_before_handover(&self, nodes: &Nodes) -> Option<Nodes> {
-        let me = nodes.my_key();
+    /// The nodes as nodes.conf must show them, with these slots marked; `None` if there are none.
+    pub fn marked(&self, nodes: &Nodes) -> Option<Nodes> {
+        let table = &nodes.slots;
         let mut open = (self.0.iter())
-            .filter(|(slot, (to, _))| nodes.slots.owner(**slot) == Some(*to))
+            .filter(|(slot, (to, _))| table.owner(**slot) == Some(*to))
+            .filter(|(slot, _)| !table.importing.contains_key(slot))
+            .map(|(slot, (to, _))| (*slot, *to))
             .peekable();
         open.peek()?;
-        let mut before = nodes.clone();
-        // (After giving away its last slot, this node already follows the new owner.)
-        before.make_primary(me);
-        for (slot, (to, _)) in open {
-            before.assign(*slot, Some(me));
-            before.slots.migrating.insert(*slot, *to);
-        }
-        Some(before)
+        let mut marked = nodes.clone();
+        marked.slots.migrating.extend(open);
+        Some(marked)
+    }
+
+    /// Takes the marks of [`Handovers::marked`] out of nodes that were loaded.
+    pub fn take_marks(nodes: &mut Nodes) -> Handovers {
+        let table = &mut nodes.slots;
+        let all = core::mem::take(&mut table.migrating).into_iter();
+        let (given, migrating): (BTreeMap<_, _>, _) =
+            all.partition(|(slot, to)| table.owner(*slot) == Some(*to));
+        table.migrating = migrating;
+        Handovers(
+            given
+                .into_iter()
+                .map(|(slot, to)| (slot, (to, 0)))
+                .collect(),
+        )
     }
 }
 
@@ -130,7 +141,8 @@ impl Cluster {
     pub(super) fn on_handover(&mut self, now: Now, giver: NodeKey, slots: &Bitmap) {
         let me = self.nodes.my_key();
         let given = SlotSet::from_bitmap(slots);
-        let forgotten = |slot: &u16| self.nodes.slots.owner(*slot) == Some(giver);
+        // (A giver that follows us since its last slot has gone owns nothing.)
+        let forgotten = |slot: &u16| self.nodes.slots.owner(*slot).is_none_or(|key| key == giver);
         let forgotten: alloc::vec::Vec<u16> = given.iter().filter(forgotten).collect();
         let id = self.nodes.node(giver).id;
         if forgotten.is_empty() || !self.nodes.me().flags.any(Flags::PRIMARY) {

@@ -301,6 +301,7 @@ impl Cluster {
         me.flags
             .clear(Flags::FAIL.with(Flags::HANDSHAKE).with(Flags::NOADDR));
         me.shard = conf.shard.or(me.shard).or(fresh);
+        self.handovers = handovers::Handovers::take_marks(&mut nodes);
         self.nodes = nodes;
         self.health.returning = self.nodes.len() > 1 || !self.nodes.me().slots.is_empty();
         self.last_vote_epoch = conf.last_vote_epoch;
@@ -562,8 +563,8 @@ impl Cluster {
     fn save(&mut self, now: Now, lazily: bool) {
         if self.saver.wanted(now.mono_ms(), lazily) {
             self.saving = Some(self.claims());
-            let before = self.handovers.nodes_before_handover(&self.nodes);
-            let nodes = before.as_ref().unwrap_or(&self.nodes);
+            let marked = self.handovers.marked(&self.nodes);
+            let nodes = marked.as_ref().unwrap_or(&self.nodes);
             let text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
             let request = self.saver.begin(text);
             self.act(Action::Disk(request));

@@ -72,6 +72,42 @@ fn a_moved_slot_keeps_an_owner_if_both_sides_crash() {
     }
 }
 
+/// It would win with its epoch, and the new owner would delete the keys.
+#[test]
+fn an_old_owner_that_has_not_heard_the_claim_does_not_claim_the_slot_after_a_restart() {
+    for taker_forgets in [false, true] {
+        let mut world = World::new(3, 105);
+        world.create(3);
+        let one = world.id(1);
+        world.open_slot(7, 0, 1);
+        world.run(200);
+        world.partition(&[1]);
+        for host in [1, 0] {
+            world
+                .order(host, |c, now| c.set_slot_node(now, 7, one.as_bytes(), 0))
+                .unwrap();
+        }
+        if !taker_forgets {
+            world.run(200);
+        }
+        world.crash(1);
+        world.order(0, |c, now| c.bump_config_epoch(now));
+        world.run(200);
+        world.crash(0);
+        for host in [1, 0] {
+            world.start(host);
+        }
+        world.heal();
+        world.until(5 * TIMEOUT, "the taker has the slot", |w| {
+            assert_eq!(w.owner(0, 7), Some(1));
+            w.settled() && (0..3).all(|host| w.owner(host, 7) == Some(1))
+        });
+        world.run(200);
+        let conf = world.hosts[0].disk.nodes_conf().unwrap();
+        assert!(!conf.contains('['), "{conf}");
+    }
+}
+
 #[test]
 fn a_moved_slot_goes_to_the_replica_of_a_failed_new_owner() {
     for wait_ms in [0, 10, 30] {
@@ -88,27 +124,34 @@ fn a_moved_slot_goes_to_the_replica_of_a_failed_new_owner() {
 }
 
 #[test]
-fn a_node_that_crashes_after_giving_its_last_slot_away_becomes_a_replica() {
-    let mut world = World::new(3, 120);
-    world.create(3);
-    let [zero, one] = [0, 1].map(|host| world.id(host));
-    let slots: alloc::vec::Vec<u16> = world.c(0).nodes().me().slots.iter().collect();
-    for slot in slots {
-        world
-            .order(1, |c, now| c.set_slot_importing(now, slot, zero.as_bytes()))
-            .unwrap();
-        for host in [1, 0] {
+fn a_node_that_has_given_its_last_slot_away_becomes_a_replica_whoever_crashes() {
+    for (victims, wait_ms) in [(&[0][..], 5), (&[1], 0), (&[1, 0], 200)] {
+        let mut world = World::new(3, 120);
+        world.create(3);
+        let [zero, one] = [0, 1].map(|host| world.id(host));
+        let slots: alloc::vec::Vec<u16> = world.c(0).nodes().me().slots.iter().collect();
+        for slot in slots {
             world
-                .order(host, |c, now| c.set_slot_node(now, slot, one.as_bytes(), 0))
+                .order(1, |c, now| c.set_slot_importing(now, slot, zero.as_bytes()))
                 .unwrap();
+            for host in [1, 0] {
+                world
+                    .order(host, |c, now| c.set_slot_node(now, slot, one.as_bytes(), 0))
+                    .unwrap();
+            }
         }
+        if victims.contains(&1) {
+            world.crash(1);
+        }
+        world.run(wait_ms);
+        if victims.contains(&0) {
+            world.crash(0);
+        }
+        victims.iter().for_each(|host| world.start(*host));
+        world.until(5 * TIMEOUT, "0 follows 1", |w| {
+            w.settled() && w.hosts[0].following == Some(1) && w.owner(2, 7) == Some(1)
+        });
     }
-    world.run(5);
-    world.crash(0);
-    world.start(0);
-    world.until(5 * TIMEOUT, "0 follows 1", |w| {
-        w.settled() && w.hosts[0].following == Some(1)
-    });
 }
 
 #[test]
