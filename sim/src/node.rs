@@ -15,7 +15,7 @@ use memchr::memmem::Finder;
 use reprise_engine::command::table::Index;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::Loader;
-use reprise_engine::{Address, ConnId, Effect, Engine, Input, Listener, LogLevel, Now};
+use reprise_engine::{Address, ConnId, Effect, Engine, Input, Listener, LogLevel, Now, Status};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -97,6 +97,8 @@ pub struct Node {
     pub dies_after: Option<(u32, bool)>,
     /// It got SIGTERM.
     pub shutdown_requested: bool,
+    /// It has given up a shutdown, and the world has not judged that yet.
+    pub shutdown_failed: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
     /// The hosts of Sentinels.
@@ -170,6 +172,7 @@ impl Node {
             wake_at: None,
             dies_after: None,
             shutdown_requested: false,
+            shutdown_failed: false,
             log: VecDeque::new(),
             sentinels: 0..0,
             plain_nodes: Vec::new(),
@@ -249,7 +252,7 @@ impl Node {
         });
         self.busy_until = now;
         self.ran = ActiveTime::begin(now);
-        self.shutdown_requested = false;
+        (self.shutdown_requested, self.shutdown_failed) = (false, false);
         net.listen(self.id, &[PORT, BUS_PORT]);
     }
 
@@ -545,11 +548,8 @@ impl Node {
                 }
             }
             Effect::Reconfigured { .. } => self.inbox.push(Input::Reconfigured { refused: None }),
-            Effect::Role(_)
-            | Effect::Delay { .. }
-            | Effect::Purge
-            | Effect::Status(_)
-            | Effect::Crash(_) => {}
+            Effect::Status(status) => self.shutdown_failed |= status == Status::Failed,
+            Effect::Role(_) | Effect::Delay { .. } | Effect::Purge | Effect::Crash(_) => {}
             Effect::Exit { code } => return Some(code),
         }
         None

@@ -144,6 +144,7 @@ impl World<'_> {
         self.add_to_trace(1, u64::from(id));
         match turned {
             Ok(TurnResult::Alive) => {
+                self.check_shutdown(id);
                 self.check_view(id);
                 self.sample(id);
                 self.tell_state(id);
@@ -159,6 +160,18 @@ impl World<'_> {
             }
             Ok(TurnResult::Exited(code)) => self.exited(id, code),
             Err(panic) => self.panicked(id, panic.as_ref()),
+        }
+    }
+
+    /// A supervisor sends SIGTERM once, and then kills. So only a failing disk is a reason to go on.
+    fn check_shutdown(&mut self, id: u16) {
+        let node = &mut self.nodes[usize::from(id)];
+        if std::mem::take(&mut node.shutdown_failed) && node.disk.failures == 0 {
+            let why = node.log.iter().rfind(|line| line.contains("can't exit"));
+            let why = why.map_or("", String::as_str);
+            let text = format!("node {id} goes on after SIGTERM though its disk works: {why}");
+            self.violations
+                .push(Violation::new(Invariant::CleanRestart, self.now, text));
         }
     }
 
