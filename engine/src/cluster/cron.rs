@@ -85,7 +85,7 @@ impl Cluster {
                 self.migrate_to_orphan(now, shards);
             }
         }
-        self.imported.retain(|_, (_, until)| *until > now.mono_ms());
+        self.forget_known_imports();
         if self.nodes.me().is_primary() || self.health.state() == State::Fail {
             self.todo.update_state = true;
         }

@@ -5,6 +5,7 @@
 //! may pick the same, and one of them must pick again.
 
 use super::bus::MessageFlags;
+use super::ledger::Stage;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, bit};
 use super::state::State;
@@ -16,9 +17,10 @@ use alloc::format;
 use alloc::vec::Vec;
 
 /// Slots that an operator has recently given to us: by completing an import, or by DELSLOTS and ADDSLOTS, as
-/// `redis-cli --cluster fix` does. For each slot: its old owner, and until when (monotonic milliseconds) that node
-/// may not know of it. If the old owner took a new epoch just before, its claim looks newer than ours. Then we take a
-/// newer epoch: otherwise nobody would own the slot once the old owner is told to give it up, too (KB-95).
+/// `redis-cli --cluster fix` does. For each slot: its old owner, and a time (monotonic milliseconds); that node may not
+/// know of it until it has answered a ping that was sent after that time. If the old owner took a new epoch just
+/// before, its claim looks newer than ours. Then we take a newer epoch: otherwise nobody would own the slot once the
+/// old owner is told to give it up, too (KB-95).
 pub(super) type Imported = BTreeMap<u16, (NodeKey, u64)>;
 
 /// A claim to slots, as received in a packet.
@@ -111,11 +113,7 @@ impl Cluster {
         let mut keep_imported_slot = None;
         for slot in 0..SLOTS {
             let owner = self.nodes.slots.owner(slot);
-            let from_it = (self.imported.get(&slot)).is_some_and(|(from, _)| *from == claim.node);
             if !bit(claim.slots, slot) {
-                if from_it {
-                    self.imported.remove(&slot);
-                }
                 if owner == Some(claim.node) {
                     // The node gave the slot up, and the new owner is not known yet.
                     self.nodes.slots.unclaimed.insert(slot);
@@ -130,7 +128,7 @@ impl Cluster {
             if !self.claim_wins(slot, claim) {
                 continue;
             }
-            if owner == Some(me) && from_it {
+            if owner == Some(me) && self.has_just_imported(slot, claim.node) {
                 keep_imported_slot = Some(slot);
                 continue;
             }
@@ -164,6 +162,13 @@ impl Cluster {
         self.after_claim(claim, claimed, ours, lost);
     }
 
+    /// Whether an operator has given us this slot of `old_owner`, and we have not offered it to anybody since.
+    fn has_just_imported(&self, slot: u16, old_owner: NodeKey) -> bool {
+        let record = self.moves.ledger.of_slot(slot);
+        (self.imported.get(&slot)).is_some_and(|(from, _)| *from == old_owner)
+            && record.is_none_or(|record| record.stage != Stage::Offered)
+    }
+
     /// Takes a new epoch to keep a slot that an operator gave us, because its old owner's claim looks newer.
     fn keep_imported_slot(&mut self, slot: u16) {
         let epoch = self.take_next_epoch();
@@ -171,6 +176,14 @@ impl Cluster {
         self.log(LogLevel::Warning, text);
         let version = self.touch(true);
         self.defer(version, super::deferred::Deferred::Pong);
+    }
+
+    /// Forgets imported slots whose old owner cannot claim them any more. Time alone does not tell, nor does a
+    /// packet without the claim: after a partition its packets from before the import still arrive.
+    pub(super) fn forget_known_imports(&mut self) {
+        self.imported.retain(|_, (from, until)| {
+            (self.nodes.get(*from)).is_some_and(|node| node.lease < Some(*until))
+        });
     }
 
     fn claim_wins(&self, slot: u16, claim: &Claim<'_>) -> bool {

@@ -1,6 +1,8 @@
 //! A moved slot always has an owner, whichever node crashes during the move.
 
 use super::super::DataState;
+use super::super::ledger::{Record, Stage};
+use super::super::slots::SlotSet;
 use super::world::{TIMEOUT, World};
 
 /// Moves slot 7 from 0 to 1, as redis-cli does, without waiting for the disk.
@@ -109,6 +111,29 @@ fn an_old_owner_that_has_not_heard_the_claim_does_not_claim_the_slot_after_a_res
 }
 
 #[test]
+fn a_new_owner_keeps_the_slot_however_late_it_hears_of_a_newer_claim_of_the_old_one() {
+    let mut world = World::new(3, 106);
+    world.create(3);
+    let one = world.id(1);
+    world.open_slot(7, 0, 1);
+    world.order(1, |c, now| c.bump_config_epoch(now));
+    world.run(TIMEOUT);
+    world.partition(&[1]);
+    world.order(0, |c, now| c.bump_config_epoch(now));
+    world
+        .order(1, |c, now| c.set_slot_node(now, 7, one.as_bytes(), 1))
+        .unwrap();
+    world.run(3 * TIMEOUT);
+    world.heal();
+    world.until(5 * TIMEOUT, "all agree", |w| {
+        assert_eq!(w.owner(1, 7), Some(1));
+        w.settled() && (0..3).all(|host| w.owner(host, 7) == Some(1))
+    });
+    world.run(2 * TIMEOUT);
+    assert!(world.c(1).imported.is_empty());
+}
+
+#[test]
 fn a_moved_slot_goes_to_the_replica_of_a_failed_new_owner() {
     for wait_ms in [0, 10, 30] {
         let mut world = world_with_moved_slot(110, wait_ms);
@@ -198,6 +223,23 @@ fn take_all_slots(world: &mut World, from: usize, to: usize) {
     world.order(to, |c, now| c.take_slots(now, &slots));
     world.run(2 * TIMEOUT);
     assert!(world.c(from).nodes().me().slots.is_empty());
+}
+
+#[test]
+fn a_slot_that_has_come_key_by_key_can_go_back_as_a_whole_at_once() {
+    let mut world = world_with_moved_slot(132, 0);
+    world.run(200);
+    let slots = SlotSet::parse(b"7").unwrap();
+    let record = Record {
+        id: world.id(2),
+        stage: Stage::Offered,
+        peer: world.id(0),
+        slots: slots.clone(),
+    };
+    world.order(1, |c, _| c.ledger_mut().add(record));
+    world.order(0, |c, now| c.take_slots(now, &slots));
+    world.run(2 * TIMEOUT);
+    assert!((0..6).all(|host| world.owner(host, 7) == Some(0)));
 }
 
 #[test]
