@@ -68,6 +68,13 @@ impl Regions {
         wanted.filter(|&region| region != 0 && !self.is_in_use(region))
     }
 
+    /// Maps the regions that are wanted, as long as `is_on`.
+    fn map_wanted(&self, is_on: &AtomicBool) {
+        for region in self.take_wanted().filter(|_| is_on.load(Relaxed)) {
+            sys::populate(region << REGION_BITS, REGION_BYTES);
+        }
+    }
+
     /// Forgets the regions that have gone back to the system as a whole.
     fn forget_returned(&self) -> io::Result<()> {
         // <https://docs.kernel.org/admin-guide/mm/pagemap.html>: 64 bits for each page; the highest says it is there.
@@ -151,9 +158,7 @@ pub fn start(cpus: String) -> io::Result<()> {
                     // Without the file, only memory that was never used is mapped ahead.
                     let _ = REGIONS.forget_returned();
                 }
-                for region in REGIONS.take_wanted().filter(|_| IS_ON.load(Relaxed)) {
-                    sys::populate(region << REGION_BITS, REGION_BYTES);
-                }
+                REGIONS.map_wanted(&IS_ON);
             }
         })?;
     THREAD.get_or_init(|| started.thread().clone());
@@ -177,6 +182,21 @@ mod tests {
                 }
             }
             assert_eq!(wanted, [first + 1, first + 2, first + 3], "{size}");
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_next_region_gets_its_pages_while_it_is_on() {
+        static OWN: Regions = Regions::new();
+        let block = vec![0u8; 4 * REGION_BYTES];
+        let first = std::hint::black_box(&block).as_ptr().addr() >> REGION_BITS;
+        for (region, is_on) in [(first, false), (first + 2, true)] {
+            OWN.enter(region);
+            OWN.map_wanted(&AtomicBool::new(is_on));
+            OWN.enter(region + 1);
+            OWN.forget_returned().unwrap();
+            assert_eq!(OWN.is_in_use(region + 1), is_on);
         }
     }
 
