@@ -109,6 +109,7 @@ const COUNTED: &[&str] = &[
     "bank.audited",
     "cache.flushed",
     "cache.invalidated",
+    "cache.redirected",
     "cluster.cut-off",
     "cluster.failure-judged",
     "cluster.forgotten",

@@ -13,7 +13,16 @@ use crate::time::{MS, Micros, SEC};
 use crate::workload;
 use std::collections::VecDeque;
 
-const MODES: [&str; 4] = ["ON", "ON", "ON BCAST", "ON BCAST PREFIX {g PREFIX other"];
+const OPT_IN: &str = "ON OPTIN";
+const OPT_OUT: &str = "ON OPTOUT";
+const MODES: [&str; 6] = [
+    "ON",
+    "ON",
+    "ON BCAST",
+    "ON BCAST PREFIX {g PREFIX other",
+    OPT_IN,
+    OPT_OUT,
+];
 
 /// See the module's documentation.
 #[derive(Debug)]
@@ -27,20 +36,186 @@ pub(super) struct CachingClient {
     reads: Vec<Argv>,
     /// Where a redirection has sent it.
     next_node: Option<u16>,
-    connection: Option<Connection>,
+    session: Option<Session>,
+    wake_at: Option<Micros>,
+}
+
+/// All that ends when a connection does. It waits for replies on one connection at a time.
+#[derive(Debug)]
+struct Session {
+    connection: Connection,
+    /// The connection that gets the invalidations, with `REDIRECT`; and its client ID.
+    listener: Option<Connection>,
+    listener_id: Option<i64>,
+    /// One of [`MODES`], once it was sent.
+    mode: Option<&'static str>,
+    no_loop: bool,
     awaited: VecDeque<Awaited>,
     cache: Cache,
-    wake_at: Option<Micros>,
+    /// Invalidations that the listener has got since the last reads were sent: they may have overtaken the values.
+    overtaking: Vec<Reply>,
 }
 
 /// What a reply answers. Numbers are indexes of `reads`.
 #[derive(Debug)]
 enum Awaited {
-    Exec(Vec<usize>),
+    /// The reads that are tracked, and whether the transaction changes the client's own key.
+    Exec(Vec<usize>, bool),
+    ListenerId,
     Other,
     Ping,
     Read(usize),
     Setup,
+}
+
+impl Session {
+    fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>], awaited: Awaited) {
+        self.connection.send(env, argv);
+        self.awaited.push_back(awaited);
+    }
+
+    /// Sends a command over the connection that gets the invalidations.
+    fn send_to_listener(&mut self, env: &mut Context<'_>, line: &str, awaited: Awaited) {
+        let connection = self.listener.as_mut().unwrap_or(&mut self.connection);
+        connection.send(env, &words(line));
+        self.awaited.push_back(awaited);
+    }
+
+    /// Opens the listener or turns tracking on. The first connection has answered by now, so both reach one process.
+    fn set_up(&mut self, env: &mut Context<'_>, host: Host, rng: &mut Rng) {
+        if self.listener.is_none() && rng.chance(300) {
+            self.listener = Some(Connection::open(env, host, self.connection.node));
+            self.send_to_listener(env, "CLIENT ID", Awaited::ListenerId);
+            let listen = rng.pick(&["HELLO 3", "SUBSCRIBE __redis__:invalidate"]);
+            return self.send_to_listener(env, listen, Awaited::Setup);
+        }
+        let mode = *rng.pick(&MODES);
+        (self.mode, self.no_loop) = (Some(mode), rng.chance(300));
+        let no_loop = if self.no_loop { " NOLOOP" } else { "" };
+        let redirect = (self.listener_id).map_or(String::new(), |id| format!(" REDIRECT {id}"));
+        let line = format!("CLIENT TRACKING {mode}{no_loop}{redirect}");
+        self.send(env, &words(&line), Awaited::Setup);
+    }
+
+    /// Decides whether the next read or transaction is tracked, where the mode leaves that to the client.
+    fn opts(&mut self, env: &mut Context<'_>, rng: &mut Rng) -> bool {
+        let is_tracked = !matches!(self.mode, Some(OPT_IN | OPT_OUT)) || rng.chance(700);
+        match (self.mode, is_tracked) {
+            (Some(OPT_IN), true) => self.send(env, &words("CLIENT CACHING YES"), Awaited::Setup),
+            (Some(OPT_OUT), false) => self.send(env, &words("CLIENT CACHING NO"), Awaited::Setup),
+            _ => {}
+        }
+        is_tracked
+    }
+
+    /// Reads some keys: in a pipeline, or in a transaction that may also change its own key.
+    fn read_some(&mut self, env: &mut Context<'_>, reads: &[Argv], rng: &mut Rng) {
+        self.overtaking.clear();
+        let own = reads.len() - 1;
+        let mut chosen: Vec<usize> = (0..own).filter(|_| rng.chance(400)).collect();
+        chosen.push(own);
+        if rng.chance(700) {
+            for index in chosen {
+                let awaited = match self.opts(env, rng) {
+                    true => Awaited::Read(index),
+                    false => Awaited::Other,
+                };
+                self.send(env, &reads[index], awaited);
+            }
+            return;
+        }
+        let is_tracked = self.opts(env, rng);
+        self.send(env, &["MULTI"], Awaited::Other);
+        for &index in &chosen {
+            self.send(env, &reads[index], Awaited::Other);
+        }
+        let writes = rng.chance(500);
+        if writes {
+            self.send(env, &[&b"INCR"[..], &reads[own][1]], Awaited::Other);
+            self.send(env, &["PING"], Awaited::Other);
+        }
+        chosen.retain(|_| is_tracked);
+        self.send(env, &["EXEC"], Awaited::Exec(chosen, writes));
+    }
+
+    fn on_invalidation(&mut self, env: &mut Context<'_>, keys: &Reply) {
+        if self.listener.is_some() {
+            env.marks.hit("cache.redirected");
+            self.overtaking.push(keys.clone());
+        }
+        if self.cache.on_invalidation(keys) {
+            env.marks.hit(match keys {
+                Reply::Nil => "cache.flushed",
+                _ => "cache.invalidated",
+            });
+        }
+    }
+
+    /// Handles a reply or a push; false if the session cannot go on.
+    fn on_reply(&mut self, env: &mut Context<'_>, reads: &[Argv], reply: Reply) -> bool {
+        if let Some(keys) = invalidated_keys(&reply) {
+            self.on_invalidation(env, keys);
+            return true;
+        }
+        if matches!(reply, Reply::Push(_)) {
+            return true;
+        }
+        let node = self.connection.node;
+        match (self.awaited.pop_front(), reply) {
+            (Some(Awaited::Setup | Awaited::ListenerId), Reply::Error(_)) => return false,
+            (Some(Awaited::ListenerId), Reply::Int(id)) => self.listener_id = Some(id),
+            (Some(Awaited::Read(index)), value) => self.on_value(env, &reads[index], value),
+            (Some(Awaited::Exec(indexes, wrote)), Reply::Array(values)) => {
+                for (index, value) in indexes.into_iter().zip(values) {
+                    self.on_value(env, &reads[index], value);
+                }
+                if wrote && self.no_loop {
+                    let own = Reply::bulk(&reads[reads.len() - 1][1][..]);
+                    self.cache.on_invalidation(&Reply::Array(vec![own]));
+                }
+            }
+            (Some(Awaited::Ping), Reply::Simple(_) | Reply::Array(_)) => {
+                let text = (self.cache.stale_value()).map(|text| format!("on n{node}: {text}"));
+                let violation = |text| Violation::new(Invariant::FreshCache, env.now, text);
+                env.violations.extend(text.map(violation));
+            }
+            (Some(_), _) | (None, Reply::Error(_)) => {}
+            (None, reply) => {
+                let text = format!("n{node} sent {reply:?} for nothing");
+                env.violations
+                    .push(Violation::new(Invariant::Protocol, env.now, text));
+            }
+        }
+        true
+    }
+
+    fn on_value(&mut self, env: &Context<'_>, read: &Argv, mut value: Reply) {
+        let (command, key) = (&read[0], &read[1]);
+        if let (Reply::Array(items), b"HGETALL" | b"SMEMBERS") = (&mut value, &command[..]) {
+            items.sort();
+        }
+        // A replica, or a paused primary, hides an expired key, and invalidates it only when it is deleted.
+        let is_missing = value == Reply::Nil || value == Reply::Array(Vec::new());
+        let is_hidden = is_missing && env.nodes[usize::from(self.connection.node)].stores(key);
+        if !is_hidden && value.error_code().is_none() {
+            self.cache.on_read(key, value);
+            for keys in &self.overtaking {
+                self.cache.on_invalidation(keys);
+            }
+        }
+    }
+}
+
+/// The keys of an invalidation, in RESP3 or as a message of RESP2.
+fn invalidated_keys(reply: &Reply) -> Option<&Reply> {
+    let (Reply::Push(message) | Reply::Array(message)) = reply else {
+        return None;
+    };
+    match &message[..] {
+        [kind, keys] if *kind == Reply::bulk("invalidate") => Some(keys),
+        [kind, _, keys] if *kind == Reply::bulk("message") => Some(keys),
+        _ => None,
+    }
 }
 
 impl CachingClient {
@@ -60,18 +235,8 @@ impl CachingClient {
             rng,
             reads,
             next_node: None,
-            connection: None,
-            awaited: VecDeque::new(),
-            cache: Cache::default(),
+            session: None,
             wake_at: Some(SEC / 2),
-        }
-    }
-
-    fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>], awaited: Awaited) {
-        if let Some(connection) = &mut self.connection {
-            connection.send(env, argv);
-            self.awaited.push_back(awaited);
-            self.wake_at = Some(env.now + TIMEOUT_US);
         }
     }
 
@@ -80,104 +245,29 @@ impl CachingClient {
             .next_node
             .take()
             .unwrap_or(self.rng.below(self.nodes.into()) as u16);
-        self.connection = Some(Connection::open(env, self.host, node));
-        let tracking = format!("CLIENT TRACKING {}", self.rng.pick(&MODES));
-        self.send(env, &["HELLO", "3"], Awaited::Setup);
-        self.send(env, &words(&tracking), Awaited::Setup);
-        self.send(env, &["READONLY"], Awaited::Other);
+        let session = self.session.insert(Session {
+            connection: Connection::open(env, self.host, node),
+            listener: None,
+            listener_id: None,
+            mode: None,
+            no_loop: false,
+            awaited: VecDeque::new(),
+            cache: Cache::default(),
+            overtaking: Vec::new(),
+        });
+        session.send(env, &["HELLO", "3"], Awaited::Setup);
+        session.send(env, &["READONLY"], Awaited::Other);
     }
 
     fn disconnect(&mut self, env: &mut Context<'_>) {
-        if let Some(connection) = self.connection.take() {
-            connection.close(env);
-        }
-        self.awaited.clear();
-        self.cache = Cache::default();
-    }
-
-    /// Reads some keys: in a pipeline, or in a transaction that may also change its own key.
-    fn read_some(&mut self, env: &mut Context<'_>) {
-        let own = self.reads.len() - 1;
-        let mut chosen: Vec<usize> = (0..own).filter(|_| self.rng.chance(400)).collect();
-        chosen.push(own);
-        if self.rng.chance(700) {
-            for index in chosen {
-                self.send(env, &self.reads[index].clone(), Awaited::Read(index));
-            }
-            return;
-        }
-        self.send(env, &["MULTI"], Awaited::Other);
-        for &index in &chosen {
-            self.send(env, &self.reads[index].clone(), Awaited::Other);
-        }
-        if self.rng.chance(500) {
-            let key = self.reads[own][1].clone();
-            self.send(env, &[&b"INCR"[..], &key], Awaited::Other);
-            self.send(env, &["PING"], Awaited::Other);
-        }
-        self.send(env, &["EXEC"], Awaited::Exec(chosen));
-    }
-
-    fn on_reply(&mut self, env: &mut Context<'_>, node: u16, reply: Reply) {
-        if let Reply::Push(message) = &reply {
-            if let [kind, keys] = &message[..]
-                && *kind == Reply::bulk("invalidate")
-                && self.cache.on_invalidation(keys)
-            {
-                env.marks.hit(if *keys == Reply::Nil {
-                    "cache.flushed"
-                } else {
-                    "cache.invalidated"
-                });
-            }
-            return;
-        }
-        self.next_node = moved_to(&reply);
-        match (self.awaited.pop_front(), reply) {
-            _ if self.next_node.is_some() => self.disconnect(env),
-            (Some(Awaited::Setup), Reply::Error(_)) => self.disconnect(env),
-            (Some(Awaited::Read(index)), value) => self.on_values(env, node, [(index, value)]),
-            (Some(Awaited::Exec(indexes)), Reply::Array(values)) => {
-                self.on_values(env, node, indexes.into_iter().zip(values))
-            }
-            (Some(Awaited::Ping), Reply::Simple(_)) => {
-                let violation = |text| {
-                    Violation::new(
-                        Invariant::FreshCache,
-                        env.now,
-                        format!("on n{node}: {text}"),
-                    )
-                };
-                env.violations
-                    .extend(self.cache.stale_value().map(violation));
-            }
-            (Some(_), _) | (None, Reply::Error(_)) => {}
-            (None, reply) => {
-                let text = format!("n{node} sent {reply:?} for nothing");
-                env.violations
-                    .push(Violation::new(Invariant::Protocol, env.now, text));
-            }
+        if let Some(session) = self.session.take() {
+            let connections = session.listener.into_iter().chain([session.connection]);
+            connections.for_each(|connection| connection.close(env));
         }
     }
 
-    fn on_values(
-        &mut self,
-        env: &Context<'_>,
-        node: u16,
-        values: impl IntoIterator<Item = (usize, Reply)>,
-    ) {
-        for (index, mut value) in values {
-            let (command, key) = (&self.reads[index][0], &self.reads[index][1]);
-            if let (Reply::Array(items), b"HGETALL" | b"SMEMBERS") = (&mut value, &command[..]) {
-                items.sort();
-            }
-            // A replica, or a paused primary, hides an expired key, and invalidates it only when it is deleted.
-            let is_missing = value == Reply::Nil || value == Reply::Array(Vec::new());
-            let is_hidden = is_missing && env.nodes[usize::from(node)].stores(key);
-            if !is_hidden && value.error_code().is_none() {
-                self.cache.on_read(key, value);
-            }
-        }
+    fn is_waiting(&self) -> bool {
+        (self.session.as_ref()).is_some_and(|session| !session.awaited.is_empty())
     }
 }
 
@@ -187,36 +277,48 @@ impl Application for CachingClient {
     }
 
     fn tick(&mut self, env: &mut Context<'_>) {
-        self.wake_at = None;
-        if !self.awaited.is_empty() || env.now >= self.until || self.rng.chance(10) {
+        if self.is_waiting() || env.now >= self.until || self.rng.chance(10) {
             self.disconnect(env);
         }
-        match self.connection {
+        self.wake_at = (env.now < self.until).then_some(env.now + TIMEOUT_US);
+        match &mut self.session {
             _ if env.now >= self.until => {}
             None => self.connect(env),
-            Some(_) => self.read_some(env),
+            Some(session) => session.read_some(env, &self.reads, &mut self.rng),
         }
     }
 
     fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) {
-        let Some(connection) = &mut self.connection else {
+        let was_waiting = self.is_waiting();
+        let Some(session) = &mut self.session else {
             return;
         };
-        let (node, received) = (connection.node, connection.on_notice(env, end, notice));
-        let was_waiting = !self.awaited.is_empty();
-        for (reply, _) in received.replies {
-            if self.connection.is_some() {
-                self.on_reply(env, node, reply);
-            }
-        }
-        if received.is_closed {
+        let received = match &mut session.listener {
+            Some(listener) if listener.is_at(end) => listener.on_notice(env, end, notice),
+            _ => session.connection.on_notice(env, end, notice),
+        };
+        let goes_on = received.replies.into_iter().all(|(reply, _)| {
+            self.next_node = moved_to(&reply);
+            self.next_node.is_none() && session.on_reply(env, &self.reads, reply)
+        });
+        if !goes_on || received.is_closed {
             self.disconnect(env);
         }
-        if was_waiting && self.awaited.is_empty() {
-            self.wake_at = Some(env.now + MS + self.rng.exponential(self.pause_us));
-            if self.cache.stale_value().is_some() {
-                self.send(env, &["PING"], Awaited::Ping);
-            }
+        if !was_waiting || self.is_waiting() {
+            return;
         }
+        match &mut self.session {
+            Some(session) if session.mode.is_none() => {
+                session.set_up(env, self.host, &mut self.rng)
+            }
+            Some(session) if session.cache.stale_value().is_some() => {
+                session.send_to_listener(env, "PING", Awaited::Ping)
+            }
+            _ => {}
+        }
+        self.wake_at = Some(match self.is_waiting() {
+            true => env.now + TIMEOUT_US,
+            false => env.now + MS + self.rng.exponential(self.pause_us),
+        });
     }
 }

@@ -41,6 +41,11 @@ impl Connection {
         env.net.close(env.now, self.end);
     }
 
+    /// Whether this is its end.
+    pub fn is_at(&self, end: EndRef) -> bool {
+        self.end == end
+    }
+
     /// Sends a command, as soon as the connection is open.
     pub fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
         resp::encode_request(&mut self.unsent, argv);

@@ -258,7 +258,7 @@ impl World<'_> {
                 self.boot(node)
             }
             Fault::Shutdown { node, .. } => {
-                // If it still runs, another fault has made it abort the shutdown.
+                // If it still runs, its shutdown is slow, or a disk error has ended it.
                 self.shutting_down.remove(&node);
                 self.boot(node);
             }
