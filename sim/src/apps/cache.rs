@@ -59,12 +59,19 @@ struct Session {
 /// What a reply answers. Numbers are indexes of `reads`.
 #[derive(Debug)]
 enum Awaited {
-    /// The reads that are tracked, and whether the transaction changes the client's own key.
-    Exec(Vec<usize>, bool),
+    Exec {
+        indexes: Vec<usize>,
+        is_tracked: bool,
+        /// It changes the client's own key.
+        writes: bool,
+    },
     ListenerId,
     Other,
     Ping,
-    Read(usize),
+    Read {
+        index: usize,
+        is_tracked: bool,
+    },
     Setup,
 }
 
@@ -116,11 +123,8 @@ impl Session {
         chosen.push(own);
         if rng.chance(700) {
             for index in chosen {
-                let awaited = match self.opts(env, rng) {
-                    true => Awaited::Read(index),
-                    false => Awaited::Other,
-                };
-                self.send(env, &reads[index], awaited);
+                let is_tracked = self.opts(env, rng);
+                self.send(env, &reads[index], Awaited::Read { index, is_tracked });
             }
             return;
         }
@@ -134,8 +138,12 @@ impl Session {
             self.send(env, &[&b"INCR"[..], &reads[own][1]], Awaited::Other);
             self.send(env, &["PING"], Awaited::Other);
         }
-        chosen.retain(|_| is_tracked);
-        self.send(env, &["EXEC"], Awaited::Exec(chosen, writes));
+        let awaited = Awaited::Exec {
+            indexes: chosen,
+            is_tracked,
+            writes,
+        };
+        self.send(env, &["EXEC"], awaited);
     }
 
     fn on_invalidation(&mut self, env: &mut Context<'_>, keys: &Reply) {
@@ -164,14 +172,22 @@ impl Session {
         match (self.awaited.pop_front(), reply) {
             (Some(Awaited::Setup | Awaited::ListenerId), Reply::Error(_)) => return false,
             (Some(Awaited::ListenerId), Reply::Int(id)) => self.listener_id = Some(id),
-            (Some(Awaited::Read(index)), value) => self.on_value(env, &reads[index], value),
-            (Some(Awaited::Exec(indexes, wrote)), Reply::Array(values)) => {
+            (Some(Awaited::Read { index, is_tracked }), value) => {
+                self.on_value(env, &reads[index], value, is_tracked)
+            }
+            (
+                Some(Awaited::Exec {
+                    indexes,
+                    is_tracked,
+                    writes,
+                }),
+                Reply::Array(values),
+            ) => {
                 for (index, value) in indexes.into_iter().zip(values) {
-                    self.on_value(env, &reads[index], value);
+                    self.on_value(env, &reads[index], value, is_tracked);
                 }
-                if wrote && self.no_loop {
-                    let own = Reply::bulk(&reads[reads.len() - 1][1][..]);
-                    self.cache.on_invalidation(&Reply::Array(vec![own]));
+                if writes {
+                    self.on_own_change(&reads[reads.len() - 1][1]);
                 }
             }
             (Some(Awaited::Ping), Reply::Simple(_) | Reply::Array(_)) => {
@@ -189,7 +205,15 @@ impl Session {
         true
     }
 
-    fn on_value(&mut self, env: &Context<'_>, read: &Argv, mut value: Reply) {
+    /// With `NOLOOP` it is not told of changes that its own commands make.
+    fn on_own_change(&mut self, key: &[u8]) {
+        if self.no_loop {
+            self.cache
+                .on_invalidation(&Reply::Array(vec![Reply::bulk(key)]));
+        }
+    }
+
+    fn on_value(&mut self, env: &Context<'_>, read: &Argv, mut value: Reply, is_tracked: bool) {
         let (command, key) = (&read[0], &read[1]);
         if let (Reply::Array(items), b"HGETALL" | b"SMEMBERS") = (&mut value, &command[..]) {
             items.sort();
@@ -197,7 +221,11 @@ impl Session {
         // A replica, or a paused primary, hides an expired key, and invalidates it only when it is deleted.
         let is_missing = value == Reply::Nil || value == Reply::Array(Vec::new());
         let is_hidden = is_missing && env.nodes[usize::from(self.connection.node)].stores(key);
-        if !is_hidden && value.error_code().is_none() {
+        if is_missing {
+            // The read may have deleted an expired key, which counts as its change, as in Redis.
+            self.on_own_change(key);
+        }
+        if is_tracked && !is_hidden && value.error_code().is_none() {
             self.cache.on_read(key, value);
             for keys in &self.overtaking {
                 self.cache.on_invalidation(keys);
