@@ -3,7 +3,7 @@
 use super::bus::{Body, Extension, Gossip, Header, Kind, MessageFlags, Packet};
 use super::epoch::Claim;
 use super::node::{Flags, Node, NodeKey};
-use super::slots::{Bitmap, bit};
+use super::slots::{Bitmap, SlotSet, bit};
 use super::state::State;
 use super::{Cluster, Decision};
 use crate::value::slot::SLOTS;
@@ -395,10 +395,14 @@ impl Cluster {
     fn hand_over(&mut self, sender: NodeKey, primary: Option<NodeKey>, header: &Header<'_>) {
         let epoch = header.config_epoch;
         if let Some(winner) = primary.and_then(|named| self.successor(sender, named, epoch)) {
+            // The sender may list slots that its successor has given up: those of third nodes stay where they are.
+            let mut slots = self.nodes.node(sender).slots.clone();
+            slots.unite(&self.nodes.node(winner).slots);
+            slots.intersect(&SlotSet::from_bitmap(header.slots));
             self.on_claim(&Claim {
                 node: winner,
                 epoch,
-                slots: header.slots,
+                slots: slots.bitmap(),
                 serving: false,
             });
             self.reassign_handovers(sender, winner);

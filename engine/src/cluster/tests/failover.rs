@@ -2,6 +2,10 @@
 
 use super::world::{TIMEOUT, World};
 use super::*;
+use crate::Now;
+use crate::cluster::Cluster;
+use crate::cluster::node::NodeKey;
+use crate::cluster::slots::SlotSet;
 
 fn world_with_cluster(seed: u64) -> World {
     let mut world = World::new(6, seed);
@@ -275,10 +279,37 @@ fn slots_always_have_an_owner_during_a_failover() {
     }
 }
 
+/// Delivers a PONG in which `former` says that it follows `named`, whose claim to `slots` has epoch 9.
+fn hear_of_successor(c: &mut Cluster, now: Now, [former, named]: [NodeKey; 2], slots: &SlotSet) {
+    use super::super::bus::{Body, Header, Kind, MessageFlags, Packet};
+    let header = Header {
+        port: 6379,
+        plain_port: 0,
+        bus_port: 16379,
+        current_epoch: 9,
+        config_epoch: 9,
+        offset: 0,
+        sender: c.nodes.node(former).id,
+        slots: slots.bitmap(),
+        primary: Some(c.nodes.node(named).id),
+        ip: "",
+        flags: Flags::REPLICA,
+        down: false,
+        message: MessageFlags::default(),
+    };
+    let body = Body::Ping {
+        kind: Kind::Pong,
+        gossip: alloc::vec::Vec::new(),
+        extensions: alloc::vec::Vec::new(),
+    };
+    let conn = c.nodes.node(former).link.unwrap();
+    c.on_packet(now, conn, &Packet { header, body });
+    c.invariants();
+}
+
 /// A late packet of a former primary names a node that has been replaced itself since.
 #[test]
 fn late_packets_assign_no_slots_to_a_replica() {
-    use super::super::bus::{Body, Header, Kind, MessageFlags, Packet};
     let mut world = World::with_two_replicas(3);
     let ids = [0, 3, 4].map(|host| world.id(host));
     world.order(2, |c, now| {
@@ -288,31 +319,25 @@ fn late_packets_assign_no_slots_to_a_replica() {
         for node in [named, successor] {
             c.nodes.node_mut(node).config_epoch = 9;
         }
-        let slots = *c.nodes.node(former).slots.bitmap();
-        let header = Header {
-            port: 6379,
-            plain_port: 0,
-            bus_port: 16379,
-            current_epoch: 9,
-            config_epoch: 9,
-            offset: 0,
-            sender: ids[0],
-            slots: &slots,
-            primary: Some(ids[1]),
-            ip: "",
-            flags: Flags::REPLICA,
-            down: false,
-            message: MessageFlags::default(),
-        };
-        let body = Body::Ping {
-            kind: Kind::Pong,
-            gossip: alloc::vec::Vec::new(),
-            extensions: alloc::vec::Vec::new(),
-        };
-        let conn = c.nodes.node(former).link.unwrap();
-        c.on_packet(now, conn, &Packet { header, body });
+        let slots = c.nodes.node(former).slots.clone();
+        hear_of_successor(c, now, [former, named], &slots);
         assert_eq!(c.nodes.slots.owner(0), Some(successor));
-        c.invariants();
+    });
+}
+
+/// The successor had our slots once, and the former primary has missed that it has changed its shard since.
+#[test]
+fn a_former_primary_hands_over_only_its_own_slots() {
+    let mut world = World::with_two_replicas(3);
+    let ids = [0, 3].map(|host| world.id(host));
+    world.order(2, |c, now| {
+        let [former, successor] = ids.map(|id| c.nodes.find(&id).unwrap());
+        let mine = c.nodes.me().slots.clone();
+        let mut slots = c.nodes.node(former).slots.clone();
+        slots.unite(&mine);
+        hear_of_successor(c, now, [former, successor], &slots);
+        assert_eq!(c.nodes.slots.owner(0), Some(successor));
+        assert!(c.nodes.me().slots == mine);
     });
 }
 
