@@ -32,7 +32,7 @@ pub(crate) enum Stage {
 pub(super) enum Asker {
     /// It gets an error if the server cannot exit now.
     Client,
-    /// Its sender hears of no error and does not ask again: the shutdown waits for what only takes time.
+    /// Its sender hears of no error and does not ask again.
     Signal,
 }
 
@@ -148,7 +148,8 @@ impl Engine {
             self.parts.log(LogLevel::Warning, text);
             return self.set_stage(Stage::Save);
         }
-        if asker == Asker::Client {
+        // Redis refuses always. A full synchronisation, though, comes at a time that nobody has chosen.
+        if asker == Asker::Client || !self.parts.persistence.was_rebased() {
             return self.fail_shutdown(NO_FIRST_BASE);
         }
         let text = "The shutdown waits for the initial AOF. SHUTDOWN FORCE exits without it.";

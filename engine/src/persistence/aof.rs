@@ -153,6 +153,8 @@ pub(super) struct Aof {
     prepared: Option<PreparedIncrement>,
     /// The data was loaded from a snapshot file, and the first base must still be written from it.
     first_base_from_snapshot: bool,
+    /// The last first base was needed because the data was replaced, not because the file was switched on.
+    pub was_rebased: bool,
     /// The start of the current rewrite was already logged, while its increment was being created.
     start_logged: bool,
     streams: u32,
@@ -200,6 +202,7 @@ impl Aof {
             rewrite: None,
             prepared: None,
             first_base_from_snapshot: false,
+            was_rebased: false,
             start_logged: false,
             streams: 0,
             dir_made: false,

@@ -635,6 +635,11 @@ impl Persistence {
         self.aof.writes_first_base()
     }
 
+    /// Whether that first base follows a [`rebase`](Persistence::rebase), and not `appendonly yes`.
+    pub(crate) fn was_rebased(&self) -> bool {
+        self.aof.was_rebased
+    }
+
     /// Whether no disk request is unanswered.
     pub fn is_quiet(&self) -> bool {
         self.outbox.is_quiet()

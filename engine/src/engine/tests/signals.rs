@@ -1,4 +1,4 @@
-//! A supervisor sends SIGTERM once: the server must exit with its data, whatever it is doing.
+//! A supervisor sends SIGTERM once: the server must exit with its data, whatever replication is doing.
 
 use alloc::format;
 
@@ -67,50 +67,50 @@ fn a_replica_exits_at_any_point_of_a_full_synchronisation() {
     }
 }
 
-/// A server with a key, whose disk does not answer by itself.
-fn with_slow_disk() -> Node {
-    let mut node = Node::start(config("save 3600 1"), Disk::default());
-    node.run("SET k 1");
+/// A replica that has just got its primary's data, and whose disk does not answer by itself.
+fn without_base() -> Node {
+    let payload = &payloads(&snapshot(&["SET k 1"]))[0];
+    let mut node = Node::start(config("appendonly yes"), Disk::default());
     node.join(1);
+    node.run("REPLICAOF 10.0.0.9 7000");
+    let (conn, _) = asked(&mut node);
+    let answer = format!("+FULLRESYNC {} 7\r\n", "a".repeat(40));
+    node.receive(conn, answer.as_bytes());
     node.hold = true;
+    node.receive(conn, payload);
+    node.turn();
+    node.settle();
+    assert!(node.engine.parts.persistence.writes_first_base());
     node
 }
 
 #[test]
-fn the_first_base_is_completed_whenever_the_file_is_turned_on() {
-    for answers in 0..4 {
-        let mut node = with_slow_disk();
-        if answers > 0 {
-            terminate(&mut node);
-            work(&mut node, answers);
-        }
-        node.run("CONFIG SET appendonly yes");
-        terminate(&mut node);
-        wait_for_exit(&mut node);
-        assert!(node.disk.content(MANIFEST).is_some(), "{answers}");
-        let mut node = node.restart_as(config("appendonly yes"), Loss::All, 0);
-        assert_eq!(node.run("GET k"), "$1 1");
-    }
+fn a_file_that_an_operator_has_just_switched_on_ends_the_shutdown_as_in_redis() {
+    let mut node = without_base();
+    work(&mut node, 200);
+    node.run("CONFIG SET appendonly no");
+    work(&mut node, 50);
+    node.run("CONFIG SET appendonly yes");
+    terminate(&mut node);
+    work(&mut node, 200);
+    assert_eq!(node.exited, None);
+    assert_eq!(node.logged("Writing initial AOF, can't exit."), 1);
 }
-
-const MANIFEST: &str = "appendonlydir/appendonly.aof.manifest";
 
 #[test]
 fn a_client_is_told_of_the_missing_base_and_can_force_the_exit() {
-    let mut node = with_slow_disk();
-    node.run("CONFIG SET appendonly yes");
+    let mut node = without_base();
     let refusal = "-ERR Errors trying to SHUTDOWN. Check logs.";
     assert_eq!(node.send(1, "SHUTDOWN"), refusal);
     terminate(&mut node);
     node.send(1, "SHUTDOWN FORCE");
     wait_for_exit(&mut node);
-    assert!(node.disk.content(MANIFEST).is_none());
+    assert_eq!(node.logged("Writing initial AOF. Exit anyway."), 1);
 }
 
 #[test]
 fn a_base_that_cannot_be_written_ends_the_shutdown() {
-    let mut node = with_slow_disk();
-    node.run("CONFIG SET appendonly yes");
+    let mut node = without_base();
     while node.answer_one() {
         node.settle();
     }

@@ -169,6 +169,7 @@ impl Aof {
             self.cancel_rewrite(outbox);
         }
         self.state = State::Waiting;
+        self.was_rebased = false;
         self.scheduled = true;
     }
 
@@ -207,6 +208,7 @@ impl Aof {
             _ => State::Waiting,
         };
         self.scheduled = self.state == State::Waiting;
+        self.was_rebased = true;
     }
 
     pub(super) fn finish_closing(&mut self, settings: &Settings, outbox: &mut Outbox) {
