@@ -94,8 +94,8 @@ struct Rewrite {
     /// For a base made of commands: the checksum of the bytes since the last checksum note.
     commands: Option<RunningChecksum>,
     stage: Stage,
-    /// Writing the base failed; the rewrite is aborted when the current chain ends.
-    base_failed: bool,
+    /// Why writing the base failed; the rewrite is aborted when the current chain ends.
+    base_error: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -170,6 +170,8 @@ pub(super) struct Aof {
     /// A sync failed in an older increment that still holds needed data.
     old_sync_error: Option<String>,
     dir_error: Option<String>,
+    /// Why the last attempt at a first base for replaced data failed.
+    first_base_error: Option<String>,
     /// The journal's sealed end at the last pump.
     sealed: u64,
     durable: u64,
@@ -212,6 +214,7 @@ impl Aof {
             settled_bytes: 0,
             old_sync_error: None,
             dir_error: None,
+            first_base_error: None,
             sealed: 0,
             durable: 0,
             flush_to: None,
@@ -254,7 +257,7 @@ impl Aof {
         let base = self
             .rewrite
             .as_ref()
-            .filter(|rewrite| !rewrite.base_failed)
+            .filter(|rewrite| rewrite.base_error.is_none())
             // (The old increment's last bytes go first, because replies may wait for them.)
             .filter(|rewrite| rewrite.stage != Stage::Drain)
             .and_then(|rewrite| rewrite.base.as_ref());
@@ -296,6 +299,7 @@ impl Aof {
         of_appender
             .or(self.old_sync_error.as_ref())
             .or(self.dir_error.as_ref())
+            .or(self.first_base_error.as_ref())
             .map(String::as_str)
     }
 

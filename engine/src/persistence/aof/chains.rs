@@ -189,7 +189,7 @@ impl Aof {
         outbox: &mut Outbox,
     ) {
         self.manifest = target;
-        self.old_sync_error = None;
+        (self.old_sync_error, self.first_base_error) = (None, None);
         self.settled_bytes = base_len;
         let rewrite = self.rewrite.take();
         if let (Some(path), Some(appender)) = (increment_path, &mut self.appender) {
@@ -287,7 +287,7 @@ impl Aof {
             }
             Purpose::Start { .. } | Purpose::Manifest { .. } | Purpose::Lock => {}
         }
-        self.fail_rewrite(now, outbox);
+        self.fail_rewrite(now, error.message, outbox);
         Verdict::Fine
     }
 

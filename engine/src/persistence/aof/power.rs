@@ -177,6 +177,7 @@ impl Aof {
     pub fn disable(&mut self, sealed: u64, outbox: &mut Outbox) {
         self.sealed = sealed;
         self.scheduled = false;
+        self.first_base_error = None;
         self.cancel_rewrite(outbox);
         match (self.state, &mut self.appender) {
             (State::On, Some(appender)) => {

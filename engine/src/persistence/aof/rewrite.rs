@@ -9,6 +9,7 @@ use super::steps::{Purpose, Step, create_increment, manifest_steps};
 use super::{Aof, Rewrite, Stage, State, Wait};
 use crate::face::{DiskError, DiskReply, DiskRequest, Now};
 use alloc::format;
+use alloc::string::String;
 use bytes::Bytes;
 use core::mem;
 
@@ -28,10 +29,10 @@ impl Aof {
         {
             return false;
         }
-        let clears_sync_error = self.clears_sync_error();
-        self.scheduled |= clears_sync_error;
+        let clears_error = self.clears_error();
+        self.scheduled |= clears_error;
         if self.scheduled {
-            return !self.is_backed_off(now, clears_sync_error, outbox);
+            return !self.is_backed_off(now, clears_error, outbox);
         }
         let size = self.current_size();
         let automatic = self.state == State::On && settings.aof_rewrite_percentage > 0;
@@ -48,20 +49,22 @@ impl Aof {
         true
     }
 
-    /// Whether a successful rewrite would clear a sync error, and so let writes through again.
-    fn clears_sync_error(&self) -> bool {
+    /// Whether a successful rewrite would clear an error, and so let writes through again.
+    fn clears_error(&self) -> bool {
         let present = self.appender.as_ref();
-        self.old_sync_error.is_some() || present.is_some_and(|file| file.sync_error.is_some())
+        self.old_sync_error.is_some()
+            || self.first_base_error.is_some()
+            || present.is_some_and(|file| file.sync_error.is_some())
     }
 
     /// Whether the next rewrite must wait because several failed in a row: seconds while writes are refused, else
     /// minutes. A wait of minutes becomes one of seconds when a sync fails. It grows only with actual attempts.
-    fn is_backed_off(&mut self, now: Now, clears_sync_error: bool, outbox: &mut Outbox) -> bool {
+    fn is_backed_off(&mut self, now: Now, clears_error: bool, outbox: &mut Outbox) -> bool {
         if self.figures.consecutive_failures < FAILURES_BEFORE_BACKOFF {
             (self.backoff_steps, self.backoff_since_ms) = (0, None);
             return false;
         }
-        let (step_ms, unit) = match clears_sync_error {
+        let (step_ms, unit) = match clears_error {
             true => (1000, "seconds"),
             false => (60_000, "minutes"),
         };
@@ -143,7 +146,7 @@ impl Aof {
             base_len: 0,
             commands: (!settings.aof_use_rdb_preamble).then(RunningChecksum::default),
             stage,
-            base_failed: false,
+            base_error: None,
         };
         self.rewrite = Some(rewrite);
         self.step(now, settings, outbox);
@@ -231,13 +234,18 @@ impl Aof {
         }
     }
 
-    pub(super) fn fail_rewrite(&mut self, now: Now, outbox: &mut Outbox) {
+    pub(super) fn fail_rewrite(&mut self, now: Now, why: String, outbox: &mut Outbox) {
         let Some(started_ms) = self.rewrite_started_ms() else {
             return;
         };
         self.cancel_rewrite(outbox);
         self.figures.last_rewrite_ms = Some(now.mono_ms() - started_ms);
         self.count_failure(outbox);
+        // Whoever switches the file on knows that it has no base yet. Here its writes were durable until a moment that
+        // nobody has chosen.
+        if self.state == State::Waiting && self.was_rebased {
+            self.first_base_error = Some(why);
+        }
         self.restart_first_base(outbox);
         if self.first_base_from_snapshot {
             outbox.push(Action::LoadFailed);
@@ -257,15 +265,18 @@ impl Aof {
         if self.chain.is_some() || self.retry.is_some() {
             return;
         }
-        if rewrite.base_failed {
-            return self.fail_rewrite(now, outbox);
+        if let Some(why) = rewrite.base_error.clone() {
+            return self.fail_rewrite(now, why, outbox);
         }
         match rewrite.stage {
             Stage::Drain => {
                 if let Some(appender) = &mut self.appender {
                     let writes_on = appender.sync_error.is_none();
-                    if appender.write_error.is_some() && writes_on && !appender.busy() {
-                        return self.fail_rewrite(now, outbox);
+                    if let Some(why) = appender.write_error.clone()
+                        && writes_on
+                        && !appender.busy()
+                    {
+                        return self.fail_rewrite(now, why, outbox);
                     }
                     if !appender.drained() || appender.sync_rest(now, outbox) {
                         return;
@@ -285,8 +296,9 @@ impl Aof {
                 // must be durable.
                 let (waiting, durable) = (self.state == State::Waiting, self.durable);
                 if let Some(appender) = self.appender.as_mut().filter(|_| waiting) {
-                    if appender.write_error.is_some() || appender.sync_error.is_some() {
-                        return self.fail_rewrite(now, outbox);
+                    let error = (appender.write_error.as_ref()).or(appender.sync_error.as_ref());
+                    if let Some(why) = error.cloned() {
+                        return self.fail_rewrite(now, why, outbox);
                     }
                     let held = settings.fsync == Fsync::Always && !settings.no_fsync_on_rewrite;
                     let behind = held && appender.synced < durable;
@@ -441,7 +453,7 @@ impl Aof {
                         error.message
                     ),
                 });
-                rewrite.base_failed = true;
+                rewrite.base_error = Some(error.message);
             }
         }
     }

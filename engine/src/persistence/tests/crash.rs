@@ -700,6 +700,53 @@ fn only_a_rewrite_clears_a_failed_sync() {
         .check_recovered(1, 1, "after the cure");
 }
 
+#[test]
+fn writes_are_refused_while_replaced_data_cannot_be_written() {
+    // Wherever the first attempt fails.
+    for skip in 0..12 {
+        let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+        world.persistence.rebase(1000);
+        world.journal.rebase(1000);
+        world.state = super::world::state_after(5);
+        let from = world.disk.operations + skip;
+        world.disk.faults = (from..from + 1000).map(|at| (at, Fault::Full)).collect();
+        let run = |world: &mut World| {
+            for _ in 0..200 {
+                world.advance_ms(100);
+                world.turn();
+            }
+        };
+        run(&mut world);
+        assert!(world.persistence.write_gate().is_some(), "{skip}");
+        world.disk.faults.clear();
+        run(&mut world);
+        assert_eq!(world.persistence.write_gate(), None, "{skip}");
+        let world = world.restart(Loss::All);
+        world.check_recovered(5, 5, "after the cure");
+    }
+}
+
+#[test]
+fn switching_the_file_off_ends_the_refusal_for_its_first_base() {
+    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+    world.persistence.rebase(1000);
+    world.journal.rebase(1000);
+    let from = world.disk.operations;
+    world.disk.faults = (from..from + 1000).map(|at| (at, Fault::Full)).collect();
+    let refuses = |world: &mut World| {
+        for _ in 0..20 {
+            world.advance_ms(100);
+            world.turn();
+        }
+        world.persistence.write_gate().is_some()
+    };
+    assert!(refuses(&mut world));
+    world.persistence.set_append_only(false, 1000);
+    assert!(!refuses(&mut world));
+    world.persistence.set_append_only(true, 1000);
+    assert!(!refuses(&mut world), "as in Redis");
+}
+
 /// KB-86: a shutdown waits for the disk, and reports data that cannot be made durable.
 #[test]
 fn shutdown_waits_until_everything_is_durable() {
