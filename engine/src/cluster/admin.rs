@@ -107,7 +107,6 @@ impl Cluster {
             }
         }
         let me = self.nodes.my_key();
-        let until = now.mono_ms() + self.settings.node_timeout_ms * 2;
         let mut dropped = Vec::new();
         for slot in slots {
             self.moves.ledger.forget_slot(slot);
@@ -116,9 +115,9 @@ impl Cluster {
                 // If we get the slot next, its old owner may not know of that yet: handle it like an import.
                 let from = self.nodes.slots.owner(slot).filter(|from| *from != me);
                 match from {
-                    Some(from) => self.imported.insert(slot, (from, until)),
-                    None => self.imported.remove(&slot),
-                };
+                    Some(from) => self.note_import(now, slot, from),
+                    None => drop(self.imported.remove(&slot)),
+                }
                 if self.in_my_shard(slot) {
                     dropped.push(slot);
                 }
@@ -232,8 +231,7 @@ impl Cluster {
             old.filter(|old| self.nodes.node(*old).config_epoch < self.nodes.me().config_epoch);
         let source = (new == me).then(|| self.nodes.slots.importing.remove(&slot).or(outbid));
         if let Some(source) = source.flatten() {
-            let until = now.mono_ms() + self.settings.node_timeout_ms * 2;
-            self.imported.insert(slot, (source, until));
+            self.note_import(now, slot, source);
             if self.bump_epoch() {
                 self.log(
                     LogLevel::Warning,

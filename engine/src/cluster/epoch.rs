@@ -5,23 +5,14 @@
 //! may pick the same, and one of them must pick again.
 
 use super::bus::MessageFlags;
-use super::ledger::Stage;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, bit};
 use super::state::State;
 use super::{Cluster, Decision};
 use crate::LogLevel;
 use crate::value::slot::SLOTS;
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec::Vec;
-
-/// Slots that an operator has recently given to us: by completing an import, or by DELSLOTS and ADDSLOTS, as
-/// `redis-cli --cluster fix` does. For each slot: its old owner, and a time (monotonic milliseconds); that node may not
-/// know of it until it has answered a ping that was sent after that time. If the old owner took a new epoch just
-/// before, its claim looks newer than ours. Then we take a newer epoch: otherwise nobody would own the slot once the
-/// old owner is told to give it up, too (KB-95).
-pub(super) type Imported = BTreeMap<u16, (NodeKey, u64)>;
 
 /// A claim to slots, as received in a packet.
 pub(super) struct Claim<'a> {
@@ -52,7 +43,7 @@ impl Cluster {
         true
     }
 
-    fn take_next_epoch(&mut self) -> u64 {
+    pub(super) fn take_next_epoch(&mut self) -> u64 {
         self.current_epoch = self.max_epoch().saturating_add(1);
         self.nodes.me_mut().config_epoch = self.current_epoch;
         self.epoch_version = self.touch(true);
@@ -160,30 +151,6 @@ impl Cluster {
             self.note_replacement(claim.node, &ours);
         }
         self.after_claim(claim, claimed, ours, lost);
-    }
-
-    /// Whether an operator has given us this slot of `old_owner`, and we have not offered it to anybody since.
-    fn has_just_imported(&self, slot: u16, old_owner: NodeKey) -> bool {
-        let record = self.moves.ledger.of_slot(slot);
-        (self.imported.get(&slot)).is_some_and(|(from, _)| *from == old_owner)
-            && record.is_none_or(|record| record.stage != Stage::Offered)
-    }
-
-    /// Takes a new epoch to keep a slot that an operator gave us, because its old owner's claim looks newer.
-    fn keep_imported_slot(&mut self, slot: u16) {
-        let epoch = self.take_next_epoch();
-        let text = format!("configEpoch set to {epoch}, since slot {slot} was imported already");
-        self.log(LogLevel::Warning, text);
-        let version = self.touch(true);
-        self.defer(version, super::deferred::Deferred::Pong);
-    }
-
-    /// Forgets imported slots whose old owner cannot claim them any more. Time alone does not tell, nor does a
-    /// packet without the claim: after a partition its packets from before the import still arrive.
-    pub(super) fn forget_known_imports(&mut self) {
-        self.imported.retain(|_, (from, until)| {
-            (self.nodes.get(*from)).is_some_and(|node| node.lease < Some(*until))
-        });
     }
 
     fn claim_wins(&self, slot: u16, claim: &Claim<'_>) -> bool {

@@ -151,11 +151,10 @@ impl Cluster {
         }
         let text = format!("{id} gave {} slots to me.", forgotten.len());
         self.log(LogLevel::Notice, text);
-        let until = now.mono_ms() + self.settings.node_timeout_ms * 2;
         for slot in forgotten {
             self.nodes.slots.importing.remove(&slot);
             self.nodes.assign(slot, Some(me));
-            self.imported.insert(slot, (giver, until));
+            self.note_import(now, slot, giver);
         }
         self.bump_epoch();
         self.todo.update_state = true;

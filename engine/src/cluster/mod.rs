@@ -42,6 +42,7 @@ mod failure;
 mod faults;
 mod gossip;
 mod handovers;
+mod imported;
 pub mod ledger;
 mod link;
 mod manual;
@@ -115,7 +116,7 @@ pub struct Cluster {
     forgotten: gossip::Forgotten,
     /// Nodes that joined since the last periodic run.
     new_nodes: alloc::vec::Vec<NodeKey>,
-    imported: epoch::Imported,
+    imported: imported::Imported,
     handovers: handovers::Handovers,
     moves: moves::Moves,
     neighbours: neighbours::Neighbours,
@@ -188,7 +189,7 @@ impl Cluster {
             deferred: VecDeque::new(),
             forgotten: gossip::Forgotten::default(),
             new_nodes: alloc::vec::Vec::new(),
-            imported: epoch::Imported::default(),
+            imported: imported::Imported::default(),
             handovers: handovers::Handovers::default(),
             moves: moves::Moves::default(),
             published: events::Published::default(),
@@ -216,6 +217,7 @@ impl Cluster {
             Some(text) => {
                 let conf = conf::parse(text)?;
                 self.load(now, conf);
+                self.load_imported(now, text);
                 self.log(
                     LogLevel::Notice,
                     alloc::format!("Node configuration loaded, I'm {}", self.nodes.me().id),
@@ -565,7 +567,8 @@ impl Cluster {
             self.saving = Some(self.claims());
             let marked = self.handovers.marked(&self.nodes);
             let nodes = marked.as_ref().unwrap_or(&self.nodes);
-            let text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
+            let mut text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
+            self.write_imported(&mut text);
             let request = self.saver.begin(text);
             self.act(Action::Disk(request));
         }

@@ -134,6 +134,37 @@ fn a_new_owner_keeps_the_slot_however_late_it_hears_of_a_newer_claim_of_the_old_
 }
 
 #[test]
+fn a_new_owner_keeps_the_slot_against_a_newer_claim_of_the_old_one_after_a_restart() {
+    let mut world = World::new(3, 107);
+    world.create(3);
+    let one = world.id(1);
+    for slot in [7, 9] {
+        world.open_slot(slot, 0, 1);
+    }
+    world.order(1, |c, now| c.bump_config_epoch(now));
+    world.run(TIMEOUT);
+    world.partition(&[1]);
+    world.order(0, |c, now| c.bump_config_epoch(now));
+    for slot in [7, 9] {
+        let taken = world.order(1, |c, now| c.set_slot_node(now, slot, one.as_bytes(), 1));
+        taken.unwrap();
+    }
+    world.run(TIMEOUT);
+    let conf = |world: &World| world.hosts[1].disk.nodes_conf().unwrap();
+    let line = alloc::format!("\nvars importedFrom-{} 7-7,9-9\n", world.id(0));
+    assert!(conf(&world).ends_with(&line), "{}", conf(&world));
+    world.crash(1);
+    world.start(1);
+    world.heal();
+    world.until(5 * TIMEOUT, "all agree", |w| {
+        assert_eq!(w.owner(1, 9), Some(1));
+        w.settled() && (0..3).all(|host| w.owner(host, 9) == Some(1))
+    });
+    world.run(3 * TIMEOUT);
+    assert!(!conf(&world).contains("importedFrom"), "{}", conf(&world));
+}
+
+#[test]
 fn a_moved_slot_goes_to_the_replica_of_a_failed_new_owner() {
     for wait_ms in [0, 10, 30] {
         let mut world = world_with_moved_slot(110, wait_ms);
