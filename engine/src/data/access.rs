@@ -55,6 +55,7 @@ pub fn idle_s(now: Now, access: u32) -> u32 {
 }
 
 /// The access field after one more use.
+#[inline(never)]
 fn after_use(config: &Config, random: &mut Random, now: Now, access: u32) -> u32 {
     let counter = frequency(config.lfu_decay_time, now, access);
     let base = f64::from(counter.saturating_sub(INITIAL_COUNTER));
@@ -76,7 +77,7 @@ impl Data<'_> {
     }
 
     /// The access field for an entry that is about to be overwritten at `place`, or created.
-    #[inline]
+    #[inline(always)]
     pub fn access_at(&mut self, place: Option<Place>) -> u32 {
         match place {
             Some(place) if is_lfu(self.config) => {

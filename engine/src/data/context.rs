@@ -1,5 +1,6 @@
 //! What a command on data has access to.
 
+use super::access::is_lfu;
 use super::error::CommandError;
 use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
@@ -86,12 +87,9 @@ impl Data<'_> {
     /// Looks up a key to read it: counts a hit or miss, and records the use.
     #[inline]
     pub fn look(&mut self, key: Key<'_>) -> Option<Place> {
-        let found = self.seek(key);
+        let found = self.look_to_write(key);
         match found {
-            Some(place) => {
-                self.stats.hits += 1;
-                self.used(place);
-            }
+            Some(_) => self.stats.hits += 1,
             None => self.missed(key),
         }
         found
@@ -133,6 +131,16 @@ impl Data<'_> {
     /// Looks up a key to change its value: records the use, but counts no hit or miss.
     #[inline]
     pub fn look_to_write(&mut self, key: Key<'_>) -> Option<Place> {
+        if !self.touches || is_lfu(self.config) {
+            return self.seek_and_use(key);
+        }
+        let (db, access) = (self.db, self.now.access_clock());
+        let (place, deadline) = self.keyspace.store.find_and_touch(db, key, access)?;
+        self.unless_due(db, key, place, deadline)
+    }
+
+    #[inline(never)]
+    fn seek_and_use(&mut self, key: Key<'_>) -> Option<Place> {
         let place = self.seek(key)?;
         self.used(place);
         Some(place)
@@ -170,8 +178,20 @@ impl Data<'_> {
     /// Like [`Data::seek`], in another database.
     #[inline]
     pub fn seek_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
-        let place = self.keyspace.store.find(db, key)?;
-        if self.is_due(self.keyspace.store.entry(db, place).deadline()) {
+        let (place, entry) = self.keyspace.store.find_entry(db, key)?;
+        self.unless_due(db, key, place, entry.deadline())
+    }
+
+    /// The place of a key, unless it has expired: then it is deleted, if this command may do that.
+    #[inline(always)]
+    fn unless_due(
+        &mut self,
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        deadline: Option<u64>,
+    ) -> Option<Place> {
+        if self.is_due(deadline) {
             if self.overdue == Overdue::Delete {
                 self.expire(db, key, place);
             }

@@ -272,15 +272,42 @@ impl Store {
     /// Finds a key, even if it has expired.
     #[inline]
     pub fn find(&self, db: usize, key: Key<'_>) -> Option<Place> {
+        Some(self.find_entry(db, key)?.0)
+    }
+
+    /// Like [`Store::find`], with the entry.
+    #[inline]
+    pub(crate) fn find_entry(&self, db: usize, key: Key<'_>) -> Option<(Place, EntryRef<'_>)> {
+        self.note_lookup(key);
+        self.databases[db].table.find_entry(key.hash, key.bytes)
+    }
+
+    /// [`Store::find`] and [`Store::touch`] in one. Returns the key's deadline, too.
+    #[inline]
+    pub(crate) fn find_and_touch(
+        &mut self,
+        db: usize,
+        key: Key<'_>,
+        access: u32,
+    ) -> Option<(Place, Option<u64>)> {
+        self.note_lookup(key);
+        let (place, mut entry) = self.databases[db]
+            .table
+            .find_entry_mut(key.hash, key.bytes)?;
+        entry.touch(access);
+        Some((place, entry.deadline()))
+    }
+
+    #[inline]
+    fn note_lookup(&self, _key: Key<'_>) {
         #[cfg(any(test, feature = "fuzz"))]
         if let Some(names) = &mut *self.looked_up.borrow_mut() {
-            names.insert(key.bytes.to_vec());
+            names.insert(_key.bytes.to_vec());
         }
-        self.databases[db].table.find(key.hash, key.bytes)
     }
 
     /// The entry at a place.
-    #[inline]
+    #[inline(always)]
     pub fn entry(&self, db: usize, place: Place) -> EntryRef<'_> {
         self.databases[db].table.entry(place)
     }
@@ -288,7 +315,7 @@ impl Store {
     /// The value of a key if it is an [`Object`].
     #[inline]
     pub fn object(&self, db: usize, key: Key<'_>) -> Option<&Object> {
-        match self.entry(db, self.find(db, key)?).value() {
+        match self.find_entry(db, key)?.1.value() {
             ValueRef::Object(object) => Some(object),
             _ => None,
         }
@@ -306,7 +333,7 @@ impl Store {
     }
 
     /// Must be called before an entry is changed or removed, for snapshots and listings that have not reached it.
-    #[inline]
+    #[inline(always)]
     fn before_write(&mut self, db: usize, hash: u64, place: Place) {
         if self.databases[db]
             .walk_from
@@ -386,9 +413,8 @@ impl Store {
     ) -> Place {
         self.before_write(db, key.hash, place);
         let database = &mut self.databases[db];
-        let size = Bin::of(database.table.entry(place).value());
-        database.sizes.change(size, Bin::of_new(&value));
         let mut entry = database.table.entry_mut(place);
+        (database.sizes).change(Bin::of(entry.value()), Bin::of_new(&value));
         let old = entry.deadline();
         let new = match deadline {
             Deadline::Keep => old,
@@ -398,7 +424,9 @@ impl Store {
         if old.is_some() == new.is_some() && entry.overwrite(&value) {
             entry.overwrite_deadline(new);
             entry.touch(access);
-            self.update_expiry_index(db, key.hash, old, new);
+            if old != new {
+                self.update_expiry_index(db, key.hash, old, new);
+            }
             return place;
         }
         let marked = entry.marked();

@@ -90,7 +90,7 @@ impl Directories {
     }
 
     /// The segment for a hash.
-    #[inline]
+    #[inline(always)]
     pub fn find(&self, hash: u64) -> usize {
         let mut directory = &self.all[0];
         loop {

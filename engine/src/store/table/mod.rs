@@ -76,15 +76,87 @@ pub struct Table {
 /// already prefetched ([`Table::prefetch_segment`]). Each step of a lookup depends on the previous one, so all lookups
 /// advance together.
 #[inline]
-pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)> + Clone) {
-    (lookups.clone()).for_each(|(table, hash)| table.prefetch_bucket(hash));
-    // Entries that do not fit their home bucket are usually in the next one.
-    let further: SmallVec<[(&Table, u64); 32]> = lookups
-        .filter(|(table, hash)| table.prefetch_entry(*hash, 0))
-        .collect();
-    for (table, hash) in further {
-        table.prefetch_entry(hash, 1);
+pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>) {
+    let mut probes: SmallVec<[Probe<'a>; 32]> = SmallVec::new();
+    for (table, hash) in lookups {
+        let probe = table.probe(hash);
+        probe.prefetch_bucket();
+        probes.push(probe);
     }
+    // Entries that do not fit their home bucket are usually in the next one.
+    let (probes, mut further) = (probes.as_mut_slice(), 0);
+    for at in 0..probes.len() {
+        if probes[at].prefetch_entry() {
+            probes[further] = probes[at].next();
+            probes[further].prefetch_bucket();
+            further += 1;
+        }
+    }
+    for probe in &probes[..further] {
+        if probe.prefetch_entry() {
+            probe.next().prefetch_bucket();
+        }
+    }
+}
+
+/// A search that has come to a bucket.
+#[derive(Clone, Copy)]
+struct Probe<'a> {
+    segment: &'a Segment,
+    bucket: &'a segment::Bucket,
+    /// The bucket's index in the segment.
+    b: u16,
+    tag: u16,
+    fingerprint: u8,
+}
+
+impl Probe<'_> {
+    /// The same search in the next bucket.
+    #[inline(always)]
+    fn next(self) -> Self {
+        let b = self.segment.after(usize::from(self.b));
+        Probe {
+            bucket: self.segment.buckets.at(b),
+            b: b as u16,
+            ..self
+        }
+    }
+
+    #[inline(always)]
+    fn prefetch_bucket(&self) {
+        prefetch(ptr::from_ref(self.bucket).cast());
+    }
+
+    /// Prefetches the entry from the bucket, which should already be cached. True if the search must continue instead.
+    #[inline(always)]
+    fn prefetch_entry(&self) -> bool {
+        let mut matches = self.bucket.matches(self.fingerprint);
+        while matches != 0 {
+            let slot = self.bucket.slots[(matches.trailing_zeros() / 8) as usize];
+            if tag_of(slot) == self.tag {
+                prefetch(untagged(slot));
+                // Key and value often extend beyond the first cache line.
+                prefetch(untagged(slot).wrapping_add(64));
+                return false;
+            }
+            matches &= matches - 1;
+        }
+        self.bucket.overflowed()
+    }
+}
+
+/// Whether two keys are equal; for the usual lengths without a call.
+#[inline(always)]
+fn same_key(a: &[u8], b: &[u8]) -> bool {
+    fn same_ends<const N: usize>(a: &[u8], b: &[u8]) -> bool {
+        a.first_chunk::<N>() == b.first_chunk() && a.last_chunk::<N>() == b.last_chunk()
+    }
+    a.len() == b.len()
+        && match a.len() {
+            8..16 => same_ends::<8>(a, b),
+            16..=32 => same_ends::<16>(a, b),
+            _ => a == b,
+        }
 }
 
 impl Default for Table {
@@ -135,36 +207,22 @@ impl Table {
     /// Prefetches the home bucket for a hash. Its segment should already be cached.
     #[inline(always)]
     pub fn prefetch_bucket(&self, hash: u64) {
-        let segment = &self.segments[self.segment_index(hash)];
-        prefetch(ptr::from_ref(segment.buckets.at(segment.home(segment.tag(hash)))).cast());
+        self.probe(hash).prefetch_bucket();
     }
 
-    /// Prefetches the entry for a hash from its `probe`-th bucket (from 0), which should already be cached. If the
-    /// search must continue, prefetches the next bucket instead and returns true.
+    /// Begins the search for a hash, at its home bucket.
     #[inline(always)]
-    fn prefetch_entry(&self, hash: u64, probe: usize) -> bool {
+    fn probe(&self, hash: u64) -> Probe<'_> {
         let segment = &self.segments[self.segment_index(hash)];
         let tag = segment.tag(hash);
-        let mut b = segment.home(tag);
-        for _ in 0..probe {
-            b = segment.after(b);
+        let b = segment.home(tag);
+        Probe {
+            segment,
+            bucket: segment.buckets.at(b),
+            b: b as u16,
+            tag,
+            fingerprint: segment.fingerprint(hash),
         }
-        let bucket = segment.buckets.at(b);
-        let mut matches = bucket.matches(segment.fingerprint(hash));
-        while matches != 0 {
-            let slot = bucket.slots[(matches.trailing_zeros() / 8) as usize];
-            if tag_of(slot) == tag {
-                prefetch(untagged(slot));
-                // Key and value often extend beyond the first cache line.
-                prefetch(untagged(slot).wrapping_add(63));
-                return false;
-            }
-            matches &= matches - 1;
-        }
-        if bucket.overflowed() {
-            prefetch(ptr::from_ref(segment.buckets.at(segment.after(b))).cast());
-        }
-        bucket.overflowed()
     }
 
     /// Preallocates an empty table for this many entries (up to the limit of one directory), assuming evenly
@@ -191,12 +249,47 @@ impl Table {
     /// Finds the entry with this key.
     #[inline]
     pub fn find(&self, hash: u64, key: &[u8]) -> Option<Place> {
-        self.find_by(hash, |entry| entry.key() == key)
+        Some(self.find_entry(hash, key)?.0)
+    }
+
+    /// Like [`Table::find`], with the entry.
+    #[inline]
+    pub(super) fn find_entry(&self, hash: u64, key: &[u8]) -> Option<(Place, EntryRef<'_>)> {
+        let (place, entry) = self.search_key(hash, key)?;
+        // SAFETY: a search gives a live entry of ours; the borrow is of `self`.
+        Some((place, unsafe { EntryRef::from_raw(entry) }))
+    }
+
+    /// Like [`Table::find`], with exclusive access to the entry.
+    #[inline]
+    pub(super) fn find_entry_mut(
+        &mut self,
+        hash: u64,
+        key: &[u8],
+    ) -> Option<(Place, EntryMut<'_>)> {
+        let (place, entry) = self.search_key(hash, key)?;
+        // SAFETY: as above, and the borrow of `self` is unique.
+        Some((place, unsafe { EntryMut::from_raw(entry) }))
     }
 
     /// Finds the first entry that has this hash's tag and fingerprint and for which `is` returns true.
     #[inline]
-    pub fn find_by(&self, hash: u64, mut is: impl FnMut(EntryRef<'_>) -> bool) -> Option<Place> {
+    pub fn find_by(&self, hash: u64, is: impl FnMut(EntryRef<'_>) -> bool) -> Option<Place> {
+        Some(self.search(hash, is)?.0)
+    }
+
+    #[inline(never)]
+    fn search_key(&self, hash: u64, key: &[u8]) -> Option<(Place, *mut u8)> {
+        self.search(hash, |entry| same_key(entry.key(), key))
+    }
+
+    /// [`Table::find_by`], with the entry's address.
+    #[inline(always)]
+    fn search(
+        &self,
+        hash: u64,
+        mut is: impl FnMut(EntryRef<'_>) -> bool,
+    ) -> Option<(Place, *mut u8)> {
         let index = self.segment_index(hash);
         let segment = &self.segments[index];
         let tag = segment.tag(hash);
@@ -210,11 +303,12 @@ impl Table {
                 if tag_of(slot) == tag && !slot.is_null() {
                     // SAFETY: the slot is not null, so it is a live entry of ours; `&self`.
                     if is(unsafe { EntryRef::from_raw(untagged(slot)) }) {
-                        return Some(Place {
+                        let place = Place {
                             segment: index as u32,
                             bucket: b as u16,
                             slot: i as u8,
-                        });
+                        };
+                        return Some((place, untagged(slot)));
                     }
                 }
                 matches &= matches - 1;

@@ -17,6 +17,20 @@ fn insert(t: &mut Table, key: &[u8], hash: impl Fn(&[u8]) -> u64) {
 }
 
 #[test]
+fn keys_differ_by_any_byte_and_by_their_length() {
+    for len in 0..40 {
+        let key = vec![b'k'; len];
+        assert!(same_key(&key, &key.clone()));
+        assert!(!same_key(&key, &vec![b'k'; len + 1]));
+        for at in 0..len {
+            let mut other = key.clone();
+            other[at] = b'l';
+            assert!(!same_key(&key, &other), "byte {at} of {len}");
+        }
+    }
+}
+
+#[test]
 fn segments_stay_full_while_the_table_grows() {
     let mut t = Table::default();
     for n in 0..200_000u32 {
