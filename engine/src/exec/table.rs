@@ -413,7 +413,10 @@ impl Name {
                     let (first, last) = (u32::from_le_bytes(*first), u32::from_le_bytes(*last));
                     (u64::from(first), u64::from(last))
                 }
-                _ => (name.iter().fold(0, |word, &b| word << 8 | u64::from(b)), 0),
+                _ => match *name {
+                    [a, b, c] => (u64::from_le_bytes([a, b, c, 0, 0, 0, 0, 0]), 0),
+                    _ => (name.iter().fold(0, |word, &b| word << 8 | u64::from(b)), 0),
+                },
             },
         };
         let len = name.len();

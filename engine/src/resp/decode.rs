@@ -164,8 +164,30 @@ impl ProtocolError {
 ///
 /// # Errors
 /// The request violates the protocol; the connection must be closed.
-#[inline]
+#[inline(always)]
 pub fn decode(
+    buf: &[u8],
+    partial: &mut Partial,
+    args: &mut Vec<Arg>,
+    limits: &Limits,
+) -> Result<Decoded, ProtocolError> {
+    if buf.is_empty() {
+        return Ok(Decoded::Incomplete);
+    }
+    if partial.missing == 0
+        && let Some(len) = decode_short(buf, args, limits)
+    {
+        return Ok(Decoded::Command {
+            len,
+            canonical: true,
+        });
+    }
+    decode_any(buf, partial, args, limits)
+}
+
+/// [`decode`] for whatever is not short and complete.
+#[inline(never)]
+fn decode_any(
     buf: &[u8],
     partial: &mut Partial,
     args: &mut Vec<Arg>,
@@ -173,12 +195,6 @@ pub fn decode(
 ) -> Result<Decoded, ProtocolError> {
     let mut at = partial.at as usize;
     if partial.missing == 0 {
-        if let Some(len) = decode_short(buf, args, limits) {
-            return Ok(Decoded::Command {
-                len,
-                canonical: true,
-            });
-        }
         match buf.first() {
             None => return Ok(Decoded::Incomplete),
             Some(b'*') => {}
@@ -252,57 +268,52 @@ fn fits_request(at: usize, len: u64) -> bool {
 
 /// Fast path for a complete multibulk request with short lengths, as nearly all are. Returns its length, or `None`
 /// without changing anything.
-#[inline]
+#[inline(always)]
 fn decode_short(buf: &[u8], args: &mut Vec<Arg>, limits: &Limits) -> Option<usize> {
-    if buf.first() != Some(&b'*') || limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX {
+    if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX {
         return None;
     }
-    let (count, mut at) = short_number(buf, 1)?;
-    if count == 0 || buf[at - 1] != b'\n' {
-        return None;
-    }
+    let (count, mut at) = short_line(buf, 0, b'*').filter(|&(count, _)| count > 0)?;
     let first = args.len();
     for _ in 0..count {
-        let arg = (buf.get(at) == Some(&b'$'))
-            .then(|| short_number(buf, at + 1))
-            .flatten()
-            .filter(|&(len, start)| {
-                let after = buf.get(start + len..start + len + 2);
-                buf[start - 1] == b'\n' && after.is_some_and(|after| after == b"\r\n")
-            });
-        let Some((len, start)) = arg else {
+        let arg = short_line(buf, at, b'$').map(|(len, start)| (start, start + len));
+        let Some((start, end)) = arg.filter(|&(_, end)| buf.get(end..end + 2) == Some(b"\r\n"))
+        else {
             args.truncate(first);
             return None;
         };
         args.push(Arg {
             start: start as u32,
-            end: (start + len) as u32,
+            end: end as u32,
         });
-        at = start + len + 2;
+        at = end + 2;
     }
     Some(at)
 }
 
-/// The largest number that [`short_number`] reads.
+/// The largest number that [`short_line`] reads.
 const SHORT_NUMBER_MAX: u64 = 999;
 
-/// A number of up to three digits with its line end, and the position after it. Needs five bytes at `at`, which every
-/// complete request has.
-#[inline]
-fn short_number(buf: &[u8], at: usize) -> Option<(usize, usize)> {
-    let &[a, b, c, d, _] = buf.get(at..)?.first_chunk()?;
+/// The number on a line of `kind`, up to three digits and `\r\n`, and the position after the line. Needs six bytes at
+/// `at`, which every complete request has.
+#[inline(always)]
+fn short_line(buf: &[u8], at: usize, kind: u8) -> Option<(usize, usize)> {
+    let &[first, a, b, c, d, e] = buf.get(at..)?.first_chunk()?;
     let digit = |byte: u8| usize::from(byte.wrapping_sub(b'0'));
     let (x, y, z) = (digit(a), digit(b), digit(c));
-    if b == b'\r' && x < 10 {
-        return Some((x, at + 3));
-    }
-    if x == 0 || x > 9 || y > 9 {
+    if first != kind || x > 9 {
         return None;
     }
-    if c == b'\r' {
-        return Some((x * 10 + y, at + 4));
+    if [b, c] == *b"\r\n" {
+        return Some((x, at + 4));
     }
-    (z < 10 && d == b'\r').then(|| (x * 100 + y * 10 + z, at + 5))
+    if x == 0 || y > 9 {
+        return None;
+    }
+    if [c, d] == *b"\r\n" {
+        return Some((x * 10 + y, at + 5));
+    }
+    (z < 10 && [d, e] == *b"\r\n").then(|| (x * 100 + y * 10 + z, at + 6))
 }
 
 /// The number on the line that starts at `at` (`None` if it is invalid), and the position after the line. Like Redis,
@@ -313,7 +324,7 @@ fn number_line(
     at: usize,
     too_long: ProtocolError,
 ) -> Result<Option<(Option<i64>, usize)>, ProtocolError> {
-    if let Some((number, next)) = short_number(buf, at) {
+    if let Some((number, next)) = short_line(buf, at - 1, buf[at - 1]) {
         return Ok(Some((Some(number as i64), next)));
     }
     let rest = &buf[at..];
