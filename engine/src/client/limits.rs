@@ -73,7 +73,14 @@ pub const EXEMPT_OUTPUT: u64 = 16 << 10;
 const OUTPUT_BLOCK: u64 = 20 << 10;
 
 /// Whether a client exceeds `client-output-buffer-limit`. Replicas have a limit of their own, in `replication`.
+#[inline(always)]
 pub fn overrun(session: &mut Session, config: &Config, now: Now) -> bool {
+    let is_short = session.out.pending() <= EXEMPT_OUTPUT;
+    (!is_short || session.above_soft_limit_since_ms.is_some())
+        && exceeds_limit(session, config, now)
+}
+
+fn exceeds_limit(session: &mut Session, config: &Config, now: Now) -> bool {
     if session.is(alert::UNAUTHENTICATED) && session.out.pending() > MAX_UNAUTHENTICATED_OUTPUT {
         return !session.is(alert::REPLICA | alert::CLOSING);
     }

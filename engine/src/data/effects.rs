@@ -159,8 +159,21 @@ impl Effects {
 
     /// Called after each command: journals its effects. `write`: whether the command itself may be journalled; `raw`:
     /// its request in RESP, if there is one.
-    #[inline]
+    #[inline(always)]
     pub fn end(
+        &mut self,
+        journal: &mut Journal,
+        db: usize,
+        write: bool,
+        args: &[&[u8]],
+        raw: Option<&[u8]>,
+    ) {
+        if write && (self.wanted || self.log.is_some()) || !self.commands.is_empty() {
+            self.write_effects(journal, db, write, args, raw);
+        }
+    }
+
+    fn write_effects(
         &mut self,
         journal: &mut Journal,
         db: usize,

@@ -615,9 +615,14 @@ impl Engine {
             return self.links.advance(conn, n);
         };
         session.out.advance(n);
-        if self.parts.sessions.clients.weighs() {
-            self.parts.sessions.clients.weigh(conn);
+        if session.is(alert::REPLICA | alert::CLOSING) || self.parts.sessions.clients.weighs() {
+            self.output_has_shrunk(conn);
         }
+    }
+
+    #[inline(never)]
+    fn output_has_shrunk(&mut self, conn: ConnId) {
+        self.parts.sessions.clients.weigh(conn);
         let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
             return;
         };

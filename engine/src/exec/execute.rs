@@ -99,7 +99,7 @@ pub(crate) fn find(parts: &Parts, args: &[&[u8]]) -> Option<(usize, &'static Com
 
 /// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
 /// instead: then keep the request and process it again later.
-#[inline]
+#[inline(always)]
 pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     if session.alerts & (alert::ASKING | alert::REPLICA | alert::DEBUGGING) != 0 {
         process_rare(parts, session, now, request);

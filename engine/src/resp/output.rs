@@ -175,6 +175,7 @@ impl Output {
     }
 
     /// Removes `n` bytes of [`Output::slices`] that were sent.
+    #[inline]
     pub fn advance(&mut self, n: usize) {
         self.sent += n as u64;
         let mut n = n + self.offset;
@@ -243,6 +244,7 @@ impl Output {
         bytes
     }
 
+    #[cold]
     fn seal(&mut self) {
         if !self.tail.is_empty() {
             self.written += self.tail.len() as u64;
@@ -328,24 +330,28 @@ impl Output {
         self.chunks.push_back(Chunk::Shared(bytes));
     }
 
-    #[inline]
+    #[inline(always)]
     fn header(&mut self, kind: u8, n: i64) {
         if self.tail.len() + 32 > TAIL_MAX {
             self.seal();
         }
-        let digit = |n: i64| b'0' + (n % 10) as u8;
+        let (short, digit) = (n as u16, |n: u16| b'0' + (n % 10) as u8);
+        let (ones, tens, hundreds) = (|| digit(short), || digit(short / 10), || digit(short / 100));
         match n {
-            0..10 => self.tail.extend([kind, digit(n), b'\r', b'\n']),
-            10..100 => (self.tail).extend([kind, digit(n / 10), digit(n), b'\r', b'\n']),
+            0..10 => (self.tail).extend_from_slice(&[kind, ones(), b'\r', b'\n']),
+            10..100 => (self.tail).extend_from_slice(&[kind, tens(), ones(), b'\r', b'\n']),
             100..1000 => {
-                (self.tail).extend([kind, digit(n / 100), digit(n / 10), digit(n), b'\r', b'\n'])
+                (self.tail).extend_from_slice(&[kind, hundreds(), tens(), ones(), b'\r', b'\n'])
             }
-            _ => {
-                self.tail.push(kind);
-                number::write_i64(&mut self.tail, n);
-                self.tail.extend_from_slice(b"\r\n");
-            }
+            _ => self.long_header(kind, n),
         }
+    }
+
+    #[inline(never)]
+    fn long_header(&mut self, kind: u8, n: i64) {
+        self.tail.push(kind);
+        number::write_i64(&mut self.tail, n);
+        self.tail.extend_from_slice(b"\r\n");
     }
 
     /// `+OK`.
