@@ -9,6 +9,7 @@ mod batch;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::mem;
+use smallvec::SmallVec;
 
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::cluster::slot_of;
@@ -362,17 +363,20 @@ impl<'a> Turn<'a> {
                 hash,
             } => {
                 let ranges = &self.scratch.args[args.0 as usize..args.1 as usize];
-                let mut few: [&[u8]; 8] = [&[]; 8];
-                let many: Vec<&[u8]>;
-                let words = match few.get_mut(..ranges.len()) {
-                    Some(words) => {
-                        for (word, range) in words.iter_mut().zip(ranges) {
-                            *word = range.of(bytes);
-                        }
-                        &*words
+                let word = |range: Arg| range.of(bytes);
+                let (two, three);
+                let many: SmallVec<[&[u8]; 16]>;
+                let words: &[&[u8]] = match *ranges {
+                    [a, b] => {
+                        two = [word(a), word(b)];
+                        &two
                     }
-                    None => {
-                        many = ranges.iter().map(|range| range.of(bytes)).collect();
+                    [a, b, c] => {
+                        three = [word(a), word(b), word(c)];
+                        &three
+                    }
+                    _ => {
+                        many = ranges.iter().copied().map(word).collect();
                         &many
                     }
                 };
@@ -453,9 +457,11 @@ impl<'a> Turn<'a> {
         let overrun = limits::overrun(&mut session, &parts.config, now);
         if let Some(number) = ran {
             let len = item.len as u64;
-            let waits = matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
-            let blocked = session.blocked.as_deref();
-            let goes_on = waits || matches!(blocked, Some(Blocked::Script | Blocked::Steps));
+            let (waits, goes_on) = match session.blocked.as_deref() {
+                Some(Blocked::Keys(_)) => (true, true),
+                Some(Blocked::Script | Blocked::Steps) => (false, true),
+                _ => (false, false),
+            };
             let replied = session.out.position().saturating_sub(reply_from);
             self.running = Some(Running {
                 number,
@@ -467,11 +473,12 @@ impl<'a> Turn<'a> {
                 goes_on,
             });
         }
-        parts.sessions.clients.put(session);
-        if overrun {
-            parts.close_for_output(conn, now);
-            source.halted = true;
+        if !overrun {
+            return parts.sessions.clients.put_with_output(session);
         }
+        parts.sessions.clients.put(session);
+        parts.close_for_output(conn, now);
+        source.halted = true;
         parts.sessions.clients.queue_output(conn);
     }
 

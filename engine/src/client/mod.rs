@@ -226,6 +226,19 @@ impl Clients {
         }
     }
 
+    /// [`Clients::put`] and [`Clients::queue_output`] in one.
+    #[inline(always)]
+    pub(crate) fn put_with_output(&mut self, mut session: Box<Session>) {
+        if self.weights.on {
+            self.weigh_session(&mut session);
+        }
+        if !session.queued && session.out.sendable() > 0 {
+            session.queued = true;
+            self.ready.push_back(session.conn);
+        }
+        self.put(session);
+    }
+
     /// Allows replies to be sent that wait for the journal up to `offset`.
     pub fn release(&mut self, offset: u64) {
         while self

@@ -13,12 +13,15 @@ use crate::exec::table::{Command, Recent};
 use crate::face::ConnId;
 use crate::memcached::{self, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode};
-use crate::store::Key;
+use crate::store::{Key, Table};
 use crate::value::hashtable::{fetch, prefetch_lines};
 use crate::value::long_text::LongText;
 
 /// Requests per batch: enough to overlap the cache misses, few enough for the prefetched lines to stay in the cache.
 const BATCH: usize = 32;
+
+/// Sessions are prefetched so many reads ahead, not all at once: a processor fetches only a few dozen lines at a time.
+const AHEAD: usize = 8;
 
 /// Buffers that are reused from turn to turn.
 #[derive(Debug, Default)]
@@ -27,6 +30,10 @@ pub(crate) struct Scratch {
     pub(super) args: Vec<Arg>,
     pub(super) sources: Vec<Source>,
     recent: Recent,
+    /// The databases and hashes of the batch's first keys, without repeats in a row.
+    lookups: Vec<(usize, u64)>,
+    /// The batch has a command that looks up an element of a collection.
+    has_elements: bool,
 }
 
 /// The requests of one connection.
@@ -102,14 +109,11 @@ impl Turn<'_> {
     pub(super) fn open_sources(&mut self) {
         // With a single one there is nothing to overlap.
         if self.reads.len() > 1 {
-            for &(conn, bytes) in self.reads {
-                // (An I/O thread may have written them on another core.)
-                prefetch_lines(bytes.as_ptr(), 128);
-                self.engine.parts.sessions.clients.prefetch(conn);
-            }
+            (0..AHEAD).for_each(|read| self.prefetch_read(read));
         }
         self.engine.parts.stats.turns_with_reads += u64::from(!self.reads.is_empty());
         for (i, &(conn, bytes)) in self.reads.iter().enumerate() {
+            self.prefetch_read(i + AHEAD);
             if self.engine.is_link(conn) {
                 self.link_reads = true;
                 continue;
@@ -123,7 +127,6 @@ impl Turn<'_> {
             };
             session.bytes_in += bytes.len() as u64;
             session.reads += 1;
-            session.out.prefetch();
             if session.query.is_empty() {
                 self.scratch.sources.push(Source::new(
                     session,
@@ -167,118 +170,122 @@ impl Turn<'_> {
         }
     }
 
+    /// Prefetches the session and the first request of a read, if there is one at this index.
+    #[inline(always)]
+    fn prefetch_read(&self, read: usize) {
+        if let Some(&(conn, bytes)) = self.reads.get(read) {
+            self.engine.parts.sessions.clients.prefetch(conn);
+            // (An I/O thread may have written them on another core.)
+            prefetch_lines(bytes.as_ptr(), bytes.len().min(128));
+        }
+    }
+
     /// Decodes the next batch and prefetches its data. The batch must be empty.
     pub(super) fn decode_ahead(&mut self) {
+        self.scratch.lookups.clear();
+        self.scratch.has_elements = false;
         while self.scratch.batch.len() < BATCH && self.source < self.scratch.sources.len() {
-            match self.decode_one() {
+            match self.decode_source() {
                 Decode::More => {}
                 Decode::NextSource => self.source += 1,
                 Decode::EndBatch => break,
             }
         }
-        self.prefetch();
-        self.prefetch_elements();
+        // (Their segments were prefetched while decoding.)
+        let lookups = self.scratch.lookups.iter().copied();
+        self.engine.parts.keyspace.store.prefetch(lookups);
+        // With a single request there is nothing to overlap.
+        if self.scratch.has_elements && self.scratch.batch.len() > 1 {
+            self.prefetch_elements();
+        }
     }
 
-    /// Decodes one request of the current source.
-    fn decode_one(&mut self) -> Decode {
+    /// Decodes requests of the current source, as many as the batch takes.
+    fn decode_source(&mut self) -> Decode {
         let parts = &mut self.engine.parts;
         let scratch = &mut self.scratch;
         let source = &mut scratch.sources[self.source];
-        if source.halted {
-            return Decode::NextSource;
-        }
-        let bytes = source.origin.bytes(self.reads);
-        let bytes = &bytes[source.decoded..];
-        let Some(session) = parts.sessions.clients.get(source.conn) else {
+        let session = parts.sessions.clients.get_mut(source.conn);
+        let Some(session) = session.filter(|session| session.runs() && !source.halted) else {
             source.halted = true;
             return Decode::NextSource;
         };
-        if !session.runs() {
-            source.halted = true;
-            return Decode::NextSource;
-        }
-        let unauthenticated = session.is(alert::UNAUTHENTICATED);
+        let limits = Limits {
+            bulk: parts.config.proto_max_bulk_len,
+            unauthenticated: session.is(alert::UNAUTHENTICATED),
+        };
         // The limits for a request depend on whether the AUTH before it succeeds: decode one at a time until then.
-        if unauthenticated
-            && scratch
-                .batch
-                .last()
-                .is_some_and(|i| i.source as usize == self.source)
-        {
+        let is_ours = |item: &BatchedRequest| item.source as usize == self.source;
+        if limits.unauthenticated && scratch.batch.last().is_some_and(is_ours) {
             return Decode::EndBatch;
         }
         if session.is(alert::MEMCACHED) {
             return self.decode_memcached();
         }
-        let first = scratch.args.len();
+        session.out.prefetch();
+        let (db, store) = (session.db, &parts.keyspace.store);
+        let table = store.database(db).table();
+        let all = source.origin.bytes(self.reads);
+        let mut first = scratch.args.len();
         if !source.partial_args.is_empty() {
             scratch.args.append(&mut source.partial_args);
         }
-        let limits = Limits {
-            bulk: parts.config.proto_max_bulk_len,
-            unauthenticated,
-        };
-        let start = source.decoded;
-        let (len, kind) = match decode(bytes, &mut source.partial, &mut scratch.args, &limits) {
-            Ok(Decoded::Command { len, canonical }) => {
-                let args = &scratch.args[first..];
-                let command = (parts.index).find_again(args[0].of(bytes), &mut scratch.recent);
-                let hash = command.and_then(|(_, c)| {
-                    let key = args.get(c.first_key()?)?;
-                    Some(parts.keyspace.store.hasher().hash(key.of(bytes)))
-                });
-                if let Some(hash) = hash {
-                    parts
-                        .keyspace
-                        .store
-                        .database(session.db)
-                        .table()
-                        .prefetch_segment(hash);
-                }
-                let command = command.map(|(n, c)| (n as u16, c));
-                (
-                    len,
-                    RequestKind::Command {
+        loop {
+            let (start, bytes) = (source.decoded, &all[source.decoded..]);
+            let (len, kind) = match decode(bytes, &mut source.partial, &mut scratch.args, &limits) {
+                Ok(Decoded::Command { len, canonical }) => {
+                    let args = &scratch.args[first..];
+                    let command = (parts.index).find_again(args[0].of(bytes), &mut scratch.recent);
+                    let mut hash = None;
+                    if let Some((_, command)) = command
+                        && let Some(key) = command.first_key().and_then(|at| args.get(at))
+                    {
+                        let hash = *hash.insert(store.hasher().hash(key.of(bytes)));
+                        add_lookup(&mut scratch.lookups, table, db, hash);
+                        scratch.has_elements |= command.element().is_some();
+                    }
+                    let kind = RequestKind::Command {
                         args: (first as u32, scratch.args.len() as u32),
                         canonical,
-                        command,
+                        command: command.map(|(n, c)| (n as u16, c)),
                         hash,
-                    },
-                )
-            }
-            Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
-            Ok(Decoded::Empty { len }) => {
-                source.decoded += len;
-                return Decode::More;
-            }
-            Ok(Decoded::Incomplete) => {
-                if scratch.args.len() > first {
-                    source.partial_args.extend(scratch.args.drain(first..));
+                    };
+                    (len, kind)
                 }
-                if let Some(session) = parts.sessions.clients.get_mut(source.conn) {
+                Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
+                Ok(Decoded::Empty { len }) => {
+                    source.decoded += len;
+                    return Decode::More;
+                }
+                Ok(Decoded::Incomplete) => {
+                    if scratch.args.len() > first {
+                        source.partial_args.extend(scratch.args.drain(first..));
+                    }
                     session.awaited_bytes = source.partial.wanted(0);
                     session.pipelined += u64::from(source.requests);
                     session.pipelines += u64::from(source.requests > 0);
                     source.requests = 0;
+                    return Decode::NextSource;
                 }
-                return Decode::NextSource;
+                Err(error) => (bytes.len(), RequestKind::Broken(error)),
+            };
+            source.decoded += len;
+            source.requests += 1;
+            scratch.batch.push(BatchedRequest {
+                source: self.source as u32,
+                db,
+                start,
+                len,
+                kind,
+            });
+            if scratch.batch.len() == BATCH || limits.unauthenticated {
+                return Decode::More;
             }
-            Err(error) => (bytes.len(), RequestKind::Broken(error)),
-        };
-        source.decoded += len;
-        source.requests += 1;
-        scratch.batch.push(BatchedRequest {
-            source: self.source as u32,
-            db: session.db,
-            start,
-            len,
-            kind,
-        });
-        Decode::More
+            first = scratch.args.len();
+        }
     }
 
-    /// Like [`Turn::decode_one`], for memcached's protocol.
+    /// Decodes one request of the current source in memcached's protocol.
     #[inline(never)]
     fn decode_memcached(&mut self) -> Decode {
         let parts = &mut self.engine.parts;
@@ -311,7 +318,8 @@ impl Turn<'_> {
         }
         .map(|key| store.hasher().hash(key));
         if let Some(hash) = hash {
-            store.database(session.db).table().prefetch_segment(hash);
+            let table = store.database(session.db).table();
+            add_lookup(&mut self.scratch.lookups, table, session.db, hash);
         }
         source.decoded += len;
         self.scratch.batch.push(BatchedRequest {
@@ -327,27 +335,10 @@ impl Turn<'_> {
         }
     }
 
-    /// Prefetches the buckets of the batch, whose segments were prefetched while decoding, and then the entries.
-    fn prefetch(&self) {
-        let mut last = None;
-        let keys = (self.scratch.batch.iter())
-            .filter_map(|item| match item.kind {
-                RequestKind::Command { hash, .. } | RequestKind::Memcached { hash, .. } => {
-                    Some((item.db, hash?))
-                }
-                _ => None,
-            })
-            .filter(move |&key| last.replace(key) != Some(key));
-        self.engine.parts.keyspace.store.prefetch(keys);
-    }
-
     /// Prefetches elements of large collections, which miss the cache just like keys. The entries should have arrived
     /// by now.
+    #[inline(never)]
     fn prefetch_elements(&self) {
-        // With a single one there is nothing to overlap.
-        if self.scratch.batch.len() < 2 {
-            return;
-        }
         // (Remember the last collection: often many requests use the same one.)
         let mut last = None;
         fetch(self.scratch.batch.iter().filter_map(|item| {
@@ -381,7 +372,16 @@ impl Turn<'_> {
     }
 }
 
-/// The result of [`Turn::decode_one`].
+/// Notes a key of the batch, and prefetches its segment.
+#[inline(always)]
+fn add_lookup(lookups: &mut Vec<(usize, u64)>, table: &Table, db: usize, hash: u64) {
+    if lookups.last() != Some(&(db, hash)) {
+        table.prefetch_segment(hash);
+        lookups.push((db, hash));
+    }
+}
+
+/// The result of [`Turn::decode_source`].
 enum Decode {
     /// The source may contain another request.
     More,
