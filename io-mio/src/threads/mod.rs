@@ -31,6 +31,7 @@ use reprise_record::Recorded;
 use std::collections::VecDeque;
 use std::io;
 use std::mem;
+use std::ops::Range;
 use std::os::unix::thread::JoinHandleExt;
 use std::sync::{Arc, Weak};
 use std::thread::{self, JoinHandle};
@@ -44,6 +45,8 @@ const OUTPUTS: usize = 4;
 const SHARE: usize = 64 * 1024;
 /// Maximum number of bytes from the I/O threads that are executed in one turn.
 const TURN: usize = 256 * 1024;
+/// Number of cache lines of a batch that are prefetched before output is copied to it.
+const AHEAD: usize = 7;
 /// Maximum number of connections that move in one turn.
 pub const MOVES: usize = 128;
 
@@ -84,6 +87,20 @@ struct Jobs {
     bytes: Vec<u8>,
     /// The engine's thread needs this batch back to send more output.
     awaited: bool,
+}
+
+impl Jobs {
+    /// Prefetches the memory that is written so many cache lines from now. The thread has read it on its core, and
+    /// without this the engine's thread waits for each line.
+    #[inline]
+    fn prefetch(&mut self, lines: Range<usize>) {
+        const LINE: usize = 64;
+        if let Some(job) = (self.list.spare_capacity_mut()).get(lines.start) {
+            sys::prefetch_to_write(job);
+        }
+        let room = self.bytes.spare_capacity_mut();
+        (lines.filter_map(|line| room.get(line * LINE))).for_each(sys::prefetch_to_write);
+    }
 }
 
 /// A request to accept connections.
@@ -391,6 +408,7 @@ impl IoThreads {
                     }
                     if let Some(thread) = self.thread(number) {
                         thread.report.reads += arena.reads().len() as u64;
+                        thread.next.prefetch(0..AHEAD);
                     }
                     self.taken.push(ReadBatch {
                         thread: number,
@@ -557,6 +575,7 @@ impl IoThreads {
             0 => OUTPUT,
             used => SHARE.min(OUTPUT - used),
         };
+        thread.next.prefetch(AHEAD..AHEAD + 2);
         let (mut len, mut more) = (0, false);
         let bytes = &mut thread.next.bytes;
         match engine.whole_output(id) {
