@@ -22,6 +22,9 @@ const FEW_BLOCKS: u64 = 1000;
 /// Time for the allocator to return free pages to the system, in microseconds.
 const PURGE_US: u64 = 2_500_000;
 
+/// What huge pages add to a process of any size, in bytes: each of its heaps and buffers is rounded up.
+const HUGE_PAGE_ROUNDING: u64 = 16 << 20;
+
 /// The memory of the data, and what the process holds beyond that and its own needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Usage {
@@ -103,11 +106,17 @@ impl Defrag {
     };
 
     /// Takes a new measurement of the process's resident memory.
-    pub fn measured(&mut self, now_us: u64, rss_bytes: u64, engine: &Engine) {
-        let data = engine.data_bytes().max(1);
+    pub fn measured(&mut self, now_us: u64, rss_bytes: u64, huge_pages: bool, engine: &Engine) {
+        let usage = self.usage(rss_bytes, huge_pages, engine.data_bytes().max(1));
+        self.update(now_us, usage, engine.config());
+    }
+
+    fn usage(&mut self, rss_bytes: u64, huge_pages: bool, data: u64) -> Usage {
         let beyond = rss_bytes.saturating_sub(data);
-        let waste = beyond.saturating_sub(*self.own_bytes.get_or_insert(beyond));
-        self.update(now_us, Usage { data, waste }, engine.config());
+        let own = *self.own_bytes.get_or_insert(beyond);
+        let rounding = if huge_pages { HUGE_PAGE_ROUNDING } else { 0 };
+        let waste = beyond.saturating_sub(own + rounding);
+        Usage { data, waste }
     }
 
     fn update(&mut self, now_us: u64, usage: Usage, config: &Config) {
@@ -243,6 +252,16 @@ mod tests {
         assert!(!begins(Defrag::NEW, megabytes(1000, 50), &config));
         config.activedefrag = false;
         assert!(!begins(Defrag::NEW, megabytes(100, 500), &config));
+    }
+
+    #[test]
+    fn what_huge_pages_add_is_no_reason_for_a_pass() {
+        let (mut defrag, config) = (Defrag::NEW, Config::default());
+        assert_eq!(defrag.usage(13 << 20, false, 1 << 20), megabytes(1, 0));
+        for (huge_pages, is_worth_it) in [(false, true), (true, false)] {
+            let usage = defrag.usage(47 << 20, huge_pages, 15 << 20);
+            assert_eq!(begins(defrag, usage, &config), is_worth_it);
+        }
     }
 
     #[test]

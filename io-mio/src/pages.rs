@@ -33,6 +33,11 @@ impl Pages {
         }
     }
 
+    /// Whether huge pages are allowed now.
+    pub fn are_huge(&self) -> bool {
+        self.huge
+    }
+
     /// Allows or forbids huge pages for a process of `rss_bytes`. One that is `busy` enough for I/O threads gets
     /// them at any size.
     pub fn update(&mut self, rss_bytes: u64, busy: bool, harmful: bool) {

@@ -475,8 +475,8 @@ impl Server {
             self.environment.supervisor.tick(Instant::now());
             let report = self.reporter.report(&mut self.meter);
             self.rss_bytes = report.rss_bytes;
-            self.defrag
-                .measured(now.mono_us, self.rss_bytes, &self.engine);
+            let huge_pages = self.environment.pages.are_huge();
+            (self.defrag).measured(now.mono_us, self.rss_bytes, huge_pages, &self.engine);
             self.engine.handle(now, Input::Memory(report));
             self.traffic.clients = self.names.taken() as u64;
             let threads = self.threads.measure(now.mono_us, self.traffic);
