@@ -8,7 +8,8 @@ use super::node::{Node, client, config};
 use super::replica::{asked, payloads, snapshot};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, Input, Listener};
-use crate::persistence::tests::disk::{Disk, Loss};
+use crate::persistence::tests::disk::{Disk, Fault, Loss};
+use crate::resp::write_command;
 
 const SETTINGS: &str = "appendonly yes\nbusy-reply-threshold 1";
 const REFUSED: &str = "-ERR Script attempted to access a non local key";
@@ -121,5 +122,30 @@ fn the_data_of_a_primary_waits_for_a_script() {
     node.settle();
     assert_eq!(finish(&mut node), "*2 $3 old $3 old");
     node.advance(100);
+    assert_eq!(node.run("GET k"), "$3 new");
+}
+
+/// Redis up to 6.2 may send its replicas the script instead of its effects.
+#[test]
+fn a_script_of_the_primary_writes_although_clients_may_not() {
+    let payload = &payloads(&snapshot(&["SET k old"]))[0];
+    let mut node = Node::start(config("save 3600 1"), Disk::default());
+    node.run("REPLICAOF 10.0.0.9 7000");
+    let (conn, _) = asked(&mut node);
+    let answer = format!("+FULLRESYNC {} 7\r\n", "a".repeat(40));
+    node.receive(conn, answer.as_bytes());
+    node.receive(conn, payload);
+    node.advance(100);
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 100).map(|at| (at, Fault::Full)).collect();
+    node.run("BGSAVE");
+    node.advance(100);
+    assert!(node.run("PING").starts_with("-MISCONF"));
+    let mut stream = alloc::vec::Vec::new();
+    write_command(
+        &mut stream,
+        &[b"EVAL", b"redis.call('set', 'k', 'new')", b"0"],
+    );
+    node.receive(conn, &stream);
     assert_eq!(node.run("GET k"), "$3 new");
 }

@@ -130,8 +130,8 @@ pub(super) fn check_command(
         return fail("ERR Write commands are not allowed from read-only scripts.");
     }
     let trusted = running.session.is(alert::TRUSTED);
-    if is(flag::WRITE) && !running.wrote && parts.conditions != 0 {
-        if parts.is(condition::REPLICA) && parts.config.replica_read_only && !trusted {
+    if is(flag::WRITE) && !running.wrote && !trusted && parts.conditions != 0 {
+        if parts.is(condition::REPLICA) && parts.config.replica_read_only {
             return fail("READONLY You can't write against a read only replica.");
         }
         if parts.is(condition::DISK_ERROR)
