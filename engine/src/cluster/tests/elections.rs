@@ -82,7 +82,8 @@ fn shards_replace_their_primaries_when_no_majority_of_them_is_left() {
 fn a_primary_stops_before_its_replicas_replace_it() {
     let mut world = three_by_three(true);
     world.partition(&[3, 6]);
-    world.until(3 * TIMEOUT, "one of them is promoted", |w| {
+    // (Time for a second attempt: with equal data both may stand at once.)
+    world.until(6 * TIMEOUT, "one of them is promoted", |w| {
         let is_replaced = w.is_primary(3) || w.is_primary(6);
         assert!(!(is_replaced && w.writable(0, 0)), "writes would be lost");
         is_replaced
