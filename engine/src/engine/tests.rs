@@ -2,6 +2,7 @@
 
 mod acknowledge;
 mod files;
+mod first_base;
 mod loading;
 mod migration;
 mod node;

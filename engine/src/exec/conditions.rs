@@ -43,6 +43,9 @@ pub mod condition {
     pub const FETCHING: u32 = 1 << 16;
     /// A long write is being prepared: writes to its sources wait.
     pub const PREPARING: u32 = 1 << 17;
+    /// `appendfsync always`: we were promoted while the first base after a full synchronisation is being written. A write
+    /// would be in no file, so it waits.
+    pub const NO_BASE: u32 = 1 << 18;
     /// Writes to some keys wait.
     pub const LOCKS: u32 = MIGRATING | PREPARING;
 }
@@ -66,17 +69,23 @@ impl Parts {
     /// Updates the conditions that follow from other state. Called after each turn; call it earlier if the next
     /// command of the same turn must see a change.
     pub fn update_conditions(&mut self) {
+        let had_no_base = self.is(condition::NO_BASE);
         for (condition, holds) in self.derived_conditions() {
             self.set(condition, holds);
+        }
+        if had_no_base && !self.is(condition::NO_BASE) {
+            self.retry_waiting_commands();
         }
     }
 
     /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(u32, bool); 14] {
+    pub(super) fn derived_conditions(&self) -> [(u32, bool); 15] {
         let (config, replication) = (&self.config, &self.replication);
         let tracking = &self.keyspace.watches.tracking;
         let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
         let follows = replication.following();
+        let disk_fails = self.persistence.write_gate().is_some();
+        let has_no_base = self.persistence.writes_first_base() && self.persistence.was_rebased();
         [
             (condition::CLUSTER, config.cluster_enabled),
             (condition::MAXMEMORY, config.maxmemory > 0),
@@ -97,9 +106,10 @@ impl Parts {
             (condition::REPLICA, follows),
             (condition::FETCHING, replication.is_fetching()),
             (condition::STALE, follows && !replication.link_up()),
+            (condition::DISK_ERROR, disk_fails),
             (
-                condition::DISK_ERROR,
-                self.persistence.write_gate().is_some(),
+                condition::NO_BASE,
+                has_no_base && strict && !follows && !disk_fails,
             ),
             (condition::MIGRATING, !self.suspended.transfers.is_empty()),
             (condition::PREPARING, self.long.is_preparing()),

@@ -181,6 +181,14 @@ fn check_all(
             return Later;
         }
     }
+    // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
+    if parts.is(condition::NO_BASE)
+        && !trusted
+        && !is(flag::PUBSUB)
+        && any(flag::WRITE | flag::MAY_REPLICATE)
+    {
+        return Later;
+    }
     if parts.is(condition::LOCKS)
         && !trusted
         && locks::must_wait(parts, session, command, own, request)

@@ -302,7 +302,11 @@ impl Parts {
             condition::PAUSED,
             holds_writes || self.pauses.pause.is_some(),
         );
-        // Let all waiting commands try again; those that still have to wait are blocked again.
+        self.retry_waiting_commands();
+    }
+
+    /// Lets all waiting commands try again; those that still have to wait are blocked again.
+    pub(super) fn retry_waiting_commands(&mut self) {
         if core::mem::take(&mut self.pauses.skipped_client) {
             self.keyspace.watches.waits.touch_database(None);
         }

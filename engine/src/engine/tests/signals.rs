@@ -2,7 +2,8 @@
 
 use alloc::format;
 
-use super::node::{Node, config, later};
+use super::first_base::{without_base, work};
+use super::node::{Node, config};
 use super::replica::{asked, payloads, snapshot};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Fault, Loss};
@@ -11,19 +12,6 @@ fn terminate(node: &mut Node) {
     node.engine
         .handle(node.now, Input::Shutdown { signal: "SIGTERM" });
     node.settle();
-}
-
-/// Lets the disk answer so many requests, with a turn before each.
-fn work(node: &mut Node, answers: usize) {
-    for _ in 0..answers {
-        if node.exited.is_none() {
-            node.now = later(node.now, 50);
-            node.turn();
-            node.settle();
-            node.answer_one();
-            node.settle();
-        }
-    }
 }
 
 fn wait_for_exit(node: &mut Node) {
@@ -67,26 +55,9 @@ fn a_replica_exits_at_any_point_of_a_full_synchronisation() {
     }
 }
 
-/// A replica that has just got its primary's data, and whose disk does not answer by itself.
-fn without_base() -> Node {
-    let payload = &payloads(&snapshot(&["SET k 1"]))[0];
-    let mut node = Node::start(config("appendonly yes"), Disk::default());
-    node.join(1);
-    node.run("REPLICAOF 10.0.0.9 7000");
-    let (conn, _) = asked(&mut node);
-    let answer = format!("+FULLRESYNC {} 7\r\n", "a".repeat(40));
-    node.receive(conn, answer.as_bytes());
-    node.hold = true;
-    node.receive(conn, payload);
-    node.turn();
-    node.settle();
-    assert!(node.engine.parts.persistence.writes_first_base());
-    node
-}
-
 #[test]
 fn a_file_that_an_operator_has_just_switched_on_ends_the_shutdown_as_in_redis() {
-    let mut node = without_base();
+    let mut node = without_base("");
     work(&mut node, 200);
     node.run("CONFIG SET appendonly no");
     work(&mut node, 50);
@@ -99,7 +70,7 @@ fn a_file_that_an_operator_has_just_switched_on_ends_the_shutdown_as_in_redis() 
 
 #[test]
 fn a_client_is_told_of_the_missing_base_and_can_force_the_exit() {
-    let mut node = without_base();
+    let mut node = without_base("");
     let refusal = "-ERR Errors trying to SHUTDOWN. Check logs.";
     assert_eq!(node.send(1, "SHUTDOWN"), refusal);
     terminate(&mut node);
@@ -110,7 +81,7 @@ fn a_client_is_told_of_the_missing_base_and_can_force_the_exit() {
 
 #[test]
 fn a_base_that_cannot_be_written_ends_the_shutdown() {
-    let mut node = without_base();
+    let mut node = without_base("");
     while node.answer_one() {
         node.settle();
     }

@@ -1,0 +1,87 @@
+//! A replica is promoted while the data of its full synchronisation is in no file yet.
+
+use alloc::format;
+
+use super::node::{Node, config, later};
+use super::replica::{asked, payloads, snapshot};
+use crate::persistence::tests::disk::{Disk, Fault, Loss};
+
+/// Lets the disk answer so many requests, with a turn before each.
+pub(super) fn work(node: &mut Node, answers: usize) {
+    for _ in 0..answers {
+        if node.exited.is_none() {
+            node.now = later(node.now, 50);
+            node.turn();
+            node.settle();
+            node.answer_one();
+            node.settle();
+        }
+    }
+}
+
+/// A replica that has just got its primary's data, and whose disk does not answer by itself.
+pub(super) fn without_base(settings: &str) -> Node {
+    let payload = &payloads(&snapshot(&["SET k 1"]))[0];
+    let settings = format!("appendonly yes\n{settings}");
+    let mut node = Node::start(config(&settings), Disk::default());
+    node.join(1);
+    node.run("REPLICAOF 10.0.0.9 7000");
+    let (conn, _) = asked(&mut node);
+    let answer = format!("+FULLRESYNC {} 7\r\n", "a".repeat(40));
+    node.receive(conn, answer.as_bytes());
+    node.hold = true;
+    node.receive(conn, payload);
+    node.turn();
+    node.settle();
+    assert!(node.engine.parts.persistence.writes_first_base());
+    node
+}
+
+#[test]
+fn an_acknowledged_write_survives_a_crash() {
+    for write in ["INCR k", "EVAL \"return redis.call('incr', 'k')\" 0"] {
+        for answers in 0..30 {
+            let mut node = without_base("appendfsync always");
+            work(&mut node, answers);
+            node.run("REPLICAOF NO ONE");
+            let mut reply = node.send(1, write);
+            for _ in 0..200 {
+                if reply.is_empty() {
+                    work(&mut node, 1);
+                    reply = node.heard(1);
+                }
+            }
+            assert_eq!(reply, ":2", "{write} {answers}");
+            let mut node = node.restart(Loss::All, 0);
+            assert_eq!(node.run("GET k"), "$1 2", "{write} {answers}");
+        }
+    }
+}
+
+#[test]
+fn reads_and_messages_go_on_while_a_write_waits() {
+    let mut node = without_base("appendfsync always");
+    node.run("REPLICAOF NO ONE");
+    assert_eq!(node.send(1, "INCR k"), "");
+    assert_eq!(node.run("GET k"), "$1 1");
+    assert_eq!(node.run("PUBLISH channel hello"), ":0");
+    assert_eq!(node.run("PING"), "+PONG");
+}
+
+#[test]
+fn a_write_that_waits_is_refused_when_the_base_fails() {
+    let mut node = without_base("appendfsync always");
+    node.run("REPLICAOF NO ONE");
+    assert_eq!(node.send(1, "INCR k"), "");
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    work(&mut node, 200);
+    assert!(node.heard(1).starts_with("-MISCONF"));
+}
+
+#[test]
+fn writes_do_not_wait_with_everysec() {
+    let mut node = without_base("appendfsync everysec");
+    node.run("REPLICAOF NO ONE");
+    assert_eq!(node.send(1, "INCR k"), ":2");
+}
