@@ -39,6 +39,15 @@ const KINDS: &[Kind] = &[
             }),
         )
     }),
+    ("hash of 10 fields that no other has", 10, |conn, n| {
+        load(
+            conn,
+            collections("HSET", n, 10, |hash, n| {
+                hash.arg(format!("f{:05x}", n % 0x10_0000))
+                    .arg(format!("value{:06}", n % 1_000_000));
+            }),
+        )
+    }),
     ("sorted set of 20 members", 20, |conn, n| {
         load(
             conn,

@@ -367,7 +367,7 @@ pub(crate) fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let whole = hash.whole();
     if draw.repeats {
-        let listed = hash.hides_some() || whole.as_pack().is_some();
+        let listed = hash.hides_some() || whole.as_table().is_none();
         let pairs = listed.then(|| hash.iter().collect());
         draw.repeat(random, pairs, |word| whole.random(word), emit);
     } else if hash.hides_some() {

@@ -283,6 +283,7 @@ impl Writer {
             SnapshotValue::Held(text) => return large(LargeValue::Held(HeldText::new(text))),
             SnapshotValue::Plain(value) => value,
         };
+        let pairs;
         let view = match value {
             ValueRef::Inline(bytes) => ValueView::Str(bytes),
             ValueRef::Int(n) => ValueView::Int(n),
@@ -302,9 +303,12 @@ impl Writer {
                 return;
             }
             ValueRef::Object(Object::Stream(stream)) => ValueView::Stream(stream),
-            ValueRef::Object(Object::Hash(hash)) => match hash.as_pack() {
+            ValueRef::Object(Object::Hash(hash)) => match hash.to_pack() {
                 Some(_) if hash.next_time().is_some() => ValueView::HashTimed(hash),
-                Some(pack) => ValueView::HashPack(pack),
+                Some(pack) => {
+                    pairs = pack;
+                    ValueView::HashPack(&pairs)
+                }
                 None => return large(LargeValue::Hash(hash.clone())),
             },
             ValueRef::Object(Object::List(list)) if list.nodes() > 1 => {

@@ -35,8 +35,8 @@ pub(crate) fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
             };
             rdb::dump::dump_for(reader, ValueView::HashTimed(hash), compress)
         }
-        ValueRef::Object(Object::Hash(hash)) => match hash.as_pack() {
-            Some(pack) => rdb::dump::dump(ValueView::HashPack(pack), compress),
+        ValueRef::Object(Object::Hash(hash)) => match hash.to_pack() {
+            Some(pack) => rdb::dump::dump(ValueView::HashPack(&pack), compress),
             None => {
                 let pairs: Vec<(Vec<u8>, Vec<u8>)> = hash
                     .iter()

@@ -15,6 +15,7 @@ use super::sizes::{Bin, Sizes};
 use super::slots::{SlotBits, SlotSizes};
 use super::snapshot::Walk;
 use super::table::{self, Place, Table};
+use crate::value::hash::Templates;
 use crate::value::long_text::LongText;
 
 /// Memory of one entry in an expiry index: a pair in a B-tree that is about two thirds full.
@@ -158,6 +159,8 @@ pub struct Store {
     pub(super) garbage: Garbage,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
+    /// Field names that hashes share.
+    templates: Templates,
     /// How often a database was emptied or replaced.
     flushes: u64,
     /// Function libraries in the format of snapshots. They are stored but not interpreted here.
@@ -182,6 +185,7 @@ impl Store {
             listings: Listings::default(),
             garbage: Garbage::default(),
             hidden: None,
+            templates: Templates::default(),
             flushes: 0,
             functions: BTreeSet::new(),
             functions_version: 0,
@@ -430,7 +434,7 @@ impl Store {
             return place;
         }
         let marked = entry.marked();
-        let mut fresh = Entry::new(key.bytes, value, new, access);
+        let mut fresh = self.new_entry(key, value, new, access);
         fresh.view_mut().mark(marked);
         let database = &mut self.databases[db];
         let (memory, new_time) = (fresh.view().memory(), fresh.view().value().next_time());
@@ -441,6 +445,20 @@ impl Store {
         self.update_expiry_index(db, key.hash, old, new);
         self.update_field_expiry_index(db, key.hash, old_time, new_time);
         place
+    }
+
+    #[inline(always)]
+    fn new_entry(
+        &mut self,
+        key: Key<'_>,
+        mut value: Value<'_>,
+        deadline: Option<u64>,
+        access: u32,
+    ) -> Entry {
+        if let Value::Object(Object::Hash(hash)) = &mut value {
+            hash.share_names(&mut self.templates);
+        }
+        Entry::new(key.bytes, value, deadline, access)
     }
 
     /// Preallocates the table of an empty database for this many keys. Has no effect in cluster mode, where hashes are
@@ -463,9 +481,9 @@ impl Store {
         if !self.listings.is_empty() {
             self.listings.settle(db, key, None);
         }
+        let mut entry = self.new_entry(key, value, deadline, access);
         let hasher = self.hasher;
         let database = &mut self.databases[db];
-        let mut entry = Entry::new(key.bytes, value, deadline, access);
         // A running snapshot that has not reached this position must skip the new entry.
         if database.walk_from.is_some_and(|from| key.hash >= from)
             && self.walk.as_ref().is_some_and(Walk::saves_changes)
@@ -557,6 +575,11 @@ impl Store {
         let (before, old_time) = (object.memory(), ValueRef::Object(object).next_time());
         let len = object.len();
         let result = change(object);
+        if let Object::Hash(hash) = object
+            && hash.len() != len
+        {
+            hash.share_names(&mut self.templates);
+        }
         database.sizes.resized(object, len);
         let new_time = ValueRef::Object(object).next_time();
         let after = object.memory();
@@ -638,6 +661,7 @@ impl Store {
             databases,
             hasher,
             garbage,
+            templates,
             functions,
             ..
         } = other;
@@ -648,6 +672,7 @@ impl Store {
         self.discard_tables(old);
         self.garbage.append(garbage);
         self.hasher = hasher;
+        self.templates = templates;
         self.flushes += 1;
         self.functions = functions;
         self.functions_version += 1;

@@ -1,9 +1,10 @@
 //! The hash type: fields with values. A small hash is a [`Pack`] of pairs; once it grows too large, it becomes a
-//! [`HashTable`] for good.
+//! [`HashTable`] for good. Small hashes with the same field names may share them, as a template.
 //!
 //! Fields may have an expiry. The hash does not know the current time: callers see its state at a given time with
 //! [`Hash::at`].
 
+mod templates;
 mod times;
 
 use super::element::Element;
@@ -12,10 +13,13 @@ use super::listpack::{Entry, Malformed};
 use super::mover::Mover;
 use super::pack::{self, Pack};
 use super::sample;
+use alloc::borrow::Cow;
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 use times::Times;
 
+pub(crate) use templates::Templates;
 pub use times::MAX_TIME_MS;
 
 /// Limits of the small encoding, and the secret key for hash tables.
@@ -49,11 +53,16 @@ struct Timed {
 #[derive(Clone, Debug)]
 enum Form {
     Pack(Pack),
+    /// A small hash whose names are a template. Never a hash with expiring fields.
+    Templated {
+        names: Rc<Pack>,
+        values: Pack,
+    },
     Table(Box<HashTable>),
 }
 
-// This fits a key's entry, whose tag needs eight more bytes.
-const _: () = assert!(size_of::<Hash>() == 16);
+// This fits a key's entry, whose tag uses spare values of the form's.
+const _: () = assert!(size_of::<Hash>() == 24);
 
 impl Default for Hash {
     fn default() -> Self {
@@ -128,6 +137,7 @@ impl Hash {
 
     /// Prepares the hash for fields with expiry. OBJECT ENCODING of a small hash is `listpackex` from then on.
     pub fn expect_times(&mut self, hash_key: (u64, u64)) {
+        self.own_names();
         if let Shape::Plain(form) = &mut self.0 {
             let form = core::mem::replace(form, Form::Pack(Pack::new()));
             let times = Times::new(hash_key);
@@ -164,23 +174,51 @@ impl Hash {
     pub fn encoding(&self) -> &'static str {
         match self.form() {
             Form::Pack(_) if self.times().is_some() => "listpackex",
-            Form::Pack(_) => "listpack",
+            Form::Pack(_) | Form::Templated { .. } => "listpack",
             Form::Table(_) => "hashtable",
         }
     }
 
-    /// The pack, if it has the small encoding.
+    /// The pack, if it has the small encoding and its own names, as all small hashes with expiring fields do.
     pub fn as_pack(&self) -> Option<&Pack> {
         match self.form() {
             Form::Pack(pack) => Some(pack),
+            Form::Templated { .. } | Form::Table(_) => None,
+        }
+    }
+
+    /// The fields and values as a pack, if it has the small encoding.
+    pub fn to_pack(&self) -> Option<Cow<'_, Pack>> {
+        match self.form() {
+            Form::Pack(pack) => Some(Cow::Borrowed(pack)),
+            Form::Templated { names, values } => Some(Cow::Owned(names.interleaved(values))),
             Form::Table(_) => None,
+        }
+    }
+
+    /// Gives up its own names if they are common enough to be a template.
+    #[inline]
+    pub(crate) fn share_names(&mut self, templates: &mut Templates) {
+        if let Shape::Plain(Form::Pack(pack)) = &self.0
+            && let Some(names) = templates.of(pack)
+        {
+            let values = pack.every_other(1);
+            self.0 = Shape::Plain(Form::Templated { names, values });
+        }
+    }
+
+    /// Takes a copy of its template, so that the names can change.
+    #[inline]
+    fn own_names(&mut self) {
+        if let Form::Templated { names, values } = self.form() {
+            *self.form_mut() = Form::Pack(names.interleaved(values));
         }
     }
 
     /// The table, if it has the large encoding.
     pub fn as_table(&self) -> Option<&HashTable> {
         match self.form() {
-            Form::Pack(_) => None,
+            Form::Pack(_) | Form::Templated { .. } => None,
             Form::Table(table) => Some(table),
         }
     }
@@ -189,6 +227,7 @@ impl Hash {
     pub fn len(&self) -> usize {
         match self.form() {
             Form::Pack(pack) => pack.len() / 2,
+            Form::Templated { values, .. } => values.len(),
             Form::Table(table) => table.len(),
         }
     }
@@ -196,15 +235,15 @@ impl Hash {
     /// Whether there are no fields.
     pub fn is_empty(&self) -> bool {
         match self.form() {
-            Form::Pack(pack) => pack.is_empty(),
+            Form::Pack(pack) | Form::Templated { values: pack, .. } => pack.is_empty(),
             Form::Table(table) => table.is_empty(),
         }
     }
 
-    /// Heap memory.
+    /// Heap memory, without that of a template.
     pub fn memory_bytes(&self) -> usize {
         let form = match self.form() {
-            Form::Pack(pack) => pack.memory_bytes(),
+            Form::Pack(pack) | Form::Templated { values: pack, .. } => pack.memory_bytes(),
             Form::Table(table) => size_of::<HashTable>() + table.memory_bytes(),
         };
         form + self
@@ -216,6 +255,9 @@ impl Hash {
     pub fn get(&self, field: &[u8]) -> Option<Entry<'_>> {
         match self.form() {
             Form::Pack(pack) => value_of(pack, field).map(|pos| pack.get(pos)),
+            Form::Templated { names, values } => {
+                templated_value_of(names, values, field).map(|pos| values.get(pos))
+            }
             Form::Table(table) => table.get(field).map(Entry::Str),
         }
     }
@@ -223,16 +265,14 @@ impl Hash {
     /// Prepares a prefetch for the lookup of a field, if that is worthwhile.
     #[inline]
     pub fn ahead(&self, field: &[u8]) -> Option<Ahead<'_>> {
-        match self.form() {
-            Form::Table(table) => table.ahead(field),
-            Form::Pack(_) => None,
-        }
+        self.as_table()?.ahead(field)
     }
 
     /// Whether a field exists.
     pub fn contains(&self, field: &[u8]) -> bool {
         match self.form() {
             Form::Pack(pack) => pack.find(&Element::of_text(field), 2).is_some(),
+            Form::Templated { names, .. } => names.find(&Element::of_text(field), 1).is_some(),
             Form::Table(table) => table.contains(field),
         }
     }
@@ -245,7 +285,7 @@ impl Hash {
     /// Converts to a table if so many pairs, or an element of this length, exceed the limits of the small encoding. HSET
     /// calls this for all arguments before it sets the first field; so a field that it names twice counts twice.
     pub fn make_room_for(&mut self, pairs: usize, element_len: usize, limits: &Limits) {
-        if let Form::Pack(pack) = self.form() {
+        if let Form::Pack(pack) | Form::Templated { values: pack, .. } = self.form() {
             // Space for a field and a value of this length with their headers.
             let bytes = element_len.saturating_add(5).saturating_mul(2);
             if pairs > limits.max_entries || element_len > limits.max_value || !pack.has_room(bytes)
@@ -260,6 +300,14 @@ impl Hash {
         self.make_room(field.len().max(value.len()), limits);
         let pack = match self.form_mut() {
             Form::Pack(pack) => pack,
+            Form::Templated { names, values } => {
+                let Some(pos) = templated_value_of(names, values, field) else {
+                    self.own_names();
+                    return self.set(field, value, limits);
+                };
+                values.replace(pos, &Element::of_text(value));
+                return false;
+            }
             Form::Table(table) => return table.insert(field, value),
         };
         let (name, value) = (Element::of_text(field), Element::of_text(value));
@@ -303,6 +351,12 @@ impl Hash {
                 }
                 None => false,
             },
+            Form::Templated { .. } => {
+                self.contains(field) && {
+                    self.own_names();
+                    self.remove_from_form(field)
+                }
+            }
             Form::Table(table) => table.remove(field),
         }
     }
@@ -311,6 +365,7 @@ impl Hash {
     pub fn iter(&self) -> Pairs<'_> {
         match self.form() {
             Form::Pack(pack) => Pairs::Pack(pack.iter()),
+            Form::Templated { names, values } => Pairs::Templated(names.iter(), values.iter()),
             Form::Table(table) => Pairs::Table(table.iter()),
         }
     }
@@ -321,6 +376,9 @@ impl Hash {
             Form::Pack(pack) => {
                 let field = pack.nth(n.checked_mul(2)?)?;
                 Some((pack.get(field), pack.get(pack.next(field))))
+            }
+            Form::Templated { names, values } => {
+                Some((names.get(names.nth(n)?), values.get(values.nth(n)?)))
             }
             Form::Table(table) => table
                 .nth(n)
@@ -345,7 +403,7 @@ impl Hash {
             return self.iter().for_each(|(field, value)| emit(field, value));
         }
         let chosen = sample::distinct(len, count, random);
-        if self.as_pack().is_some() || count > len / 4 {
+        if self.as_table().is_none() || count > len / 4 {
             let mut chosen = chosen.into_iter().peekable();
             for (i, (field, value)) in self.iter().enumerate() {
                 if chosen.next_if_eq(&i).is_some() {
@@ -368,7 +426,7 @@ impl Hash {
         mut emit: impl FnMut(Entry<'_>, Entry<'_>),
     ) -> u64 {
         match self.form() {
-            Form::Pack(_) => {
+            Form::Pack(_) | Form::Templated { .. } => {
                 self.iter().for_each(|(field, value)| emit(field, value));
                 0
             }
@@ -385,7 +443,7 @@ impl Hash {
             Shape::Timed(timed) => &mut timed.form,
         };
         match form {
-            Form::Pack(pack) => pack.defrag(mover),
+            Form::Pack(pack) | Form::Templated { values: pack, .. } => pack.defrag(mover),
             Form::Table(table) => return table.defrag(from, mover),
         }
         None
@@ -400,11 +458,11 @@ impl Hash {
             return false;
         }
         match self.form_mut() {
-            Form::Pack(pack) => {
-                *pack = Pack::new();
+            Form::Table(table) => table.free_step(budget),
+            small => {
+                *small = Form::Pack(Pack::new());
                 true
             }
-            Form::Table(table) => table.free_step(budget),
         }
     }
 
@@ -417,6 +475,12 @@ impl Hash {
             Form::Pack(pack) => {
                 pack.invariants();
                 assert!(Hash::from_pack(pack.clone()).is_ok());
+            }
+            Form::Templated { names, values } => {
+                names.invariants();
+                values.invariants();
+                assert!(names.len() == values.len() && names.all_differ(1));
+                assert!(self.times().is_none());
             }
             Form::Table(table) => table.invariants(),
         }
@@ -490,6 +554,13 @@ fn value_of(pack: &Pack, field: &[u8]) -> Option<pack::Pos> {
     Some(pack.next(pos))
 }
 
+/// The position of a field's value among the values for a template.
+#[inline]
+fn templated_value_of(names: &Pack, values: &Pack, field: &[u8]) -> Option<pack::Pos> {
+    let (index, _) = names.find(&Element::of_text(field), 1)?;
+    values.nth(index)
+}
+
 impl<'a> IntoIterator for &'a Hash {
     type Item = (Entry<'a>, Entry<'a>);
     type IntoIter = Pairs<'a>;
@@ -504,6 +575,8 @@ impl<'a> IntoIterator for &'a Hash {
 pub enum Pairs<'a> {
     /// Over a pack.
     Pack(pack::Iter<'a>),
+    /// Over a template's names, and the values for them.
+    Templated(pack::Iter<'a>, pack::Iter<'a>),
     /// Over a table.
     Table(hashtable::Iter<'a>),
 }
@@ -514,6 +587,7 @@ impl<'a> Iterator for Pairs<'a> {
     fn next(&mut self) -> Option<Self::Item> {
         match self {
             Pairs::Pack(entries) => Some((entries.next()?, entries.next()?)),
+            Pairs::Templated(names, values) => Some((names.next()?, values.next()?)),
             Pairs::Table(entries) => entries
                 .next()
                 .map(|(field, value)| (Entry::Str(field), Entry::Str(value))),
@@ -522,266 +596,4 @@ impl<'a> Iterator for Pairs<'a> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use alloc::collections::{BTreeMap, BTreeSet};
-    use alloc::format;
-    use alloc::string::ToString;
-    use alloc::vec;
-    use proptest::prelude::*;
-
-    const LIMITS: Limits = Limits {
-        max_entries: 8,
-        max_value: 10,
-        hash_key: (1, 2),
-    };
-
-    fn contents(hash: &Hash) -> BTreeMap<Vec<u8>, Vec<u8>> {
-        hash.iter()
-            .map(|(field, value)| (field.text().to_vec(), value.text().to_vec()))
-            .collect()
-    }
-
-    fn of(n: usize) -> Hash {
-        let mut hash = Hash::new();
-        for i in 0..n {
-            hash.set(i.to_string().as_bytes(), b"v", &LIMITS);
-        }
-        hash
-    }
-
-    /// The limits are inclusive, as in Redis 7.0.15.
-    #[test]
-    fn large_hashes_are_converted_to_a_table() {
-        assert_eq!(of(8).encoding(), "listpack");
-        assert_eq!(of(9).encoding(), "hashtable");
-        let mut hash = of(9);
-        assert!(hash.remove(b"1") && !hash.remove(b"1"));
-        assert_eq!((hash.encoding(), hash.len()), ("hashtable", 8));
-        for (field, value, encoding) in [
-            (10, 10, "listpack"),
-            (11, 1, "hashtable"),
-            (1, 11, "hashtable"),
-        ] {
-            let mut hash = of(3);
-            assert!(hash.set(&vec![b'f'; field], &vec![b'v'; value], &LIMITS));
-            assert_eq!(hash.encoding(), encoding);
-            assert_eq!(hash.len(), 4);
-            hash.invariants();
-        }
-        for (pairs, element_len) in [(1, 11), (LIMITS.max_entries + 1, 1)] {
-            let mut hash = of(3);
-            hash.make_room_for(pairs, element_len, &LIMITS);
-            assert_eq!(
-                (hash.encoding(), contents(&hash)),
-                ("hashtable", contents(&of(3)))
-            );
-        }
-    }
-
-    #[test]
-    fn untrusted_packs_must_contain_pairs_with_distinct_fields() {
-        let list = |texts: &[&str]| {
-            Pack::of(
-                0,
-                texts.iter().map(|text| Element::of_text(text.as_bytes())),
-            )
-        };
-        assert!(Hash::from_pack(list(&[])).is_ok());
-        assert!(Hash::from_pack(list(&["a", "b", "b", "b"])).is_ok());
-        assert!(Hash::from_pack(list(&["a", "b", "c"])).is_err());
-        assert!(Hash::from_pack(list(&["a", "b", "a", "c"])).is_err());
-        assert!(Hash::from_pack(list(&["1", "b", "1", "c"])).is_err());
-    }
-
-    #[test]
-    fn samples_contain_distinct_pairs() {
-        let mut state = 9u64;
-        let mut random = || {
-            state = state
-                .wrapping_mul(6364136223846793005)
-                .wrapping_add(1442695040888963407);
-            state ^ state >> 29
-        };
-        for len in [8usize, 500] {
-            let hash = of(len);
-            for count in [0, 1, 5, len / 2, len - 1, len, len + 5] {
-                let mut seen = BTreeSet::new();
-                let mut calls = 0;
-                hash.sample(count, &mut random, |field, value| {
-                    assert_eq!(&*value.text(), b"v");
-                    seen.insert(field.text().to_vec());
-                    calls += 1;
-                });
-                assert_eq!((seen.len(), calls), (count.min(len), count.min(len)));
-            }
-            let seen: BTreeSet<_> = (0..20 * len)
-                .filter_map(|_| hash.random(random()))
-                .map(|(f, _)| f.text().to_vec())
-                .collect();
-            assert_eq!(seen.len(), len, "a pair that is never chosen");
-        }
-        assert!(Hash::new().random(7).is_none());
-    }
-
-    proptest! {
-        #[test]
-        fn field_expiry_behaves_like_a_map(
-            ops in proptest::collection::vec((0u8..30, 0u8..8, prop_oneof![0u64..40, 1_700_000_000_000u64..1_700_000_000_200]), 1..150)
-        ) {
-            let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
-            let mut snapshots = Vec::new();
-            for (i, what, time) in ops {
-                let field = field(i);
-                match what {
-                    0 => {
-                        hash.remove(&field);
-                        model.remove(&field);
-                    }
-                    1 if model.contains_key(&field) => {
-                        hash.set_time(&field, None, LIMITS.hash_key);
-                        model.insert(field, None);
-                    }
-                    2 => snapshots.push((hash.clone(), model.clone())),
-                    // A new value, even in another encoding, does not change the field's expiry.
-                    4 => {
-                        let value: &[u8] = if time % 2 == 0 { b"other" } else { b"beyond limits" };
-                        hash.set(&field, value, &LIMITS);
-                        model.entry(field).or_insert(None);
-                    }
-                    3 => {
-                        let before = time;
-                        let due = hash.due(before, 3);
-                        prop_assert!(due.iter().all(|f| model[f].is_some_and(|t| t < before)));
-                        let all = model.values().flatten().filter(|t| **t < before).count();
-                        prop_assert_eq!(due.len(), all.min(3));
-                        let live = hash.at(before);
-                        prop_assert_eq!((live.len(), live.hides_some()), (hash.len() - all, all > 0));
-                        prop_assert_eq!(live.iter().count(), live.len());
-                        for field in due {
-                            prop_assert!(live.get(&field).is_none() && hash.get(&field).is_some());
-                        }
-                    }
-                    5 => {
-                        let taken = hash.take_due(time, 3);
-                        let all = model.values().flatten().filter(|t| **t < time).count();
-                        prop_assert_eq!(taken.len(), all.min(3));
-                        for field in taken {
-                            prop_assert!(model.remove(&field).flatten().is_some_and(|t| t < time));
-                        }
-                    }
-                    _ => {
-                        hash.set(&field, b"v", &LIMITS);
-                        hash.set_time(&field, Some(time), LIMITS.hash_key);
-                        model.insert(field, Some(time));
-                    }
-                }
-                hash.invariants();
-                prop_assert_eq!(hash.next_time(), model.values().flatten().min().copied());
-            }
-            snapshots.push((hash, model));
-            for (hash, model) in snapshots {
-                hash.invariants();
-                prop_assert_eq!(hash.timed_len(), model.values().flatten().count());
-                prop_assert!(model.iter().all(|(field, time)| hash.time(field) == *time));
-            }
-        }
-    }
-
-    #[test]
-    fn many_fields_may_expire_at_the_same_time() {
-        let mut hash = Hash::new_table((1, 2));
-        for i in 0..5000 {
-            let field = i.to_string().into_bytes();
-            hash.set(&field, b"", &LIMITS);
-            hash.set_time(&field, Some(1_700_000_000_000), (1, 2));
-        }
-        hash.invariants();
-        assert_eq!(hash.at(1_700_000_000_001).len(), 0);
-        assert_eq!(hash.due(1_700_000_000_001, 100).len(), 100);
-        assert_eq!(
-            (hash.clone().encoding(), of(3).encoding()),
-            ("hashtable", "listpack")
-        );
-        let mut small = of(3);
-        small.set_time(b"1", Some(5), (1, 2));
-        assert_eq!(small.encoding(), "listpackex");
-        while !hash.free_step(10) {}
-        assert!(hash.is_empty() && hash.next_time().is_none());
-        hash.invariants();
-    }
-
-    #[derive(Clone, Debug)]
-    enum Op {
-        Set(u8, Vec<u8>),
-        Remove(u8),
-        Snapshot,
-    }
-
-    fn op() -> impl Strategy<Value = Op> {
-        let value = prop_oneof![
-            any::<i64>().prop_map(|i| (i >> 40).to_string().into_bytes()),
-            proptest::collection::vec(any::<u8>(), 0..11),
-            Just(b"beyond limits".to_vec()),
-        ];
-        prop_oneof![
-            6 => (0u8..20, value).prop_map(|(field, value)| Op::Set(field, value)),
-            4 => (0u8..20).prop_map(Op::Remove),
-            1 => Just(Op::Snapshot),
-        ]
-    }
-
-    fn field(i: u8) -> Vec<u8> {
-        if i.is_multiple_of(2) {
-            i.to_string().into_bytes()
-        } else {
-            format!("f{i}").into_bytes()
-        }
-    }
-
-    proptest! {
-            #[test]
-            fn hash_behaves_like_a_map(ops in proptest::collection::vec(op(), 1..60)) {
-                let (mut hash, mut model) = (Hash::new(), BTreeMap::new());
-                let mut snapshots = Vec::new();
-                let mut large = false;
-                for op in ops {
-                    match op {
-                        Op::Set(i, value) => {
-                            large |= value.len() > LIMITS.max_value;
-                            let new = hash.set(&field(i), &value, &LIMITS);
-                            prop_assert_eq!(new, model.insert(field(i), value).is_none());
-                        }
-                        Op::Remove(i) => prop_assert_eq!(hash.remove(&field(i)), model.remove(&field(i)).is_some()),
-                        Op::Snapshot => snapshots.push((hash.clone(), model.clone())),
-                    }
-                    large |= model.len() > LIMITS.max_entries;
-                    prop_assert_eq!(hash.encoding(), if large { "hashtable" } else { "listpack" });
-                    prop_assert_eq!((hash.len(), hash.is_empty()), (model.len(), model.is_empty()));
-                }
-                snapshots.push((hash, model));
-                for (hash, model) in snapshots {
-                    hash.invariants();
-                    prop_assert_eq!(&contents(&hash), &model);
-                    for i in 0..25 {
-                        let expected = model.get(&field(i));
-                        let value = hash.get(&field(i)).map(|value| value.text().to_vec());
-    prop_assert_eq!(value.as_ref(), expected);
-                        prop_assert_eq!(hash.get(&field(i)).map(Entry::text_len), expected.map(Vec::len));
-                        prop_assert_eq!(hash.contains(&field(i)), expected.is_some());
-                    }
-                    let mut scanned = BTreeMap::new();
-                    let mut cursor = 0;
-                    loop {
-                        cursor = hash.scan(cursor, 3, |field, value| {
-                            scanned.insert(field.text().to_vec(), value.text().to_vec());
-                        });
-                        if cursor == 0 {
-                            break;
-                        }
-                    }
-                    prop_assert_eq!(scanned, model);
-                }
-            }
-        }
-}
+mod tests;

@@ -15,6 +15,7 @@ use super::compact_bytes::CompactBytes;
 use super::element::{Element, Entry, decode, size_at};
 use super::listpack::{self, BACKLEN_MAX, END, HEADER, Malformed, write_backlen};
 use super::mover::Mover;
+use super::size_class::size_class;
 use alloc::vec::Vec;
 use siphasher::sip::SipHasher13;
 use smallvec::SmallVec;
@@ -79,6 +80,32 @@ impl Pack {
         // Copied to a new allocation, because allocators may not shrink one in place.
         Pack {
             bytes: CompactBytes::copy_of(&bytes),
+            count: stored(count),
+        }
+    }
+
+    /// Every other element, beginning with the one at index `first`.
+    pub(super) fn every_other(&self, first: usize) -> Pack {
+        let chosen = || self.slices().skip(first).step_by(2);
+        Pack::of_slices(chosen().map(<[u8]>::len).sum(), chosen())
+    }
+
+    /// The elements of two packs of the same length, in turns.
+    pub(super) fn interleaved(&self, other: &Pack) -> Pack {
+        let pairs = self.slices().zip(other.slices());
+        let size = self.bytes.len() + other.bytes.len();
+        Pack::of_slices(size, pairs.flat_map(|(ours, theirs)| [ours, theirs]))
+    }
+
+    /// A pack of encoded elements of `size` bytes in total.
+    fn of_slices<'a>(size: usize, elements: impl Iterator<Item = &'a [u8]>) -> Pack {
+        let (mut bytes, mut count) = (Vec::with_capacity(size_class(size)), 0);
+        elements.for_each(|element| {
+            bytes.extend_from_slice(element);
+            count += 1;
+        });
+        Pack {
+            bytes: bytes.into(),
             count: stored(count),
         }
     }
@@ -293,7 +320,7 @@ impl Pack {
     }
 
     /// The encoded elements.
-    fn slices(&self) -> impl Iterator<Item = &[u8]> {
+    pub(super) fn slices(&self) -> impl Iterator<Item = &[u8]> {
         let mut rest = &self.bytes[..];
         core::iter::from_fn(move || {
             if rest.is_empty() {

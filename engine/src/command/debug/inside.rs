@@ -3,6 +3,7 @@
 //! Redis reports the chains of its hash tables. Here a chain stands for a group of entries that are stored together: a
 //! bucket of a database's table, or a leaf of a large hash or set.
 
+use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -116,13 +117,13 @@ pub(super) fn listpack(s: &mut Server<'_>, key: &[u8]) -> Outcome {
     const NO_LISTPACK: CommandError = CommandError::fixed("ERR Not a listpack encoded object.");
     let entry = entry(s, key)?;
     let pack = match entry.value() {
-        ValueRef::Object(Object::Hash(hash)) => hash.as_pack(),
-        ValueRef::Object(Object::Set(set)) => set.as_pack(),
-        ValueRef::Object(Object::ZSet(set)) => set.as_pack(),
+        ValueRef::Object(Object::Hash(hash)) => hash.to_pack(),
+        ValueRef::Object(Object::Set(set)) => set.as_pack().map(Cow::Borrowed),
+        ValueRef::Object(Object::ZSet(set)) => set.as_pack().map(Cow::Borrowed),
         _ => None,
     };
     let first = MAX_LISTPACK_ELEMENTS;
-    let (bytes, len, elements): (_, _, Vec<Entry<'_>>) = match (pack, entry.value()) {
+    let (bytes, len, elements): (_, _, Vec<Entry<'_>>) = match (&pack, entry.value()) {
         (Some(pack), _) => {
             let elements = pack.iter().take(first).collect();
             (pack.listpack_bytes(), pack.len(), elements)
