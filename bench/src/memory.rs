@@ -113,6 +113,14 @@ const KINDS: &[Kind] = &[
             }),
         )
     }),
+    ("random item of a long list", 1, |conn, n| {
+        load(
+            conn,
+            collection("RPUSH", "l", n, |list, n| {
+                list.arg(format!("{:016x}{:04x}", scatter(n), scatter(!n) >> 48));
+            }),
+        )
+    }),
     ("entry of a long stream", 1, |conn, n| {
         load(conn, (0..n).map(|n| entry("x", n)))
     }),

@@ -54,6 +54,43 @@ fn append_only_files_can_be_exchanged_with_redis() {
     exchange(aof(two), aof(subject()), &["appendonlydir"]);
 }
 
+/// What is alike in hashes and lists is stored once, and files must not show that.
+#[test]
+fn data_that_is_alike_takes_less_memory_and_is_the_same_in_redis() {
+    let Some(redis) = oracle().filter(|_| !subject_is_oracle()) else {
+        return;
+    };
+    let fill = "for i = 1, 5000 do \
+          redis.call('rpush', 'jobs', '{\"queue\":\"mail\",\"id\":' .. i .. '}') \
+          redis.call('hset', 'user:' .. i % 100, 'first_name', i, 'last_name', 'n' .. i) \
+          redis.call('hincrby', 'user:' .. i % 100, 'visits_in_quarter_' .. math.floor(i / 1300), i) \
+        end \
+        redis.call('hdel', 'user:1', 'last_name') redis.call('lset', 'jobs', 2500, 'other')";
+    let (mut ours, mut theirs) = (subject().start(), redis.start());
+    for server in [&ours, &theirs] {
+        assert!(!server.conn().cmd(&["EVAL", fill, "0"]).is_error());
+        server.ok("SAVE");
+    }
+    let expected = held(&theirs);
+    assert_eq!(held(&ours), expected);
+    for key in ["jobs", "user:99"] {
+        let memory = |server: &reprise_tests::Server| {
+            server
+                .run(&format!("MEMORY USAGE {key} SAMPLES 0"))
+                .int()
+                .unwrap()
+        };
+        assert!(memory(&ours) < memory(&theirs) * 2 / 3, "{key}");
+    }
+    ours.kill();
+    theirs.kill();
+    copy(&ours.path("dump.rdb"), &theirs.path("dump.rdb"));
+    for server in [&mut ours, &mut theirs] {
+        server.restart();
+        assert_eq!(held(server), expected);
+    }
+}
+
 /// How data is transferred.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Transfer {

@@ -339,7 +339,7 @@ pub(crate) fn lrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     let (start, count) = resolve_range(start, stop, list.len());
-    if long::exceeds(units, count, list.len(), list.memory_bytes()) {
+    if long::exceeds(units, count, list.len(), list.content_bytes()) {
         return long::reply_from(d, args[1], async move |list: &List, out, pace| {
             out.array(count);
             visit(list, start..start + count, End::Front, pace, |entry| {

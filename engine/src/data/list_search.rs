@@ -127,7 +127,7 @@ impl Search {
 
 /// How many short elements an average one of this list counts for.
 fn weight(list: &List) -> usize {
-    1 + list.memory_bytes() / BYTES_PER_UNIT / list.len().max(1)
+    1 + list.content_bytes() / BYTES_PER_UNIT / list.len().max(1)
 }
 
 /// How many short elements the running command may compare without interruption.

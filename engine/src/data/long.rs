@@ -108,7 +108,7 @@ pub(crate) fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> 
 
 /// Whether it may take more than `units` to look up each element of these values.
 fn are_large(units: usize, values: &Values<'_>) -> bool {
-    let of = |value: &&Object| value.len() * LOOKUP + value.memory() / BYTES_PER_UNIT;
+    let of = |value: &&Object| value.len() * LOOKUP + value.content_bytes() / BYTES_PER_UNIT;
     values.iter().flatten().map(of).sum::<usize>() > units
 }
 

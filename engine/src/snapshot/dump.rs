@@ -64,7 +64,12 @@ pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     if let ValueRef::Object(value) = d.value(place)
-        && long::exceeds(d.step_units(), value.len(), value.len(), value.memory())
+        && long::exceeds(
+            d.step_units(),
+            value.len(),
+            value.len(),
+            value.content_bytes(),
+        )
         && let Some(shape) = shape_of(value)
     {
         let pieces = Pieces::new(shape, d.config.rdbcompression);
@@ -107,7 +112,7 @@ async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace)
             }
         }
         Some(Object::List(list)) => {
-            let (mut next, node_bytes) = (Some(0), list.memory_bytes() / list.nodes().max(1));
+            let (mut next, node_bytes) = (Some(0), list.content_bytes() / list.nodes().max(1));
             while let Some(index) = next {
                 next = list.visit_node(index, |node| to.encoder.list_node(node));
                 wrote(&mut to, node_bytes).await;

@@ -80,7 +80,9 @@ impl Queue {
         match entry.value() {
             ValueRef::Inline(bytes) => self.write(db, |out| set(out, bytes)),
             ValueRef::Int(n) => self.write(db, |out| set(out, &ItoaBuffer::new(n))),
-            ValueRef::Object(object) if entry.memory() > LARGE_BYTES && can_rebuild(object) => {
+            ValueRef::Object(object)
+                if object.content_bytes() > LARGE_BYTES && can_rebuild(object) =>
+            {
                 self.write(db, |_| {});
                 let value = Piece::Value(JobValue::of(object), key.to_vec(), deadline);
                 self.pieces.push_back(value);

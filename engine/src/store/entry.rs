@@ -147,6 +147,14 @@ impl Object {
         }
     }
 
+    /// Its memory if nothing in it were compressed: the time to read all of it depends on this.
+    pub(crate) fn content_bytes(&self) -> usize {
+        match self {
+            Object::List(list) => list.content_bytes(),
+            other => other.memory(),
+        }
+    }
+
     /// Whether one of two collections is a clone of the other, and neither has changed since. Large ones share their
     /// root until they change; small sets and sorted sets are compared. If it cannot be told, the answer is no.
     pub(crate) fn is_clone_of(&self, other: &Object) -> bool {

@@ -88,9 +88,15 @@ pub(super) struct Element<'a> {
 
 impl<'a> Element<'a> {
     pub(super) fn of_text(text: &'a [u8]) -> Element<'a> {
-        if let Some(value) = parse_i64(text) {
-            return Element::of_int(value);
+        match parse_i64(text) {
+            Some(value) => Element::of_int(value),
+            None => Element::of_str(text),
         }
+    }
+
+    /// A string, even if it is the text of an integer.
+    #[inline]
+    pub(super) fn of_str(text: &'a [u8]) -> Element<'a> {
         let (mut head, len) = ([0; 9], text.len());
         let head_len = match len {
             0..64 => {

@@ -1,14 +1,15 @@
 //! Lists: a `listpack` is a single [`Chunk`], a `quicklist` a counted tree of nodes ([`tree`]).
 //!
 //! Nodes are limited like in Redis's quicklist, by bytes or elements (`list-max-listpack-size`), and may be compressed
-//! away from the ends (`list-compress-depth`). Pushing and popping at the ends takes constant time, other changes
-//! logarithmic time.
+//! away from the ends (`list-compress-depth`); otherwise they are [factored] there. Pushing and popping at
+//! the ends takes constant time, other changes logarithmic time.
 //!
 //! Clients see when a list changes between the two encodings, so each step is a method of its own, called in Redis's
 //! order: [`List::make_room`] before elements are added, [`List::shrink`] after some were removed, and
 //! [`List::settle`] at the end of [`List::append`]s.
 
 pub mod chunk;
+pub mod factored;
 pub mod node;
 #[cfg(test)]
 mod tests;
@@ -186,6 +187,15 @@ impl List {
         }
     }
 
+    /// Its memory if no node were compressed or factored: the time to read all elements depends on this.
+    #[inline]
+    pub fn content_bytes(&self) -> usize {
+        match &self.0 {
+            Form::Chunk(_) => self.memory_bytes(),
+            Form::Tree(tree) => self.memory_bytes() + tree.saved_bytes(),
+        }
+    }
+
     /// Whether this is a listpack, and too small for `elements` more elements of `bytes` bytes altogether.
     #[inline]
     pub fn lacks_room(&self, elements: usize, bytes: usize, limits: &Limits) -> bool {
@@ -241,8 +251,8 @@ impl List {
             Form::Tree(tree) => {
                 let nodes = tree.nodes();
                 tree.push(end, text, limits);
-                if limits.compress_depth > 0 && tree.nodes() != nodes {
-                    self.nodes_changed(limits);
+                if tree.nodes() != nodes {
+                    self.node_added(end, limits);
                 }
             }
         }
@@ -258,7 +268,7 @@ impl List {
     pub fn push_node(&mut self, node: Node, limits: &Limits) {
         if node.len() > 0 {
             self.tree().push_node(node);
-            self.nodes_changed(limits);
+            self.node_added(End::Back, limits);
         }
     }
 
@@ -420,9 +430,14 @@ impl List {
             }
             Form::Tree(tree) => {
                 let (node, at) = tree.node_at(index);
+                let unfactored;
                 visit(match node {
                     Node::Packed(chunk) => NodeRef::Packed(chunk),
                     Node::Compressed(c) => NodeRef::Compressed(&c.lzf, c.listpack_bytes as usize),
+                    Node::Factored(f) => {
+                        unfactored = f.to_chunk();
+                        NodeRef::Packed(&unfactored)
+                    }
                     Node::Plain(text) => NodeRef::Plain(text),
                 });
                 Some(index - at + node.len())
@@ -456,7 +471,10 @@ impl List {
             Form::Chunk(chunk) => chunk.invariants(),
             Form::Tree(tree) => {
                 tree.invariants();
-                assert!(!matches!(tree.only_node(), Some(Node::Compressed(_))));
+                assert!(!matches!(
+                    tree.only_node(),
+                    Some(Node::Compressed(_) | Node::Factored(_))
+                ));
             }
         }
     }
@@ -473,6 +491,14 @@ impl List {
         match &mut self.0 {
             Form::Tree(tree) => tree,
             Form::Chunk(_) => unreachable!("it has just become a tree"),
+        }
+    }
+
+    /// Called after a node was added at one end.
+    fn node_added(&mut self, end: End, limits: &Limits) {
+        self.nodes_changed(limits);
+        if limits.compress_depth == 0 {
+            self.tree().factor_behind(end);
         }
     }
 

@@ -453,3 +453,21 @@ fn what_is_found_early_in_a_long_list_takes_no_steps() {
         assert_eq!(send(&mut e, conn(), NOW, command), reply);
     }
 }
+
+#[test]
+fn a_list_that_takes_little_memory_is_still_read_in_steps() {
+    for depth in [0, 1] {
+        let mut e = engine_with(Config {
+            list_compress_depth: depth,
+            ..Config::default()
+        });
+        let fill = "for i = 1, 1000 do redis.call('rpush', 'l', string.rep('x', 1000) .. i) end";
+        run(&mut e, &format!("EVAL \"{fill}\" 0"));
+        let memory: usize = run(&mut e, "MEMORY USAGE l")[1..].parse().unwrap();
+        assert!(memory < 200_000, "{memory}");
+        for read in ["LRANGE l 0 -1", "DUMP l", "SORT l ALPHA"] {
+            assert_eq!(send(&mut e, conn(), NOW, read), "", "{read}");
+            assert_ne!(finish(&mut e, conn()), "");
+        }
+    }
+}

@@ -189,12 +189,24 @@ impl Chunk {
 
     /// Adds an element at the end.
     pub fn push_back(&mut self, text: &[u8]) {
-        self.insert_at(self.buf.len(), text);
+        self.insert_at(self.buf.len(), &Element::of_text(text));
+    }
+
+    /// Adds an element of another chunk at the end.
+    pub(super) fn push_entry(&mut self, entry: Entry<'_>) {
+        let element = match entry {
+            Entry::Int(value) => Element::of_int(value),
+            Entry::Str(text) => Element::of_str(text),
+        };
+        let at = self.buf.len();
+        self.buf.resize(at + linked_size(&element), 0);
+        write_linked(&element, &mut self.buf[at..]);
+        self.count += 1;
     }
 
     /// Inserts an element before `index`, which may be the number of elements.
     pub fn insert(&mut self, index: usize, text: &[u8]) {
-        self.insert_at(self.offset(index), text);
+        self.insert_at(self.offset(index), &Element::of_text(text));
     }
 
     /// Replaces the element at `index`.
@@ -306,10 +318,9 @@ impl Chunk {
         }
     }
 
-    fn insert_at(&mut self, at: usize, text: &[u8]) {
-        let element = Element::of_text(text);
-        let at = self.insert_gap(at, linked_size(&element));
-        write_linked(&element, &mut self.buf[at..]);
+    fn insert_at(&mut self, at: usize, element: &Element<'_>) {
+        let at = self.insert_gap(at, linked_size(element));
+        write_linked(element, &mut self.buf[at..]);
         self.count += 1;
     }
 

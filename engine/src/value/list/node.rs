@@ -1,4 +1,4 @@
-//! A node of a list: a chunk, a compressed chunk, or a single large element.
+//! A node of a list: a chunk, a compressed or factored chunk, or a single large element.
 
 use alloc::borrow::Cow;
 use alloc::boxed::Box;
@@ -6,9 +6,11 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use super::chunk::Chunk;
+use super::factored::Factored;
 use super::{End, Limits};
 use crate::value::listpack::{Entry, Listpack};
 use crate::value::lzf;
+use crate::value::mover::Mover;
 
 /// Minimum size of a chunk for compression, in bytes.
 const MIN_COMPRESSED: usize = 48;
@@ -26,6 +28,8 @@ pub enum Node {
     Packed(Chunk),
     /// A compressed chunk; used for nodes far from both ends.
     Compressed(Compressed),
+    /// A chunk whose elements are alike; used far from both ends if the list is not compressed.
+    Factored(Factored),
     /// A single element that is too large for a chunk.
     Plain(Rc<Vec<u8>>),
 }
@@ -76,6 +80,7 @@ impl Node {
         match self {
             Node::Packed(chunk) => chunk.len(),
             Node::Compressed(c) => c.count as usize,
+            Node::Factored(f) => f.len(),
             Node::Plain(_) => 1,
         }
     }
@@ -86,7 +91,27 @@ impl Node {
         match self {
             Node::Packed(chunk) => chunk.memory_bytes(),
             Node::Compressed(c) => c.lzf.len(),
+            Node::Factored(f) => f.memory_bytes(),
             Node::Plain(text) => text.capacity() + size_of::<Vec<u8>>() + 16,
+        }
+    }
+
+    /// How much more memory it would take as a chunk.
+    #[inline]
+    pub(super) fn saved_bytes(&self) -> usize {
+        match self {
+            Node::Packed(_) | Node::Plain(_) => 0,
+            Node::Compressed(c) => (c.listpack_bytes as usize).saturating_sub(c.lzf.len()),
+            Node::Factored(f) => f.listpack_bytes().saturating_sub(f.memory_bytes()),
+        }
+    }
+
+    /// See [`Mover`].
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        match self {
+            Node::Packed(chunk) => chunk.defrag(mover),
+            Node::Factored(f) => f.defrag(mover),
+            Node::Compressed(_) | Node::Plain(_) => {}
         }
     }
 
@@ -96,6 +121,7 @@ impl Node {
         match self {
             Node::Packed(chunk) => chunk.takes(len, limits),
             Node::Compressed(c) => limits.allow(c.listpack_bytes as usize, self.len(), len),
+            Node::Factored(f) => limits.allow(f.listpack_bytes(), f.len(), len),
             Node::Plain(_) => false,
         }
     }
@@ -114,6 +140,7 @@ impl Node {
             Node::Plain(text) => return from == to || visit(Entry::Str(text)),
             Node::Packed(chunk) => Cow::Borrowed(chunk),
             Node::Compressed(c) => Cow::Owned(c.decompress()),
+            Node::Factored(f) => return f.visit(from, to, backwards, visit),
         };
         let count = to - from;
         if backwards {
@@ -125,13 +152,28 @@ impl Node {
 
     /// Mutable access to the node's chunk, decompressed if necessary; `None` if it is a plain element.
     pub fn chunk_mut(&mut self) -> Option<&mut Chunk> {
-        if let Node::Compressed(c) = self {
-            *self = Node::Packed(c.decompress());
+        match self {
+            Node::Compressed(c) => *self = Node::Packed(c.decompress()),
+            Node::Factored(f) => *self = Node::Packed(f.to_chunk()),
+            Node::Packed(_) | Node::Plain(_) => {}
         }
         match self {
             Node::Packed(chunk) => Some(chunk),
             _ => None,
         }
+    }
+
+    /// Lets `remove` take elements from the node's chunk. The node keeps its form, so that it does not grow.
+    pub(super) fn remove_with(&mut self, remove: impl FnOnce(&mut Chunk)) {
+        let restore: fn(&mut Node) = match self {
+            Node::Compressed(_) => Node::compress,
+            Node::Factored(_) => Node::factor,
+            Node::Packed(_) | Node::Plain(_) => |_| {},
+        };
+        if let Some(chunk) = self.chunk_mut() {
+            remove(chunk);
+        }
+        restore(self);
     }
 
     /// Compresses the node if that saves enough; otherwise frees unused capacity.
@@ -155,7 +197,16 @@ impl Node {
         }
     }
 
-    /// Decompresses the node.
+    /// Factors the node if that saves enough.
+    pub(super) fn factor(&mut self) {
+        if let Node::Packed(chunk) = self
+            && let Some(factored) = Factored::of(chunk)
+        {
+            *self = Node::Factored(factored);
+        }
+    }
+
+    /// Turns a compressed or factored node into a chunk.
     pub fn decompress(&mut self) {
         self.chunk_mut();
     }
@@ -170,6 +221,7 @@ impl Node {
                 chunk.invariants();
                 assert_eq!(chunk.len(), self.len());
             }
+            Node::Factored(f) => f.to_chunk().invariants(),
             Node::Plain(_) => {}
         }
     }

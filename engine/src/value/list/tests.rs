@@ -72,6 +72,7 @@ fn text() -> impl Strategy<Value = Vec<u8>> {
         2 => any::<i64>().prop_map(|i| (i >> 30).to_string().into_bytes()),
         4 => proptest::collection::vec(any::<u8>(), 0..20),
         2 => (60usize..140).prop_map(|n| vec![b'x'; n]),
+        8 => (0u8..20).prop_map(|n| alloc::format!("{{\"job\":{n},\"done\":false}}").into_bytes()),
         1 => (2000usize..5000).prop_map(|n| vec![b'y'; n]),
     ]
 }
@@ -296,9 +297,9 @@ fn long_lists_have_little_overhead() {
     }
     // 16 bytes of text per element, and two bytes of encoding.
     assert!(
-        list.memory_bytes() < 100_000 * 18 * 21 / 20,
+        (100_000 * 18..100_000 * 18 * 21 / 20).contains(&list.content_bytes()),
         "{}",
-        list.memory_bytes()
+        list.content_bytes()
     );
     list.invariants();
     let depth = Limits {
@@ -311,7 +312,7 @@ fn long_lists_have_little_overhead() {
         true
     });
     assert!(
-        packed.memory_bytes() < list.memory_bytes() / 2,
+        packed.memory_bytes() < list.content_bytes() / 2,
         "{}",
         packed.memory_bytes()
     );
@@ -343,4 +344,32 @@ fn inserting_in_the_middle_fills_nodes() {
         list.insert(list.len() - 1500, &[b'v'; 10], &LIMITS);
     }
     assert!(list.nodes() <= before + 2 * 10, "{}", list.nodes());
+}
+
+#[test]
+fn elements_that_are_alike_stay_small_when_some_are_removed() {
+    let job = |i: usize| alloc::format!("queue:mail:job:{:04}", i % 100).into_bytes();
+    for from in [End::Front, End::Back] {
+        let mut list = List::new();
+        (0..50_000).for_each(|i| add(&mut list, from, &job(i), &LIMITS));
+        let is_small = |list: &List| list.memory_bytes() < list.content_bytes() / 4;
+        assert!(is_small(&list) && is_small(&reread(&list, &LIMITS)));
+        assert_eq!(list.remove_equal(&job(7), from, usize::MAX, &LIMITS), 500);
+        assert!(is_small(&list));
+        let mut model: Model = (0..50_000).filter(|i| i % 100 != 7).map(job).collect();
+        if from == End::Front {
+            model.make_contiguous().reverse();
+        }
+        while list.len() > 1 {
+            check(&list, &model);
+            let count = list.len() / 2;
+            apply(
+                &mut list,
+                &mut model,
+                Op::Pop(from == End::Front, count),
+                &LIMITS,
+            );
+        }
+        assert_eq!(list.encoding(), "listpack");
+    }
 }

@@ -40,6 +40,8 @@ struct Totals {
     len: usize,
     nodes: usize,
     bytes: usize,
+    /// See [`Node::saved_bytes`].
+    saved: usize,
 }
 
 /// The tree. See the module's documentation.
@@ -62,9 +64,11 @@ impl Slot<Node> {
     fn change<R>(&mut self, t: &mut Totals, change: impl FnOnce(&mut Node) -> R) -> R {
         // Copying a node reduces its unused capacity, so the totals must be updated.
         t.bytes -= self.child.memory_bytes();
+        t.saved -= self.child.saved_bytes();
         let node = make_mut(&mut self.child);
         let result = change(node);
         t.bytes += node.memory_bytes();
+        t.saved += node.saved_bytes();
         let len = node.len();
         t.len = t.len - self.len + len;
         self.len = len;
@@ -82,20 +86,15 @@ impl Slot<Node> {
         let skip = if end == End::Back { hits - count } else { 0 };
         sweep.left -= count;
         sweep.kept += self.len - count;
-        let cost = self.len + self.child.memory_bytes() / Sweep::BYTES_PER_ELEMENT;
+        let bytes = self.child.memory_bytes() + self.child.saved_bytes();
+        let cost = self.len + bytes / Sweep::BYTES_PER_ELEMENT;
         sweep.budget = sweep.budget.saturating_sub(cost);
         if count == self.len {
             t.drop(&self.child);
             self.len = 0;
         } else if count > 0 {
             self.change(t, |node| {
-                let packed = matches!(node, Node::Compressed(_));
-                if let Some(chunk) = node.chunk_mut() {
-                    chunk.remove_equal(needle, skip, count);
-                }
-                if packed {
-                    node.compress();
-                }
+                node.remove_with(|chunk| chunk.remove_equal(needle, skip, count));
             });
         }
     }
@@ -128,12 +127,14 @@ impl Totals {
         self.len += node.len();
         self.nodes += 1;
         self.bytes += node.memory_bytes() + NODE_BYTES;
+        self.saved += node.saved_bytes();
     }
 
     fn drop(&mut self, node: &Node) {
         self.len -= node.len();
         self.nodes -= 1;
         self.bytes -= node.memory_bytes() + NODE_BYTES;
+        self.saved -= node.saved_bytes();
     }
 }
 
@@ -192,8 +193,8 @@ impl Branch {
         match self {
             Branch::AdjacentNodes(nodes) => {
                 let (slot, before) = slot_of(nodes, from)?;
-                if let Some(Node::Packed(chunk)) = Rc::get_mut(&mut slot.child) {
-                    chunk.defrag(mover);
+                if let Some(node) = Rc::get_mut(&mut slot.child) {
+                    node.defrag(mover);
                 }
                 Some(before + slot.len)
             }
@@ -333,13 +334,7 @@ impl Branch {
                         return false;
                     }
                     slot.change(t, |node| {
-                        let packed = matches!(node, Node::Compressed(_));
-                        if let Some(chunk) = node.chunk_mut() {
-                            chunk.remove(from, to - from);
-                        }
-                        if packed {
-                            node.compress();
-                        }
+                        node.remove_with(|chunk| chunk.remove(from, to - from));
                     });
                     true
                 });
@@ -530,6 +525,7 @@ impl Branch {
                     totals.len += t.len;
                     totals.nodes += t.nodes;
                     totals.bytes += t.bytes;
+                    totals.saved += t.saved;
                 }
             }
         }
@@ -678,6 +674,12 @@ impl Tree {
         self.totals.bytes
     }
 
+    /// How much more memory it would take if all nodes were chunks.
+    #[inline]
+    pub fn saved_bytes(&self) -> usize {
+        self.totals.saved
+    }
+
     fn grow(&mut self, split: Option<Branch>) {
         if let Some(second) = split {
             let first = core::mem::replace(&mut self.root, Branch::Branches(Vec::new()));
@@ -791,13 +793,24 @@ impl Tree {
         /// Maximum number of nodes that one operation adds.
         const MAX_MOVED: usize = 4;
         for end in [End::Front, End::Back] {
-            let packed = |node: &Node| matches!(node, Node::Compressed(_));
+            let packed = |node: &Node| matches!(node, Node::Compressed(_) | Node::Factored(_));
             let t = &mut self.totals;
             (self.root).change_at_end(end, &mut (0..depth), t, packed, Node::decompress);
             let behind = (self.totals.nodes.saturating_sub(depth)).min(depth + MAX_MOVED);
             let loose = |node: &Node| matches!(node, Node::Packed(_));
             let t = &mut self.totals;
             (self.root).change_at_end(end, &mut (depth..behind), t, loose, Node::compress);
+        }
+    }
+
+    /// Factors the node that a new one at this end has pushed out of reach of both ends. A short queue never has one.
+    pub fn factor_behind(&mut self, end: End) {
+        /// So many nodes at each end stay chunks.
+        const DEPTH: usize = 2;
+        if self.totals.nodes > 2 * DEPTH {
+            let loose = |node: &Node| matches!(node, Node::Packed(_));
+            let t = &mut self.totals;
+            (self.root).change_at_end(end, &mut (DEPTH..DEPTH + 1), t, loose, Node::factor);
         }
     }
 
