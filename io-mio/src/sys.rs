@@ -148,18 +148,39 @@ pub fn populate(start: usize, len: usize) {
 #[cfg(not(target_os = "linux"))]
 pub fn populate(_start: usize, _len: usize) {}
 
-/// Uses the batch scheduling policy for this thread: when it wakes, it does not interrupt other threads. (It still gets
-/// an idle CPU at once.)
-#[cfg(target_os = "linux")]
+/// Uses the batch scheduling policy for this thread, on Linux: when it wakes, it does not interrupt other threads. (It
+/// still gets an idle CPU at once.)
 pub fn run_in_batches() {
-    let param = MaybeUninit::<libc::sched_param>::zeroed();
-    // SAFETY: the parameters are valid: this thread, and zero, the only priority for this policy. Errors are ignored.
-    unsafe { libc::sched_setscheduler(0, libc::SCHED_BATCH, param.as_ptr()) };
+    #[cfg(target_os = "linux")]
+    set_policy(libc::SCHED_BATCH);
 }
 
-/// Uses the batch scheduling policy for this thread, where there is one.
+/// Undoes [`run_in_batches`].
+pub fn run_as_usual() {
+    #[cfg(target_os = "linux")]
+    set_policy(libc::SCHED_OTHER);
+}
+
+/// Whether this thread has the usual scheduling policy.
+#[cfg(target_os = "linux")]
+pub fn runs_as_usual() -> bool {
+    // SAFETY: this only asks about this thread.
+    unsafe { libc::sched_getscheduler(0) == libc::SCHED_OTHER }
+}
+
+/// Whether this thread has the usual scheduling policy.
 #[cfg(not(target_os = "linux"))]
-pub fn run_in_batches() {}
+pub fn runs_as_usual() -> bool {
+    true
+}
+
+/// Gives this thread a scheduling policy without priorities. Errors are ignored.
+#[cfg(target_os = "linux")]
+fn set_policy(policy: libc::c_int) {
+    let param = MaybeUninit::<libc::sched_param>::zeroed();
+    // SAFETY: the parameters are valid: this thread, and zero, the only priority for such a policy.
+    unsafe { libc::sched_setscheduler(0, policy, param.as_ptr()) };
+}
 
 /// Gives this thread the lowest priority, on Linux. Elsewhere the call would apply to the whole process.
 pub fn yield_to_others() {

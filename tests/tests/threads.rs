@@ -157,6 +157,28 @@ fn threads_are_used_for_many_busy_clients_only() {
     });
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn the_main_thread_gives_way_only_while_threads_share_cpus() {
+    const POLICY_FIELD: usize = 38;
+    const USUAL: &str = "0";
+    const BATCH: &str = "3";
+    let policy = |pid: u32| {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap();
+        let mut fields = stat.rsplit(") ").next().unwrap().split(' ');
+        fields.nth(POLICY_FIELD).unwrap().to_owned()
+    };
+    let cpus = thread::available_parallelism().unwrap().get();
+    if subject_is_oracle() || cpus >= 128 || policy(std::process::id()) != USUAL {
+        return;
+    }
+    let server = with_threads(&(cpus + 1).to_string()).start();
+    let pid = server.pid().unwrap();
+    until(SOON, "it gives way", || policy(pid) == BATCH);
+    server.ok("CONFIG SET io-threads 1");
+    until(SOON, "it runs as usual", || policy(pid) == USUAL);
+}
+
 /// A read stops at urgent data, and after a message with file descriptors, although there is more behind it.
 #[test]
 fn urgent_data_and_file_descriptors_do_not_block_reads() {

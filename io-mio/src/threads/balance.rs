@@ -79,6 +79,11 @@ impl Balance {
         self.shares_cpus = shares_cpus;
     }
 
+    /// Whether I/O threads serve connections on CPUs that they share.
+    pub fn is_crowded(&self) -> bool {
+        self.spread && self.shares_cpus
+    }
+
     /// Records time that the engine's thread spent executing requests.
     pub fn executed(&mut self, took_us: u64) {
         self.executing_us += took_us;

@@ -253,6 +253,8 @@ pub struct IoThreads {
     limits: Option<HandshakeLimits>,
     /// Load of the engine's thread.
     home: ThreadReport,
+    /// The engine's thread has the batch scheduling policy, and had the usual one before.
+    gives_way: bool,
     /// Time of the last measurement.
     measured_us: u64,
 }
@@ -275,6 +277,7 @@ impl IoThreads {
             balance: Balance::default(),
             limits: None,
             home: ThreadReport::default(),
+            gives_way: false,
             measured_us: 0,
         };
         all.configure(config)?;
@@ -664,6 +667,7 @@ impl IoThreads {
         }
         let others: Vec<ThreadReport> = self.threads.iter().map(|t| t.report).collect();
         self.balance.measured(&self.home, &others);
+        self.give_way(self.any() && self.balance.is_crowded());
         ThreadsReport {
             active: self.in_use(),
             engine_cpu: sys::thread_cpu(),
@@ -671,6 +675,18 @@ impl IoThreads {
             places: (self.places.iter())
                 .map(|place| place.as_ref().map_or(0, |place| place.thread as u8))
                 .collect(),
+        }
+    }
+
+    /// Sets whether the engine's thread, when it is woken, lets a running thread finish first. On shared CPUs it then
+    /// finds more requests, and each of its turns costs as much as twenty of them. A policy that the operator has chosen
+    /// stays.
+    fn give_way(&mut self, wanted: bool) {
+        if wanted && !self.gives_way && sys::runs_as_usual() {
+            sys::run_in_batches();
+            self.gives_way = true;
+        } else if !wanted && mem::take(&mut self.gives_way) {
+            sys::run_as_usual();
         }
     }
 
