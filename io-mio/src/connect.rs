@@ -65,12 +65,13 @@ impl Resolver {
 
     /// The next answer that has not been dropped.
     pub fn answer(&mut self) -> Option<Resolved> {
-        loop {
+        while !self.asked.is_empty() {
             let answer = self.answers.try_recv().ok()?;
             if self.asked.remove(&answer.0) {
                 return Some(answer);
             }
         }
+        None
     }
 }
 

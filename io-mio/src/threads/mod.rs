@@ -191,8 +191,6 @@ struct Place {
     blocked: bool,
     /// Where to move it, once its thread has returned it as requested.
     moving: Option<Destination>,
-    /// The last turn that had a read of it.
-    read_in_turn: u64,
 }
 
 /// The thread that gets a connection.
@@ -247,8 +245,8 @@ pub struct IoThreads {
     /// The arenas of this turn.
     taken: Vec<ReadBatch>,
     taken_bytes: usize,
-    /// The number of this turn, from 1.
-    turn: u64,
+    /// A bit for each index of a connection that has a read in them.
+    has_read: Vec<u64>,
     balance: Balance,
     limits: Option<HandshakeLimits>,
     /// Load of the engine's thread.
@@ -273,7 +271,7 @@ impl IoThreads {
             places: Vec::new(),
             taken: Vec::new(),
             taken_bytes: 0,
-            turn: 1,
+            has_read: Vec::new(),
             balance: Balance::default(),
             limits: None,
             home: ThreadReport::default(),
@@ -402,13 +400,7 @@ impl IoThreads {
             match report {
                 FromThread::Read { arena, last } => {
                     self.taken_bytes += arena.len();
-                    let turn = self.turn;
-                    for (id, _) in arena.reads() {
-                        self.balance.note_active(id.index());
-                        if let Some(place) = self.place(id) {
-                            place.read_in_turn = turn;
-                        }
-                    }
+                    arena.reads().for_each(|(id, _)| self.note_read(id));
                     if let Some(thread) = self.thread(number) {
                         thread.report.reads += arena.reads().len() as u64;
                         thread.next.prefetch(0..AHEAD);
@@ -491,14 +483,27 @@ impl IoThreads {
         None
     }
 
+    /// Notes that a connection has a read in this turn, and prefetches what its reply will need.
+    #[inline]
+    fn note_read(&mut self, id: ConnId) {
+        let index = id.index();
+        self.balance.note_active(index);
+        if self.has_read.len() <= index / 64 {
+            self.has_read.resize(index / 64 + 1, 0);
+        }
+        self.has_read[index / 64] |= 1 << (index % 64);
+        if let Some(place) = self.places.get(index) {
+            sys::prefetch_to_write(place);
+        }
+    }
+
     /// Whether a thread's arena may have a read of a connection that has one in this turn already.
     fn repeats_a_connection(&self, thread: usize, arena: &Arena) -> bool {
-        let is_new = |id: ConnId| {
-            let place = self.places.get(id.index()).and_then(Option::as_ref);
-            place.is_some_and(|place| place.id == id && place.read_in_turn != self.turn)
+        let has_read = |index: usize| {
+            (self.has_read.get(index / 64)).is_some_and(|word| word >> (index % 64) & 1 != 0)
         };
         self.taken.iter().any(|taken| taken.thread == thread)
-            && !arena.reads().all(|(id, _)| is_new(id))
+            && arena.reads().any(|(id, _)| has_read(id.index()))
     }
 
     /// The requests that the threads have read for this turn.
@@ -510,7 +515,7 @@ impl IoThreads {
     pub fn end_turn(&mut self) {
         (self.taken_bytes, self.at) = (0, 0);
         self.later.clear();
-        self.turn += 1;
+        self.has_read.clear();
         let mut all = mem::take(&mut self.taken);
         for mut taken in all.drain(..) {
             self.move_some(&taken);
@@ -720,7 +725,6 @@ impl IoThreads {
             thread: number,
             blocked: false,
             moving: None,
-            read_in_turn: 0,
         });
         let thread = &mut self.threads[number - 1];
         thread.report.clients += 1;
