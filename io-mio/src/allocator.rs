@@ -44,7 +44,7 @@ pub fn purge() {
 }
 
 /// A page is worth emptying if at most so many percent of its blocks are used.
-const SPARSE_PERCENT: usize = 80;
+const SPARSE_PERCENT: usize = 90;
 
 /// Whether a block that this thread has allocated is in a page that is worth emptying.
 pub fn is_sparse(block: *const u8) -> bool {

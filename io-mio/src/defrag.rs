@@ -1,7 +1,8 @@
 //! Decides when the engine defragments its data, and for how long at a time (`activedefrag`, `active-defrag-…`).
 //!
-//! A pass begins when the process holds more memory than its data explains. Some of that cannot be moved, so after a
-//! pass that has changed little, the next waits until the waste has grown again.
+//! A pass begins when the process holds more memory than its data explains. Another follows as long as each
+//! returns much. Some of that memory cannot be moved, so after a pass that has changed little, the next waits until the
+//! waste has grown again.
 //!
 //! A pass that empties many pages leaves holes between the others. The kernel would fill them again within minutes, to
 //! make huge pages: so there are no new ones until the data has grown into the holes.
@@ -37,9 +38,13 @@ impl Usage {
         self.waste * 100 / self.data
     }
 
+    fn exceeds_threshold(self, config: &Config) -> bool {
+        self.percent() >= u64::from(config.active_defrag_threshold_lower)
+    }
+
     fn is_worth_a_pass(self, stuck_waste: u64, config: &Config) -> bool {
         self.waste >= config.active_defrag_ignore_bytes
-            && self.percent() >= u64::from(config.active_defrag_threshold_lower)
+            && self.exceeds_threshold(config)
             && self.waste > stuck_waste + stuck_waste / 4
     }
 
@@ -63,6 +68,8 @@ impl Usage {
 #[derive(Clone, Copy, Debug)]
 struct Pass {
     began: Usage,
+    /// The last measurement: keys may still be deleted while it runs.
+    latest: Usage,
     /// Its share of the thread, in percent.
     share: u32,
     /// When its last step ended, and when the next is due.
@@ -71,6 +78,20 @@ struct Pass {
     /// Blocks that it has looked at, and those that it has moved.
     blocks: u64,
     moved: u64,
+}
+
+impl Pass {
+    fn begin(now_us: u64, usage: Usage, config: &Config) -> Pass {
+        Pass {
+            began: usage,
+            latest: usage,
+            share: usage.share(config),
+            last_us: now_us,
+            due_us: now_us,
+            blocks: 0,
+            moved: 0,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -126,18 +147,15 @@ impl Defrag {
         self.phase = match self.phase {
             Phase::Running(pass) => {
                 let share = usage.share(config).max(pass.began.share(config));
-                Phase::Running(Pass { share, ..pass })
+                Phase::Running(Pass {
+                    share,
+                    latest: usage,
+                    ..pass
+                })
             }
             _ if !config.activedefrag => Phase::Idle { stuck_waste: 0 },
             Phase::Idle { stuck_waste } if usage.is_worth_a_pass(stuck_waste, config) => {
-                Phase::Running(Pass {
-                    began: usage,
-                    share: usage.share(config),
-                    last_us: now_us,
-                    due_us: now_us,
-                    blocks: 0,
-                    moved: 0,
-                })
+                Phase::Running(Pass::begin(now_us, usage, config))
             }
             Phase::Idle { stuck_waste } => Phase::Idle {
                 stuck_waste: stuck_waste.min(usage.waste),
@@ -145,8 +163,13 @@ impl Defrag {
             Phase::Ended { began, until_us } if now_us >= until_us => {
                 let is_stuck = usage.waste.abs_diff(began.waste) < began.waste / 4
                     && usage.data >= began.data - began.data / 10;
-                Phase::Idle {
-                    stuck_waste: if is_stuck { usage.waste } else { 0 },
+                let has_returned_much = !is_stuck && usage.waste < began.waste;
+                if has_returned_much && usage.exceeds_threshold(config) {
+                    Phase::Running(Pass::begin(now_us, usage, config))
+                } else {
+                    Phase::Idle {
+                        stuck_waste: if is_stuck { usage.waste } else { 0 },
+                    }
                 }
             }
             ended @ Phase::Ended { .. } => ended,
@@ -208,22 +231,14 @@ impl Defrag {
         }
     }
 
-    fn end(
-        &mut self,
-        Pass {
-            began,
-            last_us,
-            blocks,
-            moved,
-            ..
-        }: Pass,
-    ) {
-        if began.percent() >= 50 && moved >= FEW_BLOCKS.max(blocks / 4) {
-            self.holes_until = self.holes_until.max((began.data + began.waste) / 3 * 2);
+    fn end(&mut self, pass: Pass) {
+        let Pass { began, latest, .. } = pass;
+        if latest.percent() >= 50 && pass.moved >= FEW_BLOCKS.max(pass.blocks / 16) {
+            self.holes_until = self.holes_until.max((latest.data + latest.waste) / 3 * 2);
         }
         self.phase = Phase::Ended {
             began,
-            until_us: last_us + PURGE_US,
+            until_us: pass.last_us + PURGE_US,
         };
     }
 }
@@ -289,10 +304,23 @@ mod tests {
     }
 
     #[test]
+    fn passes_go_on_while_they_return_much() {
+        let config = Config::default();
+        for (before, after, goes_on) in [(300, 8, true), (9, 8, false), (300, 3, false)] {
+            let mut defrag = Defrag::NEW;
+            let began = megabytes(40, before);
+            defrag.phase = Phase::Ended { began, until_us: 0 };
+            assert_eq!(begins(defrag, megabytes(40, after), &config), goes_on);
+        }
+    }
+
+    #[test]
     fn holes_last_until_the_data_has_grown_into_them() {
         let config = Config::default();
-        for (moved, has_holes) in [(90_000, true), (10_000, false)] {
+        for (moved, has_holes) in [(90_000, true), (5_000, false)] {
             let mut defrag = Defrag::NEW;
+            // It begins while keys are being deleted.
+            defrag.update(0, megabytes(260, 40), &config);
             defrag.update(0, megabytes(30, 270), &config);
             let Phase::Running(pass) = defrag.phase else {
                 panic!("{defrag:?}");
