@@ -57,8 +57,8 @@ const MOST_LISTENERS: usize = 61;
 const ARENA: usize = 256 * 1024;
 /// Maximum number of bytes written to one connection in a turn: the kernel takes some 0.2 ms to copy them.
 const WRITE: usize = 256 * 1024;
-/// So many more are written if it has got new output meanwhile, and again for each turn in a row in which it has: a
-/// replica or a subscriber must not fall behind because of the limit.
+/// As many again are written if it has got new output meanwhile, such as the replies after a long one. For each further
+/// turn with new output, so many more: a replica or a subscriber must not fall behind because of the limit.
 const WRITE_TO_CATCH_UP: usize = 16 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;
@@ -644,7 +644,7 @@ impl Server {
                 return;
             }
         }
-        let is_behind = self.unsent.contains(&id);
+        let is_behind = self.unsent.iter().filter(|unsent| **unsent == id).count() > 1;
         let (mut written, most) = (0, if is_behind { WRITE_TO_CATCH_UP } else { WRITE });
         while written < most {
             let mut room = most - written;

@@ -3,6 +3,8 @@
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Value, subject};
+use std::io::{Read, Write};
+use std::net::TcpStream;
 
 /// As `nc` does: it sends its requests, closes its side, and reads until the server closes the other.
 #[test]
@@ -32,6 +34,32 @@ fn a_client_that_has_closed_its_side_gets_its_long_commands_done() {
             server.conn().info("clients", "connected_clients") == "1"
         });
     }
+}
+
+/// One write of megabytes would hold the thread for milliseconds.
+#[test]
+fn a_long_reply_is_written_in_small_parts_although_another_follows() {
+    const PART: usize = 256 << 10;
+    if subject_is_oracle() {
+        return;
+    }
+    let server = subject().start();
+    let mut conn = server.conn();
+    let fill = "for i = 1, 40000 do redis.call('rpush', 'l', string.rep('x', 1000)) end";
+    assert!(!conn.cmd(&["EVAL", fill, "0"]).is_error());
+    conn.ok("CONFIG RESETSTAT");
+    let mut reader = TcpStream::connect(("127.0.0.1", server.port())).unwrap();
+    reader.set_read_timeout(Some(SOON)).unwrap();
+    reader.write_all(b"LRANGE l 0 -1\r\nPING\r\n").unwrap();
+    let mut replies =
+        vec![0; "*40000\r\n+PONG\r\n".len() + 40_000 * (1000 + "$1000\r\n\r\n".len())];
+    reader.read_exact(&mut replies).unwrap();
+    assert!(replies.ends_with(b"x\r\n+PONG\r\n"));
+    let writes = conn.info("stats", "total_writes_processed");
+    assert!(
+        writes.parse::<usize>().unwrap() >= replies.len() / PART,
+        "{writes}"
+    );
 }
 
 #[test]
