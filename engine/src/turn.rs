@@ -317,6 +317,7 @@ impl<'a> Turn<'a> {
     }
 
     /// The engine, between two steps.
+    #[inline]
     pub fn engine(&self) -> &Engine {
         self.engine
     }

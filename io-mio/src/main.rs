@@ -83,7 +83,10 @@ fn main() -> ExitCode {
         Tool::CheckRdb => reprise_cli::rdb::run(&words, &mut stdout.lock()),
         Tool::Cli => reprise_client::cli::run(args),
         Tool::Memcached => perform(program, Task::of_memcached(args)),
-        Tool::Replay => reprise_record::replay::run(args),
+        Tool::Replay => {
+            sys::allow_huge_pages(true);
+            reprise_record::replay::run(args)
+        }
         Tool::Sentinel => perform(program, Task::parse(args, true)),
         Tool::Server => perform(program, Task::parse(args, false)),
     }

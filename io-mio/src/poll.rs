@@ -250,6 +250,7 @@ impl Server {
                 busy,
                 unnoticed || self.defrag.has_left_holes(),
             );
+            (self.environment.pages).pause(self.engine.has_long_command());
             end_us = self.clock.mono_us();
             self.meter.turn(end_us - now.mono_us);
             self.engine.count_turns(self.meter.take_turns());
@@ -445,7 +446,11 @@ impl Server {
         let mut turn = self.engine.receive(&reads);
         self.clock.turn();
         loop {
-            while turn.step(self.clock.step()) {}
+            while turn.step(self.clock.step()) {
+                if turn.engine().has_long_command() {
+                    self.environment.pages.pause(true);
+                }
+            }
             let Some(stall_us) = turn.stall() else {
                 return;
             };

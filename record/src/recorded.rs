@@ -195,6 +195,12 @@ impl RecordedTurn<'_> {
         self.turn.step(now)
     }
 
+    /// See [`Turn::engine`].
+    #[inline]
+    pub fn engine(&self) -> &Engine {
+        self.turn.engine()
+    }
+
     /// See [`Turn::stall`].
     pub fn stall(&mut self) -> Option<u64> {
         if let Some(calls) = &mut self.calls {

@@ -99,3 +99,33 @@ fn memory_comes_back_when_most_keys_are_gone() {
         .unwrap();
     assert!(moved > 10_000, "{moved}");
 }
+
+/// The first write to a huge page can take milliseconds, and a small server should stay small.
+#[cfg(target_os = "linux")]
+#[test]
+fn huge_pages_are_for_large_servers_between_long_commands() {
+    if subject_is_oracle() {
+        return;
+    }
+    // (A server whose I/O threads are in use has them at any size.)
+    let launch = subject().set("io-threads", "1");
+    let server = launch.set("long-command-step", "1").start();
+    let field = |file: &str, name: &str| {
+        let text = std::fs::read_to_string(format!("/proc/{}/{file}", server.pid()?)).ok()?;
+        let value = text.lines().find_map(|line| line.strip_prefix(name))?;
+        value.split_whitespace().next()?.parse::<u64>().ok()
+    };
+    let are_allowed = || field("status", "THP_enabled:") == Some(1);
+    let setting = std::fs::read_to_string("/sys/kernel/mm/transparent_hugepage/enabled");
+    if setting.is_ok_and(|setting| !setting.contains("[never]")) {
+        let is_large = field("status", "VmRSS:") > Some(40 << 10);
+        assert!(is_large || field("smaps_rollup", "AnonHugePages:") == Some(0));
+        server.ok("DEBUG POPULATE 500000 key 100");
+        until(SOON, "they are allowed", are_allowed);
+        let mut conn = server.conn();
+        conn.send_raw(&b"KEYS none*\r\n".repeat(1000));
+        until(SOON, "they are forbidden", || !are_allowed());
+        server.ok("CLIENT KILL TYPE normal");
+        until(SOON, "they are allowed again", are_allowed);
+    }
+}

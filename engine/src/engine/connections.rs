@@ -96,6 +96,12 @@ impl Engine {
             && (clients.get(conn)).is_some_and(|session| session.waits_for_steps)
     }
 
+    /// Whether a long command is going on in steps.
+    #[inline]
+    pub fn has_long_command(&self) -> bool {
+        !self.parts.long.is_empty()
+    }
+
     /// Whether a connection is a link between servers, not a client's.
     pub(crate) fn is_link(&self, conn: ConnId) -> bool {
         self.links.kind(conn).is_some()
