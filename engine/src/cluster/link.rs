@@ -162,16 +162,14 @@ impl Cluster {
             return;
         };
         link.heard = now.mono_ms();
-        link.received.extend_from_slice(bytes);
         // We cannot answer until our name is durable, so the packets wait.
         if self.advertised.is_some() {
-            self.read_link(now, conn);
-        } else if self
-            .links
-            .get(&conn)
-            .is_some_and(|link| link.received.len() > MAX_UNKNOWN_PACKET)
-        {
-            self.close(conn);
+            self.read_link(now, conn, bytes);
+        } else {
+            link.received.extend_from_slice(bytes);
+            if link.received.len() > MAX_UNKNOWN_PACKET {
+                self.close(conn);
+            }
         }
         self.settle(now);
     }
@@ -179,33 +177,46 @@ impl Cluster {
     /// Handles the packets that waited for our name to be durable.
     pub(super) fn read_all_links(&mut self, now: Now) {
         let conns: Vec<ConnId> = self.links.keys().copied().collect();
-        conns.into_iter().for_each(|conn| self.read_link(now, conn));
+        for conn in conns {
+            self.read_link(now, conn, &[]);
+        }
     }
 
-    fn read_link(&mut self, now: Now, conn: ConnId) {
+    /// Handles the packets that these bytes complete, and keeps the rest. A long packet is not copied for each piece.
+    fn read_link(&mut self, now: Now, conn: ConnId, bytes: &[u8]) {
         let Some(link) = self.links.get_mut(&conn) else {
             return;
         };
-        let buffer = core::mem::take(&mut link.received);
-        let mut rest = buffer.as_slice();
-        while self.links.contains_key(&conn) {
-            let limit = self.packet_limit(conn);
+        let mut buffer = core::mem::take(&mut link.received);
+        let all = if buffer.is_empty() {
+            bytes
+        } else {
+            buffer.extend_from_slice(bytes);
+            &buffer
+        };
+        let rest = self.read_packets(now, conn, all);
+        let is_unread = !buffer.is_empty() && rest.len() == buffer.len();
+        if let Some(link) = self.links.get_mut(&conn) {
+            link.received = if is_unread { buffer } else { rest.to_vec() };
+        }
+    }
+
+    /// Handles whole packets until the link is closed; returns what follows them.
+    fn read_packets<'a>(&mut self, now: Now, conn: ConnId, mut rest: &'a [u8]) -> &'a [u8] {
+        while !rest.is_empty() && self.links.contains_key(&conn) {
             match bus::frame_len(rest) {
-                Ok(Some(len)) if len > limit => return self.refuse(conn, FrameError::Signature),
-                Ok(Some(len)) => match rest.split_at_checked(len) {
-                    Some((packet, after)) => {
-                        self.on_frame(now, conn, packet);
-                        rest = after;
-                    }
-                    None => break,
-                },
-                Ok(None) => break,
-                Err(error) => return self.refuse(conn, error),
+                Ok(Some(len)) if len > self.packet_limit(conn) => {
+                    self.refuse(conn, FrameError::Signature);
+                }
+                Ok(Some(len)) if len <= rest.len() => {
+                    self.on_frame(now, conn, &rest[..len]);
+                    rest = &rest[len..];
+                }
+                Ok(_) => break,
+                Err(error) => self.refuse(conn, error),
             }
         }
-        if let Some(link) = self.links.get_mut(&conn) {
-            link.received = rest.to_vec();
-        }
+        rest
     }
 
     fn packet_limit(&self, conn: ConnId) -> usize {

@@ -97,3 +97,23 @@ fn members_elsewhere_are_not_spoken_with() {
     allow(&mut world, 0, &[b""]);
     world.until(5 * TIMEOUT, "all is well again", World::settled);
 }
+
+/// To copy all that has arrived with each piece would mean a terabyte here.
+#[test]
+fn a_long_packet_is_read_in_linear_time() {
+    use super::super::bus::{Body, Kind};
+    let mut world = World::formed(3, 62);
+    let (channel, message) = (b"news", &alloc::vec![b'x'; 7 << 20]);
+    let sharded = false;
+    let packet = world.c(1).durable_packet(Body::Publish {
+        sharded,
+        channel,
+        message,
+    });
+    let conn = ConnId::accepted(99, 99);
+    world.order(0, |c, now| {
+        c.on_accepted(now, conn, "10.0.0.1", "10.0.0.0");
+        (packet.unwrap().chunks(24)).for_each(|piece| c.on_bytes(now, conn, piece));
+        assert_eq!(c.stats.received[usize::from(Kind::Publish.number())], 1);
+    });
+}
