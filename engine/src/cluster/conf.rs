@@ -17,6 +17,7 @@ use super::node::{Flags, Node, NodeId};
 use super::nodes::Nodes;
 use super::slots::SlotSet;
 use crate::value::slot::SLOTS;
+use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Write as _;
@@ -161,9 +162,7 @@ fn node(words: &[&str]) -> Option<ConfNode> {
             }
         } else {
             let (first, last) = word.split_once('-').unwrap_or((word, word));
-            for slot in slot_number(first)?..=slot_number(last)? {
-                node.slots.insert(slot);
-            }
+            (node.slots).insert_range(slot_number(first)?..slot_number(last)? + 1);
         }
     }
     Some(node)
@@ -228,7 +227,8 @@ pub fn write_node(text: &mut String, nodes: &Nodes, node: &Node, address: (&str,
     node.slots.write_ranges(text);
     if myself {
         let table = &nodes.slots;
-        for slot in 0..SLOTS {
+        let open = table.migrating.keys().chain(table.importing.keys());
+        for slot in open.copied().collect::<BTreeSet<u16>>() {
             let name = |key| nodes.get(key).map(|node: &Node| node.id);
             if let Some(to) = table.migrating.get(&slot).and_then(|key| name(*key)) {
                 let _ = write!(text, " [{slot}->-{to}]");

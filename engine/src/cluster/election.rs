@@ -9,11 +9,10 @@
 use super::bus::{Body, Header, Kind, MessageFlags};
 use super::deferred::Deferred;
 use super::node::{NodeKey, Vote};
-use super::slots::bit;
+use super::slots::SlotSet;
 use super::state::LEASE_SLACK_MS;
 use super::{Cluster, NodeId, View};
 use crate::planted::{self, Bug};
-use crate::value::slot::SLOTS;
 use crate::{LogLevel, Now};
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -437,10 +436,9 @@ impl Cluster {
         };
         self.nodes.make_primary(me);
         self.data_origin.on_promotion();
-        let slots: Vec<u16> = self.nodes.node(old).slots.iter().collect();
-        for slot in slots {
-            self.nodes.assign(slot, Some(me));
-        }
+        let slots = self.nodes.node(old).slots.clone();
+        self.nodes.assign_all(&slots, Some(me));
+        self.inherit_open_slots(now);
         self.election.reset();
         let version = self.touch(true);
         self.defer(version, Deferred::Promotion);
@@ -573,19 +571,13 @@ impl Cluster {
     /// If a slot of the candidate's claim belongs to a newer claim, tells the candidate about that one. If it is its
     /// own primary's, the next attempt will succeed (KB-12).
     fn newer_claim(&mut self, candidate: NodeKey, request: &Header<'_>) -> Option<String> {
-        for slot in (0..SLOTS).filter(|slot| bit(request.slots, *slot)) {
-            if self.nodes.slots.is_unclaimed(slot) {
-                continue;
-            }
-            let Some(owner) = self.nodes.slots.owner(slot) else {
-                continue;
-            };
+        for (run, owner) in (self.nodes).claimed_runs(&SlotSet::from_bitmap(request.slots)) {
             let epoch = self.nodes.node(owner).config_epoch;
             if epoch > request.config_epoch {
                 self.send_update(candidate, owner);
                 return Some(format!(
-                    "slot {slot} epoch ({epoch}) > reqEpoch ({})",
-                    request.config_epoch
+                    "slot {} epoch ({epoch}) > reqEpoch ({})",
+                    run.start, request.config_epoch
                 ));
             }
         }

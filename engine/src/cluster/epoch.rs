@@ -6,13 +6,13 @@
 
 use super::bus::MessageFlags;
 use super::node::{Flags, NodeKey};
-use super::slots::{Bitmap, bit};
+use super::slots::{Bitmap, SlotSet};
 use super::state::State;
 use super::{Cluster, Decision};
 use crate::LogLevel;
-use crate::value::slot::SLOTS;
 use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 /// A claim to slots, as received in a packet.
 pub(super) struct Claim<'a> {
@@ -66,7 +66,7 @@ impl Cluster {
         if !me.is_primary() || !node.is_primary() || node.config_epoch != me.config_epoch {
             return;
         }
-        let contested = me.slots.iter().any(|slot| bit(other_slots, slot));
+        let contested = me.slots.overlaps(&SlotSet::from_bitmap(other_slots));
         let mine_down = self.health.state() == State::Fail;
         let i_move = match (contested, mine_down, other_down) {
             (true, false, true) => true,
@@ -100,22 +100,15 @@ impl Cluster {
         let former = self.nodes.node(claim.node).former_primary;
         let replaced_ours = self.is_replica() && former.is_some() && former == my_primary;
         let is_first = self.nodes.node(claim.node).slots.is_empty();
-        let (mut claimed, mut ours, mut lost) = (0, Vec::new(), Vec::new());
+        let (mut ours, mut lost) = (Vec::new(), Vec::new());
         let mut keep_imported_slot = None;
-        for slot in 0..SLOTS {
+        let mut new = SlotSet::from_bitmap(claim.slots);
+        let claimed = usize::from(new.len());
+        self.note_unclaimed(claim.node, &new);
+        new.subtract(&self.nodes.node(claim.node).slots);
+        for run in self.like_runs(&new) {
+            let slot = run.start;
             let owner = self.nodes.slots.owner(slot);
-            if !bit(claim.slots, slot) {
-                if owner == Some(claim.node) {
-                    // The node gave the slot up, and the new owner is not known yet.
-                    self.nodes.slots.unclaimed.insert(slot);
-                }
-                continue;
-            }
-            claimed += 1;
-            if owner == Some(claim.node) {
-                self.nodes.slots.unclaimed.remove(slot);
-                continue;
-            }
             if !self.claim_wins(slot, claim) {
                 continue;
             }
@@ -124,10 +117,10 @@ impl Cluster {
                 continue;
             }
             if owner == Some(me) {
-                lost.push(slot);
+                lost.extend(run.clone());
             }
             if owner.map_or(replaced_ours, |owner| Some(owner) == my_primary) {
-                ours.push(slot);
+                ours.extend(run.clone());
             }
             if let Some(source) = self
                 .nodes
@@ -140,7 +133,7 @@ impl Cluster {
                 *source = claim.node;
             }
             self.nodes.slots.migrating.remove(&slot);
-            self.nodes.assign(slot, Some(claim.node));
+            self.nodes.assign_range(run, Some(claim.node));
             self.todo.update_state = true;
             self.touch(true);
         }
@@ -151,6 +144,38 @@ impl Cluster {
             self.note_replacement(claim.node, &ours);
         }
         self.after_claim(claim, claimed, ours, lost);
+    }
+
+    /// Notes which of its slots a node has given up, while their new owner is not known yet.
+    fn note_unclaimed(&mut self, node: NodeKey, claimed: &SlotSet) {
+        let mut slots = self.nodes.node(node).slots.clone();
+        let unclaimed = &mut self.nodes.slots.unclaimed;
+        unclaimed.subtract(&slots);
+        slots.subtract(claimed);
+        unclaimed.unite(&slots);
+    }
+
+    /// Splits slots into ranges to which a claim does the same. One that moves key by key is a range by itself.
+    fn like_runs(&self, slots: &SlotSet) -> Vec<Range<u16>> {
+        let table = &self.nodes.slots;
+        let open = table.importing.keys().chain(table.migrating.keys());
+        let single: SlotSet = open.chain(self.imported.keys()).copied().collect();
+        let records = self.moves.ledger.records().iter();
+        let sets = records.map(|record| &record.slots);
+        let sets = sets.chain([&single, &table.unclaimed]);
+        let mut runs = Vec::new();
+        for mut rest in slots.runs() {
+            while !rest.is_empty() {
+                let run = match single.contains(rest.start) {
+                    true => rest.start..rest.start + 1,
+                    false => sets.clone().fold(rest.clone(), |run, set| set.alike(run)),
+                };
+                let (run, _) = self.nodes.with_one_owner(run);
+                rest.start = run.end;
+                runs.push(run);
+            }
+        }
+        runs
     }
 
     fn claim_wins(&self, slot: u16, claim: &Claim<'_>) -> bool {

@@ -250,6 +250,7 @@ impl Cluster {
                 .find(&id)
                 .or_else(|| nodes.add(Node::new(id, Flags::default(), now)))
         };
+        let mut owned = slots::SlotSet::new();
         for line in conf.nodes {
             let Some(key) = key_of(&mut nodes, line.id) else {
                 continue;
@@ -279,11 +280,10 @@ impl Cluster {
             if primary.is_some() {
                 nodes.follow(key, primary);
             }
-            for slot in line.slots.iter() {
-                if nodes.slots.owner(slot).is_none() {
-                    nodes.assign(slot, Some(key));
-                }
-            }
+            let mut slots = line.slots;
+            slots.subtract(&owned);
+            owned.unite(&slots);
+            nodes.assign_all(&slots, Some(key));
             for (slot, to) in line.migrating {
                 if let Some(to) = key_of(&mut nodes, to) {
                     nodes.slots.migrating.insert(slot, to);
@@ -589,13 +589,12 @@ impl Cluster {
         }
         // In a TLS cluster a node's normal port is the TLS port.
         let plain = self.settings.tls_cluster && !self.settings.tls_replication;
-        let target = (primary.ip.clone(), primary.client_port(plain));
-        if self.replication_target.as_ref() != Some(&target) {
-            self.replication_target = Some(target.clone());
-            self.decide(Decision::Replicate {
-                host: target.0,
-                port: target.1,
-            });
+        let port = primary.client_port(plain);
+        let is_known = |known: &(String, u16)| known.0 == primary.ip && known.1 == port;
+        if !self.replication_target.as_ref().is_some_and(is_known) {
+            let host = primary.ip.clone();
+            self.replication_target = Some((host.clone(), port));
+            self.decide(Decision::Replicate { host, port });
         }
     }
 

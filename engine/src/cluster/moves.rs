@@ -4,7 +4,7 @@ use super::Cluster;
 use super::deferred::Deferred;
 use super::ledger::{Ledger, Stage};
 use super::node::{Node, NodeId, NodeKey};
-use super::slots::{Bitmap, SlotSet, bit};
+use super::slots::{Bitmap, SlotSet};
 use crate::Now;
 use alloc::collections::{BTreeMap, BTreeSet};
 
@@ -118,9 +118,7 @@ impl Cluster {
     /// Claims slots that this shard has taken, under the highest epoch.
     pub fn take_slots(&mut self, now: Now, slots: &SlotSet) {
         let me = self.nodes.my_key();
-        for slot in slots.iter() {
-            self.nodes.assign(slot, Some(me));
-        }
+        self.nodes.assign_all(slots, Some(me));
         self.bump_epoch();
         let version = self.touch(true);
         self.defer(version, Deferred::Pong);
@@ -146,7 +144,7 @@ impl Cluster {
             record.stage == Stage::Taken
                 && match self.successor_of(record.peer) {
                     Some(source) if source.id == id => {
-                        !record.slots.iter().any(|s| bit(claimed, s))
+                        !record.slots.overlaps(&SlotSet::from_bitmap(claimed))
                     }
                     _ => self.moves.released.contains(&record.id),
                 }

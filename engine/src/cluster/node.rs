@@ -20,9 +20,9 @@ impl NodeId {
     /// Parses a name; `None` if it is invalid.
     pub fn parse(text: &[u8]) -> Option<NodeId> {
         let name: [u8; 40] = text.try_into().ok()?;
-        name.iter()
-            .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit())
-            .then_some(NodeId(name))
+        // (Without an early exit the compiler checks many at once.)
+        let is_valid = |all, b: &u8| all & (b.is_ascii_lowercase() | b.is_ascii_digit());
+        name.iter().fold(true, is_valid).then_some(NodeId(name))
     }
 
     /// A new random name.

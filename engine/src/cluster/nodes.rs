@@ -4,10 +4,11 @@
 //! here are valid. Look up keys that were stored elsewhere with [`Nodes::get`].
 
 use super::node::{Flags, Node, NodeId, NodeKey};
-use super::slots::SlotTable;
+use super::slots::{SlotSet, SlotTable};
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::num::NonZeroU32;
+use core::ops::Range;
 
 /// No more nodes are added than this; Redis Cluster is designed for a thousand.
 const MAX_NODES: usize = 16_384;
@@ -166,16 +167,32 @@ impl Nodes {
 
     /// Changes a slot's owner, in the slot table and in the nodes' own sets.
     pub fn assign(&mut self, slot: u16, owner: Option<NodeKey>) {
-        if let Some(old) = self.slots.owner(slot) {
-            self.node_mut(old).slots.remove(slot);
+        self.assign_range(slot..slot + 1, owner);
+    }
+
+    /// Like [`Nodes::assign`], for a set of slots.
+    pub fn assign_all(&mut self, slots: &SlotSet, owner: Option<NodeKey>) {
+        slots.runs().for_each(|run| self.assign_range(run, owner));
+    }
+
+    /// Like [`Nodes::assign`], for a range of slots.
+    pub fn assign_range(&mut self, slots: Range<u16>, owner: Option<NodeKey>) {
+        let mut rest = slots.clone();
+        while !rest.is_empty() {
+            let (run, old) = self.with_one_owner(rest.clone());
+            rest.start = run.end;
+            if let Some(old) = old {
+                self.node_mut(old).slots.remove_range(run);
+            }
         }
-        self.slots.set_owner(slot, owner);
-        self.slots.unclaimed.remove(slot);
+        self.slots.set_owner(slots.clone(), owner);
+        self.slots.unclaimed.remove_range(slots.clone());
         let Some(owner) = owner else { return };
         let node = self.node_mut(owner);
-        node.slots.insert(slot);
+        let is_first = node.slots.is_empty();
+        node.slots.insert_range(slots);
         // A primary that gets its first slot may get spare replicas by migration.
-        if node.slots.len() == 1
+        if is_first
             && self
                 .members
                 .values()
@@ -183,6 +200,30 @@ impl Nodes {
         {
             self.node_mut(owner).flags.set(Flags::MIGRATE_TO);
         }
+    }
+
+    /// The longest start of a range whose slots have the same owner, and that owner.
+    pub fn with_one_owner(&self, slots: Range<u16>) -> (Range<u16>, Option<NodeKey>) {
+        let owner = self.slots.owner(slots.start);
+        let run = match owner {
+            Some(owner) => self.node(owner).slots.alike(slots),
+            None => self.slots.without_owner(slots),
+        };
+        (run, owner)
+    }
+
+    /// Splits slots into ranges with one owner that claims them, and leaves out the others.
+    pub fn claimed_runs(&self, slots: &SlotSet) -> Vec<(Range<u16>, NodeKey)> {
+        let mut runs = Vec::new();
+        for mut rest in slots.runs() {
+            while !rest.is_empty() {
+                let (run, owner) = self.with_one_owner(self.slots.unclaimed.alike(rest.clone()));
+                rest.start = run.end;
+                let owner = owner.filter(|_| !self.slots.unclaimed.contains(run.start));
+                runs.extend(owner.map(|owner| (run, owner)));
+            }
+        }
+        runs
     }
 
     /// The ranges of consecutive slots with the same owner, in order: first, last and owner.
@@ -198,12 +239,8 @@ impl Nodes {
 
     /// Removes all slots of a node.
     pub fn unassign_all(&mut self, key: NodeKey) {
-        let slots: Vec<u16> = self
-            .get(key)
-            .map(|node| node.slots.iter().collect())
-            .unwrap_or_default();
-        for slot in slots {
-            self.assign(slot, None);
+        if let Some(node) = self.get(key).filter(|node| !node.slots.is_empty()) {
+            self.assign_all(&node.slots.clone(), None);
         }
     }
 

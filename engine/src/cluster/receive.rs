@@ -3,10 +3,9 @@
 use super::bus::{Body, Extension, Gossip, Header, Kind, MessageFlags, Packet};
 use super::epoch::Claim;
 use super::node::{Flags, Node, NodeKey};
-use super::slots::{Bitmap, SlotSet, bit};
+use super::slots::{Bitmap, SlotSet};
 use super::state::State;
 use super::{Cluster, Decision};
-use crate::value::slot::SLOTS;
 use crate::{ConnId, LogLevel, Now};
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -462,23 +461,11 @@ impl Cluster {
 
     /// Sends the sender newer claims to slots that it (or its primary) claims.
     fn send_newer_claims(&mut self, sender: NodeKey, header: &Header<'_>) {
-        let mut winners = BTreeSet::new();
-        for slot in (0..SLOTS).filter(|slot| bit(header.slots, *slot)) {
-            if self.nodes.slots.is_unclaimed(slot) {
-                continue;
-            }
-            let Some(owner) = self
-                .nodes
-                .slots
-                .owner(slot)
-                .filter(|owner| *owner != sender)
-            else {
-                continue;
-            };
-            if self.nodes.node(owner).config_epoch > header.config_epoch {
-                winners.insert(owner);
-            }
-        }
+        let runs = self.nodes.claimed_runs(&SlotSet::from_bitmap(header.slots));
+        let winners: BTreeSet<NodeKey> = (runs.into_iter().map(|(_, owner)| owner))
+            .filter(|owner| *owner != sender)
+            .filter(|owner| self.nodes.node(*owner).config_epoch > header.config_epoch)
+            .collect();
         for owner in winners {
             let (to, about) = (self.nodes.node(sender).id, self.nodes.node(owner).id);
             let text = format!(

@@ -21,6 +21,14 @@ pub fn bit(map: &Bitmap, slot: u16) -> bool {
         .is_some_and(|byte| byte & (1 << (slot % 8)) != 0)
 }
 
+fn count(map: &Bitmap) -> u16 {
+    let words = map.as_chunks().0.iter();
+    let ones: u64 = words
+        .map(|word| u64::from(u64::from_le_bytes(*word).count_ones()))
+        .sum();
+    ones as u16
+}
+
 /// A set of slots that stores its size.
 #[derive(Clone, PartialEq, Eq)]
 pub struct SlotSet {
@@ -39,10 +47,9 @@ impl SlotSet {
 
     /// The set of the slots in a bitmap.
     pub fn from_bitmap(bits: &Bitmap) -> SlotSet {
-        let len = bits.iter().map(|b| b.count_ones() as u16).sum();
         SlotSet {
             bits: Box::new(*bits),
-            len,
+            len: count(bits),
         }
     }
 
@@ -86,31 +93,70 @@ impl SlotSet {
         there
     }
 
+    /// Adds a range of slots.
+    pub fn insert_range(&mut self, slots: Range<u16>) {
+        self.change_range(slots, |word, mask| word | mask);
+    }
+
+    /// Removes a range of slots.
+    pub fn remove_range(&mut self, slots: Range<u16>) {
+        if !self.is_empty() {
+            self.change_range(slots, |word, mask| word & !mask);
+        }
+    }
+
+    fn change_range(&mut self, slots: Range<u16>, change: impl Fn(u64, u64) -> u64) {
+        let (mut at, end) = (slots.start, slots.end.min(SLOTS));
+        let words = self.bits.as_chunks_mut().0;
+        while at < end {
+            let width = (64 - at % 64).min(end - at);
+            let word = &mut words[usize::from(at / 64)];
+            let before = u64::from_le_bytes(*word);
+            let after = change(before, u64::MAX >> (64 - width) << (at % 64));
+            *word = after.to_le_bytes();
+            self.len = self.len + after.count_ones() as u16 - before.count_ones() as u16;
+            at += width;
+        }
+    }
+
+    /// The longest start of a range whose slots are all in the set, or all not.
+    pub fn alike(&self, slots: Range<u16>) -> Range<u16> {
+        let inverse = if self.contains(slots.start) { !0 } else { 0 };
+        let (mut at, words) = (slots.start, self.bits.as_chunks().0);
+        while at < slots.end {
+            let others = (u64::from_le_bytes(words[usize::from(at / 64)]) ^ inverse) >> (at % 64);
+            if others != 0 {
+                return slots.start..slots.end.min(at + others.trailing_zeros() as u16);
+            }
+            at += 64 - at % 64;
+        }
+        slots
+    }
+
     /// Removes the slots that are not in `other`.
     pub fn intersect(&mut self, other: &SlotSet) {
-        let pairs = self.bits.iter_mut().zip(other.bits.iter());
-        pairs.for_each(|(mine, others)| *mine &= others);
-        self.len = self.bits.iter().map(|b| b.count_ones() as u16).sum();
+        self.combine(other, |ours, theirs| ours & theirs);
     }
 
     /// Removes the slots of another set.
     pub fn subtract(&mut self, other: &SlotSet) {
-        self.combine(other, |ours, theirs| ours & !theirs);
+        if !self.is_empty() && !other.is_empty() {
+            self.combine(other, |ours, theirs| ours & !theirs);
+        }
     }
 
     /// Adds the slots of another set.
     pub fn unite(&mut self, other: &SlotSet) {
-        self.combine(other, |ours, theirs| ours | theirs);
+        if !other.is_empty() {
+            self.combine(other, |ours, theirs| ours | theirs);
+        }
     }
 
     fn combine(&mut self, other: &SlotSet, bits: impl Fn(u8, u8) -> u8) {
         for (ours, theirs) in self.bits.iter_mut().zip(other.bitmap()) {
             *ours = bits(*ours, *theirs);
         }
-        let words = self.bits.as_chunks().0.iter();
-        self.len = words
-            .map(|w| u64::from_le_bytes(*w).count_ones() as u16)
-            .sum();
+        self.len = count(&self.bits);
     }
 
     /// Whether another set has all of these slots.
@@ -136,7 +182,7 @@ impl SlotSet {
             if first < next || last < first {
                 return None;
             }
-            slots.extend(first..=last);
+            slots.insert_range(first..last + 1);
             next = last + 1;
         }
         Some(slots)
@@ -151,34 +197,28 @@ impl SlotSet {
 
     /// The slots, in order.
     pub fn iter(&self) -> impl Iterator<Item = u16> + '_ {
-        self.bits
-            .iter()
-            .enumerate()
-            .filter(|(_, byte)| **byte != 0)
-            .flat_map(|(at, byte)| {
-                (0..8u16)
-                    .filter(move |b| byte & (1 << b) != 0)
-                    .map(move |b| at as u16 * 8 + b)
-            })
+        self.runs().flatten()
+    }
+
+    /// The ranges of consecutive slots, in order.
+    pub fn runs(&self) -> impl Iterator<Item = Range<u16>> + '_ {
+        let (mut at, mut left) = (0, self.len);
+        core::iter::from_fn(move || {
+            if left == 0 {
+                return None;
+            }
+            if !self.contains(at) {
+                at = self.alike(at..SLOTS).end;
+            }
+            let run = self.alike(at..SLOTS);
+            (at, left) = (run.end, left - (run.end - run.start));
+            Some(run)
+        })
     }
 
     /// The ranges of consecutive slots: first and last of each.
     pub fn ranges(&self) -> Vec<(u16, u16)> {
-        let mut ranges: Vec<(u16, u16)> = Vec::new();
-        for (base, word) in (0..).step_by(64).zip(self.bits.as_chunks().0) {
-            let mut left = u64::from_le_bytes(*word);
-            while left != 0 {
-                let from = left.trailing_zeros();
-                let to = from + (left >> from).trailing_ones();
-                left &= u64::MAX.unbounded_shl(to);
-                let (first, last) = (base + from as u16, base + to as u16 - 1);
-                match ranges.last_mut() {
-                    Some((_, end)) if *end + 1 == first => *end = last,
-                    _ => ranges.push((first, last)),
-                }
-            }
-        }
-        ranges
+        self.runs().map(|run| (run.start, run.end - 1)).collect()
     }
 
     /// Appends the ranges as in CLUSTER NODES, each after a space.
@@ -254,10 +294,18 @@ impl SlotTable {
     }
 
     /// Changes only this table; [`super::nodes::Nodes::assign`] also updates the nodes' sets.
-    pub(super) fn set_owner(&mut self, slot: u16, owner: Option<NodeKey>) {
-        if let Some(entry) = self.owner.get_mut(usize::from(slot)) {
-            *entry = owner;
+    pub(super) fn set_owner(&mut self, slots: Range<u16>, owner: Option<NodeKey>) {
+        self.owner[usize::from(slots.start)..usize::from(slots.end)].fill(owner);
+    }
+
+    /// The longest start of a range whose slots have no owner.
+    pub(super) fn without_owner(&self, slots: Range<u16>) -> Range<u16> {
+        let mut end = slots.start;
+        while end + 64 <= slots.end && self.all_have(end..end + 64, None) {
+            end += 64;
         }
+        let owned = (end..slots.end).find(|slot| self.owner(*slot).is_some());
+        slots.start..owned.unwrap_or(slots.end)
     }
 
     /// Whether all these slots have this owner.
@@ -319,6 +367,29 @@ mod tests {
             let from_ranges: BTreeSet<u16> = set.ranges().into_iter().flat_map(|(a, b)| a..=b).collect();
             prop_assert_eq!(from_ranges, model);
             prop_assert_eq!(SlotSet::from_bitmap(set.bitmap()), set);
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn ranges_act_like_their_slots(ops in proptest::collection::vec((any::<bool>(), 0u16..SLOTS, 0u16..300), 0..60)) {
+            let (mut set, mut model) = (SlotSet::new(), SlotSet::new());
+            for (insert, first, len) in ops {
+                // (Many near the last slot, and so near each other.)
+                let first = if len % 2 == 0 { first } else { SLOTS - 1 - first % 400 };
+                let slots = first..(first + len).min(SLOTS);
+                let alike = slots.clone().take_while(|slot| set.contains(*slot) == set.contains(first));
+                prop_assert_eq!(set.alike(slots.clone()).len(), alike.count());
+                if insert {
+                    set.insert_range(slots.clone());
+                    model.extend(slots);
+                } else {
+                    set.remove_range(slots.clone());
+                    slots.for_each(|slot| _ = model.remove(slot));
+                }
+                prop_assert!(set == model);
+            }
+            prop_assert!(set.iter().eq((0..SLOTS).filter(|slot| model.contains(*slot))));
         }
     }
 

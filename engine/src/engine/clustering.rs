@@ -10,7 +10,7 @@ use super::{DiskOwner, Engine};
 use crate::changes::Cause;
 use crate::client::{Blocked, Scope};
 use crate::cluster::{
-    Action, ClientAddress, Cluster, Decision, EndpointType, SLOTS, Settings, View, slot_of,
+    Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
 use crate::exec::{blocking, moves, pubsub, scripting};
@@ -320,7 +320,7 @@ impl Engine {
             return;
         }
         let store = &self.parts.keyspace.store;
-        let mut slots: Vec<u16> = (0..SLOTS).filter(|s| store.slot_size(*s) > 0).collect();
+        let mut slots = store.slots_with_keys();
         if self.parts.config.cluster_drop_foreign_keys {
             let cluster = self.parts.in_cluster();
             let is_foreign = |slot: &mut u16| {

@@ -19,25 +19,39 @@ pub struct SlotSize {
     pub bytes: usize,
 }
 
-/// The sizes of all slots in one database. Empty outside of cluster mode, and before the first key.
+/// So many slots are counted in one allocation.
+const PAGE_SLOTS: usize = 128;
+
+type Page = [SlotSize; PAGE_SLOTS];
+
+/// The sizes of all slots in one database, in pages that are made for their first key. Empty outside of cluster mode.
 #[derive(Debug, Default)]
-pub(super) struct SlotSizes(Vec<SlotSize>);
+pub(super) struct SlotSizes(Vec<Option<Box<Page>>>);
 
 impl SlotSizes {
     /// Counts a new key, in cluster mode.
     pub fn add(&mut self, hash: u64, bytes: usize) {
         if self.0.is_empty() {
-            self.0 = vec![SlotSize::default(); usize::from(SLOTS)];
+            self.0 = vec![None; usize::from(SLOTS) / PAGE_SLOTS];
         }
-        let size = &mut self.0[(hash >> SLOT_SHIFT) as usize];
+        let slot = (hash >> SLOT_SHIFT) as usize;
+        let page = self.0[slot / PAGE_SLOTS]
+            .get_or_insert_with(|| Box::new([SlotSize::default(); PAGE_SLOTS]));
+        let size = &mut page[slot % PAGE_SLOTS];
         size.keys += 1;
         size.bytes += bytes;
+    }
+
+    #[inline]
+    fn of_hash(&mut self, hash: u64) -> Option<&mut SlotSize> {
+        let slot = (hash >> SLOT_SHIFT) as usize;
+        Some(&mut self.0.get_mut(slot / PAGE_SLOTS)?.as_mut()?[slot % PAGE_SLOTS])
     }
 
     /// The memory of a key has changed.
     #[inline]
     pub fn resize(&mut self, hash: u64, before: usize, after: usize) {
-        if let Some(size) = self.0.get_mut((hash >> SLOT_SHIFT) as usize) {
+        if let Some(size) = self.of_hash(hash) {
             size.bytes = size.bytes + after - before;
         }
     }
@@ -45,19 +59,34 @@ impl SlotSizes {
     /// A key was removed.
     #[inline]
     pub fn remove(&mut self, hash: u64, bytes: usize) {
-        if let Some(size) = self.0.get_mut((hash >> SLOT_SHIFT) as usize) {
+        if let Some(size) = self.of_hash(hash) {
             size.keys -= 1;
             size.bytes -= bytes;
         }
     }
 
     fn of(&self, slot: u16) -> SlotSize {
-        self.0.get(usize::from(slot)).copied().unwrap_or_default()
+        let (page, at) = (
+            usize::from(slot) / PAGE_SLOTS,
+            usize::from(slot) % PAGE_SLOTS,
+        );
+        let page = self.0.get(page).and_then(Option::as_ref);
+        page.map(|page| page[at]).unwrap_or_default()
     }
 
-    /// Whether both count the same; one may be empty.
+    /// The slots for which something is counted, in order.
+    fn counted(&self) -> impl Iterator<Item = (u16, SlotSize)> {
+        let pages = (0..).step_by(PAGE_SLOTS).zip(&self.0);
+        let pages =
+            pages.filter_map(|(first, page)| Some((first..).zip(page.as_ref()?.iter().copied())));
+        pages
+            .flatten()
+            .filter(|(_, size)| size.keys | size.bytes != 0)
+    }
+
+    /// Whether both count the same.
     pub fn agrees_with(&self, other: &SlotSizes) -> bool {
-        self.0.is_empty() && other.0.is_empty() || (0..SLOTS).all(|s| self.of(s) == other.of(s))
+        self.0 == other.0 || self.counted().eq(other.counted())
     }
 }
 
@@ -95,8 +124,9 @@ impl Store {
         if self.hidden.is_none() {
             return database.len();
         }
-        let hidden = (0..SLOTS).filter(|slot| self.hides_hash(u64::from(*slot) << SLOT_SHIFT));
-        database.len() - hidden.map(|s| database.slots.of(s).keys).sum::<usize>()
+        let sizes = database.slots.counted();
+        let hidden = sizes.filter(|(slot, _)| self.hides_hash(u64::from(*slot) << SLOT_SHIFT));
+        database.len() - hidden.map(|(_, size)| size.keys).sum::<usize>()
     }
 
     /// A key of the first slot from `from` on that has one and is not hidden, or else of the first such slot of all.
@@ -115,6 +145,15 @@ impl Store {
             keys: sum.keys + size.keys,
             bytes: sum.bytes + size.bytes,
         })
+    }
+
+    /// The cluster slots that have keys in any database, in order.
+    pub fn slots_with_keys(&self) -> Vec<u16> {
+        let sizes = self.databases.iter().flat_map(|d| d.slots.counted());
+        let mut slots: Vec<u16> = sizes.map(|(slot, _)| slot).collect();
+        slots.sort_unstable();
+        slots.dedup();
+        slots
     }
 
     /// Number of keys in a cluster slot, in all databases.

@@ -24,6 +24,9 @@ pub(crate) fn trim(parts: &mut Parts, slots: impl Iterator<Item = u16>) {
 /// Tells the store which keys to hide.
 pub(super) fn hide(parts: &mut Parts) {
     let cluster = parts.in_cluster();
+    if parts.moves.trimming.is_empty() && cluster.ledger().records().is_empty() {
+        return parts.keyspace.store.hide_slots(None);
+    }
     let mut hidden = parts.moves.trimming.clone();
     for record in cluster.ledger().records() {
         hidden.unite(&record.slots);
