@@ -412,6 +412,11 @@ impl Cluster {
         self.cron.next_us().min(election)
     }
 
+    /// When the work is due that is done ten times a second, in monotonic microseconds.
+    pub fn next_cron_us(&self) -> u64 {
+        self.cron.next_us()
+    }
+
     /// Handles the answer to the oldest unanswered disk request.
     pub fn on_disk(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
         match self.saver.on_disk(now.mono_ms(), result) {

@@ -152,6 +152,10 @@ impl Engine {
                 cluster.on_backlogs(now, &unsent);
             });
             self.publish_cluster_events(now);
+            // Housekeeping falls into step, so that an idle node wakes up only ten times a second.
+            if self.next_round_us > now.mono_us && self.boot.is_none() {
+                self.next_round_us = self.parts.in_cluster().next_cron_us();
+            }
         }
     }
 
