@@ -2,7 +2,6 @@
 //!
 //! This module does not depend on the command table; it is given this extract.
 
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 /// Bits in a [`Bits`]. The last one stands for commands added in future versions, so numbers are below `CAPACITY - 1`.
@@ -77,7 +76,6 @@ pub struct Row {
 #[derive(Clone, Debug, Default)]
 pub struct Catalogue {
     rows: Vec<Row>,
-    numbers: BTreeMap<&'static str, u16>,
     categories: Vec<Category>,
 }
 
@@ -105,14 +103,11 @@ impl Catalogue {
             }
             let inherited = parent.map_or(0, |(_, bits)| bits);
             for (category, (bit, _)) in all.categories.iter_mut().zip(categories) {
-                if bits & bit != 0 {
-                    category.members.put(number, true);
-                }
                 if (bits | inherited) & bit != 0 {
                     category.reach.put(number, true);
+                    category.members.put(number, bits & bit != 0);
                 }
             }
-            all.numbers.insert(name, number);
             all.rows.push(Row {
                 name,
                 parent: parent.map(|(number, _)| number),
@@ -128,8 +123,8 @@ impl Catalogue {
             return None;
         }
         let lower = name.to_ascii_lowercase();
-        let name = core::str::from_utf8(&lower).ok()?;
-        self.numbers.get(name).copied()
+        let found = self.rows().find(|(_, row)| row.name.as_bytes() == lower);
+        found.map(|(number, _)| number)
     }
 
     /// Whether a rule allows a command with one first argument (`+select|0`) rather than a subcommand.
