@@ -2,7 +2,7 @@
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use sha1::{Digest, Sha1};
+use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::engine::Engine;
 use crate::exec::parts::condition;
@@ -311,11 +311,8 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
 /// The digest of a stream, without what is not replicated: when consumers were last seen and active, and the groups'
 /// counters of read entries (Redis does not replicate them either).
 fn stream_digest(stream: &crate::value::stream::Stream) -> [u8; 20] {
-    let mut sha = Sha1::new();
-    let mut add = |part: &[u8]| {
-        sha.update((part.len() as u64).to_le_bytes());
-        sha.update(part);
-    };
+    let mut sum = [0; 20];
+    let mut add = |part: &[u8]| sum = of_parts(&sum, [part]);
     let entries = &stream.entries;
     add(b"stream");
     for id in [entries.last_id, entries.first_id, entries.max_deleted_id] {
@@ -337,17 +334,16 @@ fn stream_digest(stream: &crate::value::stream::Stream) -> [u8; 20] {
             add(pending.owner_text());
         }
     }
-    sha.finalize().into()
+    sum
 }
 
+/// Only chance has to be excluded here, so a fast hash is enough.
 fn of_parts<'a>(kind: &[u8], parts: impl IntoIterator<Item = &'a [u8]>) -> [u8; 20] {
-    let mut sha = Sha1::new();
-    sha.update(kind);
-    for part in parts {
-        sha.update((part.len() as u64).to_le_bytes());
-        sha.update(part);
-    }
-    sha.finalize().into()
+    let add = |sum: u128, part| sum.rotate_left(1) ^ xxh3_128_with_seed(part, sum as u64);
+    let sum = parts.into_iter().fold(xxh3_128_with_seed(kind, 0), add);
+    let mut digest = [0; 20];
+    digest[..16].copy_from_slice(&sum.to_le_bytes());
+    digest
 }
 
 fn text(element: crate::value::listpack::Entry<'_>) -> Vec<u8> {

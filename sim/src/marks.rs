@@ -3,7 +3,9 @@
 //! Most marks are recognised by the server's log lines; the world counts the others itself. Each test in
 //! `sim/tests/worlds.rs` names the marks that its worlds must reach.
 
+use memchr::memmem::Finder;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 /// A mark, and a part of the log line that stands for it.
 const LOGS: &[(&str, &str)] = &[
@@ -160,14 +162,17 @@ impl Marks {
     /// Counts a mark.
     pub fn hit(&mut self, mark: &'static str) {
         let hits = self.0.entry(mark).or_default();
-        assert!(*hits > 0 || all().contains(mark), "{mark} is not listed");
+        let is_listed = || COUNTED.contains(&mark) || LOGS.iter().any(|(name, _)| *name == mark);
+        assert!(*hits > 0 || is_listed(), "{mark} is not listed");
         *hits += 1;
     }
 
     /// Counts the marks of a log line.
     pub fn log(&mut self, line: &str) {
-        for (mark, words) in LOGS {
-            if line.contains(words) {
+        static FINDERS: LazyLock<Vec<Finder<'static>>> =
+            LazyLock::new(|| LOGS.iter().map(|(_, words)| Finder::new(words)).collect());
+        for ((mark, _), words) in LOGS.iter().zip(&*FINDERS) {
+            if words.find(line.as_bytes()).is_some() {
                 self.hit(mark);
             }
         }

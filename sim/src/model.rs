@@ -5,6 +5,7 @@
 //! ([`Keyspace::expiry_state`]); once it was seen expired, it stays expired.
 
 use crate::resp::Reply;
+use crate::shared::Shared;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
@@ -66,7 +67,7 @@ pub enum Value {
 }
 
 /// A value and its deadline.
-type Entry = (Rc<Value>, Option<Window>);
+type Entry = (Shared<Value>, Option<Window>);
 
 /// The keys of a group, with values and deadlines. The search for an order copies it for each operation that it tries, so
 /// copies share keys and values.
@@ -204,12 +205,7 @@ impl Keyspace {
                 hash.insert(arg(2), value.to_string().into_bytes());
                 Reply::Int(value)
             }),
-            b"HGETALL" => self.hash(key).map(|hash| {
-                let pairs = hash
-                    .iter()
-                    .flat_map(|(field, value)| [field.clone(), value.clone()]);
-                Reply::Array(pairs.map(Reply::Bulk).collect())
-            }),
+            b"HGETALL" | b"LRANGE" | b"SMEMBERS" | b"ZRANGE" => self.elements(&name, key),
             b"RPUSH" => self.list(key).map(|list| {
                 list.extend(argv[2..].iter().cloned());
                 Reply::Int(list.len() as i64)
@@ -237,9 +233,6 @@ impl Keyspace {
                 list.truncate(integer(&arg(3)) as usize + 1);
                 Reply::ok()
             }),
-            b"LRANGE" => self
-                .list(key)
-                .map(|list| Reply::Array(list.iter().cloned().map(Reply::Bulk).collect())),
             b"SADD" => self.members(key).map(|set| {
                 Reply::Int(
                     argv[2..]
@@ -258,9 +251,6 @@ impl Keyspace {
             }),
             b"SMOVE" => self.set_move(key, &argv[2], &argv[3]),
             b"SUNIONSTORE" => self.set_union(key, &argv[2..]),
-            b"SMEMBERS" => self
-                .members(key)
-                .map(|set| Reply::Array(set.iter().cloned().map(Reply::Bulk).collect())),
             b"SPOP" => self.members(key).map(|set| match observed {
                 Some(Reply::Bulk(member)) if set.remove(member) => Reply::Bulk(member.clone()),
                 _ => set.pop_first().map_or(Reply::Nil, Reply::Bulk),
@@ -285,17 +275,6 @@ impl Keyspace {
                     scores.remove(&member);
                     vec![Reply::Bulk(member), Reply::bulk(score.to_string())]
                 }))
-            }),
-            b"ZRANGE" => self.scores(key).map(|scores| {
-                let mut order: Vec<_> = scores
-                    .iter()
-                    .map(|(member, score)| (*score, member))
-                    .collect();
-                order.sort();
-                let flat = order.into_iter().flat_map(|(score, member)| {
-                    [Reply::Bulk(member.clone()), Reply::bulk(score.to_string())]
-                });
-                Reply::Array(flat.collect())
             }),
             b"SETBIT" => self
                 .string(key)
@@ -339,6 +318,31 @@ impl Keyspace {
         };
         self.keys.retain(|_, (value, _)| !value.is_empty());
         outcome.unwrap_or_else(|error| Reply::Error(error.to_vec()))
+    }
+
+    /// All of a collection, as the command with this name shows it.
+    fn elements(&self, name: &[u8], key: &[u8]) -> Result<Reply, &'static [u8]> {
+        Ok(Reply::Array(match (name, self.value(key)) {
+            (_, None) => Vec::new(),
+            (b"HGETALL", Some(Value::Hash(hash))) => {
+                let pairs = hash.iter().flat_map(|(field, value)| [field, value]);
+                pairs.cloned().map(Reply::Bulk).collect()
+            }
+            (b"LRANGE", Some(Value::List(list))) => list.iter().cloned().map(Reply::Bulk).collect(),
+            (b"SMEMBERS", Some(Value::Set(set))) => set.iter().cloned().map(Reply::Bulk).collect(),
+            (b"ZRANGE", Some(Value::Zset(scores))) => {
+                let mut order: Vec<_> = scores
+                    .iter()
+                    .map(|(member, score)| (*score, member))
+                    .collect();
+                order.sort();
+                let pair = |(score, member): (i64, &Vec<u8>)| {
+                    [Reply::Bulk(member.clone()), Reply::bulk(score.to_string())]
+                };
+                order.into_iter().flat_map(pair).collect()
+            }
+            _ => return Err(WRONGTYPE),
+        }))
     }
 
     /// From the left of one list to the right of another.
@@ -446,19 +450,19 @@ impl Keyspace {
     }
 
     fn replace(&mut self, key: &[u8], value: Value, deadline: Option<Window>) {
-        self.keys.insert(key.into(), (Rc::new(value), deadline));
+        self.keys.insert(key.into(), (Shared::new(value), deadline));
     }
 
     /// Sets a value and keeps the deadline.
     fn put(&mut self, key: &[u8], value: Value) {
         match self.keys.get_mut(key) {
-            Some(entry) => entry.0 = Rc::new(value),
+            Some(entry) => entry.0 = Shared::new(value),
             None => self.replace(key, value, None),
         }
     }
 
     fn value_mut(&mut self, key: &[u8]) -> Option<&mut Value> {
-        self.keys.get_mut(key).map(|(value, _)| Rc::make_mut(value))
+        self.keys.get_mut(key).map(|(value, _)| value.make_mut())
     }
 
     fn string(&self, key: &[u8]) -> Result<Option<&[u8]>, &'static [u8]> {
@@ -471,7 +475,7 @@ impl Keyspace {
 
     fn slot(&mut self, key: &[u8], empty: Value) -> &mut Value {
         let entry = self.keys.entry(key.into());
-        Rc::make_mut(&mut entry.or_insert_with(|| (Rc::new(empty), None)).0)
+        (entry.or_insert_with(|| (Shared::new(empty), None)).0).make_mut()
     }
 
     fn hash(&mut self, key: &[u8]) -> Result<&mut BTreeMap<Vec<u8>, Vec<u8>>, &'static [u8]> {

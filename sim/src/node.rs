@@ -9,15 +9,17 @@ use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::rng::Rng;
-use crate::time::{ActiveTime, Micros, NodeClock};
+use crate::small_set::SmallSet;
+use crate::time::{ActiveTime, MS, Micros, NodeClock};
 use crate::toy::{Toy, ToyBug};
 use memchr::memmem::Finder;
 use reprise_engine::command::table::Index;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::Loader;
 use reprise_engine::{Address, ConnId, Effect, Engine, Input, Listener, LogLevel, Now, Status};
+use smallvec::SmallVec;
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::Range;
 use std::sync::{LazyLock, OnceLock};
@@ -35,6 +37,12 @@ static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("RE
 
 /// The most bytes that are read from one connection in one turn.
 const READ_CHUNK: usize = 16 * 1024;
+
+/// A process that sleeps wakes up so much later than it asked to, as on Linux.
+const TIMER_SLACK_US: Micros = 50;
+
+/// One turn in so many has a step of defragmentation.
+const DEFRAG_TURNS: u32 = 8;
 
 /// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
 const BUSY_STEP_US: Micros = 2_000;
@@ -114,15 +122,18 @@ pub struct Node {
     process: Option<Process>,
     seeds: Rng,
     inbox: Vec<Input>,
-    readable: BTreeSet<EndRef>,
+    readable: SmallSet<EndRef>,
     closed: Vec<(EndRef, &'static str)>,
     conns: BTreeMap<EndRef, ConnId>,
     ends: BTreeMap<ConnId, EndRef>,
-    writers: BTreeSet<ConnId>,
+    writers: SmallSet<ConnId>,
     free_slots: Vec<u32>,
     slots: u32,
     serial: u32,
     busy_until: Micros,
+    /// When the process wants its next tick, by its own clock.
+    deadline: Option<u64>,
+    turns: u32,
 }
 
 /// The result of a turn.
@@ -183,15 +194,17 @@ impl Node {
             process: None,
             seeds,
             inbox: Vec::new(),
-            readable: BTreeSet::new(),
+            readable: SmallSet::default(),
             closed: Vec::new(),
             conns: BTreeMap::new(),
             ends: BTreeMap::new(),
-            writers: BTreeSet::new(),
+            writers: SmallSet::default(),
             free_slots: Vec::new(),
             slots: 0,
             serial: 0,
             busy_until: 0,
+            deadline: None,
+            turns: 0,
         }
     }
 
@@ -250,6 +263,7 @@ impl Node {
             }
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
         });
+        self.deadline = self.process.as_ref().and_then(Process::deadline);
         self.busy_until = now;
         self.ran = ActiveTime::begin(now);
         (self.shutdown_requested, self.shutdown_failed) = (false, false);
@@ -355,6 +369,7 @@ impl Node {
             return TurnResult::Alive;
         };
         let turned = self.turn(&mut process, machine);
+        self.deadline = process.deadline();
         self.process = Some(process);
         turned
     }
@@ -362,17 +377,23 @@ impl Node {
     fn turn(&mut self, process: &mut Process, machine: &mut NodeContext<'_>) -> TurnResult {
         let cost = |cpu: &mut Rng, slowness: u32| (1 + cpu.exponential(4)) * u64::from(slowness);
         let mut at = machine.now;
-        for input in std::mem::take(&mut self.inbox) {
-            process.handle(self.clock.now(at), input);
+        let now = self.clock.now(at);
+        if !self.inbox.is_empty() {
+            (self.inbox.drain(..)).for_each(|input| process.handle(now, input));
+            self.deadline = process.deadline();
         }
-        if process
-            .deadline()
-            .is_some_and(|due| due <= self.clock.now(at).mono_us)
+        if self.deadline.is_some_and(|due| due <= now.mono_us) {
+            process.handle(now, Input::Tick);
+        }
+        self.turns += 1;
+        if let Process::Engine(engine) = process
+            && self.turns.is_multiple_of(DEFRAG_TURNS)
         {
-            process.handle(self.clock.now(at), Input::Tick);
+            // Defragmentation must not be noticed, whatever it moves and whenever.
+            engine.defragment(1, &|_| true, &mut Default::default());
         }
-        let mut taken = Vec::new();
-        let mut reads: Vec<(ConnId, Cow<'_, [u8]>)> = Vec::new();
+        let mut taken = SmallVec::<[_; 4]>::new();
+        let mut reads = SmallVec::<[(ConnId, Cow<'_, [u8]>); 4]>::new();
         let mut waiting = std::mem::take(&mut self.readable).into_iter();
         while let Some(end) = waiting.next() {
             let Some(&conn) = self.conns.get(&end) else {
@@ -384,8 +405,8 @@ impl Node {
             // with writes between them, so each role change gets a turn of its own.
             let from_sentinel = machine.net.peer_host(end);
             let from_sentinel = from_sentinel.is_some_and(|peer| self.sentinels.contains(&peer));
-            let changes_role =
-                from_sentinel && !self.is_sentinel() || ROLE_CHANGE.find(bytes).is_some();
+            let changes_role = from_sentinel && !self.is_sentinel()
+                || machine.net.ports(end).0 != BUS_PORT && ROLE_CHANGE.find(bytes).is_some();
             if changes_role && !reads.is_empty() {
                 self.readable.insert(end);
                 self.readable.extend(waiting);
@@ -400,11 +421,13 @@ impl Node {
                 break;
             }
         }
-        let reads: Vec<(ConnId, &[u8])> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
-        let stall = process.receive(&reads, || {
+        let slices: SmallVec<[_; 4]> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
+        let stall = process.receive(&slices, || {
             at += cost(machine.cpu, self.slowness);
             self.clock.now(at)
         });
+        drop(slices);
+        drop(reads);
         at += stall.unwrap_or(0);
         if matches!(process, Process::Engine(engine) if engine.is_busy()) {
             at += BUSY_STEP_US;
@@ -478,8 +501,9 @@ impl Node {
                 }
             }
             let stamp = (machine.stamp)(process.standing());
-            let again = std::mem::take(&mut self.writers).into_iter();
-            let outputs: Vec<ConnId> = again.chain(process.outputs()).collect();
+            let mut outputs: SmallVec<[ConnId; 8]> = SmallVec::new();
+            outputs.extend(std::mem::take(&mut self.writers));
+            process.add_outputs(&mut outputs);
             for conn in outputs {
                 quiet = false;
                 if self.dies_now() {
@@ -571,14 +595,17 @@ impl Node {
 
     /// When to run the next turn, if there is a reason to.
     pub fn next_wake(&self, now: Micros) -> Option<Micros> {
-        let process = self.process.as_ref()?;
+        self.process.as_ref()?;
         let at_once = !self.writers.is_empty()
             || !self.inbox.is_empty()
             || !self.readable.is_empty()
             || !self.closed.is_empty();
-        let due = match process.deadline() {
+        let due = match self.deadline {
             _ if at_once => now,
-            Some(due) => self.clock.world_at(due),
+            Some(due) => match self.clock.world_at(due) {
+                due if due > self.busy_until + MS => due + TIMER_SLACK_US,
+                due => due,
+            },
             None => return None,
         };
         Some(self.ready_at(due.max(now + u64::from(!at_once))))
@@ -595,7 +622,7 @@ impl Node {
             self.inbox.len(),
             self.readable.len(),
             self.disk.backlog(),
-            self.process.as_ref().and_then(Process::deadline),
+            self.deadline,
         )
     }
 
@@ -711,8 +738,6 @@ impl Process {
     ) -> Option<u64> {
         match self {
             Process::Engine(engine) => {
-                // Defragmentation must not be noticed, whatever it moves and whenever.
-                engine.defragment(1, &|_| true, &mut Default::default());
                 let mut turn = engine.receive(reads);
                 while turn.step(clock()) {}
                 turn.stall()
@@ -731,10 +756,10 @@ impl Process {
         }
     }
 
-    fn outputs(&mut self) -> Vec<ConnId> {
+    fn add_outputs(&mut self, conns: &mut impl Extend<ConnId>) {
         match self {
-            Process::Engine(engine) => std::iter::from_fn(|| engine.poll_output()).collect(),
-            Process::Toy(toy) => toy.outputs(),
+            Process::Engine(engine) => conns.extend(std::iter::from_fn(|| engine.poll_output())),
+            Process::Toy(toy) => conns.extend(toy.outputs()),
         }
     }
 

@@ -18,18 +18,25 @@ pub struct PlainBus {
 impl PlainBus {
     /// The next bytes, as they arrive.
     pub fn pass(&mut self, bytes: &[u8]) -> Vec<u8> {
-        let pass = |&byte: &u8| {
-            let at = self.at;
-            if LENGTH.contains(&at) {
-                self.length = self.length << 8 | u32::from(byte);
+        let mut bytes = bytes.to_vec();
+        let mut next = 0;
+        while let Some(byte) = bytes.get_mut(next) {
+            let mut passed = 1;
+            if LENGTH.contains(&self.at) {
+                self.length = self.length << 8 | u32::from(*byte);
+            } else if self.at == OWN_FLAGS {
+                *byte = 0;
+            } else if self.at >= LENGTH.end {
+                let stops = [OWN_FLAGS, self.length].into_iter();
+                let stop = stops.filter(|stop| *stop > self.at).min();
+                passed = (stop.unwrap_or(u32::MAX) - self.at).min((bytes.len() - next) as u32);
             }
-            self.at += 1;
+            (self.at, next) = (self.at + passed, next + passed as usize);
             if self.at >= LENGTH.end && self.at == self.length {
                 *self = PlainBus::default();
             }
-            if at == OWN_FLAGS { 0 } else { byte }
-        };
-        bytes.iter().map(pass).collect()
+        }
+        bytes
     }
 }
 

@@ -121,9 +121,9 @@ impl NodeClock {
 
     /// The earliest world time at which the monotonic clock shows at least `mono_us`.
     pub fn world_at(&self, mono_us: u64) -> Micros {
-        let rate = (1_000_000 + self.drift_ppm) as u128;
-        let world = (u128::from(mono_us) * 1_000_000).div_ceil(rate);
-        u64::try_from(world).unwrap_or(u64::MAX)
+        let rate = (1_000_000 + self.drift_ppm) as u64;
+        let rest = (mono_us % rate * SEC).div_ceil(rate);
+        (mono_us / rate).saturating_mul(SEC).saturating_add(rest)
     }
 
     /// Sets the wall clock forward or back.
@@ -142,8 +142,8 @@ impl NodeClock {
     }
 
     fn mono(&self, world: Micros) -> u64 {
-        let rate = (1_000_000 + self.drift_ppm) as u128;
-        (u128::from(world) * rate / 1_000_000) as u64
+        let rate = (1_000_000 + self.drift_ppm) as u64;
+        world / SEC * rate + world % SEC * rate / SEC
     }
 }
 

@@ -351,24 +351,25 @@ pub fn guarded_key(planned: &Planned) -> Vec<u8> {
 }
 
 fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
-    let key = |name: &str| format!("{}{name}", tag(group));
+    let tag = tag(group);
+    let key = |name: &str| [&tag, name].concat();
     let string = key(["s0", "s1"][value as usize % 2]);
     let any = key(KEYS[value as usize / 4 % KEYS.len()]);
     let mut unique = format!("{client}.{value}");
-    let few = format!("f{}", value / 4 % 5);
+    let few = ["f0", "f1", "f2", "f3", "f4"][value as usize / 4 % 5];
     if large > 0 && value / 4 % 29 == 7 {
         unique.extend(std::iter::repeat_n('x', large as usize));
     }
     let small = (value / 4 % 9 + 1).to_string();
-    let lifetime = (u64::from(value / 4 % 11) * 400 * MS / MS + 50).to_string();
-    let long = (u64::from(value / 4 % 40) * SEC / MS + 100).to_string();
-    let timeout = format!("0.{:02}", value / 4 % 40 + 1);
+    let lifetime = || (u64::from(value / 4 % 11) * 400 * MS / MS + 50).to_string();
+    let long = || (u64::from(value / 4 % 40) * SEC / MS + 100).to_string();
+    let timeout = || format!("0.{:02}", value / 4 % 40 + 1);
     let words: Vec<&str> = match verb {
         Append => vec!["APPEND", &string, &unique],
         BLMove => {
-            return words(&["BLMOVE", &key("l"), &key("m"), "LEFT", "RIGHT", &timeout]);
+            return words(&["BLMOVE", &key("l"), &key("m"), "LEFT", "RIGHT", &timeout()]);
         }
-        BLPop => return words(&["BLPOP", &key("l"), &timeout]),
+        BLPop => return words(&["BLPOP", &key("l"), &timeout()]),
         DecrBy => return words(&["DECRBY", &key("n"), &small]),
         Del => vec!["DEL", &any],
         Exists => vec!["EXISTS", &any],
@@ -376,10 +377,10 @@ fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
         GetBit => vec!["GETBIT", &string, &small],
         GetCounter => return words(&["GET", &key("n")]),
         GetDel => vec!["GETDEL", &string],
-        HDel => return words(&["HDEL", &key("h"), &few]),
+        HDel => return words(&["HDEL", &key("h"), few]),
         HGetAll => return words(&["HGETALL", &key("h")]),
         HIncrBy => return words(&["HINCRBY", &key("h"), "count", &small]),
-        HSet => return words(&["HSET", &key("h"), &few, &unique]),
+        HSet => return words(&["HSET", &key("h"), few, &unique]),
         Incr => return words(&["INCR", &key("n")]),
         LMove => return words(&["LMOVE", &key("l"), &key("m"), "LEFT", "RIGHT"]),
         LPop => return words(&["LPOP", &key("l")]),
@@ -387,12 +388,12 @@ fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
         LRange => return words(&["LRANGE", &key("l"), "0", "-1"]),
         LTrim => return words(&["LTRIM", &key("l"), "0", &small]),
         MSet => return words(&["MSET", &key("s0"), &unique, &key("s1"), &unique]),
-        PExpire => vec!["PEXPIRE", &any, &long],
+        PExpire => return words(&["PEXPIRE", &any, &long()]),
         Persist => vec!["PERSIST", &any],
         Rename => return words(&["RENAME", &key("s0"), &key("s1")]),
         RPop => return words(&["RPOP", &key("l")]),
         RPush => return words(&["RPUSH", &key("l"), &unique]),
-        SAdd => return words(&["SADD", &key("t"), &unique, &few]),
+        SAdd => return words(&["SADD", &key("t"), &unique, few]),
         Set => vec!["SET", &string, &unique],
         SetBit => vec![
             "SETBIT",
@@ -402,11 +403,11 @@ fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
         ],
         SetGet => vec!["SET", &string, &unique, "GET"],
         SetNx => vec!["SET", &string, &unique, "NX"],
-        SetPx => vec!["SET", &string, &unique, "PX", &lifetime],
+        SetPx => return words(&["SET", &string, &unique, "PX", &lifetime()]),
         SMembers => return words(&["SMEMBERS", &key("t")]),
-        SMove => return words(&["SMOVE", &key("t"), &key("u"), &few]),
+        SMove => return words(&["SMOVE", &key("t"), &key("u"), few]),
         SPop => return words(&["SPOP", &key("t")]),
-        SRem => return words(&["SREM", &key("t"), &few]),
+        SRem => return words(&["SREM", &key("t"), few]),
         Strlen => vec!["STRLEN", &string],
         SUnionStore => return words(&["SUNIONSTORE", &key("u"), &key("t"), &key("u")]),
         Unlink => vec!["UNLINK", &any],
@@ -424,10 +425,10 @@ fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
             return words(&["XDEL", &key("x"), &format!("{old}-{client}")]);
         }
         XRange => return words(&["XRANGE", &key("x"), "-", "+"]),
-        ZAdd => return words(&["ZADD", &key("z"), &small, &few]),
-        ZIncrBy => return words(&["ZINCRBY", &key("z"), &small, &few]),
+        ZAdd => return words(&["ZADD", &key("z"), &small, few]),
+        ZIncrBy => return words(&["ZINCRBY", &key("z"), &small, few]),
         ZPopMin => return words(&["ZPOPMIN", &key("z")]),
-        ZRem => return words(&["ZREM", &key("z"), &few]),
+        ZRem => return words(&["ZREM", &key("z"), few]),
         ZRange => return words(&["ZRANGE", &key("z"), "0", "-1", "WITHSCORES"]),
     };
     self::words(&words)

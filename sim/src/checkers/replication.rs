@@ -78,6 +78,15 @@ impl Replication {
         None
     }
 
+    /// Whether the position of a node in this state stands for its data.
+    pub fn compares(standing: &Standing) -> bool {
+        let is_settled = match standing.primary {
+            true => standing.journalling,
+            false => standing.link_up,
+        };
+        is_settled && !standing.loading
+    }
+
     /// Compares the node's whole data with that of others at the same position.
     pub fn sample(
         &mut self,
@@ -86,12 +95,7 @@ impl Replication {
         standing: &Standing,
         dump: &[DumpedKey],
     ) -> Option<Violation> {
-        let settled = if standing.primary {
-            standing.journalling
-        } else {
-            standing.link_up
-        };
-        if standing.loading || !settled {
+        if !Replication::compares(standing) {
             return None;
         }
         let position = (standing.replid, standing.offset);

@@ -21,6 +21,10 @@ use pipe::{Item, Pipe, Stamps};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 
+/// The most chunks of one write, by [`Chop`]. More would mostly arrive together, behind a slow one.
+const MAX_PIECES: u32 = 3;
+const MAX_SINGLE_BYTES: u32 = 16;
+
 /// A machine on the network: nodes first, then clients.
 pub type Host = u16;
 
@@ -131,9 +135,9 @@ pub struct LinkSettings {
 pub enum Chop {
     /// As it was sent.
     Whole,
-    /// Into chunks of random length up to this.
+    /// Each write into a few chunks: one of up to this length, and the rest at any place.
     Random(u32),
-    /// Into single bytes for the first so many bytes of each direction; then as it was sent.
+    /// Within the first so many bytes of each direction, each write begins with single bytes.
     Bytes(u32),
 }
 
@@ -329,14 +333,19 @@ impl Network {
             return taken;
         }
         let mut left = taken;
-        while left > 0 {
-            let pipe = &self.conns[from.conn.index as usize].pipes[usize::from(to.side)];
-            let len = match chop {
-                Chop::Random(max) => self.rng.range(1, u64::from(max.max(1))) as usize,
-                Chop::Bytes(first) if pipe.sent < u64::from(first) => 1,
-                Chop::Bytes(_) | Chop::Whole => left,
+        for piece in 1.. {
+            let sent = self.conns[from.conn.index as usize].pipes[usize::from(to.side)].sent;
+            let most = match chop {
+                _ if left == 0 => break,
+                Chop::Bytes(first) if sent < u64::from(first) && piece < MAX_SINGLE_BYTES => 1,
+                Chop::Random(max) if piece == 1 => max.max(1) as usize,
+                Chop::Random(_) if piece < MAX_PIECES => left,
+                _ => 0,
             };
-            let len = len.min(left);
+            let len = match most {
+                0 => left,
+                _ => (self.rng.range(1, most as u64) as usize).min(left),
+            };
             self.push(now, to, Item::Data { len: len as u32 });
             left -= len;
         }

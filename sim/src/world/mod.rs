@@ -144,6 +144,8 @@ struct World<'p> {
     write_errors: WriteErrorChecker,
     write_pauses: WritePauses,
     minority: Minority,
+    /// For each node: what the checkers have last seen of it.
+    observed: Vec<Option<nodes::Observed>>,
     /// For each node: the owners of slots in its last view.
     owners: Vec<BTreeSet<u16>>,
     marks: Marks,
@@ -320,6 +322,7 @@ impl<'p> World<'p> {
             write_errors: WriteErrorChecker::default(),
             write_pauses: WritePauses::default(),
             minority: Minority::default(),
+            observed: vec![None; count],
             owners: vec![BTreeSet::new(); count],
             marks: Marks::default(),
             violations: Vec::new(),
@@ -632,10 +635,5 @@ fn mix(hash: &mut u64, word: u64) {
 }
 
 fn mix_bytes(hash: &mut u64, bytes: &[u8]) {
-    mix(hash, bytes.len() as u64);
-    for chunk in bytes.chunks(8) {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        mix(hash, u64::from_le_bytes(word));
-    }
+    mix(hash, xxhash_rust::xxh3::xxh3_64(bytes));
 }

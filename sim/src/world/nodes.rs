@@ -3,6 +3,7 @@
 use super::{Event, Phase, World, mix_bytes};
 use crate::checkers::minority::Position;
 use crate::checkers::primary_terms::NO_TERM;
+use crate::checkers::replication::Replication;
 use crate::checkers::{Invariant, Violation, round_trip};
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
@@ -11,8 +12,18 @@ use crate::plan::Durability;
 use crate::probe::Standing;
 use crate::story::What;
 use crate::time::{MS, Micros, SEC};
+use smallvec::SmallVec;
 use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// The state of a node as the checkers have seen it. Most turns do not change it.
+#[derive(Clone, Copy)]
+pub(super) struct Observed {
+    standing: Standing,
+    /// The number of terms then: a new one may give the same state another meaning.
+    terms: usize,
+    stamp: u32,
+}
 
 impl World<'_> {
     pub(super) fn schedule_node(&mut self, id: u16) {
@@ -41,7 +52,8 @@ impl World<'_> {
         let standing_now = Cell::new(Standing::default());
         let (bus, sentinels, trace) = (&mut self.cluster.bus, &mut self.sentinels, &mut self.trace);
         let (story, options) = (RefCell::new(&mut self.story), self.options);
-        let mut packets = Vec::new();
+        let observed = &mut self.observed[usize::from(id)];
+        let mut packets = SmallVec::<[_; 4]>::new();
         let mut found = None;
         let mut disk_due = Vec::new();
         let mut stamp = |standing: Standing| {
@@ -53,15 +65,27 @@ impl World<'_> {
                     offset: 0,
                 });
             }
+            standing_now.set(standing);
+            if let Some(last) = observed
+                && last.terms == history.terms.len()
+                && last.standing == standing
+            {
+                return last.stamp;
+            }
             let term = terms.borrow_mut().observe(history, id, now, &standing);
             found = found.take().or(replication.observe(id, now, &standing));
             stream.borrow_mut().observe(&standing);
-            standing_now.set(standing);
-            history.stamp(Stamp {
+            let stamp = history.stamp(Stamp {
                 node: id,
                 term,
                 offset: standing.offset,
-            })
+            });
+            *observed = Some(Observed {
+                standing,
+                terms: history.terms.len(),
+                stamp,
+            });
+            stamp
         };
         let mut seen = None;
         let mut sniff = |end: EndRef, peer: Host, bytes: &[u8]| {
@@ -179,9 +203,8 @@ impl World<'_> {
     pub(super) fn sample(&mut self, id: u16) {
         self.wakes += 1;
         let node = &self.nodes[usize::from(id)];
-        let standing = node.standing();
-        let loaded = standing.is_some_and(|standing| !standing.loading);
-        let waited_for = self.restarted.contains_key(&id) && loaded;
+        let is_loaded = || node.standing().is_some_and(|standing| !standing.loading);
+        let waited_for = self.restarted.contains_key(&id) && is_loaded();
         if !waited_for && !self.wakes.is_multiple_of(16) {
             return;
         }
@@ -191,14 +214,19 @@ impl World<'_> {
                 return self.panicked(id, panic.as_ref());
             }
         }
-        let Some(standing) = standing else { return };
+        let Some(standing) = node.standing() else {
+            return;
+        };
         // (A pause may have ended.)
         self.update_reachability(id);
         if !standing.primary && standing.link_up {
             self.followed.insert(id, (self.now, standing.replid));
         }
         let node = &self.nodes[usize::from(id)];
-        let Some(dump) = node.dump() else { return };
+        let is_compared = waited_for || Replication::compares(&standing);
+        let Some(dump) = is_compared.then(|| node.dump()).flatten() else {
+            return;
+        };
         self.violations
             .extend(self.replication.sample(id, self.now, &standing, &dump));
         if waited_for && let Some(before) = self.restarted.remove(&id) {
@@ -242,6 +270,7 @@ impl World<'_> {
         let now = self.now;
         let node = &mut self.nodes[usize::from(id)];
         self.terms.gone(&mut self.history, id, now, fork);
+        self.observed[usize::from(id)] = None;
         self.replication.gone(id);
         self.cluster.gone(id);
         self.sentinels.gone(id);
