@@ -60,6 +60,13 @@ pub enum Fault {
         /// How long it stays down.
         for_us: u64,
     },
+    /// NODE-9: SIGTERM, then a restart after which the node no longer speaks the [plain](crate::plain_bus) bus.
+    Upgrade {
+        /// Which node.
+        node: u16,
+        /// How long it stays down.
+        for_us: u64,
+    },
     /// NODE-2: the process is paused while its queues fill.
     Pause {
         /// Which node.
@@ -411,6 +418,7 @@ impl Fault {
             | Fault::Backup { node }
             | Fault::Restore { node, .. }
             | Fault::Shutdown { node, .. }
+            | Fault::Upgrade { node, .. }
             | Fault::Pause { node, .. }
             | Fault::Slow { node, .. }
             | Fault::Refuse { node, .. }
@@ -447,6 +455,7 @@ impl Fault {
             | Fault::Restore { for_us, .. }
             | Fault::Forget { for_us, .. }
             | Fault::Shutdown { for_us, .. }
+            | Fault::Upgrade { for_us, .. }
             | Fault::Pause { for_us, .. }
             | Fault::Slow { for_us, .. }
             | Fault::Split { for_us, .. }

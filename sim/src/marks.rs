@@ -116,6 +116,7 @@ const COUNTED: &[&str] = &[
     "cluster.failure-judged",
     "cluster.forgotten",
     "cluster.stranger",
+    "cluster.upgraded",
     "core.served",
     "disk.error",
     "disk.read-failed",

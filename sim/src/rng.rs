@@ -62,6 +62,8 @@ pub enum Concern {
     BusDamage(u16),
     /// Whether and when the replicas are paused while Sentinels promote one.
     StalledPromotion,
+    /// Whether and when the nodes of an older version are upgraded.
+    Upgrade,
 }
 
 impl Concern {
@@ -91,6 +93,7 @@ impl Concern {
             Concern::Variation(n) => (22, n),
             Concern::BusDamage(n) => (23, n),
             Concern::StalledPromotion => (24, 0),
+            Concern::Upgrade => (25, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -16,6 +16,7 @@ use crate::rng::{Concern, Rng};
 use crate::time::{MS, Micros, SEC};
 use crate::varied;
 use crate::workload::Mix;
+use std::ops::Range;
 
 const SAVES: &[&str] = &["BGREWRITEAOF", "BGSAVE", "BGREWRITEAOF", "SAVE"];
 /// Orders to single servers, as of operators who disagree about the primary.
@@ -171,8 +172,10 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     );
     if kind == Kind::Sentinel {
         faults.extend(stalled_promotion(seed, servers, warm_until));
-        faults.sort_by_key(|(at, _)| *at);
     }
+    let plain_nodes = plain_nodes(seed, kind);
+    faults.extend(rolling_upgrade(seed, &plain_nodes, warm_until..chaos_until));
+    faults.sort_by_key(|(at, _)| *at);
     Plan {
         seed,
         kind,
@@ -201,7 +204,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         recovery_us: 100 * SEC,
         planted: None,
         clock_slack_us,
-        plain_nodes: plain_nodes(seed, kind),
+        plain_nodes,
     }
 }
 
@@ -227,6 +230,33 @@ fn plain_nodes(seed: u64, kind: Kind) -> Vec<u16> {
     let mut rng = Rng::new(seed, Concern::Versions);
     let is_mixed = kind == Kind::Cluster && rng.chance(250);
     (0..6).filter(|_| is_mixed && rng.chance(500)).collect()
+}
+
+/// In most of those clusters they are upgraded, one after the other. Some are then told to replace their primary.
+fn rolling_upgrade(seed: u64, nodes: &[u16], during: Range<Micros>) -> Vec<(Micros, Fault)> {
+    let rng = &mut Rng::new(seed, Concern::Upgrade);
+    if nodes.is_empty() || rng.chance(300) {
+        return Vec::new();
+    }
+    let mut nodes = nodes.to_vec();
+    rng.shuffle(&mut nodes);
+    let turn_us = (during.end - during.start) / nodes.len() as u64;
+    let mut faults = Vec::new();
+    for (node, from) in nodes.into_iter().zip(during.step_by(turn_us as usize)) {
+        let (at, for_us) = (
+            from + rng.below(turn_us / 3),
+            rng.log_range(5 * MS, turn_us / 3),
+        );
+        faults.push((at, Fault::Upgrade { node, for_us }));
+        if rng.chance(500) {
+            let line = "CLUSTER FAILOVER";
+            faults.push((
+                at + for_us + rng.below(turn_us / 3),
+                Fault::Command { node, line },
+            ));
+        }
+    }
+    faults
 }
 
 /// Draws which faults a world may have.

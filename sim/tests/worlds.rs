@@ -161,6 +161,7 @@ fn cluster_recovers_and_agrees_on_slots() {
         "promotion.automatic",
         "promotion.coordinated",
         "cluster.taken-over",
+        "cluster.upgraded",
         "cluster.won",
         "core.served",
         "disk.wiped",

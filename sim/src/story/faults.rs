@@ -31,6 +31,7 @@ impl Fault {
             Fault::CrashAll { .. } => "all nodes lose power and are down".into(),
             Fault::Wipe { node, .. } => format!("n{node} loses its disk and is down"),
             Fault::Shutdown { node, .. } => format!("n{node} gets SIGTERM and is down"),
+            Fault::Upgrade { node, .. } => format!("n{node} is upgraded and is down"),
             Fault::Pause { node, .. } => format!("n{node} is paused"),
             Fault::Slow { node, factor, .. } => format!("n{node} is {factor} times slower"),
             Fault::Split { mask, one_way, .. } => {

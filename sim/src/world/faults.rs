@@ -88,6 +88,10 @@ impl World<'_> {
                 self.operate(node, format!("CLUSTER REPLICATE {}", name(primary)))
             }
             Fault::Shutdown { node, .. } => self.terminate(node),
+            Fault::Upgrade { node, .. } => {
+                self.upgraded.insert(node);
+                self.terminate(node);
+            }
             Fault::Pause { node, for_us } => {
                 let found = &mut self.nodes[usize::from(node)];
                 found.paused_until = found.paused_until.max(now + for_us);
@@ -257,7 +261,7 @@ impl World<'_> {
             Fault::Wipe { node, .. } | Fault::Restore { node, .. } | Fault::Rot { node, .. } => {
                 self.boot(node)
             }
-            Fault::Shutdown { node, .. } => {
+            Fault::Shutdown { node, .. } | Fault::Upgrade { node, .. } => {
                 // If it still runs, its shutdown is slow, or a disk error has ended it.
                 self.shutting_down.remove(&node);
                 self.boot(node);

@@ -170,6 +170,8 @@ struct World<'p> {
     shutting_down: BTreeMap<u16, Option<Vec<DumpedKey>>>,
     /// Nodes that were restarted after a graceful shutdown, with the data that they must have after loading.
     restarted: BTreeMap<u16, Vec<DumpedKey>>,
+    /// Nodes whose next process is of the new version.
+    upgraded: BTreeSet<u16>,
     /// For each node: the files of its last backup.
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
     story: Recorder,
@@ -340,6 +342,7 @@ impl<'p> World<'p> {
             intended_primary: 0,
             shutting_down: BTreeMap::new(),
             restarted: BTreeMap::new(),
+            upgraded: BTreeSet::new(),
             backups: BTreeMap::new(),
             story: Recorder::default(),
         }

@@ -254,6 +254,12 @@ impl World<'_> {
         if let Err(panic) = booted {
             return self.panicked(id, panic.as_ref());
         }
+        if self.upgraded.remove(&id) {
+            self.marks.hit("cluster.upgraded");
+            for node in &mut self.nodes {
+                node.plain_nodes.retain(|plain| *plain != id);
+            }
+        }
         self.add_to_trace(2, u64::from(id));
         self.update_reachability_of_all();
         self.tell_state(id);
