@@ -11,6 +11,8 @@ pub enum Bug {
     AcknowledgesBeforeSync = 1,
     /// A replica with `appendfsync always` acknowledges what it has only in memory.
     AcknowledgesFromMemory,
+    /// ASK does not wait until replicas know that the key is not here.
+    AsksAtOnce,
     /// A member of a replication group follows a primary of an earlier term than it has promised.
     BreaksPromise,
     /// Keys can be written while MIGRATE sends them.
@@ -44,6 +46,8 @@ pub enum Bug {
     ForgetsClusterSync,
     /// DEL is not journalled.
     ForgetsDeletions,
+    /// A replica that is elected does not know which slots were moving key by key.
+    ForgetsOpenSlots,
     /// The promise to a replication group is never synced.
     ForgetsPromise,
     /// Data files are never synced.
@@ -100,9 +104,10 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 44] = [
+    pub const ALL: [Bug; 46] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
+        Bug::AsksAtOnce,
         Bug::BreaksPromise,
         Bug::ChangesKeysInTransit,
         Bug::ChecksQueuedOnly,
@@ -119,6 +124,7 @@ impl Bug {
         Bug::FailsWithoutMajority,
         Bug::ForgetsClusterSync,
         Bug::ForgetsDeletions,
+        Bug::ForgetsOpenSlots,
         Bug::ForgetsPromise,
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,

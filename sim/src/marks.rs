@@ -57,6 +57,10 @@ const LOGS: &[(&str, &str)] = &[
     ("group.fetched", "The newer data has been fetched"),
     ("group.gave-up", "that were never acknowledged"),
     ("group.no-quorum", "No data is served"),
+    ("keys.import-completed", "Completing the import of slots"),
+    ("keys.import-defended", "was imported already"),
+    ("keys.import-inherited", "are still moving from"),
+    ("keys.migration-inherited", "are still moving to"),
     (
         "link.cached-primary",
         "Caching the disconnected master state",

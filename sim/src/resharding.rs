@@ -63,25 +63,12 @@ pub fn plan(seed: u64) -> Plan {
         directives.push(("cluster-shard-failover", "yes".into()));
     }
     plan.kind = Kind::Resharding;
-    // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)
-    plan.plain_nodes.clear();
-    plan.programs = vec![Program::Engine(directives); usize::from(nodes)];
-    plan.layout = Some(Layout {
-        primaries: SHARDS,
-        replicas_of: (SHARDS..nodes).map(shard_of).collect(),
-    });
-    plan.clocks = (plan.clocks.iter().cycle().take(usize::from(nodes)))
-        .copied()
-        .collect();
+    set_shards(&mut plan, nodes, directives);
     plan.durability = if keeper == Keeper::Replicas {
         Durability::Nothing
     } else {
         Durability::All
     };
-    (plan.acl_client, plan.script_debug_client) = (false, false);
-    plan.clients
-        .iter_mut()
-        .for_each(|client| client.settings.nodes = nodes);
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
     let clock = plan.clock_slack_us == u64::MAX && rng.chance(400);
     let menu = Menu {
@@ -98,30 +85,27 @@ pub fn plan(seed: u64) -> Plan {
     plan
 }
 
-/// Draws a world of the kind `key-by-key`: three primaries with `appendfsync always`.
+/// Draws a world of the kind `key-by-key`: three shards that lose nothing.
 pub fn key_by_key(seed: u64) -> Plan {
     let mut plan = scenario::plan(seed, Kind::Cluster);
     let rng = &mut Rng::new(seed, Concern::Resharding);
-    let mut directives = directives(Keeper::Disks, rng);
+    let (keeper, nodes) = match rng.chance(500) {
+        true => (Keeper::Disks, SHARDS),
+        false => (Keeper::Groups, rng.range(7, 9) as u16),
+    };
+    let mut directives = directives(keeper, rng);
     directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
     plan.kind = Kind::KeyByKey;
-    plan.plain_nodes.clear();
-    plan.programs = vec![Program::Engine(directives); usize::from(SHARDS)];
-    plan.layout = Some(Layout {
-        primaries: SHARDS,
-        replicas_of: Vec::new(),
-    });
-    plan.clocks.truncate(SHARDS.into());
+    set_shards(&mut plan, nodes, directives);
     plan.durability = Durability::All;
-    (plan.acl_client, plan.script_debug_client) = (false, false);
-    plan.clients
-        .iter_mut()
-        .for_each(|client| client.settings.nodes = SHARDS);
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
-    plan.apps = vec![AppPlan {
-        job: Job::MoveSlots,
-        pause_us: rng.log_range(100, 100 * MS),
-    }];
+    // (For failovers to meet open slots, many must be open for long.)
+    let (movers, pause_us) = match keeper {
+        Keeper::Groups if rng.chance(800) => (plan.groups, rng.log_range(30 * MS, 500 * MS)),
+        _ => (1, rng.log_range(100, 100 * MS)),
+    };
+    let job = Job::MoveSlots;
+    plan.apps = vec![AppPlan { job, pause_us }; movers.into()];
     // As in Redis, a script fails half-way if it deletes a key of a slot that is being moved, and then uses it again.
     for planned in plan.clients.iter_mut().flat_map(|client| &mut client.ops) {
         if let Act::Scripted(a, b, c) = planned.act {
@@ -135,10 +119,68 @@ pub fn key_by_key(seed: u64) -> Plan {
         commands: &["BGREWRITEAOF", "BGSAVE"],
         wipe: false,
         every_us: rng.log_range(100 * MS, 3 * SEC),
-        ..scenario::menu(rng, Kind::Cluster, SHARDS, clock)
+        ..scenario::menu(rng, Kind::Cluster, nodes, clock)
     };
     plan.faults = menu.schedule(rng, 2 * SEC, plan.chaos_until);
+    if keeper == Keeper::Groups {
+        let failovers = failovers(nodes, plan.chaos_until, rng);
+        plan.faults.extend(failovers);
+        plan.faults.sort_by_key(|(at, _)| *at);
+    }
     plan
+}
+
+/// Orders to take over, and first primaries that stay away until they are replaced. Their replicas have often missed
+/// their last writes.
+fn failovers(nodes: u16, until: Micros, rng: &mut Rng) -> Vec<(Micros, Fault)> {
+    let every_us = rng.log_range(300 * MS, 3 * SEC);
+    let (mut faults, mut at) = (Vec::new(), 2 * SEC);
+    loop {
+        at += 1 + rng.exponential(every_us);
+        if at >= until {
+            return faults;
+        }
+        if rng.chance(700) {
+            let (node, line) = (rng.below(nodes.into()) as u16, "CLUSTER FAILOVER");
+            faults.push((at, Fault::Command { node, line }));
+            continue;
+        }
+        let (node, lag_us) = (rng.below(SHARDS.into()) as u16, rng.below(SEC));
+        for to in (SHARDS..nodes).filter(|to| shard_of(*to) == node) {
+            let (from, for_us) = (node, lag_us + 100 * MS);
+            faults.push((at, Fault::Clog { from, to, for_us }));
+        }
+        at += lag_us;
+        let (power, after, for_us) = (true, 0, rng.range(3 * SEC, 5 * SEC));
+        faults.push((
+            at,
+            Fault::Crash {
+                node,
+                power,
+                after,
+                for_us,
+            },
+        ));
+        at += for_us / 2;
+    }
+}
+
+/// Gives a cluster so many nodes, all with the same directives.
+fn set_shards(plan: &mut Plan, nodes: u16, directives: Vec<(&'static str, String)>) {
+    // (With them slots would move key by key, and an operator would have to finish what a fault interrupts.)
+    plan.plain_nodes.clear();
+    plan.programs = vec![Program::Engine(directives); usize::from(nodes)];
+    plan.layout = Some(Layout {
+        primaries: SHARDS,
+        replicas_of: (SHARDS..nodes).map(shard_of).collect(),
+    });
+    plan.clocks = (plan.clocks.iter().cycle().take(usize::from(nodes)))
+        .copied()
+        .collect();
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.clients
+        .iter_mut()
+        .for_each(|client| client.settings.nodes = nodes);
 }
 
 fn directives(keeper: Keeper, rng: &mut Rng) -> Vec<(&'static str, String)> {

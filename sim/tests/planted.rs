@@ -136,6 +136,24 @@ fn with_target_cut_off(plan: &mut Plan) {
     plan.faults.push((end, crash));
 }
 
+/// The first primary is cut off from its replicas while operators begin to move its slots key by key, and then loses
+/// power.
+fn with_source_cut_off(plan: &mut Plan) {
+    let (cut, end) = (2100 * MS, 3900 * MS);
+    plan.apps.iter_mut().for_each(|app| app.pause_us = MS);
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: plan.chaos_until - end,
+    };
+    plan.faults = vec![(end, crash)];
+    for to in (1..plan.programs.len() as u16).filter(|node| shard_of(*node) == 0) {
+        let (from, for_us) = (0, plan.chaos_until - cut);
+        plan.faults.push((cut, Fault::Clog { from, to, for_us }));
+    }
+}
+
 /// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
 /// take over.
 fn with_lagging_replicas(plan: &mut Plan) {
@@ -197,7 +215,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 46] = [
+    let bugs: [Case; 48] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -218,6 +236,8 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             400,
             with_wavering_replicas,
         ),
+        (Bug::AsksAtOnce, Kind::KeyByKey, 300, with_source_cut_off),
+        (Bug::ForgetsOpenSlots, Kind::KeyByKey, 400, unchanged),
         (Bug::ChangesKeysInTransit, Kind::KeyByKey, 200, unchanged),
         (Bug::ChecksQueuedOnly, Kind::Always, 20, unchanged),
         (Bug::ContinuesAnything, Kind::Replicated, 200, unchanged),

@@ -148,8 +148,15 @@ fn slots_move_and_nothing_is_lost() {
 
 #[test]
 fn slots_move_key_by_key_and_nothing_is_lost() {
-    let marks = ["keys.in-doubt", "keys.migrated", "keys.slot-moved"];
-    check_worlds(Kind::KeyByKey, 80, &marks);
+    let marks = [
+        "keys.import-defended",
+        "keys.import-inherited",
+        "keys.in-doubt",
+        "keys.migrated",
+        "keys.migration-inherited",
+        "keys.slot-moved",
+    ];
+    check_worlds(Kind::KeyByKey, 120, &marks);
 }
 
 #[test]

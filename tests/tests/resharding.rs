@@ -551,3 +551,44 @@ fn each_node_keeps_its_keys_of_a_single_server() {
     cluster.settle(3);
     assert!(!cluster.cli("check HERE").contains("WARNING"));
 }
+
+#[test]
+fn a_move_key_by_key_goes_on_after_failovers_on_both_sides() {
+    let Some(cluster) = cluster(6, 1, node) else {
+        return;
+    };
+    let (source, target) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let migrate = |from: &Server, to: &Server, key: &str| {
+        from.ok(&format!("MIGRATE 127.0.0.1 {} {key} 0 5000", to.port()));
+    };
+    source.ok("MSET {b}1 one {b}2 two");
+    target.ok(&format!("CLUSTER SETSLOT {B} IMPORTING {}", id(source)));
+    source.ok(&format!("CLUSTER SETSLOT {B} MIGRATING {}", id(target)));
+    migrate(source, target, "{b}1");
+    let [source, target] = [source, target].map(|primary| {
+        let field = |node: &Server, name| node.conn().info("replication", name);
+        let follows = |node: &&Server| field(node, "master_port") == primary.port().to_string();
+        let replica = cluster.nodes[3..].iter().find(follows).expect("a replica");
+        until(SOON, "it is in step", || {
+            field(replica, "master_link_status") == "up"
+        });
+        replica.ok("CLUSTER FAILOVER");
+        until(SOON * 2, "they have swapped roles", || {
+            field(replica, "role") == "master" && field(primary, "role") == "slave"
+        });
+        replica
+    });
+    let ask = format!("ASK {B} 127.0.0.1:{}", target.port());
+    until(SOON, "the new source names the new target", || {
+        source.run("GET {b}1").text() == ask
+    });
+    let values = || ["{b}1", "{b}2"].map(|key| cluster.client().cmd(&["GET", key]).text());
+    assert_eq!(values(), ["one", "two"]);
+    migrate(source, target, "{b}2");
+    for node in [target, source] {
+        node.ok(&format!("CLUSTER SETSLOT {B} NODE {}", id(target)));
+    }
+    cluster.settle(6);
+    assert_eq!(values(), ["one", "two"]);
+    assert_eq!(target.run("GET {b}2").text(), "two");
+}

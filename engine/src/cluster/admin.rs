@@ -4,6 +4,7 @@
 //! reply until then. Subcommands that move slots need only [`Cluster::epoch_version`].
 
 use super::bus::{Body, Kind};
+use super::marks::{Mark, Step};
 use super::node::{Flags, NodeId, NodeKey};
 use super::{Cluster, Decision};
 use crate::resp::error_text;
@@ -110,6 +111,7 @@ impl Cluster {
         let mut dropped = Vec::new();
         for slot in slots {
             self.moves.ledger.forget_slot(slot);
+            self.moves.ledger.unmark(slot);
             self.nodes.slots.importing.remove(&slot);
             if !add {
                 // If we get the slot next, its old owner may not know of that yet: handle it like an import.
@@ -152,6 +154,7 @@ impl Cluster {
         self.imported.remove(&slot);
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.migrating.insert(slot, to);
+        self.mark(slot, Step::Migrating, to);
         if !self.advertises(slot) {
             // We have just got this slot, and our packets so far denied it. Redis 7.0 remembers that even after it has
             // imported the slot, and would give it to any claimant: claim it before it moves on.
@@ -170,6 +173,7 @@ impl Cluster {
         let from = self.migration_peer(from)?;
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.importing.insert(slot, from);
+        self.mark(slot, Step::Importing, from);
         self.save_lazily(now)
     }
 
@@ -178,6 +182,7 @@ impl Cluster {
         self.only_primaries_set_slots()?;
         self.nodes.slots.importing.remove(&slot);
         self.nodes.slots.migrating.remove(&slot);
+        self.moves.ledger.unmark(slot);
         self.save_lazily(now)
     }
 
@@ -189,7 +194,10 @@ impl Cluster {
         if self.nodes.node(new).is_replica() {
             return Err(Refused::new("ERR Target node is not a master"));
         }
-        self.imported.remove(&slot);
+        // (An operator may repeat the command.)
+        if new != me {
+            self.imported.remove(&slot);
+        }
         let old = self.nodes.slots.owner(slot);
         let was_mine = old == Some(me);
         if was_mine && new != me && keys != 0 {
@@ -203,6 +211,13 @@ impl Cluster {
         }
         if keys == 0 {
             self.nodes.slots.migrating.remove(&slot);
+        }
+        // A source keeps its mark when the slot goes, and a target when it comes.
+        let is_migrating = |mark: &Mark| mark.step == Step::Migrating;
+        if !self.is_open(slot)
+            && self.moves.ledger.mark_of(slot).map(is_migrating) == Some(new == me)
+        {
+            self.moves.ledger.unmark(slot);
         }
         if was_mine && new != me {
             self.drop_channels(alloc::vec![slot]);
@@ -232,6 +247,7 @@ impl Cluster {
         let source = (new == me).then(|| self.nodes.slots.importing.remove(&slot).or(outbid));
         if let Some(source) = source.flatten() {
             self.note_import(now, slot, source);
+            self.mark(slot, Step::Imported, source);
             if self.bump_epoch() {
                 self.log(
                     LogLevel::Warning,

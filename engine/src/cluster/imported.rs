@@ -35,10 +35,16 @@ impl Cluster {
         self.imported.insert(slot, (old_owner, until));
     }
 
-    /// Whether an operator has given us this slot of `old_owner`, and we have not offered it to anybody since.
-    pub(super) fn has_just_imported(&self, slot: u16, old_owner: NodeKey) -> bool {
+    /// Whether an operator has given us this slot of `claimant` or of the node that it has replaced, and we have not
+    /// offered it to anybody since.
+    pub(super) fn has_just_imported(&self, slot: u16, claimant: NodeKey) -> bool {
         let record = self.moves.ledger.of_slot(slot);
-        (self.imported.get(&slot)).is_some_and(|(from, _)| *from == old_owner)
+        // (An old owner that has no slots left may have joined our shard.)
+        let is_heir = |from| {
+            self.are_of_one_shard(from, claimant)
+                && !self.are_of_one_shard(self.nodes.my_key(), claimant)
+        };
+        (self.imported.get(&slot)).is_some_and(|(from, _)| *from == claimant || is_heir(*from))
             && record.is_none_or(|record| record.stage != Stage::Offered)
     }
 

@@ -1,16 +1,19 @@
-//! The ledger: slots that are changing hands as a whole, between this shard and another one.
+//! The ledger: slots that are changing hands, between this shard and another one.
 //!
 //! It is a part of the data. It travels in the journal, the append-only file and snapshots, so whoever has a shard's
 //! keys, after a restart or a failover, also knows which of them it may serve. `docs/resharding.md` has the argument.
 //!
 //! ```text
-//! ledger := ['drains;'] [record {';' record}]          with `drains` the shard gives all its slots away
-//! record := stage ' ' migration ' ' node {' ' (slot | first '-' last)}
+//! ledger := ['drains;'] [entry {';' entry}]            with `drains` the shard gives all its slots away
+//! entry  := stage ' ' migration ' ' node slots         a record
+//!         | step ' ' node slots                        a mark, of slots that move key by key
+//! slots  := {' ' (slot | first '-' last)}
 //! ```
 //!
 //! In the journal it is the command `REPLCONF GETACK * SLOTS ledger`, of which Redis and Valkey read no more than
 //! `GETACK`. In a snapshot it is the aux field [`crate::rdb::LEDGER_AUX`].
 
+use super::marks::{Mark, Step};
 use super::node::NodeId;
 use super::slots::SlotSet;
 use alloc::string::String;
@@ -40,6 +43,12 @@ const STAGES: [(Stage, &str); 4] = [
     (Stage::Dropped, "dropped"),
 ];
 
+const STEPS: [(Step, &str); 3] = [
+    (Step::Migrating, "going-to"),
+    (Step::Importing, "coming-from"),
+    (Step::Imported, "came-from"),
+];
+
 /// One migration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
@@ -58,6 +67,7 @@ pub struct Record {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     records: Vec<Record>,
+    marks: Vec<Mark>,
     drains: bool,
     /// It has changed here, and the journal does not have that yet.
     is_dirty: bool,
@@ -108,7 +118,7 @@ impl Ledger {
 
     /// Whether it says nothing.
     pub fn is_empty(&self) -> bool {
-        self.records.is_empty() && !self.drains
+        self.records.is_empty() && self.marks.is_empty() && !self.drains
     }
 
     /// A number that changes with the records.
@@ -124,8 +134,43 @@ impl Ledger {
                 earlier.slots.subtract(&record.slots);
             }
         }
+        for mark in &mut self.marks {
+            mark.slots.subtract(&record.slots);
+        }
+        self.marks.retain(|mark| !mark.slots.is_empty());
         self.records.push(record);
         self.touch();
+    }
+
+    /// The slots that move key by key, or have done so a moment ago.
+    pub fn marks(&self) -> &[Mark] {
+        &self.marks
+    }
+
+    /// The mark that has a slot.
+    pub fn mark_of(&self, slot: u16) -> Option<&Mark> {
+        self.marks.iter().find(|mark| mark.slots.contains(slot))
+    }
+
+    /// Replaces the mark of a slot.
+    pub fn mark(&mut self, slot: u16, step: Step, peer: NodeId) {
+        self.unmark(slot);
+        match (self.marks.iter_mut()).find(|mark| (mark.step, mark.peer) == (step, peer)) {
+            Some(mark) => mark.slots.extend([slot]),
+            None => {
+                let slots = SlotSet::from_iter([slot]);
+                self.marks.push(Mark { step, peer, slots });
+            }
+        }
+        self.touch();
+    }
+
+    /// Removes the mark of a slot.
+    pub fn unmark(&mut self, slot: u16) {
+        if self.marks.iter_mut().any(|mark| mark.slots.remove(slot)) {
+            self.marks.retain(|mark| !mark.slots.is_empty());
+            self.touch();
+        }
     }
 
     /// The target of a migration has taken its slots, so earlier records no longer concern them.
@@ -165,6 +210,7 @@ impl Ledger {
     pub fn clear(&mut self) {
         if !self.is_empty() {
             self.records.clear();
+            self.marks.clear();
             self.set_drains(false);
         }
     }
@@ -194,11 +240,18 @@ impl Ledger {
             record.slots.write_ranges(&mut text);
             text
         };
-        let records: Vec<String> = self.records.iter().map(record).collect();
-        String::from(if self.drains { DRAINS } else { "" }) + &records.join(";")
+        let mark = |mark: &Mark| {
+            let step = STEPS.iter().find(|(step, _)| *step == mark.step);
+            let mut text = alloc::format!("{} {}", step.map_or("", |(_, name)| name), mark.peer);
+            mark.slots.write_ranges(&mut text);
+            text
+        };
+        let entries = self.records.iter().map(record);
+        let entries: Vec<String> = entries.chain(self.marks.iter().map(mark)).collect();
+        String::from(if self.drains { DRAINS } else { "" }) + &entries.join(";")
     }
 
-    /// Replaces the records by those of a text from our primary or our files. If it is not valid there are none, and
+    /// Replaces the entries by those of a text from our primary or our files. If it is not valid there are none, and
     /// the result is false.
     pub fn load(&mut self, text: &[u8]) -> bool {
         let record = |text: &[u8]| {
@@ -211,15 +264,28 @@ impl Ledger {
                 slots: SlotSet::parse(words.next().unwrap_or_default())?,
             })
         };
+        let mark = |text: &[u8]| {
+            let mut words = text.splitn(3, |byte| *byte == b' ');
+            let name = words.next()?;
+            Some(Mark {
+                step: STEPS.iter().find(|(_, n)| n.as_bytes() == name)?.0,
+                peer: NodeId::parse(words.next()?)?,
+                slots: SlotSet::parse(words.next()?)?,
+            })
+        };
         let rest = text.strip_prefix(DRAINS.as_bytes());
         self.drains = rest.is_some();
         let texts = rest
             .unwrap_or(text)
             .split(|byte| *byte == b';')
             .filter(|t| !t.is_empty());
-        let records: Option<Vec<Record>> = texts.map(record).collect();
-        let is_valid = records.is_some();
-        self.records = records.unwrap_or_default();
+        self.records = texts.clone().filter_map(record).collect();
+        self.marks = texts.clone().filter_map(mark).collect();
+        let is_valid = self.records.len() + self.marks.len() == texts.count();
+        if !is_valid {
+            self.records.clear();
+            self.marks.clear();
+        }
         self.is_dirty = false;
         self.version += 1;
         is_valid
@@ -268,6 +334,25 @@ mod tests {
         loaded.pass_on(loaded.records()[2].id);
         assert!(loaded.has_taken(4) && loaded.has_taken(16383) && !loaded.has_taken(5));
         assert_eq!(loaded.of_slot(20).map(|r| r.stage), Some(Stage::Offered));
+    }
+
+    #[test]
+    fn a_slot_has_its_latest_mark_until_it_moves_as_a_whole() {
+        let (mut ledger, mut loaded) = (Ledger::default(), Ledger::default());
+        let whole = record(b'a', Stage::Importing, "3");
+        (1..5).for_each(|slot| ledger.mark(slot, Step::Importing, whole.peer));
+        ledger.mark(1, Step::Imported, whole.peer);
+        ledger.mark(9, Step::Migrating, whole.peer);
+        ledger.unmark(4);
+        ledger.add(whole);
+        assert!(loaded.load(ledger.take_change().unwrap().as_bytes()));
+        let steps = [1, 2, 3, 4, 9].map(|slot| loaded.mark_of(slot).map(|mark| mark.step));
+        let (imported, importing) = (Some(Step::Imported), Some(Step::Importing));
+        assert_eq!(
+            steps,
+            [imported, importing, None, None, Some(Step::Migrating)]
+        );
+        assert_eq!(loaded.records(), ledger.records());
     }
 
     #[test]

@@ -46,6 +46,7 @@ mod imported;
 pub mod ledger;
 mod link;
 mod manual;
+pub mod marks;
 mod migration;
 mod moves;
 mod neighbours;

@@ -17,7 +17,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::key_import;
 use crate::exec::migrate;
-use crate::exec::moves::rebalance;
+use crate::exec::moves::{self, rebalance};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::resp::Output;
@@ -215,15 +215,19 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let slot = slot(args[2])?;
+    if !moves::leads(s.parts, now) {
+        // This node may have been replaced, and would take an epoch above that of its successor.
+        return Err(CommandError::fixed(
+            "NOREPLICAS Not enough good replicas to write.",
+        ));
+    }
+    let mut must_be_durable = false;
     match args.get(4) {
         Some(id) if args.len() == 5 && is(b"migrating") => {
             cluster(s)?.set_slot_migrating(now, slot, id)?;
-            if s.parts.is(condition::STRICT) {
-                // No write may be lost here: before a key moves, the node that it moves to must be durable.
-                cluster(s)?.flush(now);
-                return ok_when_durable(s);
-            }
-            if s.parts.keyspace.store.slot_size(slot) > 0 {
+            // No write may be lost here: before a key moves, the node that it moves to must be durable.
+            must_be_durable = s.parts.is(condition::STRICT);
+            if must_be_durable || s.parts.keyspace.store.slot_size(slot) > 0 {
                 cluster(s)?.flush(now);
             }
         }
@@ -241,7 +245,14 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
     }
-    ok_when_epoch_durable(s)
+    // Replicas get the slot's mark before anything that follows from it.
+    if !s.session.is(alert::MULTI) && !moves::must_rest(s.parts) {
+        moves::journal_ledger(s.parts);
+    }
+    match must_be_durable {
+        true => ok_when_durable(s),
+        false => ok_when_epoch_durable(s),
+    }
 }
 
 /// `CLUSTER BUMPEPOCH`. <https://redis.io/commands/cluster-bumpepoch/>

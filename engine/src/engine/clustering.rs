@@ -342,6 +342,13 @@ impl Engine {
             }
             moves::trim(&mut self.parts, foreign.into_iter());
         }
-        self.with_cluster(now, |cluster| cluster.reconcile(now, &slots));
+        // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
+        let has_group = self.parts.config.min_replicas_to_ack > 0;
+        self.with_cluster(now, |cluster| {
+            if has_group && !cluster.is_replica() {
+                cluster.reopen_slots(now);
+            }
+            cluster.reconcile(now, &slots);
+        });
     }
 }

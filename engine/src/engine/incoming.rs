@@ -298,7 +298,7 @@ impl Engine {
         crate::exec::libraries::refresh(parts);
         parts.keyspace.watches.touch_all();
         parts.replication.replace_stamp(incoming.stamp.as_deref());
-        crate::exec::moves::load_ledger(parts, &incoming.ledger);
+        crate::exec::moves::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         parts

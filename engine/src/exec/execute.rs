@@ -315,6 +315,15 @@ pub fn reject(
     parts.stats.error(&error.0);
     session.out.error(&error.0);
     finish_refusal(parts, session, start);
+    // ASK shows that a key is not here. The client may create it elsewhere, so no failover may bring it back.
+    if parts.is(condition::ACKNOWLEDGED)
+        && error.0.starts_with(b"ASK ")
+        && !planted::is(Bug::AsksAtOnce)
+    {
+        let offset = to_acknowledge(&parts.keyspace.journal);
+        session.out.hold(start, offset);
+        parts.sessions.clients.hold(session.conn, offset);
+    }
 }
 
 /// Discards a transaction, and unwatches all keys.
@@ -578,6 +587,7 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     let changes = flag::WRITE | flag::MAY_REPLICATE;
     match command.name {
         "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
+        "cluster|setslot" => true,
         // Only the number of subscribers.
         "publish" | "spublish" => false,
         _ => {

@@ -177,7 +177,10 @@ fn check_all(
     }
     if parts.is(condition::PAUSED) && !trusted && !session.is(alert::REPLICA) {
         let all = parts.pauses.pause.is_some_and(|p| p.all);
-        if all || any(flag::WRITE | flag::MAY_REPLICATE) {
+        // (The replica that takes over would not hear of it.)
+        let opens_slot =
+            parts.pauses.failover_pause_until_ms.is_some() && command.name == "cluster|setslot";
+        if all || opens_slot || any(flag::WRITE | flag::MAY_REPLICATE) {
             return Later;
         }
     }

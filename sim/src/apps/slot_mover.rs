@@ -1,13 +1,14 @@
 //! An operator who moves slots key by key, as `redis-cli --cluster reshard` does, and finishes an interrupted move, as
-//! `--cluster fix` does. The cluster has only primaries.
+//! `--cluster fix` does. After an error it looks up who the primaries of the two shards are now.
 //!
-//! A node gets each slot at most once: a client's `ASKING` may arrive late, and must not meet a later import.
+//! A shard gets each slot at most once: a client's `ASKING` may arrive late, and must not meet a later import.
 
 use super::connection::Connection;
 use super::{AppPlan, Application, Context, words};
 use crate::network::{EndRef, Host, Notice};
 use crate::node::{self, Node};
 use crate::plan::Plan;
+use crate::resharding::{SHARDS, shard_of};
 use crate::resp::Reply;
 use crate::rng::Rng;
 use crate::scenario::{name, number};
@@ -22,7 +23,7 @@ pub(super) struct SlotMover {
     host: Host,
     until: Micros,
     rng: Rng,
-    /// The key groups with the nodes to which they are still to move.
+    /// The key groups with the shards to which they are still to move.
     planned: Vec<(u16, u16)>,
     current: Option<Move>,
     /// It waits for the reply however long that takes, so that no order overtakes an earlier one.
@@ -57,8 +58,11 @@ enum Step {
 
 impl SlotMover {
     pub fn new(plan: AppPlan, world: &Plan, host: Host, mut rng: Rng) -> SlotMover {
-        let targets = |group| (0..world.servers()).map(move |target| (group, target));
-        let mut planned: Vec<_> = (0..world.groups).flat_map(targets).collect();
+        let targets = |group| (0..SHARDS).map(move |target| (group, target));
+        // Several operators, whose hosts follow each other, divide the groups among them.
+        let movers = world.apps.iter().filter(|app| app.job == plan.job).count() as u16;
+        let groups = (0..world.groups).filter(|group| group % movers == host % movers);
+        let mut planned: Vec<_> = groups.flat_map(targets).collect();
         rng.shuffle(&mut planned);
         SlotMover {
             pause_us: plan.pause_us,
@@ -78,7 +82,7 @@ impl SlotMover {
         let &(group, target) = self.planned.last()?;
         let source = agreed_owner(nodes, group)?;
         self.planned.pop();
-        (source != target).then_some(Move {
+        (shard_of(source) != target).then_some(Move {
             group,
             source,
             target,
@@ -104,7 +108,7 @@ impl SlotMover {
                 Step::AssignOnTarget
             }
             (_, None | Some(Reply::Error(_))) => {
-                self.wake_at = Some(env.now + 100 * MS);
+                self.wake_at = Some(env.now + 100 * MS + self.rng.exponential(4 * self.pause_us));
                 Step::Importing
             }
             (Step::Importing, _) => Step::Migrating,
@@ -129,7 +133,7 @@ impl SlotMover {
             return;
         };
         current.step = tries.checked_sub(1).map_or(Step::Importing, Step::Check);
-        if agreed_owner(env.nodes, current.group) == Some(current.target) {
+        if agreed_owner(env.nodes, current.group).map(shard_of) == Some(shard_of(current.target)) {
             env.marks.hit("keys.slot-moved");
             self.current = None;
         }
@@ -175,6 +179,12 @@ impl Application for SlotMover {
 
     fn tick(&mut self, env: &mut Context<'_>) {
         self.wake_at = Some(env.now + 100 * MS);
+        if let Some(current) = &mut self.current
+            && matches!(current.step, Step::Importing)
+        {
+            current.source = primary_beside(env.nodes, current.source);
+            current.target = primary_beside(env.nodes, current.target);
+        }
         match &self.current {
             None if env.now >= self.until => self.wake_at = None,
             None => self.current = self.next_move(env.nodes),
@@ -220,6 +230,20 @@ impl Application for SlotMover {
     fn has_doubts_about(&self, group: u16) -> bool {
         self.in_doubt.contains(&group)
     }
+}
+
+/// The running primary with the highest epoch in the shard of a node, or else that node.
+fn primary_beside(nodes: &[Node], member: u16) -> u16 {
+    let shard = nodes
+        .iter()
+        .filter(|node| shard_of(node.id) == shard_of(member));
+    let primaries = shard.filter_map(|node| {
+        Some((
+            node.cluster().filter(|view| view.primary)?.config_epoch,
+            node.id,
+        ))
+    });
+    primaries.max().map_or(member, |(_, id)| id)
 }
 
 /// The owner of a group's slot, if all nodes run and name the same.

@@ -7,6 +7,7 @@ mod handovers;
 mod known_failures;
 mod large;
 mod ledger;
+mod marks;
 mod membership;
 mod peers;
 mod seeds;

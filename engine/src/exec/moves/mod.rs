@@ -59,6 +59,8 @@ pub struct Moves {
     pub(crate) rebalancer: rebalance::Rebalancer,
     /// The versions of the ledger and of the cluster's state when the records were last looked at.
     seen: Option<(u64, u64)>,
+    /// The version of a ledger with marks that are to be forgotten, and since when it has been that one.
+    old_marks: Option<(u64, u64)>,
     next_period_us: u64,
     random: Random,
 }
@@ -143,6 +145,7 @@ impl Moves {
             reports: Reports::default(),
             rebalancer: rebalance::Rebalancer::default(),
             seen: None,
+            old_marks: None,
             next_period_us: 0,
             random: Random::new(seed, "migrations"),
         }
@@ -209,8 +212,13 @@ fn is_primary(parts: &Parts) -> bool {
 
 /// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
 /// replicas follow it.
-fn leads(parts: &Parts, now: Now) -> bool {
+pub(crate) fn leads(parts: &Parts, now: Now) -> bool {
     parts.config.min_replicas_to_ack == 0 || parts.replication.writes_allowed(now)
+}
+
+/// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
+fn has_group(parts: &Parts) -> bool {
+    parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0
 }
 
 /// What the cluster has to know about the data.
@@ -253,13 +261,25 @@ pub(crate) fn cancel(parts: &mut Parts, id: NodeId) -> bool {
     report.map(|report| report.is_cancelled = true).is_some()
 }
 
-/// Takes the ledger that our primary or our files have.
+/// Takes the ledger that our files have.
 pub(crate) fn load_ledger(parts: &mut Parts, text: &[u8]) {
     if let Some(cluster) = &mut parts.cluster
         && !cluster.ledger_mut().load(text)
     {
         let text = "The data has an invalid list of the slots that are changing hands";
         parts.log(LogLevel::Warning, text);
+    }
+}
+
+/// Takes the ledger that another node has sent. One that has been elected may still get the last data of its shard.
+pub(crate) fn receive_ledger(parts: &mut Parts, now: Now, text: &[u8]) {
+    load_ledger(parts, text);
+    if let Some(cluster) = parts
+        .cluster
+        .as_mut()
+        .filter(|cluster| !cluster.is_replica())
+    {
+        cluster.inherit_open_slots(now);
     }
 }
 
@@ -277,14 +297,13 @@ pub(crate) fn journal_ledger(parts: &mut Parts) -> u64 {
 /// Whether the journal up to an offset survives this node: it is on the disk if there is an append-only file, and
 /// acknowledged as `min-replicas-to-ack` demands. With `by_all`, every replica that is online has it, too.
 fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
+    let has_group = has_group(parts);
     let (persistence, replication) = (&mut parts.persistence, &parts.replication);
     let is_synced = !persistence.settings().append_only
         || persistence.synced_offset().is_some_and(|at| at >= offset);
     if !is_synced {
         persistence.hurry_to(offset);
     }
-    let has_group =
-        parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0;
     let all_have_it = || replication.acked_replicas(offset) >= replication.acked_replicas(0);
     is_synced && replication.allowed_replies() >= offset && (!by_all || has_group || all_have_it())
 }

@@ -13,7 +13,7 @@
 use alloc::vec::Vec;
 
 use super::reports;
-use super::{import, is_primary, is_safe, journal_ledger, leads, trim};
+use super::{has_group, import, is_primary, is_safe, journal_ledger, leads, trim};
 use crate::client::Blocked;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
@@ -303,6 +303,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
             }
             (parts.moves.watches).extend(watch.map(|watch| (record.id, watch)));
         }
+        advance_marks(parts, now);
         journal_ledger(parts);
     } else {
         parts.moves.trimming = SlotSet::new();
@@ -326,6 +327,22 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
         && parts.moves.imports.is_empty()
     {
         parts.persistence.hurry_to(0);
+    }
+}
+
+/// Tends the slots that move key by key. Like a record, a mark stays until no election can undo its move.
+fn advance_marks(parts: &mut Parts, now: Now) {
+    let leads_group = has_group(parts);
+    let cluster = parts.in_cluster_mut();
+    let is_calm = cluster.tend_open_slots(now, leads_group) && cluster.is_settled(now);
+    let version = cluster.ledger().version();
+    let since_us = match parts.moves.old_marks {
+        Some((seen, since_us)) if seen == version => since_us,
+        _ => now.mono_us,
+    };
+    parts.moves.old_marks = is_calm.then_some((version, since_us));
+    if is_calm && now.mono_us - since_us > parts.patience_us().saturating_mul(2) {
+        parts.in_cluster_mut().forget_old_marks();
     }
 }
 

@@ -1,0 +1,106 @@
+//! Failovers at the end of a move key by key. (Those in its middle are the simulator's.)
+
+use super::super::marks::Step;
+use super::world::{TIMEOUT, World};
+
+/// Slot 7 is moving from 0 to 1, whose replicas are 3 and 4.
+fn world(seed: u64) -> World {
+    let mut world = World::new(6, seed);
+    world.create(3);
+    world.order(1, |c, now| c.bump_config_epoch(now));
+    world.open_slot(7, 0, 1);
+    world.run(TIMEOUT);
+    world
+}
+
+fn assign(world: &mut World, host: usize) {
+    let target = world.id(1);
+    let assigned = world.order(host, |c, now| c.set_slot_node(now, 7, target.as_bytes(), 0));
+    assigned.expect("an order");
+}
+
+/// What replication does.
+fn copy_ledger(world: &mut World, from: usize, to: usize) {
+    let text = world.c(from).ledger().text();
+    assert!(world.order(to, |c, _| c.ledger_mut().load(text.as_bytes())));
+}
+
+#[test]
+fn a_replica_that_has_missed_the_claim_completes_the_import() {
+    let mut world = world(120);
+    world.cut_one_way(1, 4);
+    assign(&mut world, 1);
+    copy_ledger(&mut world, 1, 4);
+    world.run(200);
+    assert_eq!([0, 4].map(|host| world.owner(host, 7)), [Some(1), Some(0)]);
+    world.crash(1);
+    world.until(5 * TIMEOUT, "its replica is elected", |w| w.is_primary(4));
+    world.run(TIMEOUT);
+    world.order(4, |c, now| c.tend_open_slots(now, false));
+    world.until(TIMEOUT, "it has the slot, too", |w| {
+        [0, 2, 4].iter().all(|host| w.owner(*host, 7) == Some(4))
+    });
+}
+
+/// Otherwise the old primary would stay one for this slot, without replicas and so without serving it.
+#[test]
+fn a_leader_takes_the_slot_that_its_predecessor_has_come_back_with() {
+    let mut world = world(123);
+    let ledger = world.c(1).ledger().text();
+    world.cut_one_way(1, 4);
+    assign(&mut world, 1);
+    world.run(200);
+    world.order(4, |c, _| c.ledger_mut().load(ledger.as_bytes()));
+    world.crash(1);
+    world.until(5 * TIMEOUT, "its replica is elected", |w| w.is_primary(4));
+    world.run(200);
+    world.crash(4);
+    world.heal();
+    [4, 1].into_iter().for_each(|host| world.start(host));
+    world.order(4, |c, _| c.ledger_mut().load(ledger.as_bytes()));
+    world.run(4 * TIMEOUT);
+    assert_eq!(world.owner(4, 7), Some(1));
+    world.order(4, |c, now| c.tend_open_slots(now, true));
+    world.until(TIMEOUT, "the shard has one primary", |w| {
+        !w.is_primary(1) && (0..6).all(|host| w.owner(host, 7) == Some(4))
+    });
+}
+
+#[test]
+fn the_target_keeps_a_slot_that_the_successor_of_the_source_claims() {
+    let mut world = world(121);
+    copy_ledger(&mut world, 0, 3);
+    world.partition(&[1]);
+    assign(&mut world, 1);
+    world
+        .order(3, |c, now| c.failover(now, false, true))
+        .expect("an order");
+    world.run(200);
+    assert!(world.c(3).is_open(7), "it serves no key that it lacks");
+    world.heal();
+    world.until(5 * TIMEOUT, "the target has the slot", |w| {
+        assert_eq!(w.owner(1, 7), Some(1));
+        (0..6).all(|host| w.owner(host, 7) == Some(1))
+    });
+}
+
+#[test]
+fn marks_outlast_the_move_until_they_are_forgotten() {
+    let mut world = world(122);
+    [1, 0].into_iter().for_each(|host| assign(&mut world, host));
+    world.open_slot(8, 0, 1);
+    let steps = |w: &World| {
+        [(0, 7), (1, 7), (0, 8)]
+            .map(|(host, slot)| w.c(host).ledger().mark_of(slot).map(|mark| mark.step))
+    };
+    assert_eq!(
+        steps(&world),
+        [Step::Migrating, Step::Imported, Step::Migrating].map(Some)
+    );
+    for host in [0, 1] {
+        assert!(world.order(host, |c, now| c.tend_open_slots(now, false)));
+        world.order(host, |c, _| c.forget_old_marks());
+        assert!(!world.order(host, |c, now| c.tend_open_slots(now, false)));
+    }
+    assert_eq!(steps(&world), [None, None, Some(Step::Migrating)]);
+}
