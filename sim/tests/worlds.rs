@@ -1,4 +1,4 @@
-//! Seeded worlds of each kind, more than a thousand in all. A failure prints the command that replays it.
+//! Seeded worlds of each kind, more than three thousand in all. A failure prints the command that replays it.
 
 use reprise_sim::faults::Fault;
 use reprise_sim::fleet;
@@ -55,7 +55,7 @@ fn appendfsync_always_loses_no_acknowledged_write() {
         "rehearsal.begun",
         "rehearsal.ended",
     ];
-    check_worlds(Kind::Always, 250, &marks);
+    check_worlds(Kind::Always, 400, &marks);
 }
 
 #[test]
@@ -68,17 +68,17 @@ fn appendfsync_everysec_loses_at_most_the_last_two_seconds() {
         "disk.read-failed",
         "disk.rot-found",
     ];
-    check_worlds(Kind::EverySec, 150, &marks);
+    check_worlds(Kind::EverySec, 300, &marks);
 }
 
 #[test]
 fn appendfsync_no_restores_an_earlier_state() {
-    check_worlds(Kind::NoSync, 100, &["aof.torn-tail"]);
+    check_worlds(Kind::NoSync, 200, &["aof.torn-tail"]);
 }
 
 #[test]
 fn snapshots_restore_an_earlier_state() {
-    check_worlds(Kind::Snapshots, 100, &["rehearsal.ended"]);
+    check_worlds(Kind::Snapshots, 200, &["rehearsal.ended"]);
 }
 
 #[test]
@@ -98,7 +98,7 @@ fn failover_loses_only_writes_not_yet_replicated() {
         "pubsub.heard",
         "stream.compared",
     ];
-    check_worlds(Kind::Replicated, 250, &marks);
+    check_worlds(Kind::Replicated, 400, &marks);
 }
 
 #[test]
@@ -113,7 +113,7 @@ fn failover_loses_nothing_that_a_group_acknowledged() {
         "psync.accepted",
         "psync.too-far",
     ];
-    check_worlds(Kind::Synchronous, 150, &marks);
+    check_worlds(Kind::Synchronous, 300, &marks);
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn sentinels_agree_on_a_primary_and_lose_nothing() {
         "sentinel.returned-primary",
         "sentinel.tilt",
     ];
-    check_worlds(Kind::Sentinel, 150, &marks);
+    check_worlds(Kind::Sentinel, 200, &marks);
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn slots_move_and_nothing_is_lost() {
         "migration.rebalanced",
         "migration.succeeded",
     ];
-    check_worlds(Kind::Resharding, 100, &marks);
+    check_worlds(Kind::Resharding, 120, &marks);
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn cluster_recovers_and_agrees_on_slots() {
         "vote.denied.voted",
         "vote.granted",
     ];
-    check_worlds(Kind::Cluster, 100, &marks);
+    check_worlds(Kind::Cluster, 200, &marks);
 }
 
 #[test]
@@ -207,7 +207,7 @@ fn applications_keep_their_invariants_while_operators_work() {
         "waitaof.local",
         "waitaof.replicas",
     ];
-    check_worlds(Kind::VariedReplicated, 150, &marks);
+    check_worlds(Kind::VariedReplicated, 350, &marks);
 }
 
 #[test]
@@ -226,7 +226,7 @@ fn clusters_of_many_shapes_recover() {
         "promotion.takeover",
         "queue.unblocked",
     ];
-    check_worlds(Kind::VariedCluster, 50, &marks);
+    check_worlds(Kind::VariedCluster, 80, &marks);
 }
 
 /// Random faults rarely leave a primary without replicas for long enough.
