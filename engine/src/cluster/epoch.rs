@@ -229,7 +229,8 @@ impl Cluster {
         if self.leave_sub_replica() {
             return;
         }
-        if !lost.is_empty() {
+        // A node that has replaced us may yet take our data for the newest of the shard.
+        if !lost.is_empty() && !self.are_of_one_shard(me, claim.node) {
             self.decide(Decision::DeleteSlotKeys { slots: lost });
         }
     }

@@ -1,5 +1,6 @@
 //! Failovers at the end of a move key by key. (Those in its middle are the simulator's.)
 
+use super::super::Decision;
 use super::super::marks::Step;
 use super::world::{TIMEOUT, World};
 
@@ -82,6 +83,19 @@ fn the_target_keeps_a_slot_that_the_successor_of_the_source_claims() {
         assert_eq!(w.owner(1, 7), Some(1));
         (0..6).all(|host| w.owner(host, 7) == Some(1))
     });
+}
+
+/// In a replication group its successor may fetch its journal, with the deletions.
+#[test]
+fn a_replaced_primary_with_a_new_slot_deletes_no_keys() {
+    let mut world = world(124);
+    world.partition(&[1]);
+    assign(&mut world, 1);
+    world.until(5 * TIMEOUT, "its replica is elected", |w| w.is_primary(4));
+    let slots = world.c(4).nodes().me().slots.iter().collect();
+    world.heal();
+    world.until(2 * TIMEOUT, "it follows", |w| !w.is_primary(1));
+    assert!(!world.decided(1, &Decision::DeleteSlotKeys { slots }));
 }
 
 #[test]
