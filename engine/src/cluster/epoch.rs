@@ -137,9 +137,8 @@ impl Cluster {
             self.todo.update_state = true;
             self.touch(true);
         }
-        if let Some(slot) = keep_imported_slot {
-            self.keep_imported_slot(slot);
-        }
+        self.contested_import = keep_imported_slot.or(self.contested_import);
+        self.keep_imported_slot();
         if is_first && former.is_some() && former == my_primary && !ours.is_empty() {
             self.note_replacement(claim.node, &ours);
         }
@@ -180,9 +179,10 @@ impl Cluster {
 
     fn claim_wins(&self, slot: u16, claim: &Claim<'_>) -> bool {
         if self.nodes.slots.is_unclaimed(slot) {
-            // While we import a slot, only SETSLOT completes the import.
+            // While we import a slot, only SETSLOT completes the import: here, or on the primary before us.
             return !self.nodes.slots.importing.contains_key(&slot)
-                || self.nodes.slots.owner(slot).is_none();
+                || self.nodes.slots.owner(slot).is_none()
+                || self.are_of_one_shard(self.nodes.my_key(), claim.node);
         }
         let Some(owner) = self
             .nodes

@@ -48,8 +48,14 @@ impl Cluster {
             && record.is_none_or(|record| record.stage != Stage::Offered)
     }
 
-    /// Takes a new epoch to keep a slot that an operator gave us, because its old owner's claim looks newer.
-    pub(super) fn keep_imported_slot(&mut self, slot: u16) {
+    /// Takes a new epoch to keep a slot that an operator gave us, if its old owner's claim looks newer. That epoch counts
+    /// for all our slots, so it waits until we know that we have not been replaced.
+    pub(super) fn keep_imported_slot(&mut self) {
+        let is_ready = self.is_up_to_date() || self.imported.is_empty();
+        let contested = self.contested_import.take_if(|_| is_ready);
+        let Some(slot) = contested.filter(|_| !self.imported.is_empty()) else {
+            return;
+        };
         let epoch = self.take_next_epoch();
         let text = format!("configEpoch set to {epoch}, since slot {slot} was imported already");
         self.log(LogLevel::Notice, text);
@@ -60,6 +66,10 @@ impl Cluster {
     /// Forgets imported slots whose old owner cannot claim them any more. Time alone does not tell, nor does a
     /// packet without the claim: after a partition its packets from before the import still arrive.
     pub(super) fn forget_known_imports(&mut self) {
+        self.keep_imported_slot();
+        if self.contested_import.is_some() {
+            return;
+        }
         let before = self.imported.len();
         self.imported.retain(|_, (from, until)| {
             (self.nodes.get(*from)).is_some_and(|node| node.lease < Some(*until))

@@ -5,7 +5,7 @@
 //! the move for a while, since a replica may be elected that has not heard of its end.
 
 use super::Cluster;
-use super::node::{NodeId, NodeKey};
+use super::node::{Node, NodeId, NodeKey};
 use super::slots::SlotSet;
 use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
@@ -45,7 +45,8 @@ impl Cluster {
     /// Our data is that of another primary now: the slots that were open there are open here, and no others.
     pub fn inherit_open_slots(&mut self, now: Now) {
         let table = &mut self.nodes.slots;
-        if !(table.migrating.is_empty() && table.importing.is_empty()) {
+        if !(table.migrating.is_empty() && table.importing.is_empty() && self.imported.is_empty()) {
+            self.imported.clear();
             table.migrating.clear();
             table.importing.clear();
             self.touch(true);
@@ -68,7 +69,10 @@ impl Cluster {
                 let is_mine = self.nodes.me().slots.contains(slot);
                 let table = &mut self.nodes.slots;
                 let earlier = match (step, is_mine) {
-                    (Step::Migrating, true) => table.migrating.insert(slot, peer),
+                    (Step::Migrating, true) => {
+                        self.imported.remove(&slot);
+                        table.migrating.insert(slot, peer)
+                    }
                     (Step::Migrating, false) => continue,
                     (_, false) => table.importing.insert(slot, peer),
                     (_, true) => {
@@ -155,6 +159,10 @@ impl Cluster {
     /// its replication group; without a group, only an election that this process has won tells.
     fn complete_imports(&mut self, now: Now, leads_group: bool) {
         let (me, table) = (self.nodes.my_key(), &self.nodes.slots);
+        let is_predecessor = |node| {
+            self.are_of_one_shard(me, node)
+                && (leads_group || self.nodes.me().former_primary == Some(node))
+        };
         let is_complete = |slot: &u16| {
             let Some(mark) = self.moves.ledger.mark_of(*slot) else {
                 return false;
@@ -166,9 +174,9 @@ impl Cluster {
             };
             match table.owner(*slot) {
                 Some(owner) if owner == me => false,
-                Some(owner) if self.are_of_one_shard(me, owner) => {
-                    leads_group || self.nodes.me().former_primary == Some(owner)
-                }
+                Some(owner) if is_predecessor(owner) => true,
+                // (It has claimed the slot, and has stepped down since.)
+                None if is_predecessor(table.importing[slot]) => true,
                 owner => mark.step == Step::Imported && owner.is_none_or(is_given_up),
             }
         };
@@ -194,6 +202,26 @@ impl Cluster {
             format!("Completing the import of slots {}", slots.text()),
         );
         self.take_slots(now, &slots);
+    }
+
+    /// The primary that has replaced us without knowing of the slots that we had just imported, if we have no others
+    /// left. It may need us as a replica before it can claim them.
+    pub(super) fn replacement_without_imports(&self) -> Option<NodeKey> {
+        let (me, marks) = (self.nodes.me(), self.moves.ledger.marks());
+        if me.is_replica() || marks.is_empty() && self.imported.is_empty() {
+            return None;
+        }
+        let is_larger_sibling =
+            |node: &Node| node.shard == Some(self.my_shard()) && node.slots.len() > me.slots.len();
+        let (successor, _) = self
+            .nodes
+            .iter()
+            .find(|(_, node)| is_larger_sibling(node))?;
+        let is_imported = |slot| match self.moves.ledger.mark_of(slot) {
+            Some(mark) => mark.step != Step::Migrating,
+            None => self.imported.contains_key(&slot),
+        };
+        me.slots.iter().all(is_imported).then_some(successor)
     }
 
     /// Whether two nodes are the same, or one has the other's data.

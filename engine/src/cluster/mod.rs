@@ -118,6 +118,8 @@ pub struct Cluster {
     /// Nodes that joined since the last periodic run.
     new_nodes: alloc::vec::Vec<NodeKey>,
     imported: imported::Imported,
+    /// One of those slots, which its old owner has claimed under a higher epoch than ours.
+    contested_import: Option<u16>,
     handovers: handovers::Handovers,
     moves: moves::Moves,
     neighbours: neighbours::Neighbours,
@@ -191,6 +193,7 @@ impl Cluster {
             forgotten: gossip::Forgotten::default(),
             new_nodes: alloc::vec::Vec::new(),
             imported: imported::Imported::default(),
+            contested_import: None,
             handovers: handovers::Handovers::default(),
             moves: moves::Moves::default(),
             published: events::Published::default(),

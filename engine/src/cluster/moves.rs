@@ -173,6 +173,11 @@ impl Cluster {
         !lost.iter().any(|slot| self.moves.ledger.has_taken(*slot))
     }
 
+    /// Whether a majority has told us what has happened in our absence, and our data is the shard's newest.
+    pub(super) fn is_up_to_date(&self) -> bool {
+        self.health.is_settled && self.moves.data == DataState::Current
+    }
+
     /// Whether our data may give us slots that we do not own yet.
     pub(super) fn may_take_slots(&self) -> bool {
         let mut records = self.moves.ledger.records().iter();
@@ -207,6 +212,10 @@ impl Cluster {
             && self.moves.ledger.slots_in(Stage::Taken).is_empty()
         {
             self.follow_successor(heir);
+        }
+        if let Some(successor) = self.replacement_without_imports() {
+            self.nodes.unassign_all(self.nodes.my_key());
+            self.follow_successor(successor);
         }
         let successor = self.moves.replaced_by.take();
         let Some(successor) = successor.filter(|key| self.nodes.get(*key).is_some_and(Node::votes))

@@ -48,7 +48,7 @@ pub struct Health {
     /// When the lease from our neighbours ends, in a large cluster.
     prolonged_until: u64,
     /// We would know by now if we had been replaced, as of the last update.
-    is_settled: bool,
+    pub(super) is_settled: bool,
 }
 
 impl Default for Health {

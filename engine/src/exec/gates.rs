@@ -177,9 +177,11 @@ fn check_all(
     }
     if parts.is(condition::PAUSED) && !trusted && !session.is(alert::REPLICA) {
         let all = parts.pauses.pause.is_some_and(|p| p.all);
-        // (The replica that takes over would not hear of it.)
-        let opens_slot =
-            parts.pauses.failover_pause_until_ms.is_some() && command.name == "cluster|setslot";
+        // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
+        let is_by_client =
+            parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
+        let opens_slot = command.name == "cluster|setslot"
+            && (!is_by_client || parts.config.min_replicas_to_ack > 0);
         if all || opens_slot || any(flag::WRITE | flag::MAY_REPLICATE) {
             return Later;
         }

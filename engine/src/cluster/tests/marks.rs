@@ -45,11 +45,11 @@ fn a_replica_that_has_missed_the_claim_completes_the_import() {
 
 /// Otherwise the old primary would stay one for this slot, without replicas and so without serving it.
 #[test]
-fn a_leader_takes_the_slot_that_its_predecessor_has_come_back_with() {
+fn a_primary_that_comes_back_with_only_a_new_slot_leaves_it_to_its_successor() {
     let mut world = world(123);
-    let ledger = world.c(1).ledger().text();
     world.cut_one_way(1, 4);
     assign(&mut world, 1);
+    let ledger = world.c(1).ledger().text();
     world.run(200);
     world.order(4, |c, _| c.ledger_mut().load(ledger.as_bytes()));
     world.crash(1);
@@ -60,7 +60,7 @@ fn a_leader_takes_the_slot_that_its_predecessor_has_come_back_with() {
     [4, 1].into_iter().for_each(|host| world.start(host));
     world.order(4, |c, _| c.ledger_mut().load(ledger.as_bytes()));
     world.run(4 * TIMEOUT);
-    assert_eq!(world.owner(4, 7), Some(1));
+    assert!(!world.is_primary(1));
     world.order(4, |c, now| c.tend_open_slots(now, true));
     world.until(TIMEOUT, "the shard has one primary", |w| {
         !w.is_primary(1) && (0..6).all(|host| w.owner(host, 7) == Some(4))
