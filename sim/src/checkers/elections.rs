@@ -33,18 +33,22 @@ impl Elections {
         }
     }
 
-    /// Checks a node that has become a primary in this epoch.
+    /// Checks a node that has become a primary in this epoch. `siblings`: the other replicas of its old primary. One of
+    /// them may win an earlier election before its vote is sent.
     pub fn judge(
         &self,
         node: u16,
         at: Micros,
         epoch: u64,
         electorate: Electorate,
+        siblings: &[u16],
     ) -> Option<Violation> {
         let voters = self.votes.get(&(node, epoch)).cloned().unwrap_or_default();
         let of_primaries = voters.values().filter(|is_primary| **is_primary).count();
         // In its shard, the candidate has its own vote.
-        let of_shard = voters.len() - of_primaries + 1;
+        let is_of_shard =
+            |(voter, is_primary): &(&u16, &bool)| !**is_primary || siblings.contains(voter);
+        let of_shard = voters.iter().filter(is_of_shard).count() + 1;
         let is_elected = of_primaries > electorate.primaries / 2
             || electorate
                 .shard
@@ -80,8 +84,14 @@ mod tests {
             elections.on_packet(*voter, false, *candidate, packet);
         }
         elections
-            .judge(9, 0, 5, Electorate { primaries, shard })
+            .judge(9, 0, 5, Electorate { primaries, shard }, &[8])
             .is_none()
+    }
+
+    #[test]
+    fn a_sibling_votes_for_the_shard_though_it_has_become_a_primary() {
+        assert!(is_elected(&[(8, 9, vote(5))], 3, Some(3)));
+        assert!(!is_elected(&[(7, 9, vote(5))], 3, Some(3)));
     }
 
     #[test]
@@ -137,7 +147,8 @@ mod tests {
                 Electorate {
                     primaries: 3,
                     shard: None
-                }
+                },
+                &[]
             ),
             None
         );

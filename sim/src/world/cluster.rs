@@ -57,14 +57,15 @@ impl View {
         own.map(|(first, last, _)| (*first, *last)).collect()
     }
 
-    /// The number of nodes in the shard of a replica.
-    fn shard_size(&self) -> usize {
+    /// The replicas in the shard of a replica, itself included.
+    fn siblings(&self) -> impl Iterator<Item = &MemberProbe> {
         let me = self
             .members
             .iter()
             .find(|member| member.id == self.probe.my_id);
-        let is_sibling = |member: &&MemberProbe| me.is_some_and(|me| me.follows == member.follows);
-        self.members.iter().filter(is_sibling).count() + 1
+        let is_sibling =
+            move |member: &&MemberProbe| me.is_some_and(|me| me.follows == member.follows);
+        self.members.iter().filter(is_sibling)
     }
 }
 
@@ -181,11 +182,18 @@ impl World<'_> {
             self.plan.programs[usize::from(id)].directive("cluster-shard-failover") == Some("yes");
         let electorate = Electorate {
             primaries: before.owners().len().min(after.owners().len()),
-            shard: by_shard.then(|| before.shard_size()),
+            shard: by_shard.then(|| before.siblings().count() + 1),
         };
         let epoch = after.probe.config_epoch;
-        self.violations
-            .extend(cluster.elections.judge(id, now, epoch, electorate));
+        let siblings: Vec<u16> = before
+            .siblings()
+            .filter_map(|member| number(&member.id))
+            .collect();
+        self.violations.extend(
+            cluster
+                .elections
+                .judge(id, now, epoch, electorate, &siblings),
+        );
         if mandate == Mandate::Automatic {
             self.violations
                 .extend(cluster.descent.judge(id, now, standing, &after.own_slots()));
