@@ -116,11 +116,16 @@ impl Cluster {
                 keep_imported_slot = Some(slot);
                 continue;
             }
-            if owner == Some(me) {
-                lost.extend(run.clone());
-            }
-            if owner.map_or(replaced_ours, |owner| Some(owner) == my_primary) {
-                ours.extend(run.clone());
+            if owner == Some(me) && self.may_have_imported_from(slot, claim.node) {
+                // The keys stay, and an operator completes the import once more.
+                (self.nodes.slots.importing).extend(run.clone().map(|slot| (slot, claim.node)));
+            } else {
+                if owner == Some(me) {
+                    lost.extend(run.clone());
+                }
+                if owner.map_or(replaced_ours, |owner| Some(owner) == my_primary) {
+                    ours.extend(run.clone());
+                }
             }
             if let Some(source) = self
                 .nodes
@@ -161,7 +166,8 @@ impl Cluster {
         let single: SlotSet = open.chain(self.imported.keys()).copied().collect();
         let records = self.moves.ledger.records().iter();
         let sets = records.map(|record| &record.slots);
-        let sets = sets.chain([&single, &table.unclaimed]);
+        let marked = self.moves.ledger.marks().iter().map(|mark| &mark.slots);
+        let sets = sets.chain(marked).chain([&single, &table.unclaimed]);
         let mut runs = Vec::new();
         for mut rest in slots.runs() {
             while !rest.is_empty() {

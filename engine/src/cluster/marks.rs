@@ -204,6 +204,17 @@ impl Cluster {
         self.take_slots(now, &slots);
     }
 
+    /// Whether a slot has just come here key by key, from a shard to which this node of another one may belong.
+    pub(super) fn may_have_imported_from(&self, slot: u16, node: NodeKey) -> bool {
+        let mark = self.moves.ledger.mark_of(slot);
+        let source = mark
+            .filter(|mark| mark.step != Step::Migrating)
+            .and_then(|mark| self.node_named(mark.peer));
+        let shards = source.map(|source| source.shard.zip(self.nodes.node(node).shard));
+        shards.is_some_and(|known| known.is_none_or(|(one, other)| one == other))
+            && !self.are_of_one_shard(self.nodes.my_key(), node)
+    }
+
     /// The primary that has replaced us without knowing of the slots that we had just imported, if we have no others
     /// left. It may need us as a replica before it can claim them.
     pub(super) fn replacement_without_imports(&self) -> Option<NodeKey> {

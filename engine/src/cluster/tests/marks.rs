@@ -85,6 +85,23 @@ fn the_target_keeps_a_slot_that_the_successor_of_the_source_claims() {
     });
 }
 
+#[test]
+fn a_new_slot_that_goes_back_to_its_source_keeps_its_keys() {
+    let mut world = world(125);
+    assign(&mut world, 1);
+    // Long enough for the target to stop defending it.
+    world.run(4 * TIMEOUT);
+    let source = world.id(0);
+    world.order(0, |c, now| {
+        c.bump_config_epoch(now);
+        c.set_slot_node(now, 7, source.as_bytes(), 0)
+            .expect("an order");
+    });
+    world.until(TIMEOUT, "the source has it", |w| w.owner(1, 7) == Some(0));
+    assert!(world.my_line(1).contains(&alloc::format!("[7-<-{source}]")));
+    assert!(!world.decided(1, &Decision::DeleteSlotKeys { slots: [7].into() }));
+}
+
 /// In a replication group its successor may fetch its journal, with the deletions.
 #[test]
 fn a_replaced_primary_with_a_new_slot_deletes_no_keys() {
