@@ -9,6 +9,9 @@
 //! be lost: with `appendfsync always` none that was acknowledged (D2), with `everysec` those of the last two seconds,
 //! after a failover those beyond the promoted replica's offset (R6), after a coordinated one none (R7).
 
+// What changes inside a state is only the cache of its hash.
+#![allow(clippy::mutable_key_type)]
+
 mod diagnosis;
 mod effect;
 
