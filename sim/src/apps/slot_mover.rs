@@ -98,7 +98,7 @@ impl SlotMover {
         let says = |start: &str| matches!(&reply, Some(Reply::Error(text)) if text.starts_with(start.as_bytes()));
         // (The target's error may answer a second attempt, after it has executed the first.)
         if matches!(current.step, Step::Migrate(_))
-            && (reply.is_none() || says("IOERR") || says("ERR Target"))
+            && (reply.is_none() || says("IOERR") || says("ERR Target") || says("UNBLOCKED"))
         {
             env.marks.hit("keys.in-doubt");
             self.in_doubt.insert(current.group);
