@@ -160,6 +160,8 @@ impl<'a> Turn<'a> {
         self.long_steps += 1;
         self.long_since_us = Some(now.mono_us);
         long::step(parts, now);
+        // (Its write may have been prepared.)
+        self.resumes_exec = parts.suspended.transaction.is_some();
         true
     }
 
@@ -506,7 +508,7 @@ impl<'a> Turn<'a> {
         };
         let reply_from = session.out.position();
         let processed = parts.stats.processed;
-        if transaction.step(parts, &mut session, now) {
+        if transaction.step(parts, &mut session, now) && !transaction.needs_preparation() {
             let replied = session.out.position().saturating_sub(reply_from);
             if parts.suspended.delays_transaction() {
                 // Its time is counted when the script ends. Requests after EXEC have to wait.
@@ -519,6 +521,7 @@ impl<'a> Turn<'a> {
             } else {
                 self.running = (transaction.last())
                     .filter(|_| parts.stats.processed != processed)
+                    .filter(|_| !transaction.last_goes_on(&session))
                     .map(|queued| Running {
                         number: queued.number,
                         since_us: now.mono_us,
@@ -540,9 +543,13 @@ impl<'a> Turn<'a> {
         self.resumes_exec = false;
         let since = (transaction.since.mono_us, transaction.start);
         let (exec, interrupted) = (transaction.exec as u16, transaction.interrupted);
-        execute::end_exec(parts, &mut session, now, *transaction);
+        let ran = (!transaction.needs_preparation()).then_some(exec);
+        match ran {
+            Some(_) => execute::end_exec(parts, &mut session, now, *transaction),
+            None => transaction.postpone(parts, &mut session),
+        }
         match at.filter(|_| !interrupted && !is_gone) {
-            Some(at) => self.after_request(now, at, session, Some(exec), since),
+            Some(at) => self.after_request(now, at, session, ran, since),
             None if is_gone => self.engine.release_session(session),
             None => {
                 let conn = session.conn;

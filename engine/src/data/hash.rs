@@ -229,7 +229,7 @@ fn reply_all(
     header: fn(&mut Output, usize),
     write: impl Fn(&mut Output, (Entry<'_>, Entry<'_>)) + 'static,
 ) -> Outcome {
-    let (units, before) = (d.step_units(), d.due_before());
+    let (units, before) = (d.read_units(), d.due_before());
     let (hash, out, _) = live(d, key)?;
     let whole = hash.map(Live::whole);
     if whole.is_some_and(|hash| long::exceeds(units, hash.len(), hash.len(), hash.memory_bytes())) {

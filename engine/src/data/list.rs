@@ -332,7 +332,7 @@ pub(crate) fn lindex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `LRANGE key start stop`. <https://redis.io/commands/lrange/>
 pub(crate) fn lrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, stop) = (integer(args[2])?, integer(args[3])?);
-    let units = d.step_units();
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<List>(d, args[1])?;
     let Some(list) = value else {
         out.array(0);
@@ -424,7 +424,7 @@ pub(crate) fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     } else if count < len || of::<List>(d.value(place))?.as_chunk().is_none() {
         let limits = list_limits(d.config);
         let per_node = len / of::<List>(d.value(place))?.nodes();
-        let is_long = (len - count) / per_node * REMOVED_NODE > d.step_units();
+        let is_long = (len - count) / per_node * REMOVED_NODE > d.write_units();
         let trim = async move |list: &mut List, pace: &mut Pace| {
             for (end, keep) in [(End::Back, start + count), (End::Front, count)] {
                 while list.len() > keep {

@@ -130,9 +130,9 @@ fn weight(list: &List) -> usize {
     1 + list.content_bytes() / BYTES_PER_UNIT / list.len().max(1)
 }
 
-/// How many short elements the running command may compare without interruption.
-fn budget(d: &Data<'_>) -> usize {
-    d.step_units().saturating_mul(COMPARED_PER_UNIT)
+/// How many short elements can be compared in a step of so many units.
+fn budget(units: usize) -> usize {
+    units.saturating_mul(COMPARED_PER_UNIT)
 }
 
 /// `LINSERT key BEFORE|AFTER pivot element`. <https://redis.io/commands/linsert/>
@@ -150,8 +150,9 @@ pub(crate) fn linsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (search, limits) = (Search::first(1, End::Front), list_limits(d.config));
     let list = of::<List>(d.value(place))?;
     let (before, mut at, mut pivot) = (list.len(), Progress::default(), None);
+    let budget = budget(d.write_units());
     let is_short = !long::is_prepared(d)
-        && search.go_on((list, args[3]), &mut at, budget(d), |i| pivot = Some(i));
+        && search.go_on((list, args[3]), &mut at, budget, |i| pivot = Some(i));
     if !is_short {
         let (wanted, element): (Box<[u8]>, Box<[u8]>) = (args[3].into(), args[4].into());
         let insert = async move |list: &mut List, pace: &mut Pace| {
@@ -193,13 +194,13 @@ pub(crate) fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         n => usize::try_from(n.unsigned_abs()).unwrap_or(usize::MAX),
     };
     let (list, limits) = (of::<List>(d.value(place))?, list_limits(d.config));
-    let before = list.len();
+    let (before, budget) = (list.len(), budget(d.write_units()));
     // An item of a long queue is usually near the end at which the search begins.
     let ends_soon = || {
         let at = &mut Progress::default();
-        count != 0 && Search::first(most, end).go_on((list, args[3]), at, budget(d), |_| {})
+        count != 0 && Search::first(most, end).go_on((list, args[3]), at, budget, |_| {})
     };
-    if long::is_prepared(d) || before * weight(list) > budget(d) && !ends_soon() {
+    if long::is_prepared(d) || before * weight(list) > budget && !ends_soon() {
         let element: Box<[u8]> = args[3].into();
         let remove = async move |list: &mut List, pace: &mut Pace| {
             let mut sweep = Sweep::new(most);
@@ -231,7 +232,7 @@ pub(crate) fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len]`. <https://redis.io/commands/lpos/>
 pub(crate) fn lpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (search, has_count) = Search::parse(&args[3..])?;
-    let budget = budget(d);
+    let budget = budget(d.read_units());
     let Reading { value, out, .. } = read::<List>(d, args[1])?;
     let (mut found, mut at) = (Vec::new(), Progress::default());
     let ends = |list| search.go_on((list, args[2]), &mut at, budget, |i| found.push(i));

@@ -39,6 +39,21 @@ pub(crate) enum Work {
     Build(Views, Task<OwnedValue>),
     /// To list the keys of a database.
     Keys(ListingId),
+    /// To begin again, when another write has been prepared.
+    Wait,
+}
+
+/// What may go on in steps, of a command that is no plain request of a client.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Allowed {
+    pub reads: bool,
+    pub writes: bool,
+}
+
+impl Allowed {
+    pub fn any(self) -> bool {
+        self.reads || self.writes
+    }
 }
 
 /// What a handler and the executor pass to each other.
@@ -50,6 +65,8 @@ pub(crate) struct Handover {
     pub prepared: Option<(Views, Result<OwnedValue, CommandError>)>,
     /// The request of `begun`, if its handler has made a copy of it.
     pub request: Option<(Bytes, Box<[Arg]>)>,
+    /// Set while a command of a transaction, a script or the primary runs.
+    pub allowed: Allowed,
 }
 
 /// The keys of a command, and their values when it began.
@@ -89,11 +106,22 @@ impl Views {
 }
 
 impl Data<'_> {
-    /// How many units of work the command may do before it has to let others have their turn.
+    /// How many units of work a read may do before it has to let others have their turn.
     #[inline]
-    pub(crate) fn step_units(&self) -> usize {
+    pub(crate) fn read_units(&self) -> usize {
+        self.units(self.keyspace.long.allowed.reads)
+    }
+
+    /// The same for a write.
+    #[inline]
+    pub(crate) fn write_units(&self) -> usize {
+        self.units(self.keyspace.long.allowed.writes)
+    }
+
+    #[inline]
+    fn units(&self, is_allowed: bool) -> usize {
         match self.config.long_command_step {
-            units if units > 0 && self.may_step => units as usize,
+            units if units > 0 && (self.may_step || is_allowed) => units as usize,
             _ => usize::MAX,
         }
     }
@@ -159,7 +187,7 @@ pub(crate) fn reply(
     keys: &[&[u8]],
     write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
 ) -> Outcome {
-    let units = d.step_units();
+    let units = d.read_units();
     let values = values_of(&d.keyspace.store, (d.db, d.due_before()), keys)?;
     if !are_large(units, &values) {
         return at_once(write(&values, d.out, &mut Pace::endless()));
@@ -172,7 +200,8 @@ pub(crate) fn reply(
         write(&values, &mut out, &mut Pace::new(units)).await?;
         Ok(out)
     });
-    match step(task.as_mut()) {
+    // (A transaction may have many reads, whose first steps would add up.)
+    match d.may_step.then(|| step(task.as_mut())).flatten() {
         Some(out) => d.out.append(out?),
         None => d.keyspace.long.begun = Some(Work::Reply(views, task)),
     }
@@ -205,7 +234,7 @@ pub(crate) fn build<C: Collection + 'static>(
     accepts: fn(&Object) -> bool,
     make: impl AsyncFnOnce(&Values<'_>, &mut Pace) -> Result<C, CommandError> + 'static,
 ) -> Result<Option<C>, CommandError> {
-    let (units, at) = (d.step_units(), (d.db, d.due_before()));
+    let (units, at) = (d.write_units(), (d.db, d.due_before()));
     let is_first = units < usize::MAX && d.keyspace.long.prepared.is_none();
     let large = (is_first.then(|| values_of(&d.keyspace.store, at, keys).ok()))
         .flatten()
@@ -261,7 +290,7 @@ pub(crate) fn edit<C: Collection + 'static>(
     is_long: bool,
     change: impl AsyncFnOnce(&mut C, &mut Pace) + 'static,
 ) -> bool {
-    let units = d.step_units();
+    let units = d.write_units();
     let result = match d.keyspace.store.entry(d.db, place).value() {
         ValueRef::Object(value) if is_prepared(d) => {
             let prepared = &mut d.keyspace.long.prepared;
@@ -319,7 +348,7 @@ pub(crate) fn decode(
     if !is_long {
         return at_once(make(args[at], &mut Pace::endless())).map(Some);
     }
-    let (units, (request, words)) = (d.step_units(), keep(args));
+    let (units, (request, words)) = (d.write_units(), keep(args));
     let request = Bytes::from(request);
     let text = request.slice_ref(words[at].of(&request));
     let task = Box::pin(async move { make(&text, &mut Pace::new(units)).await });

@@ -180,7 +180,7 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `KEYS pattern`. <https://redis.io/commands/keys/>
 pub(crate) fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (pattern, due_before) = (args[1], d.due_before());
-    if d.keyspace.store.is_long_to_list(d.db, d.step_units()) {
+    if d.keyspace.store.is_long_to_list(d.db, d.read_units()) {
         let id = d.keyspace.store.begin_listing(d.db, pattern, due_before);
         d.keyspace.long.begun = Some(Work::Keys(id));
         return Ok(());

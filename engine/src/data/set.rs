@@ -143,7 +143,7 @@ pub(crate) fn smismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SMEMBERS key`. <https://redis.io/commands/smembers/>
 pub(crate) fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let units = d.step_units();
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<Set>(d, args[1])?;
     if value.is_some_and(|set| long::exceeds(units, set.len(), set.len(), set.memory_bytes())) {
         return long::reply_from(d, args[1], async |set: &Set, out, pace| {

@@ -210,6 +210,9 @@ impl Engine {
     }
 
     fn apply_decision(&mut self, now: Now, decision: Decision) {
+        if matches!(decision, Decision::Promote) {
+            self.catch_up_with_stream(now);
+        }
         let parts = &mut self.parts;
         match decision {
             Decision::Replicate { host, port } => {

@@ -66,6 +66,9 @@ impl Engine {
     }
 
     pub(super) fn closed(&mut self, now: Now, conn: ConnId, reason: &str) {
+        if self.links.kind(conn) == Some(LinkKind::Primary) {
+            self.catch_up_with_stream(now);
+        }
         let kind = self.links.remove(conn);
         self.remove_client(conn);
         if kind == Some(LinkKind::Bus) {

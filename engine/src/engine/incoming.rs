@@ -261,7 +261,9 @@ impl Engine {
                 self.snapshot_buffer_is_full() || self.incoming.as_ref().is_some_and(|i| i.ended)
             }
             Some(LinkKind::Primary) if self.primary_stream.is_some() => {
-                self.data_is_frozen() || replication.stream_buffer_is_full()
+                self.data_is_frozen()
+                    || replication.stream_buffer_is_full()
+                    || self.stream_has_piled_up()
             }
             None if self.works_for(conn) => return 0,
             _ => return room,

@@ -409,6 +409,7 @@ impl Engine {
         if self.can_resume_stream() {
             self.apply_stream(now, &[]);
         }
+        crate::exec::long::inner::drop_prepared(&mut self.parts);
         if self
             .parts
             .pauses

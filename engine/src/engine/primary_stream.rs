@@ -6,26 +6,36 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use crate::client::{Session, alert};
+use crate::data::long::Allowed;
 use crate::exec::execute;
 use crate::exec::execute::Request;
+use crate::exec::long::{self, inner};
+use crate::exec::parts::Parts;
 use crate::exec::propagated::{Origin, fatal_error};
+use crate::exec::table::Handler;
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 
 /// While the stream is held back (a pause, or the final flush of a shutdown), at most so many bytes are buffered.
 const HELD_BYTES: usize = 16 << 20;
 
+/// If long writes have kept the stream waiting for so many microseconds, the next run at once until it has caught up.
+const BEHIND_US: u64 = 5_000_000;
+
 /// The connection to our primary while it sends the replication stream.
 #[derive(Debug)]
 pub(crate) struct PrimaryStream {
-    /// Received bytes that were not applied yet.
+    /// Received bytes; those from `applied` on were not applied yet.
     bytes: Vec<u8>,
+    applied: usize,
     partial: Partial,
     args: Vec<Arg>,
     /// Bytes of an unfinished transaction that was applied so far; reported as applied with its EXEC.
     unreported: u64,
     /// The bytes may contain complete commands that wait for the end of a pause.
     held: bool,
+    /// Since when commands have waited for long writes, in monotonic microseconds.
+    behind_since_us: Option<u64>,
 }
 
 impl PrimaryStream {
@@ -35,7 +45,9 @@ impl PrimaryStream {
             partial: Partial::default(),
             args: Vec::new(),
             unreported: 0,
+            applied: 0,
             held: false,
+            behind_since_us: None,
         }
     }
 }
@@ -58,7 +70,9 @@ impl Engine {
 
     /// The replication stream has ended.
     pub(super) fn end_stream(&mut self) {
-        self.parts.sessions.primary = None;
+        if let Some(session) = self.parts.sessions.primary.take() {
+            long::forget(&mut self.parts, session.conn);
+        }
         self.primary_stream = None;
     }
 
@@ -73,7 +87,29 @@ impl Engine {
     }
 
     fn stream_is_held(&self) -> bool {
-        self.flushing() || self.parts.pauses.pause.is_some() || self.data_is_frozen()
+        self.flushing() || self.parts.pauses.pause.is_some() || self.stream_must_wait()
+    }
+
+    fn stream_must_wait(&self) -> bool {
+        self.data_is_frozen() || self.parts.long.holds_stream()
+    }
+
+    /// Whether no more of the stream should be read until a long write is prepared.
+    pub(super) fn stream_has_piled_up(&self) -> bool {
+        let is_full = |link: &PrimaryStream| link.bytes.len() - link.applied >= HELD_BYTES;
+        self.parts.long.holds_stream() && self.primary_stream.as_ref().is_some_and(is_full)
+    }
+
+    /// Applies at once what waits for a long write: the stream is about to end, and the primary may be gone.
+    pub(super) fn catch_up_with_stream(&mut self, now: Now) {
+        let is_behind = |link: &PrimaryStream| link.behind_since_us.is_some();
+        if let Some(session) = &self.parts.sessions.primary
+            && self.primary_stream.as_ref().is_some_and(is_behind)
+        {
+            let conn = session.conn;
+            long::forget(&mut self.parts, conn);
+            self.apply_commands(now, &[], false);
+        }
     }
 
     /// Whether the data must not change now: DEBUG RELOAD is running, or a script or transaction is suspended.
@@ -85,6 +121,13 @@ impl Engine {
     /// and while a shutdown flushes the AOF, which would miss them or contain a part of them; the primary still has
     /// them.
     pub(super) fn apply_stream(&mut self, now: Now, bytes: &[u8]) {
+        let since_us = (self.primary_stream.as_ref()).and_then(|link| link.behind_since_us);
+        let is_in_time = since_us.is_none_or(|us| now.mono_us.saturating_sub(us) < BEHIND_US);
+        self.apply_commands(now, bytes, is_in_time && !self.parts.long.is_preparing());
+    }
+
+    /// Stops at a long write if it `may_prepare` that in steps.
+    fn apply_commands(&mut self, now: Now, bytes: &[u8], may_prepare: bool) {
         // A link that was closed in this turn still exists here. Skip its bytes: they will be requested again.
         let link_up = self.parts.replication.link_up();
         let Some(mut link) = self.primary_stream.take_if(|_| link_up) else {
@@ -92,7 +135,7 @@ impl Engine {
         };
         link.bytes.extend_from_slice(bytes);
         link.held =
-            self.data_is_frozen() || (self.stream_is_held() && link.bytes.len() < HELD_BYTES);
+            self.stream_must_wait() || (self.stream_is_held() && link.bytes.len() < HELD_BYTES);
         if link.held {
             self.primary_stream = Some(link);
             return;
@@ -100,7 +143,7 @@ impl Engine {
         let Some(mut session) = self.parts.sessions.primary.take() else {
             return;
         };
-        let mut done = 0;
+        let mut done = link.applied;
         let limits = Limits {
             bulk: u64::from(u32::MAX),
             unauthenticated: false,
@@ -120,7 +163,10 @@ impl Engine {
                         first_hash: None,
                     };
                     let errors = self.parts.stats.unexpected_errors;
-                    execute::process(&mut self.parts, &mut session, now, request);
+                    link.held = !process(&mut self.parts, &mut session, now, request, may_prepare);
+                    if link.held {
+                        break false;
+                    }
                     if let Some(why) = fatal_error(&self.parts, Origin::Primary, errors) {
                         // (Do not report the failed command as applied: the primary must send it again.)
                         self.parts.log(LogLevel::Warning, why);
@@ -155,7 +201,14 @@ impl Engine {
                 link.unreported = 0;
             }
         };
-        link.bytes.drain(..done);
+        link.applied = done;
+        // (Not after each of many long writes.)
+        if !link.held || done > link.bytes.len() / 2 {
+            link.bytes.drain(..core::mem::take(&mut link.applied));
+        }
+        link.behind_since_us = link
+            .held
+            .then(|| link.behind_since_us.unwrap_or(now.mono_us));
         if corrupt {
             self.parts
                 .replication
@@ -165,4 +218,33 @@ impl Engine {
             self.primary_stream = Some(link);
         }
     }
+}
+
+/// Executes a command of the primary. False if it has to come again, when a long write is prepared.
+#[inline]
+fn process(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+    may_prepare: bool,
+) -> bool {
+    let (number, writes) = request.command.map_or((0, false), |(number, command)| {
+        let is_on_data = matches!(command.handler, Handler::Data(_));
+        (
+            number,
+            may_prepare && (is_on_data || command.name == "exec"),
+        )
+    });
+    let allowed = Allowed {
+        reads: false,
+        writes,
+    };
+    inner::before(parts, session.db, request.args, allowed);
+    execute::process(parts, session, now, request);
+    let Some(write) = inner::after(parts, number, request.args) else {
+        return true;
+    };
+    inner::prepare_for_primary(parts, session.conn, *write);
+    false
 }

@@ -4,6 +4,7 @@ mod acknowledge;
 mod files;
 mod first_base;
 mod loading;
+mod long_writes;
 mod migration;
 mod node;
 mod propagation;

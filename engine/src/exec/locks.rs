@@ -2,6 +2,8 @@
 //!
 //! MIGRATE depends on that, so commands that may write any key wait for it, too. A long write only loses its time if a
 //! source changes after all.
+//!
+//! REPLICAOF waits for a long write of the primary: what has arrived behind that would be lost.
 
 use super::execute::Request;
 use super::parts::{Parts, condition};
@@ -72,6 +74,9 @@ fn writes_locked_key<'a>(
     words: usize,
     word: impl Fn(usize) -> &'a [u8],
 ) -> bool {
+    if matches!(command.name, "replicaof" | "slaveof") {
+        return parts.long.holds_stream();
+    }
     if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 || planted::is(Bug::ChangesKeysInTransit) {
         return false;
     }

@@ -8,13 +8,17 @@
 //! A write has no effect until its result is prepared. Then it is processed like a new request, gates and all, and
 //! journalled as it came. Writes that name one of its sources wait meanwhile ([`super::locks`]), or the result would be
 //! of no use. One write is prepared at a time, so that those who wait have their turn between two.
+//!
+//! [`inner`] does the same for the commands of transactions, scripts and the primary.
 
+pub(crate) mod inner;
 #[cfg(test)]
 mod tests;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use core::mem;
 
 use bytes::Bytes;
 
@@ -48,14 +52,50 @@ pub(crate) struct LongCommands {
     stepped: Option<(Call, Option<Work>)>,
     /// The keys that the write which is being prepared reads, sorted, and their database.
     sources: Option<(usize, Vec<Box<[u8]>>)>,
+    /// The result of an [`inner`] write, until its command is executed again.
+    prepared: Option<Box<inner::Prepared>>,
 }
 
-/// A client's request, and what it has taken so far.
+/// A command with its arguments.
+#[derive(Clone)]
+pub(crate) struct KeptRequest {
+    number: usize,
+    bytes: Bytes,
+    args: Box<[Arg]>,
+}
+
+impl KeptRequest {
+    pub fn new(number: usize, words: &[&[u8]]) -> KeptRequest {
+        let (bytes, args) = keep(words);
+        KeptRequest {
+            number,
+            bytes: bytes.into(),
+            args,
+        }
+    }
+
+    fn words(&self) -> Vec<&[u8]> {
+        self.args.iter().map(|a| a.of(&self.bytes)).collect()
+    }
+}
+
+/// What a long command is a part of.
+enum PartOf {
+    /// Nothing: it is a client's request.
+    Nothing,
+    /// The reply of EXEC, which goes on with these replies, and then with the next long reads.
+    Reply(Output, VecDeque<(Call, Work)>),
+    /// This EXEC or script, which is executed again when the write is prepared.
+    Request(KeptRequest),
+    /// The primary's stream, which waits.
+    Stream,
+}
+
+/// A long command, and what it has taken so far.
 struct Call {
     conn: ConnId,
-    number: usize,
-    request: Bytes,
-    args: Box<[Arg]>,
+    request: KeptRequest,
+    part_of: PartOf,
     /// The slot of its keys, if it has any.
     slot: Option<u16>,
     /// The time of all its steps, and of the longest.
@@ -67,8 +107,25 @@ struct Call {
 }
 
 impl Call {
-    fn words(&self) -> Vec<&[u8]> {
-        self.args.iter().map(|a| a.of(&self.request)).collect()
+    fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
+        let first_key = match work {
+            Work::Reply(views, _) | Work::Build(views, _) => views.keys.first(),
+            Work::Keys(_) | Work::Wait => None,
+        };
+        Call {
+            conn,
+            request,
+            part_of,
+            slot: first_key.map(|key| slot_of(key)),
+            micros: 0,
+            longest_us: 0,
+            reply_bytes: 0,
+            notices: VecDeque::new(),
+        }
+    }
+
+    fn is_of_primary(&self) -> bool {
+        matches!(self.part_of, PartOf::Stream)
     }
 }
 
@@ -82,6 +139,11 @@ impl LongCommands {
     /// Whether a write is being prepared.
     pub fn is_preparing(&self) -> bool {
         self.sources.is_some()
+    }
+
+    /// Whether the primary's stream waits for the write that is being prepared.
+    pub fn holds_stream(&self) -> bool {
+        self.is_preparing() && self.queue.iter().any(|(call, _)| call.is_of_primary())
     }
 
     /// Whether the write that is being prepared reads this key; `None`: in any database.
@@ -124,45 +186,55 @@ pub(super) fn begin(
     number: usize,
     args: &[&[u8]],
 ) -> bool {
-    let Some(work) = parts.keyspace.long.begun.take() else {
-        return true;
+    let is_write = matches!(parts.keyspace.long.begun, Some(Work::Build(..)));
+    if parts.keyspace.long.allowed.any() {
+        // Whoever has allowed it takes it over.
+        return !is_write;
+    }
+    if is_write && parts.long.is_preparing() {
+        let handover = &mut parts.keyspace.long;
+        (handover.begun, handover.request) = (None, None);
+        session.waits_for_steps = true;
+        session.long_write_at = session.commands;
+        execute::wait_for_pause(parts, session);
+        return false;
+    }
+    if let Some((request, work)) = take_begun(parts, number, args) {
+        let call = Call::new(session.conn, request, &work, PartOf::Nothing);
+        block(session);
+        enqueue(parts, call, work);
+    }
+    !is_write
+}
+
+/// What the handler of this command has left to do.
+fn take_begun(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<(KeptRequest, Work)> {
+    let work = parts.keyspace.long.begun.take()?;
+    let request = match parts.keyspace.long.request.take() {
+        Some((bytes, args)) => KeptRequest {
+            number,
+            bytes,
+            args,
+        },
+        None => KeptRequest::new(number, args),
     };
-    let copy = parts.keyspace.long.request.take();
+    Some((request, work))
+}
+
+fn block(session: &mut Session) {
     session.waits_for_steps = true;
-    let is_write = matches!(work, Work::Build(..));
+    session.blocked = Some(Box::new(Blocked::Steps));
+}
+
+/// Gives a command its turns; a write locks its sources.
+fn enqueue(parts: &mut Parts, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
-        if parts.long.is_preparing() {
-            session.long_write_at = session.commands;
-            execute::wait_for_pause(parts, session);
-            return false;
-        }
         let mut keys = views.keys.clone();
         keys.sort_unstable();
         parts.long.sources = Some((views.db, keys));
         parts.update_conditions();
     }
-    let slot = match &work {
-        Work::Reply(views, _) | Work::Build(views, _) => views.keys.first().map(|key| slot_of(key)),
-        Work::Keys(_) => None,
-    };
-    let (request, args) = copy.unwrap_or_else(|| {
-        let (request, args) = keep(args);
-        (request.into(), args)
-    });
-    let call = Call {
-        conn: session.conn,
-        number,
-        request,
-        args,
-        slot,
-        micros: 0,
-        longest_us: 0,
-        reply_bytes: 0,
-        notices: VecDeque::new(),
-    };
     parts.long.queue.push_back((call, work));
-    session.blocked = Some(Box::new(Blocked::Steps));
-    !is_write
 }
 
 /// Does a step of the next command. [`count_time`] must be called before anything else happens.
@@ -202,6 +274,13 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
                 None
             }
         },
+        Work::Wait => {
+            if let Some(session) = parts.sessions.clients.get_mut(call.conn) {
+                session.long_write_at = session.commands;
+            }
+            execute_again(parts, now, &mut call);
+            return;
+        }
     };
     parts.long.stepped = Some((call, left));
 }
@@ -218,11 +297,11 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
         let place = parts.long.queue.len().min(AT_A_TIME - 1);
         return parts.long.queue.insert(place, (call, work));
     }
-    let stats = &mut parts.stats.commands[call.number];
+    let stats = &mut parts.stats.commands[call.request.number];
     let longest_us = stats.longest_us.max(call.longest_us);
     stats.add_time(call.micros, parts.config.latency_tracking);
     stats.longest_us = longest_us;
-    let request_bytes = call.request.len() as u64;
+    let request_bytes = call.request.bytes.len() as u64;
     let is_measured = parts.config.cluster_enabled && parts.config.measures_slots();
     if let Some(slot) = call.slot.filter(|_| is_measured) {
         let used = parts.stats.of_slot(slot);
@@ -234,8 +313,8 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
         || is_large(&parts.config, request_bytes, call.reply_bytes)
     {
         let ended = Ended {
-            command: parts.index.all()[call.number],
-            words: &call.words(),
+            command: parts.index.all()[call.request.number],
+            words: &call.request.words(),
             micros: Some(call.micros),
             request_bytes,
             reply_bytes: call.reply_bytes,
@@ -256,12 +335,23 @@ fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, 
     match reply {
         Ok(reply) => session.out.append(reply),
         Err(error) => {
-            parts.stats.commands[call.number].failed += 1;
+            parts.stats.commands[call.request.number].failed += 1;
             parts.stats.error(&error.0);
             session.out.error(&error.0);
         }
     }
     call.reply_bytes = session.out.position() - start;
+    if let PartOf::Reply(replies, mut reads) = mem::replace(&mut call.part_of, PartOf::Nothing) {
+        session.out.append(replies);
+        if let Some((mut next, work)) = reads.pop_front() {
+            if let PartOf::Reply(_, later) = &mut next.part_of {
+                *later = reads;
+            }
+            next.notices = mem::take(&mut call.notices);
+            block(&mut session);
+            enqueue(parts, next, work);
+        }
+    }
     go_on(parts, now, call, session);
 }
 
@@ -274,37 +364,61 @@ fn end_write(
     result: Result<OwnedValue, CommandError>,
 ) -> bool {
     unlock(parts);
+    if !matches!(call.part_of, PartOf::Nothing) {
+        inner::keep_prepared(parts, call.request.clone(), views, result);
+        if !call.is_of_primary() {
+            execute_again(parts, now, call);
+        }
+        return true;
+    }
     parts.keyspace.long.prepared = Some((views, result));
     let processed = parts.stats.processed;
-    if let Some(mut session) = parts.sessions.clients.take(call.conn) {
-        session.blocked = None;
-        let start = session.out.position();
-        if !session.is(alert::CLOSING) {
-            let request = Request {
-                args: &call.words(),
-                raw: Some(&call.request),
-                command: Some((call.number, parts.index.all()[call.number])),
-                first_hash: None,
-            };
-            execute::process(parts, &mut session, now, request);
-        }
-        if session.blocked.as_deref() == Some(&Blocked::Paused) {
-            // It is the next of the session's requests again.
-            session.query.splice(..0, call.request.iter().copied());
-            session.partial = Partial::default();
-            session.partial_args.clear();
-        }
-        call.reply_bytes = session.out.position().saturating_sub(start);
-        go_on(parts, now, call, session);
-    }
+    execute_again(parts, now, call);
     if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
-        let store = &mut parts.keyspace.store;
-        views.release(store);
-        if let Ok(OwnedValue::Object(value)) = unused {
-            store.discard_object(value);
-        }
+        release(&mut parts.keyspace.store, views, unused);
     }
     parts.stats.processed != processed
+}
+
+/// Processes the client's request like a new one.
+fn execute_again(parts: &mut Parts, now: Now, call: &mut Call) {
+    let Some(mut session) = parts.sessions.clients.take(call.conn) else {
+        return;
+    };
+    let kept = match &call.part_of {
+        PartOf::Request(outer) => outer,
+        _ => &call.request,
+    };
+    session.blocked = None;
+    let start = session.out.position();
+    if !session.is(alert::CLOSING) {
+        let request = Request {
+            args: &kept.words(),
+            raw: Some(&kept.bytes),
+            command: Some((kept.number, parts.index.all()[kept.number])),
+            first_hash: None,
+        };
+        execute::process(parts, &mut session, now, request);
+    }
+    if session.blocked.as_deref() == Some(&Blocked::Paused) {
+        // It is the next of the session's requests again.
+        session.query.splice(..0, kept.bytes.iter().copied());
+        session.partial = Partial::default();
+        session.partial_args.clear();
+    }
+    if let Some(transaction) = &mut parts.suspended.transaction {
+        transaction.interrupted = true;
+    }
+    call.reply_bytes = session.out.position().saturating_sub(start);
+    go_on(parts, now, call, session);
+}
+
+/// Frees a result that was prepared in vain.
+fn release(store: &mut Store, views: Views, unused: Result<OwnedValue, CommandError>) {
+    views.release(store);
+    if let Ok(OwnedValue::Object(value)) = unused {
+        store.discard_object(value);
+    }
 }
 
 /// Lets the writes go on that have waited for a prepared one.
@@ -328,13 +442,14 @@ fn go_on(parts: &mut Parts, now: Now, call: &mut Call, mut session: Box<Session>
     parts.sessions.clients.resume(call.conn);
     let tracking = &mut parts.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
-    tracking.put_back(core::mem::take(&mut call.notices));
+    tracking.put_back(mem::take(&mut call.notices));
 }
 
 fn abandon(store: &mut Store, work: Work) {
     // A task is dropped first: it has clones of the views.
     match work {
         Work::Keys(id) => store.cancel_listing(id),
+        Work::Wait => {}
         Work::Reply(views, task) => {
             drop(task);
             views.release(store);
@@ -356,6 +471,9 @@ pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
         unlock(parts);
     }
     abandon(&mut parts.keyspace.store, work);
+    if let PartOf::Reply(_, reads) = call.part_of {
+        (reads.into_iter()).for_each(|(_, work)| abandon(&mut parts.keyspace.store, work));
+    }
     // (Those that were redirected to it tell their clients so.)
     let tracking = &mut parts.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
@@ -367,9 +485,11 @@ pub(super) fn invariants(parts: &Parts) {
     let long = &parts.long;
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
     let stepping = parts.sessions.clients.iter().filter(is_stepping);
-    assert_eq!(stepping.count(), long.queue.len());
+    let of_clients = long.queue.iter().filter(|(call, _)| !call.is_of_primary());
+    assert_eq!(stepping.count(), of_clients.count());
     let writes = (long.queue.iter()).filter(|(_, work)| matches!(work, Work::Build(..)));
     assert_eq!(writes.count(), usize::from(long.is_preparing()));
     let handover = &parts.keyspace.long;
     assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());
+    assert!(!handover.allowed.any());
 }

@@ -587,6 +587,13 @@ impl Index {
         self.original.is_some() && !command.first_name().as_bytes().eq_ignore_ascii_case(called)
     }
 
+    /// Whether clients can call a command by its original name.
+    #[inline]
+    pub(crate) fn keeps_name(&self, name: &[u8]) -> bool {
+        let number = |found: Option<(usize, _)>| found.map(|(number, _)| number);
+        self.original.is_none() || number(self.find(name)) == number(self.find_original(name))
+    }
+
     /// The commands that clients can call, without subcommands.
     pub fn callable(&self) -> impl Iterator<Item = &'static Command> {
         let all = self.all.iter().enumerate();

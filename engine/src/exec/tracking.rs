@@ -335,8 +335,11 @@ enum Recipient {
 }
 
 fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipient {
-    if current.is_some_and(|session| session.id == id) {
-        return Recipient::Current;
+    if let Some(session) = current.filter(|session| session.id == id) {
+        return match session.blocked.as_deref() {
+            Some(Blocked::Steps) => Recipient::Busy(session.conn),
+            _ => Recipient::Current,
+        };
     }
     let Some(conn) = parts.sessions.clients.by_id(id) else {
         return Recipient::Gone;

@@ -1,14 +1,20 @@
 //! Transactions: MULTI, EXEC, DISCARD and WATCH.
 
 use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use smallvec::SmallVec;
 
 use super::execute::Request;
+use super::long::KeptRequest;
+use super::long::inner::{self, Begun};
 use super::parts::{Parts, Server};
-use super::table::flag;
+use super::table::{Command, Handler, flag};
 use super::{execute, migrate, permission, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long::Allowed;
 use crate::face::{ConnId, Now};
 use crate::planted::{self, Bug};
 
@@ -44,19 +50,37 @@ pub struct Transaction {
     pub exec: usize,
     /// Where the reply begins in the client's output.
     pub start: u64,
-    /// One of its scripts was suspended, or it had to wait for MIGRATE.
+    /// One of its scripts was suspended, or it had to wait for MIGRATE or a long write.
     pub interrupted: bool,
     /// The session, if its connection was closed meanwhile: the transaction is completed nevertheless.
     pub gone: Option<Box<Session>>,
-    word: Box<[u8]>,
+    word: SmallVec<[u8; 8]>,
     multi: Box<Multi>,
     next: usize,
+    /// The database that was selected when it began.
+    db: usize,
+    /// What the next command may do in steps.
+    allowed: Allowed,
+    /// Its long reads, and where their replies belong in the client's output.
+    reads: Vec<(u64, Box<Begun>)>,
+    /// Its first write, if that has to be prepared.
+    write: Option<Box<Begun>>,
 }
 
 impl Transaction {
     /// The last command that was executed.
     pub fn last(&self) -> Option<&Queued> {
         self.multi.queue.get(self.next.checked_sub(1)?)
+    }
+
+    /// Whether the reply of the last command is still to be written.
+    pub(crate) fn last_goes_on(&self, session: &Session) -> bool {
+        (self.reads.last()).is_some_and(|(position, _)| *position == session.out.position())
+    }
+
+    /// Whether it has to be [postponed](Transaction::postpone).
+    pub(crate) fn needs_preparation(&self) -> bool {
+        self.write.is_some()
     }
 
     /// Executes the next command, unless it has to wait first (see [`migrate::begin_nested`]). False if there is none
@@ -66,19 +90,60 @@ impl Transaction {
             return false;
         };
         parts.scripts.step_us = Some(now.mono_us);
-        if execute_queued(parts, session, self.since, queued) {
-            self.next += 1;
+        match execute_queued(parts, session, self.since, queued, &mut self.allowed) {
+            Executed::Wholly => self.next += 1,
+            Executed::NotYet => {}
+            Executed::InPart(write) if write.is_write() => self.write = Some(write),
+            Executed::InPart(read) => {
+                self.reads.push((session.out.position(), read));
+                self.next += 1;
+            }
         }
         parts.scripts.step_us = None;
         true
+    }
+
+    /// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
+    pub(crate) fn postpone(self, parts: &mut Parts, session: &mut Session) {
+        (self.reads.into_iter()).for_each(|(_, read)| read.abandon(parts));
+        session.out.truncate(self.start);
+        take_back(parts, session, self.multi, self.db);
+        if let Some(write) = self.write {
+            let request = KeptRequest::new(self.exec, &[&self.word]);
+            inner::prepare(parts, session, request, *write);
+        }
     }
 
     /// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
     /// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
     pub fn end(self, parts: &mut Parts, session: &mut Session) -> Box<[u8]> {
         commit(parts, session);
-        self.word
+        if !self.reads.is_empty() {
+            inner::reply_later(parts, session, self.reads.into_iter());
+        }
+        match parts.sessions.monitors.is_empty() {
+            true => Box::default(),
+            false => self.word.as_slice().into(),
+        }
     }
+}
+
+/// Makes a transaction that has only read a queued one again. (Keys that it has found expired stay deleted.)
+fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: usize) {
+    close(parts, session);
+    (session.multi, session.db) = (Some(multi), db);
+}
+
+/// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
+fn leaves_connection_alone(command: &Command) -> bool {
+    let script = matches!(
+        command.name,
+        "eval" | "eval_ro" | "evalsha" | "evalsha_ro" | "fcall" | "fcall_ro"
+    );
+    matches!(command.handler, Handler::Data(_))
+        || inner::can_be_repeated(command)
+        || script
+        || matches!(command.name, "publish" | "spublish")
 }
 
 /// Begins to run a transaction step by step. False if EXEC fails or replies with null.
@@ -94,7 +159,12 @@ pub(crate) fn begin(
         return false;
     }
     let multi = take_queued(session);
-    execute::unwatch(parts, session);
+    let mut commands = (multi.queue.iter()).map(|q| parts.index.all()[usize::from(q.number)]);
+    let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
+    if !is_plain {
+        // (A plain one keeps its watches until it is committed: it may be postponed.)
+        execute::unwatch(parts, session);
+    }
     session.out.array(multi.queue.len());
     parts.keyspace.effects.open();
     parts.suspended.transaction = Some(Box::new(Transaction {
@@ -104,12 +174,16 @@ pub(crate) fn begin(
         start,
         interrupted: false,
         gone: None,
-        word: match parts.sessions.monitors.is_empty() {
-            true => Box::default(),
-            false => word.into(),
-        },
+        word: SmallVec::from_slice(word),
         multi,
         next: 0,
+        db: session.db,
+        allowed: Allowed {
+            reads: is_plain,
+            writes: is_plain,
+        },
+        reads: Vec::new(),
+        write: None,
     }));
     true
 }
@@ -157,18 +231,39 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     }
     s.session.out.array(multi.queue.len());
     s.parts.keyspace.effects.open();
+    // (Nothing, unless it comes from the primary.)
+    let (mut allowed, db) = (s.parts.keyspace.long.allowed, s.session.db);
     for queued in &multi.queue {
-        execute_queued(s.parts, s.session, s.now, queued);
+        let executed = execute_queued(s.parts, s.session, s.now, queued, &mut allowed);
+        if let Executed::InPart(write) = executed {
+            take_back(s.parts, s.session, multi, db);
+            inner::pass_on(s.parts, *write);
+            return Ok(());
+        }
     }
     commit(s.parts, s.session);
     Ok(())
 }
 
-/// Executes a queued command. The session still counts as being in MULTI, so nothing blocks. False if the command has
-/// to wait first, which is only possible in a transaction that runs step by step.
-fn execute_queued(parts: &mut Parts, session: &mut Session, now: Now, queued: &Queued) -> bool {
-    let args: smallvec::SmallVec<[&[u8]; 8]> =
-        queued.args.iter().map(|a| a.of(&queued.request)).collect();
+/// How far a queued command has come.
+enum Executed {
+    Wholly,
+    /// It has to wait for MIGRATE, which is only possible in a transaction that runs step by step.
+    NotYet,
+    /// It goes on in steps.
+    InPart(Box<Begun>),
+}
+
+/// Executes a queued command, and updates what the next is `allowed` to do in steps. The session still counts as being
+/// in MULTI, so nothing blocks.
+fn execute_queued(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    queued: &Queued,
+    allowed: &mut Allowed,
+) -> Executed {
+    let args: SmallVec<[&[u8]; 8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
     let number = usize::from(queued.number);
     let command = parts.index.all()[number];
     let request = Request {
@@ -184,26 +279,38 @@ fn execute_queued(parts: &mut Parts, session: &mut Session, now: Now, queued: &Q
             let error = permission::late_refusal(denied);
             parts.stats.error(&error.0);
             session.out.error(&error.0);
-            return true;
+            return Executed::Wholly;
         }
     }
     let in_steps = parts.scripts.step_us.is_some();
     if in_steps && migrate::begin_nested(parts, session, now, command, &args) {
-        return false;
+        return Executed::NotYet;
     }
+    let own = match command.handler {
+        Handler::Data(_) => *allowed,
+        _ => Allowed::default(),
+    };
+    allowed.writes &= inner::can_be_repeated(command);
+    inner::before(parts, session.db, &args, own);
     execute::call(parts, session, now, number, command, &request);
+    let begun = inner::after(parts, number, &args);
     execute::after_nested(parts, now);
-    true
+    begun.map_or(Executed::Wholly, Executed::InPart)
 }
 
 /// Journals the transaction's writes and ends it.
 fn commit(parts: &mut Parts, session: &mut Session) {
+    close(parts, session);
+    execute::discard(parts, session);
+}
+
+/// Journals the transaction's writes.
+fn close(parts: &mut Parts, session: &mut Session) {
     parts.keyspace.effects.close(&mut parts.keyspace.journal);
     super::authors::sign(parts, session, "exec");
     session.last_offset = parts.keyspace.journal.end();
     // EXEC itself has changed nothing.
     parts.keyspace.effects.begin();
-    execute::discard(parts, session);
 }
 
 /// `WATCH key [key …]`. <https://redis.io/commands/watch/>

@@ -320,6 +320,28 @@ impl Output {
         self.tail = other.tail;
     }
 
+    /// Removes output from `position` on, which must be unsent, for [`Output::append`]. Whole chunks are not copied.
+    pub(crate) fn split_off(&mut self, position: u64) -> Output {
+        let mut rest = self.blank();
+        let own = position.saturating_sub(self.written) as usize;
+        rest.tail = self.tail.split_off(own);
+        while self.written > position
+            && let Some(chunk) = self.chunks.pop_back()
+        {
+            self.written -= chunk.bytes().len() as u64;
+            let moved = match position.saturating_sub(self.written) as usize {
+                0 => chunk,
+                own => {
+                    self.tail = chunk.bytes()[..own].to_vec();
+                    Chunk::Owned(chunk.bytes()[own..].to_vec())
+                }
+            };
+            rest.written += moved.bytes().len() as u64;
+            rest.chunks.push_front(moved);
+        }
+        rest
+    }
+
     /// Appends shared bytes by reference.
     pub fn shared(&mut self, bytes: Bytes) {
         if bytes.len() < 512 && self.chunks.is_empty() {
@@ -559,6 +581,30 @@ mod tests {
         out.double(1.5);
         out.verbatim(b"hi");
         assert_eq!(sendable(&out), b"_\r\n%1\r\n#t\r\n,1.5\r\n=6\r\ntxt:hi\r\n");
+    }
+
+    proptest! {
+        #[test]
+        fn output_is_split_at_any_position(
+            pieces in prop::collection::vec((any::<bool>(), 0usize..40_000), 0..8),
+            (sent, cut) in any::<(prop::sample::Index, prop::sample::Index)>(),
+        ) {
+            let mut out = Output::default();
+            for (n, (is_shared, len)) in pieces.into_iter().enumerate() {
+                let bytes: Vec<u8> = (0..len).map(|at| (at * 7 + n) as u8).collect();
+                if is_shared { out.shared(bytes.into()) } else { out.raw(&bytes) }
+            }
+            let all = sendable(&out);
+            let cut = cut.index(all.len() + 1);
+            let sent = sent.index(cut + 1);
+            out.advance(sent);
+            let rest = out.split_off(cut as u64);
+            prop_assert_eq!(out.position(), cut as u64);
+            out.ok();
+            out.append(rest);
+            prop_assert!(sendable(&out) == [&all[sent..cut], b"+OK\r\n", &all[cut..]].concat());
+            prop_assert_eq!(out.position() as usize, all.len() + 5);
+        }
     }
 
     #[test]

@@ -19,6 +19,8 @@ pub mod flag {
     pub const ALLOW_CROSS_SLOT_KEYS: u32 = 1 << 4;
     /// It has no shebang line, like all scripts before Redis 7.
     pub const COMPATIBLE: u32 = 1 << 5;
+    /// It is a function that uses variables of its library, where it could keep something from one call to the next.
+    pub(crate) const HAS_UPVALUES: u32 = 1 << 6;
 }
 
 const NAMES: [(&str, u32); 5] = [

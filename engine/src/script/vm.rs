@@ -168,6 +168,8 @@ pub struct Vm {
     process: Coroutine<Resume, Event, (), DefaultStack>,
     /// The data exchanged with it.
     pub io: Rc<Io>,
+    /// The state of `math.random` when the last job began.
+    random_at_start: Lrand48,
 }
 
 impl core::fmt::Debug for Vm {
@@ -219,17 +221,31 @@ impl Vm {
         let process = Coroutine::with_stack(stack, move |yielder, first| {
             run_jobs(kind, &shared, yielder, first);
         });
-        Ok(Vm { process, io })
+        Ok(Vm {
+            process,
+            io,
+            random_at_start: Lrand48::default(),
+        })
     }
 
     /// Starts a job. The previous one must be done.
     pub fn start(&mut self, job: Job) -> Event {
+        self.random_at_start = self.io.random.get();
         self.resume(Resume::Job(job))
     }
 
     /// Resumes it after any event except [`Event::Outcome`].
     pub fn go_on(&mut self) -> Event {
         self.resume(Resume::Continue)
+    }
+
+    /// Ends the running script without a reply, and leaves nothing of it for the next.
+    pub(crate) fn give_up(&mut self) {
+        self.io.ended.set(Some(KILLED));
+        while !matches!(self.go_on(), Event::Outcome(_)) {}
+        self.io.random.set(self.random_at_start);
+        self.io.errors.borrow_mut().clear();
+        self.io.clear_reply();
     }
 
     fn resume(&mut self, resume: Resume) -> Event {
@@ -439,6 +455,9 @@ impl Interpreter<'_> {
             return Err([b"Error registering functions: ", &why[..]].concat());
         }
         let number = |(mut declared, function): (Declared, Function)| {
+            if function.info().num_upvalues > 0 {
+                declared.flags |= super::flag::HAS_UPVALUES;
+            }
             declared.function = self.store_function(function)?;
             Ok(declared)
         };

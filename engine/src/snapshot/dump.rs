@@ -65,7 +65,7 @@ pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     if let ValueRef::Object(value) = d.value(place)
         && long::exceeds(
-            d.step_units(),
+            d.read_units(),
             value.len(),
             value.len(),
             value.content_bytes(),

@@ -109,7 +109,7 @@ pub(crate) fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Limits::new(d.config, &d.keyspace.store),
         !d.config.skip_checksums,
     );
-    let is_long = args[3].len() / DECODED_PER_UNIT > d.step_units();
+    let is_long = args[3].len() / DECODED_PER_UNIT > d.write_units();
     let decoded = long::decode(d, (args, 3), is_long, async move |payload, pace| {
         let mut building = Building::default();
         let value = decode(payload, verifies, &limits, &mut building, pace).await;

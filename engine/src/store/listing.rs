@@ -177,4 +177,10 @@ impl Store {
     pub(crate) fn cancel_listing(&mut self, id: ListingId) {
         self.listings.all.retain(|listing| listing.id != id);
     }
+
+    /// Whether any listing is under way.
+    #[cfg(test)]
+    pub(crate) fn is_listing(&self) -> bool {
+        !self.listings.is_empty()
+    }
 }

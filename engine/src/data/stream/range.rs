@@ -45,7 +45,7 @@ fn range(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
             _ => return Err(CommandError::SYNTAX),
         }
     }
-    let units = d.step_units();
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<Stream>(d, args[1])?;
     let Some(stream) = value else {
         out.array(0);

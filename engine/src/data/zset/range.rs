@@ -209,7 +209,7 @@ impl<'a> Query<'a> {
 
 fn reply_range(d: &mut Data<'_>, args: &[&[u8]], by: Option<By>, back: Option<bool>) -> Outcome {
     let query = Query::parse(&args[2..], by, back, false)?;
-    let units = d.step_units();
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
@@ -311,7 +311,7 @@ fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outc
     let removed = ranks.len();
     if removed < len {
         // (A copy of the pieces that change costs more than the removal: it is only worth it for several steps.)
-        let is_long = removed * 2 > d.step_units();
+        let is_long = removed * 2 > d.write_units();
         let remove = async move |set: &mut ZSet, pace: &mut Pace| {
             let mut left = removed;
             while left > 0 {

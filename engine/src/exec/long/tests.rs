@@ -1,5 +1,7 @@
 //! Long commands give the results that they would give at once, whatever others do between their steps.
 
+mod inner;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -235,19 +237,6 @@ fn others_are_served_between_the_steps_of_each_long_command() {
         assert_eq!(send(&mut e, conn(), NOW, "INCR k1"), ":2");
         assert!(!finish(&mut e, client).is_empty(), "{command}");
     }
-}
-
-#[test]
-fn transactions_and_scripts_are_not_interrupted() {
-    let mut e = filled(1, 200);
-    let script =
-        "EVAL \"return #redis.call('keys', 'k*') + redis.call('sunionstore', 'd', 's', 't')\" 0";
-    assert_eq!(send(&mut e, conn(), NOW, script), ":500");
-    let transaction = b"MULTI\r\nSINTERCARD 2 s t\r\nSINTERSTORE d s t\r\nEXEC\r\n";
-    assert_eq!(
-        send_raw(&mut e, conn(), transaction),
-        "+OK +QUEUED +QUEUED *2 :100 :100"
-    );
 }
 
 #[test]

@@ -6,8 +6,11 @@ use smallvec::SmallVec;
 
 use super::{Running, acl_check_cmd, check_command, debugging, rollback};
 use crate::client::alert;
+use crate::data::long::Allowed;
 use crate::exec::execute::Request;
+use crate::exec::long::inner;
 use crate::exec::parts::Parts;
+use crate::exec::table::{Command, Handler};
 use crate::exec::{execute, migrate, nested};
 use crate::journal::Audience;
 use crate::planted::{self, Bug};
@@ -15,6 +18,9 @@ use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
 
 /// A script that cannot be suspended (such as one from our primary) is ended after so many slices.
 const SLICES_MAX: u64 = 20_000;
+
+/// A script that has run for longer, in microseconds, is not repeated for a long write: others would wait twice.
+const REPEATED_US: u64 = 10_000;
 
 /// Why the interpreter stopped running.
 pub enum Driven {
@@ -130,6 +136,13 @@ fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> 
                 command: Some((number, command)),
                 first_hash: None,
             };
+            inner::before(
+                parts,
+                running.session.db,
+                &args,
+                allowed(running, command, through),
+            );
+            running.can_be_repeated &= inner::can_be_repeated(command);
             let session = &mut running.session;
             session.out.resp3 = vm.io.resp3.get();
             let wanted = parts.keyspace.effects.wanted;
@@ -138,6 +151,8 @@ fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> 
             parts.keyspace.effects.wanted &= audience.is_some() && !silent;
             parts.keyspace.effects.audience = audience.unwrap_or_default();
             execute::call(parts, session, running.start, number, command, &request);
+            running.write = inner::after(parts, number, &args);
+            step_ends |= running.write.is_some();
             parts.keyspace.effects.wanted = wanted;
             parts.keyspace.effects.audience = Audience::Everyone;
             session
@@ -172,6 +187,18 @@ fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> 
     *vm.io.words.borrow_mut() = words;
     *vm.io.reply.borrow_mut() = reply;
     step_ends
+}
+
+/// What a script's command may do in steps.
+#[inline]
+fn allowed(running: &Running, command: &Command, through: bool) -> Allowed {
+    Allowed {
+        reads: false,
+        writes: running.can_be_repeated
+            && matches!(command.handler, Handler::Data(_))
+            && !(through || running.busy || running.debug.is_some())
+            && running.step_us.saturating_sub(running.began_us) < REPEATED_US,
+    }
 }
 
 /// Where a script's writes are propagated to, by the argument of `redis.set_repl`; `None` for nowhere.

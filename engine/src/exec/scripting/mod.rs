@@ -35,6 +35,7 @@ use permit::{acl_check_cmd, check_command, check_script};
 use smallvec::SmallVec;
 
 use super::libraries::Libraries;
+use super::long::inner::{self, Begun};
 use super::parts::Parts;
 use super::table::Command;
 use super::tracking;
@@ -183,6 +184,10 @@ pub struct Running {
     pub busy: bool,
     /// It is part of a transaction, which continues when the script has ended.
     in_transaction: bool,
+    /// It could be given up and run again, and nobody would see a difference.
+    can_be_repeated: bool,
+    /// Its first write, if that has to be prepared.
+    write: Option<Box<Begun>>,
     /// The debugging session, if it is debugged.
     debug: Option<Debug>,
 }
@@ -339,6 +344,13 @@ fn start(
         slices: 0,
         busy: false,
         in_transaction: caller.is(alert::MULTI),
+        can_be_repeated: inner::is_plain(caller)
+            && !caller.is(alert::MULTI)
+            // (CLIENT CACHING holds for one request.)
+            && caller.tracking.is_none()
+            && call.flags & script::flag::HAS_UPVALUES == 0
+            && parts.index.keeps_name(call.all[0]),
+        write: None,
         debug: None,
     };
     (running, event)

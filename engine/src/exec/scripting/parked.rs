@@ -13,6 +13,8 @@ use super::{
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::exec::logs::Ended;
+use crate::exec::long::KeptRequest;
+use crate::exec::long::inner::{self, Begun};
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{blocking, execute, pubsub};
 use crate::face::{ConnId, LogLevel, Now};
@@ -74,6 +76,10 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
     };
     count_step_time(parts, now.mono_us.saturating_sub(running.step_us));
     running.step_us = now.mono_us;
+    if let Some(write) = running.write.take() {
+        postpone(parts, *running, *write);
+        return true;
+    }
     if running.pending.is_some() {
         let tracking = parts.config.latency_tracking;
         parts.running.nested.set_apart(&mut parts.stats, tracking);
@@ -100,6 +106,33 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
             parts.suspended.script = Some(running);
             busy
         }
+    }
+}
+
+/// Gives up a script that has only read so far: it is run again when its first write is prepared.
+fn postpone(parts: &mut Parts, mut running: Running, write: Begun) {
+    parts.set(condition::SCRIPT, false);
+    (running.wrote, running.session.commands) = (false, 0);
+    // (Keys that it has found expired stay deleted.)
+    journal_writes(parts, &running, &running.session);
+    let caller = (running.number)
+        .and_then(|number| Some((number, parts.sessions.clients.take(running.caller)?)));
+    match caller {
+        Some((number, mut caller)) => {
+            // It was counted when it was suspended.
+            let calls = &mut parts.stats.commands[number].calls;
+            for count in [calls, &mut parts.stats.processed, &mut caller.commands] {
+                *count = count.saturating_sub(1);
+            }
+            let words: Vec<&[u8]> = running.words.iter().map(Vec::as_slice).collect();
+            inner::prepare(parts, &mut caller, KeptRequest::new(number, &words), write);
+            parts.sessions.clients.put(caller);
+        }
+        None => write.abandon(parts),
+    }
+    if let Some(mut vm) = running.vm.take() {
+        vm.give_up();
+        return_interpreter(parts, running, vm);
     }
 }
 

@@ -1,0 +1,184 @@
+//! Long commands inside transactions, scripts and the primary's stream, none of which can be interrupted.
+//!
+//! A long read of a transaction takes its views in its place. Its reply is written after the transaction has ended,
+//! into the gap that it has left in EXEC's.
+//!
+//! A long write is prepared in steps if nothing has been changed before it. The transaction or script is given up, as if
+//! it had not begun, and is executed anew when the result is there. The write gets that if it has the same arguments and
+//! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way.
+
+use alloc::boxed::Box;
+use alloc::collections::VecDeque;
+
+use super::{Call, KeptRequest, PartOf, abandon, block, enqueue, release, take_begun};
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::data::long::{Allowed, Views, Work};
+use crate::exec::parts::Parts;
+use crate::exec::table::{Command, Handler, flag};
+use crate::face::ConnId;
+use crate::store::OwnedValue;
+
+/// A command that has left work to do.
+pub(crate) struct Begun {
+    request: KeptRequest,
+    work: Work,
+}
+
+impl core::fmt::Debug for Begun {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Begun").finish_non_exhaustive()
+    }
+}
+
+impl Begun {
+    /// Whether it is a write, which has not taken effect.
+    pub fn is_write(&self) -> bool {
+        matches!(self.work, Work::Build(..))
+    }
+
+    /// Gives it up.
+    pub fn abandon(self, parts: &mut Parts) {
+        abandon(&mut parts.keyspace.store, self.work);
+    }
+}
+
+/// The result of a write.
+pub(super) struct Prepared {
+    request: KeptRequest,
+    views: Views,
+    result: Result<OwnedValue, CommandError>,
+}
+
+/// Whether a client is in no state in which its replies or its next command are special.
+pub(crate) fn is_plain(session: &Session) -> bool {
+    session.alerts & !(alert::LIMITED | alert::READONLY | alert::MULTI) == 0
+}
+
+/// Whether a command changes nothing that anybody could see, apart from the selected database.
+#[inline]
+pub(crate) fn can_be_repeated(command: &Command) -> bool {
+    match command.handler {
+        Handler::Data(_) => command.flags & flag::READONLY != 0,
+        _ => matches!(command.name, "echo" | "ping" | "select" | "time"),
+    }
+}
+
+/// Before a command: says what it may do in steps, and gives it its result if that has been prepared.
+#[inline]
+pub(crate) fn before(parts: &mut Parts, db: usize, args: &[&[u8]], mut allowed: Allowed) {
+    if parts.long.prepared.is_some() {
+        allowed.writes = false;
+        hand_over(parts, db, args);
+    }
+    parts.keyspace.long.allowed = allowed;
+}
+
+#[cold]
+fn hand_over(parts: &mut Parts, db: usize, args: &[&[u8]]) {
+    let is_its = |p: &mut Box<Prepared>| p.views.db == db && p.request.words() == args;
+    if let Some(prepared) = parts.long.prepared.take_if(is_its) {
+        parts.keyspace.long.prepared = Some((prepared.views, prepared.result));
+    }
+}
+
+/// After that command: returns what it has left to do.
+#[inline]
+pub(crate) fn after(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    let handover = &mut parts.keyspace.long;
+    handover.allowed = Allowed::default();
+    if handover.prepared.is_none() && handover.begun.is_none() {
+        return None;
+    }
+    take_over(parts, number, args)
+}
+
+#[cold]
+fn take_over(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
+        release(&mut parts.keyspace.store, views, unused);
+    }
+    take_begun(parts, number, args).map(|(request, work)| Box::new(Begun { request, work }))
+}
+
+/// Makes the write of a transaction from the primary the work of its EXEC, which has had no effect either.
+pub(crate) fn pass_on(parts: &mut Parts, write: Begun) {
+    let handover = &mut parts.keyspace.long;
+    handover.allowed.writes = true;
+    handover.begun = Some(write.work);
+    handover.request = Some((write.request.bytes, write.request.args));
+}
+
+/// Blocks a client until a write of its request is prepared, and then executes the request again.
+pub(crate) fn prepare(
+    parts: &mut Parts,
+    session: &mut Session,
+    request: KeptRequest,
+    write: Begun,
+) {
+    let call = Call::new(
+        session.conn,
+        write.request,
+        &write.work,
+        PartOf::Request(request),
+    );
+    block(session);
+    if parts.long.is_preparing() {
+        abandon(&mut parts.keyspace.store, write.work);
+        return enqueue(parts, call, Work::Wait);
+    }
+    enqueue(parts, call, write.work);
+}
+
+/// Prepares a write of the primary, whose stream is held meanwhile. No other write may be under way.
+pub(crate) fn prepare_for_primary(parts: &mut Parts, link: ConnId, write: Begun) {
+    let call = Call::new(link, write.request, &write.work, PartOf::Stream);
+    enqueue(parts, call, write.work);
+}
+
+/// After a transaction: blocks its client until the replies of these reads are written, each at its position in the output.
+pub(crate) fn reply_later(
+    parts: &mut Parts,
+    session: &mut Session,
+    reads: impl DoubleEndedIterator<Item = (u64, Box<Begun>)>,
+) {
+    let mut calls = VecDeque::new();
+    for (position, read) in reads.rev() {
+        let part_of = PartOf::Reply(session.out.split_off(position), VecDeque::new());
+        calls.push_front((
+            Call::new(session.conn, read.request, &read.work, part_of),
+            read.work,
+        ));
+    }
+    if let Some((mut first, work)) = calls.pop_front() {
+        if let PartOf::Reply(_, later) = &mut first.part_of {
+            *later = calls;
+        }
+        block(session);
+        enqueue(parts, first, work);
+    }
+}
+
+/// Keeps the result of a write until it is executed again.
+pub(super) fn keep_prepared(
+    parts: &mut Parts,
+    request: KeptRequest,
+    views: Views,
+    result: Result<OwnedValue, CommandError>,
+) {
+    drop_prepared(parts);
+    let prepared = Prepared {
+        request,
+        views,
+        result,
+    };
+    parts.long.prepared = Some(Box::new(prepared));
+}
+
+/// Frees a result that its request has not asked for again, unless that is still running.
+#[inline]
+pub(crate) fn drop_prepared(parts: &mut Parts) {
+    if let Some(unused) = (parts.long.prepared).take_if(|_| !parts.suspended.owns_data()) {
+        release(&mut parts.keyspace.store, unused.views, unused.result);
+    }
+}
