@@ -6,6 +6,8 @@ use smallvec::SmallVec;
 
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
+use super::long;
+use super::pace::{BYTES_PER_UNIT, Pace};
 use super::string::{edit_without_notifying, integer};
 use crate::config::NotifyEvents;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
@@ -195,6 +197,13 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if !refused.is_empty() {
         return Err(CommandError::fixed(refused));
     }
+    let combine = async move |sources: &[&[u8]], pace: &mut Pace| {
+        combine_in_steps(operation, sources, pace).await
+    };
+    if long::prepare_string(d, names, COMBINING, combine) {
+        return Ok(());
+    }
+    let prepared = long::prepared_string(d, names);
     let mut there: SmallVec<[Option<Key<'_>>; 8]> = SmallVec::new();
     for name in names {
         let key = d.key(name);
@@ -212,7 +221,7 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .iter()
         .map(|text| text.as_ref().map_or(&b""[..], |text| text))
         .collect();
-    let result = bitmap::combine(operation, &sources);
+    let result = prepared.unwrap_or_else(|| bitmap::combine(operation, &sources));
     drop(sources);
     drop(texts);
     let len = result.len();
@@ -226,6 +235,25 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     d.out.int(len as i64);
     Ok(())
+}
+
+/// To combine bytes into fresh memory takes so many times as long as to copy them.
+const COMBINING: usize = 3;
+
+async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
+    let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
+    let mut result = Vec::with_capacity(len);
+    let units = (pace.left() / (COMBINING + sources.len())).clamp(1, 256);
+    for start in (0..len).step_by(units * BYTES_PER_UNIT) {
+        let end = start + units * BYTES_PER_UNIT;
+        let parts = sources
+            .iter()
+            .map(|s| &s[start.min(s.len())..end.min(s.len())]);
+        let parts: SmallVec<[&[u8]; 8]> = parts.collect();
+        result.extend_from_slice(&bitmap::combine(operation, &parts));
+        pace.spend(units * (COMBINING + sources.len())).await;
+    }
+    result
 }
 
 /// Overwrites a key with a string whose encoding is reported as `raw`.

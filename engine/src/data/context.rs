@@ -46,7 +46,7 @@ pub struct Data<'a> {
     pub waiting: &'a mut Option<Waiting>,
     /// Whether the command may block: not in transactions, scripts, or commands from our primary.
     pub may_block: bool,
-    /// Whether it may go on in steps: only a plain request of a client, whose reply is sent.
+    /// Whether it may go on in steps: only a plain request of a client, whose reply is sent, and which has not been blocked.
     pub(crate) may_step: bool,
     /// Whether the client has subscriptions: the `pubsub` output buffer limits apply to it then.
     pub subscribed: bool,

@@ -5,7 +5,7 @@
 //!
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
-//!   [`edit`] and [`decode`].
+//!   [`edit`], [`decode`] and [`prepare_string`].
 //!
 //! Small values, and commands that cannot wait, run through the same code without interruption.
 
@@ -18,7 +18,7 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 
 use super::collection;
-use super::context::Data;
+use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
 use super::waiting::keep;
@@ -208,6 +208,17 @@ pub(crate) fn reply(
     Ok(())
 }
 
+/// Like [`reply`], without steps.
+pub(crate) fn reply_at_once(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace),
+) -> Outcome {
+    let values = values_of(&d.keyspace.store, (d.db, d.due_before()), keys)?;
+    at_once(write(&values, d.out, &mut Pace::endless()));
+    Ok(())
+}
+
 /// Like [`reply`], for one key, which has a value of the type `C`.
 pub(crate) fn reply_from<C: Collection + 'static>(
     d: &mut Data<'_>,
@@ -269,6 +280,76 @@ pub(crate) fn build<C: Collection + 'static>(
 fn unwrapped<C: Collection>(value: OwnedValue) -> Option<C> {
     match value {
         OwnedValue::Object(mut object) => C::of_mut(&mut object).map(core::mem::take),
+        _ => None,
+    }
+}
+
+/// Clones of the keys' strings, without the side effects of a lookup; `None` if a key has another type.
+fn strings_of(d: &Data<'_>, keys: &[&[u8]]) -> Option<Vec<Option<Object>>> {
+    let string = |key: &&[u8]| {
+        let store = &d.keyspace.store;
+        let entry = store.find(d.db, d.key(key)).map(|at| store.entry(d.db, at));
+        let Some(entry) = entry.filter(|entry| !d.is_due(entry.deadline())) else {
+            return Some(None);
+        };
+        Some(Some(Object::Str(match Text::of(entry.value())? {
+            Text::Long(text) => text.clone(),
+            short => short.to_vec().into(),
+        })))
+    };
+    keys.iter().map(string).collect()
+}
+
+/// Has `make` prepare a string from those of the keys, if they are long; it takes `slower` times as long as to copy them.
+///
+/// True if so: the handler must then return, as with [`build`], and later asks for the [`prepared_string`].
+pub(crate) fn prepare_string(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    slower: usize,
+    make: impl AsyncFnOnce(&[&[u8]], &mut Pace) -> Vec<u8> + 'static,
+) -> bool {
+    let units = d.write_units();
+    let bytes = |key: &&[u8]| {
+        d.keyspace
+            .store
+            .object(d.db, d.key(key))
+            .map_or(0, Object::len)
+    };
+    let is_long = || keys.iter().map(bytes).sum::<usize>() / BYTES_PER_UNIT * slower > units;
+    let is_first = units < usize::MAX && !is_prepared(d);
+    let Some(own) = (is_first && is_long())
+        .then(|| strings_of(d, keys))
+        .flatten()
+    else {
+        return false;
+    };
+    let views = Views::new(
+        d.db,
+        keys,
+        &own.iter().map(Option::as_ref).collect::<Vec<_>>(),
+    );
+    let task = Box::pin(async move {
+        let sources: Vec<&[u8]> = (own.iter())
+            .map(|value| match value {
+                Some(Object::Str(text)) => &text[..],
+                _ => &[],
+            })
+            .collect();
+        Ok(OwnedValue::Bytes(
+            make(&sources, &mut Pace::new(units)).await,
+        ))
+    });
+    d.keyspace.long.begun = Some(Work::Build(views, task));
+    true
+}
+
+/// The result of [`prepare_string`], if the keys still have the strings that it was made from.
+pub(crate) fn prepared_string(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Vec<u8>> {
+    let current = is_prepared(d).then(|| strings_of(d, keys))??;
+    let current: Vec<_> = current.iter().map(Option::as_ref).collect();
+    match (d.keyspace.long.prepared).take_if(|(views, _)| views.show(&current))? {
+        (_, Ok(OwnedValue::Bytes(bytes))) => Some(bytes),
         _ => None,
     }
 }

@@ -303,6 +303,9 @@ async fn collect_items(
     let range = if sorted { 0..len } else { o.range(len) };
     let back = !sorted && o.descending;
     items.list.reserve_exact(range.len());
+    // To grow the buffer would copy it within one step. A number has up to 20 digits.
+    let average = value.map_or(0, Object::content_bytes) / len.max(1);
+    items.buffer.reserve_exact(range.len() * (average + 20));
     match value {
         Some(Object::List(list)) => {
             let from = if back { End::Back } else { End::Front };

@@ -103,8 +103,18 @@ fn reply_member(out: &mut Output, (member, score): (Entry<'_>, f64), scores: boo
     }
 }
 
+/// Puts distinct members into the order of a sorted set.
+pub(super) async fn sort_members(members: &mut [(Entry<'_>, f64)], pace: &mut Pace) {
+    let order = |a: &(Entry<'_>, f64), b: &(Entry<'_>, f64)| match a.1.partial_cmp(&b.1) {
+        Some(order) if order.is_ne() => order,
+        _ => (*a.0.text()).cmp(&b.0.text()),
+    };
+    let all = 0..members.len();
+    pace.sort(members, all, order).await;
+}
+
 /// A sorted set of distinct members that are in order, in the small encoding if they fit.
-async fn from_sorted<'a>(
+pub(super) async fn from_sorted<'a>(
     mut members: impl ExactSizeIterator<Item = (Entry<'a>, f64)>,
     limits: &Limits,
     pace: &mut Pace,

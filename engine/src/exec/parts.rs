@@ -378,7 +378,9 @@ impl Parts {
             waiting: &mut self.running.waiting,
             scripted,
             may_block: session.alerts & (alert::MULTI | alert::TRUSTED) == 0,
-            may_step: session.alerts & !(alert::LIMITED | alert::READONLY) == 0 && !scripted,
+            may_step: session.alerts & !(alert::LIMITED | alert::READONLY) == 0
+                && !scripted
+                && session.blocked.is_none(),
             subscribed: session.alerts & alert::SUBSCRIBED != 0,
             touches: !session.no_touch,
             overdue,

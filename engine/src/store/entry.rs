@@ -155,8 +155,8 @@ impl Object {
         }
     }
 
-    /// Whether one of two collections is a clone of the other, and neither has changed since. Large ones share their
-    /// root until they change; small sets and sorted sets are compared. If it cannot be told, the answer is no.
+    /// Whether one of two values is a clone of the other, and neither has changed since. Large ones share their
+    /// root until they change; short strings, small sets and sorted sets are compared. If it cannot be told, the answer is no.
     pub(crate) fn is_clone_of(&self, other: &Object) -> bool {
         match (self, other) {
             (Object::Hash(a), Object::Hash(b)) => {
@@ -168,6 +168,9 @@ impl Object {
                 (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
             },
             (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
+            (Object::Str(a), Object::Str(b)) => {
+                core::ptr::eq(&a[..], &b[..]) || a.len() <= INLINE_MAX && a[..] == b[..]
+            }
             (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
             (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
             _ => false,

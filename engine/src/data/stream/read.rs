@@ -3,6 +3,7 @@
 //! A blocked command is executed again when one of its streams has changed or was deleted: then XREADGROUP fails. With
 //! CLAIM it is also executed again when an entry has been pending for long enough.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::claim::{another_delivery, journal_consumer};
@@ -17,11 +18,13 @@ use crate::data::context::Data;
 use crate::data::effects::Effects;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::ParsedKeys;
+use crate::data::long::{self, Values};
+use crate::data::pace::Pace;
 use crate::data::string::integer;
 use crate::data::waiting::{Wait, timeout_milliseconds};
 use crate::face::Now;
 use crate::resp::Output;
-use crate::store::Place;
+use crate::store::{Collection, Place};
 use crate::value::number::parse_i64;
 use crate::value::stream::{Entries, Group, Name, Pending, Stream, StreamId};
 
@@ -240,24 +243,33 @@ pub(crate) fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             id => strict_id(id)?,
         });
     }
-    let mut body = d.out.blank();
-    let (mut served, mut allowance) = (0, Allowance::new(&r));
+    let (most, units) = (limit(r.count), d.read_units());
+    let (mut has_news, mut may_be_long) = (false, false);
     for (key, after) in r.keys.iter().zip(&from) {
         let hashed = d.key(key);
         let Some(place) = d.look(hashed) else {
             continue;
         };
-        let entries = &collection::of::<Stream>(d.value(place))?.entries;
-        if entries.last_valid_id().is_some_and(|last| last > *after) {
-            let mut part = body.blank();
-            let count = reply_new(&mut part, entries, *after, r.count, &mut allowance);
-            served += usize::from(count > 0);
-            reply_part(&mut body, key, count, &part);
+        let stream = collection::of::<Stream>(d.value(place))?;
+        if has_entries_after(stream, *after) {
+            let len = stream.entries.len() as usize;
+            has_news = true;
+            may_be_long |= long::exceeds(units / 4, most.min(len), len, stream.memory_bytes());
         }
     }
-    if served > 0 {
-        finish(d, served, &body);
-        return Ok(());
+    let allowance = Allowance::new(&r);
+    if may_be_long {
+        let keys: Vec<Box<[u8]>> = r.keys.iter().map(|&key| key.into()).collect();
+        return long::reply(d, r.keys, async move |values, out, pace| {
+            let keys: Vec<&[u8]> = keys.iter().map(|key| &**key).collect();
+            reply_news((&keys, values, &from), most, allowance, out, pace).await;
+            Ok(())
+        });
+    }
+    if has_news {
+        return long::reply_at_once(d, r.keys, async |values, out, pace| {
+            reply_news((r.keys, values, &from), most, allowance, out, pace).await;
+        });
     }
     // `$` and `+` become the current last IDs, so that the repeated command returns only newer entries.
     let mut words: Vec<Vec<u8>> = args.iter().map(|word| word.to_vec()).collect();
@@ -289,12 +301,12 @@ fn block_or_reply_null(
 }
 
 /// Replies a stream with `count` entries, which are in `part`. Without entries, nothing.
-fn reply_part(out: &mut Output, key: &[u8], count: usize, part: &Output) {
+fn reply_part(out: &mut Output, key: &[u8], count: usize, part: Output) {
     if count == 0 {
         return;
     }
     reply_stream(out, key, count);
-    part.slices().for_each(|bytes| out.raw(bytes));
+    out.append(part);
 }
 
 /// Replies what comes before the entries of a stream.
@@ -314,30 +326,50 @@ fn limit(count: u64) -> usize {
     }
 }
 
-/// Replies entries after an ID; returns their number.
-fn reply_new(
+fn has_entries_after(stream: &Stream, id: StreamId) -> bool {
+    stream.entries.last_valid_id().is_some_and(|last| last > id)
+}
+
+/// The reply of XREAD: at most so many entries of each stream that come after its ID.
+async fn reply_news(
+    (keys, values, from): (&[&[u8]], &Values<'_>, &[StreamId]),
+    most: usize,
+    mut allowance: Allowance,
     out: &mut Output,
-    entries: &Entries,
-    after: StreamId,
-    count: u64,
-    allowance: &mut Allowance,
-) -> usize {
-    // No ID comes after the greatest; as in Redis, reading then starts over at the first.
-    let start = after.next().unwrap_or(StreamId::MIN);
-    let items = entries.range(start, StreamId::MAX).take(limit(count));
-    items
-        .take_while(|item| allowance.write(out, |out| reply_item(out, item)))
-        .count()
+    pace: &mut Pace,
+) {
+    let (mut body, mut served) = (out.blank(), 0);
+    for ((key, value), after) in keys.iter().zip(values).zip(from) {
+        let stream = value.and_then(Stream::of);
+        let Some((stream, start)) = stream
+            .filter(|s| has_entries_after(s, *after))
+            .zip(after.next())
+        else {
+            continue;
+        };
+        let (mut part, mut count) = (body.blank(), 0);
+        for item in stream.entries.range(start, StreamId::MAX).take(most) {
+            let before = part.position();
+            if !allowance.write(&mut part, |out| reply_item(out, &item)) {
+                break;
+            }
+            count += 1;
+            pace.spend((part.position() - before) as usize / 8).await;
+        }
+        served += usize::from(count > 0);
+        reply_part(&mut body, key, count, part);
+    }
+    finish(out, served, body);
 }
 
 /// Replies `body`, which has `served` streams.
-fn finish(d: &mut Data<'_>, served: usize, body: &Output) {
-    if d.out.resp3 {
-        d.out.map(served);
+fn finish(out: &mut Output, served: usize, body: Output) {
+    if out.resp3 {
+        out.map(served);
     } else {
-        d.out.array(served);
+        out.array(served);
     }
-    body.slices().for_each(|bytes| d.out.raw(bytes));
+    out.append(body);
 }
 
 /// `XREADGROUP GROUP group consumer [COUNT count] [MAXCOUNT count] [MAXSIZE bytes] [BLOCK milliseconds]
@@ -391,7 +423,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let mut part = body.blank();
         let delivered = deliver(d, &r, key, place, *from, &mut allowance, &mut part);
         match from {
-            From::New => reply_part(&mut body, key, delivered.count, &part),
+            From::New => reply_part(&mut body, key, delivered.count, part),
             From::After(_) => {
                 reply_stream(&mut body, key, delivered.count);
                 part.slices().for_each(|bytes| body.raw(bytes));
@@ -409,7 +441,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         old_at.push((key, delivered.next_ms));
     }
     if served > 0 {
-        finish(d, served, &body);
+        finish(d.out, served, body);
         return Ok(());
     }
     if let (Some(idle_ms), Some(_), true) = (r.claim_ms, r.block, d.may_block) {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use hashbrown::HashTable;
 use siphasher::sip::SipHasher13;
 
-use super::{Members, from_sorted, journal_result, reply_members_in_steps, store};
+use super::{Members, from_sorted, journal_result, reply_members_in_steps, sort_members, store};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
@@ -264,12 +264,7 @@ impl Query {
                 members
             }
         };
-        let order = |a: &(Entry<'_>, f64), b: &(Entry<'_>, f64)| match a.1.partial_cmp(&b.1) {
-            Some(order) if order.is_ne() => order,
-            _ => (*a.0.text()).cmp(&b.0.text()),
-        };
-        let all = 0..members.len();
-        pace.sort(&mut members, all, order).await;
+        sort_members(&mut members, pace).await;
         members
     }
 }

@@ -28,7 +28,8 @@ fn filled(step: u32, len: usize) -> Engine {
         "for i = 1, {len} do redis.call('hset', 'h', 'f' .. i, i) redis.call('rpush', 'l', i * 7 % 101) \
          redis.call('sadd', 's', 'm' .. i) redis.call('sadd', 't', 'm' .. 2 * i) redis.call('sadd', 'n', i) \
          redis.call('zadd', 'y', i % 9, 'm' .. i) redis.call('zadd', 'z', i / 2, 'm' .. 3 * i) \
-         redis.call('xadd', 'x', i .. '-1', 'f', i) redis.call('set', 'k' .. i, i) end"
+         redis.call('xadd', 'x', i .. '-1', 'f', i) redis.call('set', 'k' .. i, i) \
+         redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) end"
     );
     assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
     e
@@ -52,6 +53,10 @@ const READS: &[&str] = &[
     "DUMP l",
     "DUMP s",
     "DUMP z",
+    "GEORADIUSBYMEMBER g m3 900 km DESC WITHCOORD",
+    "GEOSEARCH g BYPOLYGON 3 0 0 9 0 0 12 WITHHASH",
+    "GEOSEARCH g FROMLONLAT 3 5 BYBOX 900 700 km COUNT 40 WITHDIST",
+    "GEOSEARCH g FROMLONLAT 3 5 BYRADIUS 500 mi COUNT 50 ANY ASC",
     "HGETALL h",
     "HKEYS h",
     "HVALS h",
@@ -74,6 +79,7 @@ const READS: &[&str] = &[
     "SUNION s none t",
     "SUNIONCARD 2 s t",
     "XRANGE x - +",
+    "XREAD COUNT 90 MAXSIZE 5000 STREAMS none x x 0 5 2",
     "XREVRANGE x + 3 COUNT 70",
     "ZDIFF 2 y z WITHSCORES",
     "ZINTER 3 y z s WITHSCORES",
@@ -84,6 +90,11 @@ const READS: &[&str] = &[
 ];
 
 const STORES: &[&str] = &[
+    "BITOP AND d b k3 k4",
+    "BITOP NOT b b",
+    "BITOP XOR d k3 b none",
+    "GEORADIUS g 3 5 600 km STOREDIST d",
+    "GEOSEARCHSTORE g g FROMMEMBER m3 BYRADIUS 600 km COUNT 150",
     "LINSERT l AFTER 0 new",
     "LINSERT l BEFORE none new",
     "LREM l 0 7",
@@ -119,7 +130,9 @@ const CHANGES: &[&str] = &[
     "SET k1brand new",
     "SREM t m2",
     "SWAPDB 0 1",
+    "SETBIT b 70 1",
     "XDEL x 4-1",
+    "ZREM g m3",
     "ZADD none 1 a",
     "ZADD y 50 m1",
     "ZREM z m3",
@@ -128,6 +141,8 @@ const CHANGES: &[&str] = &[
     "EVAL \"redis.call('sadd', 's', 'secret')\" 0",
     "EVAL \"redis.call('zincrby', 'y', 1, 'm2')\" 0",
     "EVAL \"redis.call('del', 'l', 't')\" 0",
+    "EVAL \"redis.call('setrange', 'b', 9, '!')\" 0",
+    "EVAL \"redis.call('append', 'k3', 0) redis.call('zrem', 'g', 'm5')\" 0",
     "EVAL \"redis.call('lpush', 'l', 7, 100)\" 0",
 ];
 
@@ -459,4 +474,14 @@ fn a_list_that_takes_little_memory_is_still_read_in_steps() {
             assert_ne!(finish(&mut e, conn()), "");
         }
     }
+}
+
+#[test]
+fn a_blocked_read_gets_many_entries_at_once() {
+    let mut e = filled(10, 200);
+    let client = join(&mut e, 1);
+    assert_eq!(send(&mut e, client, NOW, "XREAD BLOCK 0 STREAMS new 0"), "");
+    send(&mut e, conn(), NOW, "RENAME x new");
+    assert!(collect(&mut e, client).starts_with("*1 *2 $3 new *200 "));
+    e.invariants();
 }

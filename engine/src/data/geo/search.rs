@@ -1,54 +1,31 @@
-//! GEO commands. Positions are stored as scores of sorted sets: see [`crate::value::geohash`].
+//! GEOSEARCH, GEOSEARCHSTORE and their older forms.
 
-use alloc::format;
 use alloc::vec::Vec;
+use core::ops::Range;
 
-use super::collection::{Reading, read};
-use super::context::Data;
-use super::error::{CommandError, Outcome};
-use super::keys::ParsedKeys;
-use super::limits::zset_limits;
-use super::string::integer;
-use super::{collection, zset};
+use super::{parse_position, parse_unit, reply_distance, reply_position};
 use crate::config::NotifyEvents;
+use crate::data::context::Data;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::keys::ParsedKeys;
+use crate::data::limits::zset_limits;
+use crate::data::pace::{Pace, at_once};
+use crate::data::string::integer;
+use crate::data::{collection, long, zset};
 use crate::resp::{Output, shown};
-use crate::value::geohash::{
-    Area, Form, LATITUDE_MAX, LONGITUDE_MAX, Polygon, Position, decode, distance, encode, text,
-};
+use crate::store::{Collection, Object};
+use crate::value::geohash::{Area, Form, Polygon, Position, decode};
+use crate::value::hash::Limits;
 use crate::value::listpack::Entry;
-use crate::value::number::{ItoaBuffer, parse_f64, parse_i64, write_i64};
+use crate::value::number::{parse_f64, parse_i64};
 use crate::value::zset::{ScoreRange, ZSet};
+
+/// Units of finding a member's distance, and of replying a number with decimals.
+const DISTANCE: usize = 10;
+const DECIMAL: usize = 8;
 
 const NO_SUCH_MEMBER: CommandError =
     CommandError::fixed("ERR could not decode requested zset member");
-
-/// Parses a longitude and a latitude.
-fn parse_position(args: &[&[u8]]) -> Result<Position, CommandError> {
-    let number = |arg| parse_f64(arg).ok_or(CommandError::NOT_FLOAT);
-    let (longitude, latitude) = (number(args[0])?, number(args[1])?);
-    if libm::fabs(longitude) > LONGITUDE_MAX || libm::fabs(latitude) > LATITUDE_MAX {
-        return Err(CommandError::text(format!(
-            "ERR invalid longitude,latitude pair {longitude:.6},{latitude:.6}"
-        )));
-    }
-    Ok(Position {
-        longitude,
-        latitude,
-    })
-}
-
-/// Parses a unit; returns its length in metres.
-fn parse_unit(arg: &[u8]) -> Result<f64, CommandError> {
-    match arg.to_ascii_lowercase().as_slice() {
-        b"m" => Ok(1.0),
-        b"km" => Ok(1000.0),
-        b"ft" => Ok(0.3048),
-        b"mi" => Ok(1609.34),
-        _ => Err(CommandError::fixed(
-            "ERR unsupported unit provided. please use M, KM, FT, MI",
-        )),
-    }
-}
 
 /// Parses a radius and its unit.
 fn parse_radius(args: &[&[u8]]) -> Result<(Form, f64), CommandError> {
@@ -71,12 +48,6 @@ fn parse_rectangle(args: &[&[u8]]) -> Result<(Form, f64), CommandError> {
     Ok((Form::Box { width, height }, parse_unit(args[2])?))
 }
 
-fn reply_position(out: &mut Output, position: Position) {
-    out.array(2);
-    out.double(position.longitude);
-    out.double(position.latitude);
-}
-
 /// Parses the number of vertices and their positions; returns how many arguments these are, too.
 fn parse_polygon(args: &[&[u8]]) -> Result<(Polygon, usize), CommandError> {
     const TOO_FEW: CommandError =
@@ -89,94 +60,6 @@ fn parse_polygon(args: &[&[u8]]) -> Result<(Polygon, usize), CommandError> {
     let vertices = args.get(1..used).ok_or(TOO_FEW)?;
     let vertices: Result<_, _> = vertices.chunks_exact(2).map(parse_position).collect();
     Ok((Polygon::new(vertices?).ok_or(TOO_FEW)?, used))
-}
-
-/// Replies a distance with four decimal places.
-fn reply_distance(out: &mut Output, distance: f64) {
-    let scaled = libm::rint(distance * 10_000.0);
-    // A value beyond 64 bits is replied as x86-64 converts it, as in Redis.
-    let fits = scaled.abs() < 9.2e18;
-    let scaled = if fits { scaled as i64 } else { i64::MIN };
-    let mut text = Vec::with_capacity(24);
-    if scaled < 0 {
-        text.push(b'-');
-    }
-    let digits = scaled.unsigned_abs();
-    write_i64(&mut text, (digits / 10_000) as i64);
-    text.extend_from_slice(format!(".{:04}", digits % 10_000).as_bytes());
-    out.bulk(&text);
-}
-
-/// `GEOADD key [NX|XX] [CH] longitude latitude member [longitude latitude member …]`.
-/// <https://redis.io/commands/geoadd/>
-pub(crate) fn geoadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let is = |word: &[u8], name: &[u8]| word.eq_ignore_ascii_case(name);
-    let options = args[2..]
-        .iter()
-        .take_while(|word| is(word, b"nx") || is(word, b"xx") || is(word, b"ch"))
-        .count();
-    let (options, members) = args[2..].split_at(options);
-    let given = |name: &[u8]| options.iter().any(|word| is(word, name));
-    if members.len() % 3 != 0 || (given(b"nx") && given(b"xx")) {
-        return Err(CommandError::SYNTAX);
-    }
-    let mut scores = Vec::new();
-    for triple in members.chunks_exact(3) {
-        let score = encode(parse_position(triple)?);
-        scores.push((ItoaBuffer::new(score as i64), triple[2]));
-    }
-    let mut words: Vec<&[u8]> = alloc::vec![b"zadd", args[1]];
-    words.extend_from_slice(options);
-    for (score, member) in &scores {
-        words.extend([&score[..], member]);
-    }
-    zset::zadd(d, &words)?;
-    if d.keyspace.effects.dirty > 0 {
-        d.keyspace.effects.instead(d.db, &words);
-    }
-    Ok(())
-}
-
-/// `GEOHASH key [member …]`. <https://redis.io/commands/geohash/>
-pub(crate) fn geohash(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
-    out.array(args.len() - 2);
-    for member in &args[2..] {
-        match value.and_then(|set| set.score(member)) {
-            Some(score) => out.bulk(&text(decode(score))),
-            None => out.null(),
-        }
-    }
-    Ok(())
-}
-
-/// `GEOPOS key [member …]`. <https://redis.io/commands/geopos/>
-pub(crate) fn geopos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
-    out.array(args.len() - 2);
-    for member in &args[2..] {
-        match value.and_then(|set| set.score(member)) {
-            Some(score) => reply_position(out, decode(score)),
-            None => out.null_array(),
-        }
-    }
-    Ok(())
-}
-
-/// `GEODIST key member1 member2 [M|KM|FT|MI]`. <https://redis.io/commands/geodist/>
-pub(crate) fn geodist(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let unit = match &args[4..] {
-        [] => 1.0,
-        [word] => parse_unit(word)?,
-        _ => return Err(CommandError::SYNTAX),
-    };
-    let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
-    let place = |member| value.and_then(|set| set.score(member)).map(decode);
-    match (place(args[2]), place(args[3])) {
-        (Some(a), Some(b)) => reply_distance(out, distance(a, b) / unit),
-        _ => out.null(),
-    }
-    Ok(())
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -206,6 +89,7 @@ struct Search {
     by_radius: bool,
     by_box: bool,
     polygon: Option<Polygon>,
+    vertices: usize,
     with_distance: bool,
     with_hash: bool,
     with_position: bool,
@@ -309,7 +193,7 @@ impl Search {
             } else if is(b"bypolygon") && !tail.is_empty() && searches && !self.is_around_a_place()
             {
                 let (polygon, used) = parse_polygon(tail)?;
-                self.polygon = Some(polygon);
+                (self.polygon, self.vertices) = (Some(polygon), used / 2);
                 used
             } else {
                 return Err(CommandError::SYNTAX);
@@ -355,69 +239,117 @@ impl Search {
         Ok(())
     }
 
-    /// The members in these ranges for which `distance` returns one, with ANY only as many as wanted.
-    fn collect<'s>(
-        &self,
-        set: &'s ZSet,
-        ranges: &[(f64, f64)],
-        distance: impl Fn(Position) -> Option<f64>,
-    ) -> Vec<Match<'s>> {
-        let enough = if self.any { self.count } else { usize::MAX };
-        let members = ranges.iter().flat_map(|&(min, max)| {
-            let range = ScoreRange {
+    /// The area, unless it is a polygon or around a member of a key that does not exist.
+    fn area(&self) -> Option<Area> {
+        let (centre, (form, unit)) = self.centre.zip(self.form)?;
+        Some(Area { centre, form, unit })
+    }
+
+    /// The ranks of the members that may match.
+    fn candidates(&self, set: &ZSet) -> Vec<Range<usize>> {
+        let ranks = |&(min, max): &(f64, f64)| {
+            set.score_ranks(&ScoreRange {
                 min,
                 max,
                 above_min: false,
                 below_max: true,
-            };
-            set.slice(set.score_ranks(&range), false)
-        });
-        let matches = members.filter_map(|(member, score)| {
-            let position = decode(score);
-            Some(Match {
-                member,
-                score,
-                position,
-                distance: distance(position)?,
             })
-        });
-        matches.take(enough).collect()
+        };
+        match (&self.polygon, self.area()) {
+            (Some(polygon), _) => polygon.ranges().iter().map(ranks).collect(),
+            (None, Some(area)) => area.ranges().iter().map(ranks).collect(),
+            (None, None) => Vec::new(),
+        }
     }
 
-    /// The matches, in the order of the reply.
-    fn run<'s>(&self, set: &'s ZSet) -> Vec<Match<'s>> {
-        let (mut points, unit) = match (&self.polygon, self.centre, self.form) {
-            (Some(polygon), ..) => {
-                let find = |position| polygon.distance(position);
-                (self.collect(set, &polygon.ranges(), find), 1.0)
-            }
-            (None, Some(centre), Some((form, unit))) => {
-                let area = Area { centre, form, unit };
-                let find = |position| area.distance(position);
-                (self.collect(set, &area.ranges(), find), unit)
-            }
-            _ => return Vec::new(),
+    /// The units of testing one candidate.
+    fn units(&self) -> usize {
+        DISTANCE + self.vertices / 4
+    }
+
+    /// The candidates that match, in the order of the reply.
+    async fn run<'s>(
+        &self,
+        set: &'s ZSet,
+        candidates: Vec<Range<usize>>,
+        pace: &mut Pace,
+    ) -> Vec<Match<'s>> {
+        let most = if self.count > 0 {
+            self.count
+        } else {
+            usize::MAX
         };
+        let (area, enough) = (self.area(), if self.any { most } else { usize::MAX });
+        // To grow the list would copy it within one step.
+        let mut points = Vec::with_capacity(enough.min(count_of(&candidates)));
+        for (member, score) in candidates
+            .into_iter()
+            .flat_map(|ranks| set.slice(ranks, false))
+        {
+            let position = decode(score);
+            let distance = match &self.polygon {
+                Some(polygon) => polygon.distance(position),
+                None => area.as_ref().and_then(|area| area.distance(position)),
+            };
+            if let Some(distance) = distance {
+                let found = points.len();
+                points.push(Match {
+                    member,
+                    score,
+                    position,
+                    distance,
+                    found,
+                });
+            }
+            if points.len() == enough {
+                break;
+            }
+            pace.spend(self.units()).await;
+        }
         // COUNT without ANY returns the nearest matches, or with DESC the farthest.
         let nearest = self.count > 0 && !self.any;
-        match self.order.or(nearest.then_some(Order::Ascending)) {
-            Some(Order::Ascending) => points.sort_by(|a, b| a.distance.total_cmp(&b.distance)),
-            Some(Order::Descending) => points.sort_by(|a, b| b.distance.total_cmp(&a.distance)),
-            None => {}
+        if let Some(order) = self.order.or(nearest.then_some(Order::Ascending)) {
+            let compare = |a: &Match<'_>, b: &Match<'_>| {
+                let by_distance = match order {
+                    Order::Ascending => a.distance.total_cmp(&b.distance),
+                    Order::Descending => b.distance.total_cmp(&a.distance),
+                };
+                by_distance.then(a.found.cmp(&b.found))
+            };
+            let wanted = 0..most.min(points.len());
+            pace.sort(&mut points, wanted, compare).await;
         }
-        if self.count > 0 {
-            points.truncate(self.count);
-        }
-        points.iter_mut().for_each(|point| point.distance /= unit);
+        points.truncate(most);
         points
     }
 
-    fn reply(&self, out: &mut Output, points: &[Match<'_>]) {
+    /// The distance of a match in the unit of the search.
+    fn distance(&self, point: &Match<'_>) -> f64 {
+        point.distance / self.form.map_or(1.0, |(_, unit)| unit)
+    }
+
+    /// The matches as a sorted set.
+    async fn build(&self, points: Vec<Match<'_>>, limits: &Limits, pace: &mut Pace) -> ZSet {
+        let mut members = Vec::with_capacity(points.len());
+        for point in points {
+            let score = if self.store_distances {
+                self.distance(&point)
+            } else {
+                point.score
+            };
+            members.push((point.member, score));
+            pace.spend(2).await;
+        }
+        zset::sort_members(&mut members, pace).await;
+        zset::from_sorted(members.into_iter(), limits, pace).await
+    }
+
+    async fn reply(&self, points: Vec<Match<'_>>, out: &mut Output, pace: &mut Pace) {
         let extras = usize::from(self.with_distance)
             + usize::from(self.with_hash)
             + usize::from(self.with_position);
         out.array(points.len());
-        for point in points {
+        for point in &points {
             if extras > 0 {
                 out.array(extras + 1);
             }
@@ -426,7 +358,7 @@ impl Search {
                 Entry::Str(bytes) => out.bulk(bytes),
             }
             if self.with_distance {
-                reply_distance(out, point.distance);
+                reply_distance(out, self.distance(point));
             }
             if self.with_hash {
                 // A value beyond 64 bits is replied as x86-64 converts it, as in Redis.
@@ -437,6 +369,8 @@ impl Search {
             if self.with_position {
                 reply_position(out, point.position);
             }
+            pace.spend_on(3 + extras * 2 * DECIMAL, &point.member.text())
+                .await;
         }
     }
 }
@@ -446,8 +380,14 @@ struct Match<'a> {
     member: Entry<'a>,
     score: f64,
     position: Position,
-    /// The distance from the centre, in the unit of the search.
+    /// The distance from the centre, in metres.
     distance: f64,
+    /// How many matches were found before it.
+    found: usize,
+}
+
+fn count_of(candidates: &[Range<usize>]) -> usize {
+    candidates.iter().map(Range::len).sum()
 }
 
 /// How the arguments give the centre of the search.
@@ -469,6 +409,7 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
     let key = d.key(args[source]);
     let found = d.look(key);
     let limits = zset_limits(d.config, &d.keyspace.store);
+    let (read_units, write_units) = (d.read_units(), d.write_units());
     let (data, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
     let set = match found {
         Some(place) => Some(collection::of::<ZSet>(data.entry(*db, place).value())?),
@@ -492,28 +433,48 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
     };
     s.options(args, options, command, set)?;
     s.check(command, args[0])?;
-    let points = set.map_or_else(Vec::new, |set| s.run(set));
+    let (empty, is_polygon) = (ZSet::new(), s.polygon.is_some());
+    let set = set.unwrap_or(&empty);
+    let candidates = s.candidates(set);
+    let units = count_of(&candidates).saturating_mul(s.units());
     let Some(destination) = s.store else {
-        s.reply(out, &points);
+        let reply = async move |set: &ZSet, out: &mut Output, pace: &mut Pace| {
+            s.reply(s.run(set, candidates, pace).await, out, pace).await;
+        };
+        if units > read_units {
+            return long::reply_from(d, args[source], reply);
+        }
+        at_once(reply(set, out, &mut Pace::endless()));
         return Ok(());
     };
-    let score_of = |p: &Match<'_>| {
-        if s.store_distances {
-            p.distance
-        } else {
-            p.score
-        }
+    // (The candidates count only if the set is still the same.)
+    let build = async move |set: &ZSet, pace: &mut Pace| {
+        s.build(s.run(set, candidates, pace).await, &limits, pace)
+            .await
     };
-    let members: Vec<_> = points
-        .iter()
-        .map(|p| (p.member.text(), score_of(p)))
-        .collect();
-    let result = ZSet::from_members(members, &limits);
+    let result = if units <= write_units && d.keyspace.long.prepared.is_none() {
+        at_once(build(set, &mut Pace::endless()))
+    } else {
+        // It is looked up and counted again.
+        d.stats.hits -= u64::from(found.is_some());
+        let is_sorted_set = |value: &Object| ZSet::of(value).is_some();
+        let built = long::build(
+            d,
+            &args[source..=source],
+            is_sorted_set,
+            async move |values, pace| {
+                Ok(build(values[0].and_then(ZSet::of).unwrap_or(&empty), pace).await)
+            },
+        );
+        let Some(result) = built? else {
+            return Ok(());
+        };
+        result
+    };
     let event = match start {
         CentreSource::Options => "geosearchstore",
         _ => "georadiusstore",
     };
-    let is_polygon = s.polygon.is_some();
     store(d, args[destination], result, event);
     if is_polygon {
         zset::journal_result(d, args[destination]);
