@@ -6,13 +6,25 @@
 //! snapshot or a long command, which must not slow down other clients, nor after [defragmentation](crate::defrag) has
 //! left holes. When they are first allowed, a thread converts the memory that is mapped already. While they are,
 //! [`prefault`] maps them ahead.
+//!
+//! The allocator returns only what it has used, not the rest of a huge page. So when defragmentation has left holes, a thread
+//! splits the huge pages that are partly blank, and the kernel (6.12 and later) takes back the pages with only zeros.
 
 use crate::{prefault, sys};
-use std::fs;
+use std::fs::{self, File};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::thread;
 
 /// Memory of the process from which on huge pages are allowed.
 const MIN_RSS_BYTES: u64 = 48 * 1024 * 1024;
+
+const HUGE_PAGE_BYTES: usize = 2 << 20;
+
+/// A huge page is looked at in so many places, for so many bytes.
+const SAMPLES: usize = 16;
+const SAMPLE_BYTES: usize = 1024;
 
 /// The current setting.
 pub struct Pages {
@@ -23,6 +35,8 @@ pub struct Pages {
     collapsed: bool,
     /// The most memory that the process has had since [`prefault`] was told of less.
     peak_bytes: u64,
+    /// Defragmentation has left holes.
+    has_holes: bool,
 }
 
 impl Pages {
@@ -33,6 +47,7 @@ impl Pages {
             paused: false,
             collapsed: false,
             peak_bytes: 0,
+            has_holes: false,
         }
     }
 
@@ -51,13 +66,19 @@ impl Pages {
 
     /// Allows or forbids huge pages for a process of `rss_bytes`. One that is `busy` enough for I/O threads gets
     /// them at any size.
-    pub fn update(&mut self, rss_bytes: u64, busy: bool, harmful: bool) {
+    pub fn update(&mut self, rss_bytes: u64, busy: bool, snapshot: bool, has_holes: bool) {
+        if std::mem::replace(&mut self.has_holes, has_holes) != has_holes && has_holes {
+            // If that fails, some megabytes stay.
+            let _ = thread::Builder::new()
+                .name("pages".into())
+                .spawn(split_blank);
+        }
         self.peak_bytes = self.peak_bytes.max(rss_bytes);
         if rss_bytes < self.peak_bytes - self.peak_bytes / 8 {
             self.peak_bytes = rss_bytes;
             prefault::has_shrunk();
         }
-        let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !harmful;
+        let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !snapshot && !has_holes;
         prefault::set(huge && !self.paused && rss_bytes >= MIN_RSS_BYTES);
         if huge == self.huge {
             return;
@@ -84,29 +105,56 @@ static FORBID_AT_START: extern "C" fn() = {
     forbid
 };
 
-/// Converts all anonymous memory to huge pages. <https://man7.org/linux/man-pages/man5/proc_pid_maps.5.html>
+/// Converts all anonymous memory to huge pages.
 fn collapse() {
-    let maps = fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    for line in maps.lines() {
-        let mut words = line.split_ascii_whitespace();
-        let (Some(range), Some("rw-p"), Some(_), Some(_), Some("0"), None) = (
-            words.next(),
-            words.next(),
-            words.next(),
-            words.next(),
-            words.next(),
-            words.next(),
-        ) else {
-            continue;
-        };
-        let address = |text| usize::from_str_radix(text, 16).ok();
-        let range = range
-            .split_once('-')
-            .map(|(start, end)| (address(start), address(end)));
-        if let Some((Some(start), Some(end))) = range {
-            sys::collapse(start..end);
+    anonymous_memory().into_iter().for_each(sys::collapse);
+}
+
+/// Splits the huge pages of which an eighth or more seems to be blank.
+fn split_blank() -> io::Result<()> {
+    sys::yield_to_others();
+    // (Through files, since other threads write this memory meanwhile, and may unmap it.)
+    let (pagemap, memory) = (
+        File::open("/proc/self/pagemap")?,
+        File::open("/proc/self/mem")?,
+    );
+    for range in anonymous_memory() {
+        let starts = range.start.div_ceil(HUGE_PAGE_BYTES)..range.end / HUGE_PAGE_BYTES;
+        for start in starts.map(|number| number * HUGE_PAGE_BYTES) {
+            if blank_samples(&pagemap, &memory, start).is_ok_and(|count| count >= SAMPLES / 8) {
+                sys::split_huge_page(start);
+            }
         }
     }
+    Ok(())
+}
+
+/// How many samples of the huge page at `start` are zeros; none if it is not wholly in memory.
+fn blank_samples(pagemap: &File, memory: &File, start: usize) -> io::Result<usize> {
+    if !prefault::pages_in_memory(pagemap, start)?.all(|is_there| is_there) {
+        return Ok(0);
+    }
+    let (mut sample, mut count) = ([0; SAMPLE_BYTES], 0);
+    for at in (start..start + HUGE_PAGE_BYTES).step_by(HUGE_PAGE_BYTES / SAMPLES) {
+        memory.read_exact_at(&mut sample, at as u64)?;
+        count += usize::from(sample == [0; SAMPLE_BYTES]);
+    }
+    Ok(count)
+}
+
+/// The addresses of the heap and the stacks. <https://man7.org/linux/man-pages/man5/proc_pid_maps.5.html>
+fn anonymous_memory() -> Vec<Range<usize>> {
+    let maps = fs::read_to_string("/proc/self/maps").unwrap_or_default();
+    let range_of = |line: &str| {
+        let words: Vec<&str> = line.split_ascii_whitespace().collect();
+        let [range, "rw-p", _, _, "0"] = words[..] else {
+            return None;
+        };
+        let address = |text| usize::from_str_radix(text, 16).ok();
+        let (start, end) = range.split_once('-')?;
+        Some(address(start)?..address(end)?)
+    };
+    maps.lines().filter_map(range_of).collect()
 }
 
 #[cfg(test)]
@@ -114,9 +162,30 @@ mod tests {
     use super::*;
 
     #[test]
-    fn collapsing_pages_keeps_their_content() {
-        let words: Vec<usize> = (0..1 << 20).collect();
+    fn collapsing_and_splitting_pages_keeps_their_content() {
+        let word = |i: usize| if i & (1 << 16) == 0 { i } else { 0 };
+        let words: Vec<usize> = (0..1 << 20).map(word).collect();
         collapse();
-        assert!(words.iter().enumerate().all(|(i, word)| i == *word));
+        split_blank().unwrap();
+        assert!(words.iter().enumerate().all(|(i, own)| word(i) == *own));
+    }
+
+    #[test]
+    fn blank_parts_of_pages_are_found() {
+        let mut bytes = vec![1u8; 3 * HUGE_PAGE_BYTES];
+        let first = bytes.as_ptr().align_offset(HUGE_PAGE_BYTES);
+        bytes[first..][..HUGE_PAGE_BYTES / 4].fill(0);
+        let [pagemap, memory] =
+            ["pagemap", "mem"].map(|name| File::open(format!("/proc/self/{name}")).unwrap());
+        let blank = |at: usize| {
+            let start = std::hint::black_box(&bytes[at..])
+                .as_ptr()
+                .expose_provenance();
+            blank_samples(&pagemap, &memory, start).unwrap()
+        };
+        assert_eq!(
+            [first, first + HUGE_PAGE_BYTES].map(blank),
+            [SAMPLES / 4, 0]
+        );
     }
 }

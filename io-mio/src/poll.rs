@@ -245,11 +245,8 @@ impl Server {
             self.programs.update(&mut self.engine, now);
             let unnoticed = self.engine.snapshot_under_way() && self.engine.config().disable_thp;
             let busy = self.threads.in_use();
-            self.environment.pages.update(
-                self.rss_bytes,
-                busy,
-                unnoticed || self.defrag.has_left_holes(),
-            );
+            let has_holes = self.defrag.has_left_holes();
+            (self.environment.pages).update(self.rss_bytes, busy, unnoticed, has_holes);
             (self.environment.pages).pause(self.engine.has_long_command());
             end_us = self.clock.mono_us();
             self.meter.turn(end_us - now.mono_us);

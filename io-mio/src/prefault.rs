@@ -77,26 +77,25 @@ impl Regions {
 
     /// Forgets the regions that have gone back to the system as a whole.
     fn forget_returned(&self) -> io::Result<()> {
-        // <https://docs.kernel.org/admin-guide/mm/pagemap.html>: 64 bits for each page; the highest says it is there.
-        let (map, page_bytes) = (
-            File::open("/proc/self/pagemap")?,
-            rustix::param::page_size(),
-        );
-        let mut pages = vec![0; REGION_BYTES / page_bytes * size_of::<u64>()];
+        let pagemap = File::open("/proc/self/pagemap")?;
         for known in &self.in_use {
-            let region = u64::from(known.load(Relaxed));
-            if region == 0 {
-                continue;
-            }
-            let offset = region * pages.len() as u64;
-            map.read_exact_at(&mut pages, offset)?;
-            let (pages, _) = pages.as_chunks();
-            if pages.iter().all(|page| i64::from_ne_bytes(*page) >= 0) {
+            let start = (known.load(Relaxed) as usize) << REGION_BITS;
+            if start != 0 && !pages_in_memory(&pagemap, start)?.any(|is_there| is_there) {
                 known.store(0, Relaxed);
             }
         }
         Ok(())
     }
+}
+
+/// For each page of the region at `start`, whether it is in memory.
+pub fn pages_in_memory(pagemap: &File, start: usize) -> io::Result<impl Iterator<Item = bool>> {
+    // <https://docs.kernel.org/admin-guide/mm/pagemap.html>: 64 bits for each page; the highest says it is there.
+    let page_bytes = rustix::param::page_size();
+    let mut pages = vec![[0; size_of::<u64>()]; REGION_BYTES / page_bytes];
+    let offset = start / page_bytes * size_of::<u64>();
+    pagemap.read_exact_at(pages.as_flattened_mut(), offset as u64)?;
+    Ok(pages.into_iter().map(|page| i64::from_ne_bytes(page) < 0))
 }
 
 /// The region in which a block ends, if the block may be the first there.

@@ -136,6 +136,19 @@ pub fn collapse(range: std::ops::Range<usize>) {
 #[cfg(not(target_os = "linux"))]
 pub fn collapse(_range: std::ops::Range<usize>) {}
 
+/// Converts the huge page at `start` to small pages. Their content does not change.
+#[cfg(target_os = "linux")]
+pub fn split_huge_page(start: usize) {
+    let start = std::ptr::without_provenance_mut(start);
+    // SAFETY: this changes how memory is mapped, not its content; the kernel checks the addresses. (It splits a huge page
+    // to follow advice on a part of it.)
+    unsafe { libc::madvise(start, rustix::param::page_size(), libc::MADV_COLD) };
+}
+
+/// Other systems have no huge pages to split.
+#[cfg(not(target_os = "linux"))]
+pub fn split_huge_page(_start: usize) {}
+
 /// Maps the pages of a range as a write would, without changing its content. Kernels before 5.14 refuse.
 #[cfg(target_os = "linux")]
 pub fn populate(start: usize, len: usize) {
