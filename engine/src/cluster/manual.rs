@@ -16,7 +16,9 @@ use alloc::format;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Manual {
     end: Option<u64>,
-    /// On the primary: the replica that asked for it.
+    /// On the primary: writes are paused for it.
+    pauses: bool,
+    /// On the primary: the replica that asked for it, unless that has been forgotten.
     pub(super) replica: Option<NodeKey>,
     /// On the replica: the primary's final offset.
     pub(super) offset: Option<u64>,
@@ -80,7 +82,7 @@ impl Cluster {
         self.reset_manual();
         let (at, limit_ms) = (now.mono_ms(), self.settings.manual_failover_timeout_ms);
         self.manual.end = Some(at + limit_ms);
-        self.manual.replica = Some(replica);
+        (self.manual.pauses, self.manual.replica) = (true, Some(replica));
         self.decide(Decision::PauseWrites {
             until_ms: at + 2 * limit_ms,
         });
@@ -149,7 +151,7 @@ impl Cluster {
 
     /// Ends a manual failover, if there is one.
     pub(super) fn reset_manual(&mut self) {
-        if self.manual.replica.is_some() {
+        if self.manual.pauses {
             self.decide(Decision::Unpause);
         }
         if self.manual.scheduled {

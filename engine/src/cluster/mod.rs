@@ -641,9 +641,8 @@ impl Cluster {
             .map(|node| [node.link, node.inbound])
             .unwrap_or_default();
         ends.into_iter().flatten().for_each(|conn| self.close(conn));
-        if self.manual.replica == Some(key) {
-            self.reset_manual();
-        }
+        // Writes stay paused: the replica may have been elected already.
+        self.manual.replica.take_if(|replica| *replica == key);
         self.nodes.remove(key);
     }
 }
