@@ -214,7 +214,10 @@ impl Appender {
         }
         let nothing = self.written >= end && !self.is_inside_line() && !note_due;
         self.gathers_until_ms = None;
-        if nothing || !self.may_write(now, conditions, outbox) {
+        if nothing {
+            return self.forget_failed_note(now, outbox);
+        }
+        if !self.may_write(now, conditions, outbox) {
             return;
         }
         let is_small = end.saturating_sub(self.written) < GATHER_BYTES;
@@ -232,6 +235,21 @@ impl Appender {
         }
         if conditions.fsync == Fsync::Always && !conditions.hold_sync {
             self.sync(now, outbox);
+        }
+    }
+
+    /// With nothing to write: what has failed was a note that is not wanted now. If no write is to come, none could show
+    /// that the error is over.
+    fn forget_failed_note(&mut self, now: Now, outbox: &mut Outbox) {
+        self.retry_ms.take_if(|at| now.mono_ms() >= *at);
+        if self.retry_ms.is_none() && self.syncing.is_none() && !self.may_note() {
+            self.clear_write_error(outbox);
+        }
+    }
+
+    fn clear_write_error(&mut self, outbox: &mut Outbox) {
+        if self.write_error.take().is_some() {
+            outbox.warn("AOF write error looks solved, Redis can write again.".into());
         }
     }
 
@@ -354,9 +372,7 @@ impl Appender {
             self.history_at = self.next_history_at;
             mem::swap(&mut self.sum, &mut self.next_sum);
             self.retry_ms = None;
-            if self.write_error.take().is_some() {
-                outbox.warn("AOF write error looks solved, Redis can write again.".into());
-            }
+            self.clear_write_error(outbox);
             return Verdict::Fine;
         };
         let written = error.written.min(bytes);

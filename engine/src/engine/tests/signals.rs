@@ -3,7 +3,7 @@
 use alloc::format;
 
 use super::first_base::{without_base, work};
-use super::node::{Node, config};
+use super::node::{Node, client, config};
 use super::replica::{asked, payloads, snapshot};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Fault, Loss};
@@ -92,4 +92,26 @@ fn a_base_that_cannot_be_written_ends_the_shutdown() {
     assert_eq!(node.exited, None);
     assert_eq!(node.logged("Writing initial AOF, can't exit."), 1);
     assert_eq!(node.send(1, "GET k"), "$1 1");
+}
+
+#[test]
+fn writes_go_on_after_a_shutdown_whose_last_note_could_not_be_written() {
+    let mut node = Node::start(config("appendonly yes"), Disk::default());
+    // The note is for a primary that has had a replica.
+    node.join(1);
+    node.send(1, "PSYNC ? -1");
+    node.lose(client(1));
+    node.run("SET k v");
+    node.advance(3000);
+    node.disk.faults.insert(node.disk.operations + 1, Fault::Io);
+    terminate(&mut node);
+    node.advance(100);
+    assert_eq!(
+        node.logged("Errors trying to shut down"),
+        1,
+        "{:?}",
+        node.log
+    );
+    node.advance(3000);
+    assert_eq!(node.run("SET k w"), "+OK");
 }
