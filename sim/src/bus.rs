@@ -1,7 +1,7 @@
 //! Reads the packets that nodes send on the cluster bus, without the engine's decoder.
 
 use crate::network::EndRef;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The types of packets, by their numbers.
 const NAMES: [&str; 11] = [
@@ -57,11 +57,16 @@ impl Packet {
 pub struct Reader {
     /// For each end that is in the middle of a packet: what it has sent of it.
     partial: BTreeMap<EndRef, Vec<u8>>,
+    /// The ends that have sent something else. A piece of that may look like the beginning of a packet.
+    others: BTreeSet<EndRef>,
 }
 
 impl Reader {
     /// Passes on the packets that these bytes complete. Returns false if they are no bytes of the bus.
     pub fn read(&mut self, end: EndRef, bytes: &[u8], mut each: impl FnMut(Packet)) -> bool {
+        if self.others.contains(&end) {
+            return false;
+        }
         let mut earlier = self.partial.remove(&end);
         let mut rest = match &mut earlier {
             Some(earlier) => {
@@ -71,6 +76,7 @@ impl Reader {
             None => bytes,
         };
         if !SIGNATURE.starts_with(&rest[..rest.len().min(SIGNATURE.len())]) {
+            self.others.insert(end);
             return false;
         }
         while let Some(length) = field(rest, LENGTH).map(u32::from_be_bytes)
@@ -150,7 +156,15 @@ mod tests {
                 ))));
             }
             assert_eq!(read, [("VOTE", 5, None), ("FAIL", 6, Some("a".repeat(40)))]);
-            assert!(!reader.read(end, b"+OK\r\n", |_| panic!("no packet")));
+        }
+    }
+
+    #[test]
+    fn no_piece_of_a_replication_stream_is_taken_for_a_packet() {
+        let conn = ConnRef::for_test(0);
+        let (mut reader, end) = (Reader::default(), EndRef { conn, side: 1 });
+        for piece in b"*1\r\n$8\r\nREPLCONF\r\n".chunks(1) {
+            assert!(!reader.read(end, piece, |_| panic!("no packet")));
         }
     }
 }
