@@ -325,3 +325,12 @@ fn only_eval_can_be_debugged() {
     send(&mut engine, b, NOW, "SCRIPT DEBUG no");
     assert_eq!(send(&mut engine, b, NOW, "EVAL \"return 1\" 0"), ":1");
 }
+
+#[test]
+fn functions_are_shown_alike_in_each_run() {
+    let mut runs = [(); 2].map(|()| debugged("YES", "return 1"));
+    let [first, second] =
+        (runs.each_mut()).map(|(engine, conn, _)| send(engine, *conn, NOW, "e type"));
+    assert!(first.contains("function@0x"), "{first}");
+    assert_eq!(first, second);
+}

@@ -20,6 +20,11 @@ use crate::script::format::write_g;
 use crate::script::vm::{Event, Process};
 use crate::script::{SLICE, TIMEOUT, sandbox};
 
+unsafe extern "C-unwind" {
+    /// Like `lua_topointer`, but the same in each run: see `lua/README.md`.
+    fn lua_toserial(state: *mut ffi::lua_State, index: c_int) -> *const core::ffi::c_void;
+}
+
 /// The deepest nesting that is shown.
 const MAX_DEPTH: usize = 10;
 
@@ -498,7 +503,7 @@ unsafe fn show(
             ffi::LUA_TLIGHTUSERDATA => "light-userdata",
             _ => "userdata",
         };
-        let at = ffi::lua_topointer(state, index);
+        let at = lua_toserial(state, index);
         out.extend_from_slice(format!("\"{kind}@{at:p}\"").as_bytes());
     }
 }
