@@ -11,8 +11,8 @@
 use crate::mapped::{self, Mapped};
 use crate::prefault;
 use libmimalloc_sys::{
-    mi_free, mi_is_in_heap_region, mi_malloc, mi_malloc_aligned, mi_realloc, mi_realloc_aligned,
-    mi_zalloc, mi_zalloc_aligned,
+    mi_free, mi_is_in_heap_region, mi_malloc, mi_malloc_aligned, mi_option_t, mi_realloc,
+    mi_realloc_aligned, mi_zalloc, mi_zalloc_aligned,
 };
 use std::alloc::{GlobalAlloc, Layout};
 use std::ffi::c_void;
@@ -29,17 +29,31 @@ static MAPPED: Mapped = Mapped::new();
 /// See the module's documentation.
 pub struct Allocator;
 
-/// Returns memory to the system that has been free for long enough. To be called every `round_ms` milliseconds.
-pub fn purge_expired(round_ms: u32) {
-    MAPPED.release(KEEP_FREE_MS / round_ms);
-    // SAFETY: this only touches memory that is free.
-    unsafe { libmimalloc_sys::mi_collect(false) };
+/// `mi_option_purge_delay`, which the bindings do not name.
+const PURGE_DELAY: mi_option_t = 15;
+
+/// Makes other threads leave it to [`purge_in_round`] to return memory, unless that is not called for five times as long as
+/// it should be. Otherwise whoever allocates or frees at the right moment does it. To be called before there are other threads.
+pub fn leave_purging_to_one_thread() {
+    // SAFETY: this sets a number, which no other thread reads meanwhile.
+    unsafe { libmimalloc_sys::mi_option_set_default(PURGE_DELAY, (5 * KEEP_FREE_MS).into()) };
+}
+
+/// Returns memory to the system that has been free for long enough. To be called every `round_ms` milliseconds, with the
+/// number of the call.
+pub fn purge_in_round(round: u64, round_ms: u32) {
+    let rounds = KEEP_FREE_MS / round_ms;
+    MAPPED.release(rounds);
+    if round.is_multiple_of(rounds.into()) {
+        // SAFETY: this only touches memory that is free.
+        unsafe { libmimalloc_sys::mi_collect(true) };
+    }
 }
 
 /// Returns all free memory of this thread, and of ended threads, to the system.
 pub fn purge() {
     MAPPED.release(0);
-    // SAFETY: as above.
+    // SAFETY: this only touches memory that is free.
     unsafe { libmimalloc_sys::mi_collect(true) };
 }
 
@@ -60,7 +74,7 @@ pub fn is_sparse(block: *const u8) -> bool {
     unsafe { mi_unsafe_heap_page_is_under_utilized(ptr::null_mut(), block.cast(), SPARSE_PERCENT) }
 }
 
-/// How long free large blocks are kept: as long as mimalloc keeps its memory.
+/// How long free memory is kept, in case it is needed again.
 const KEEP_FREE_MS: u32 = 1000;
 
 /// Whether [`Mapped`] is to allocate this layout.
@@ -277,6 +291,13 @@ mod tests {
                 }
             }
         }
+    }
+
+    /// Its neighbours have other defaults.
+    #[test]
+    fn the_delay_of_purging_has_this_number() {
+        // SAFETY: this only reads a number.
+        assert_eq!(unsafe { libmimalloc_sys::mi_option_get(PURGE_DELAY) }, 1000);
     }
 
     /// Large blocks come from mimalloc when the limit for mappings is reached.

@@ -120,6 +120,7 @@ fn exit_code(good: std::io::Result<bool>) -> ExitCode {
 
 /// Starts the server and runs it; returns the exit code.
 fn serve(program: String, line: CommandLine, sentinel: bool) -> u8 {
+    allocator::leave_purging_to_one_thread();
     let pages = Pages::without_huge_pages();
     let early = Logger::new("", LogLevel::Notice);
     if sentinel {
