@@ -82,10 +82,16 @@ pub enum Bug {
     LeavesOldPrimary,
     /// A migration does not pass on the writes to keys that it has copied.
     MovesWithoutChanges,
+    /// A script is given up for a long write, and run again, although it has written before.
+    RepeatsScripts,
+    /// The same for a transaction.
+    RepeatsTransactions,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
     /// The source of a migration goes on serving slots that the target may have taken.
     ServesOfferedSlots,
+    /// A replica goes on with its primary's stream while a long write is prepared.
+    SkipsLongWrites,
     /// The writes of a transaction are journalled one by one.
     SplitsTransactions,
     /// The number of gossip entries in a packet is not compared with its length.
@@ -104,7 +110,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 46] = [
+    pub const ALL: [Bug; 49] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::AsksAtOnce,
@@ -142,8 +148,11 @@ impl Bug {
         Bug::LeadsWithoutQuorum,
         Bug::LeavesOldPrimary,
         Bug::MovesWithoutChanges,
+        Bug::RepeatsScripts,
+        Bug::RepeatsTransactions,
         Bug::ScriptsInSilence,
         Bug::ServesOfferedSlots,
+        Bug::SkipsLongWrites,
         Bug::SplitsTransactions,
         Bug::TrustsGossipCount,
         Bug::TrustsLoadedTail,

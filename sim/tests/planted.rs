@@ -311,6 +311,8 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LeadsWithoutMajority, Kind::Sentinel, 600, unchanged),
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
+        (Bug::RepeatsScripts, Kind::Always, 150, unchanged),
+        (Bug::RepeatsTransactions, Kind::Always, 150, unchanged),
         (Bug::ScriptsInSilence, Kind::Cluster, 60, unchanged),
         (
             Bug::ClaimsUnsafeSlots,
@@ -320,6 +322,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         ),
         (Bug::MovesWithoutChanges, Kind::Resharding, 60, unchanged),
         (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
+        (Bug::SkipsLongWrites, Kind::Replicated, 40, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 200, with_bank_alone),
         (Bug::TrustsGossipCount, Kind::VariedCluster, 150, unchanged),

@@ -14,6 +14,7 @@ use crate::exec::parts::Parts;
 use crate::exec::propagated::{Origin, fatal_error};
 use crate::exec::table::Handler;
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
+use crate::planted::{self, Bug};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 
 /// While the stream is held back (a pause, or the final flush of a shutdown), at most so many bytes are buffered.
@@ -246,5 +247,5 @@ fn process(
         return true;
     };
     inner::prepare_for_primary(parts, session.conn, *write);
-    false
+    planted::is(Bug::SkipsLongWrites)
 }

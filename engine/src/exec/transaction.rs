@@ -290,7 +290,7 @@ fn execute_queued(
         Handler::Data(_) => *allowed,
         _ => Allowed::default(),
     };
-    allowed.writes &= inner::can_be_repeated(command);
+    allowed.writes &= inner::can_be_repeated(command) || planted::is(Bug::RepeatsTransactions);
     inner::before(parts, session.db, &args, own);
     execute::call(parts, session, now, number, command, &request);
     let begun = inner::after(parts, number, &args);

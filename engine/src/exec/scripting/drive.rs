@@ -142,7 +142,8 @@ fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> 
                 &args,
                 allowed(running, command, through),
             );
-            running.can_be_repeated &= inner::can_be_repeated(command);
+            running.can_be_repeated &=
+                inner::can_be_repeated(command) || planted::is(Bug::RepeatsScripts);
             let session = &mut running.session;
             session.out.resp3 = vm.io.resp3.get();
             let wanted = parts.keyspace.effects.wanted;
