@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 /// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 17] = [
+const COMMANDS: [&str; 22] = [
     "KEYS nothing*",
     "KEYS key:0*",
     "SMEMBERS set",
@@ -31,6 +31,11 @@ const COMMANDS: [&str; 17] = [
     "LRANGE list 0 -1",
     "SORT set LIMIT 0 10",
     "ZUNIONSTORE union 2 zset zset2",
+    "MULTI; ZUNIONSTORE union 2 zset zset2; EXPIRE union 999; EXEC",
+    "EVAL \"return redis.call('zunionstore', 'union', 2, 'zset', 'zset2')\" 0",
+    "MULTI; HGETALL hash; EXEC",
+    "GEOSEARCH places FROMLONLAT 5 5 BYRADIUS 2000 km COUNT 10",
+    "XREAD STREAMS stream 0",
     "SUNIONSTORE copy set",
     "COPY hash hash2",
     "DUMP zset",
@@ -70,14 +75,24 @@ fn fill(conn: &mut Connection, elements: u64) -> Result<()> {
             }),
         )?;
     }
+    load(
+        conn,
+        collection("GEOADD", "places", elements, |places, n| {
+            let [longitude, latitude] = [n % 1000, n / 1000 % 1000].map(|n| n as f64 / 100.0);
+            places.arg(longitude).arg(latitude).arg(n);
+        }),
+    )?;
+    let entry = |n| redis::cmd("XADD").arg(("stream", "*", "field", n)).clone();
+    load(conn, (0..elements).map(entry))?;
     load(conn, strings(2 * elements, "value"))
 }
 
-/// Sends a command and discards the reply without parsing it, because that would disturb the other client.
+/// Sends commands, which semicolons separate, and discards the replies without parsing them, because that would disturb the other client.
 fn execute(port: u16, command: &str) -> Result<()> {
     const LAST: &[u8] = b"+PONG\r\n";
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
-    stream.write_all(format!("{command}\r\nPING\r\n").as_bytes())?;
+    let lines = command.replace("; ", "\r\n");
+    stream.write_all(format!("{lines}\r\nPING\r\n").as_bytes())?;
     let (mut buffer, mut last) = (vec![0; 256 << 10], Vec::new());
     while last != LAST {
         let count = stream.read(&mut buffer)?;
