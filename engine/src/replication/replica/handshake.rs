@@ -17,6 +17,10 @@ use bytes::Bytes;
 pub(super) const VERSION: [&[u8]; 5] =
     [b"REPLCONF", b"capa", ALL_HASH_FORMATS, b"version", b"9.0.0"];
 
+/// Refusals of PSYNC that end by themselves. After any other, SYNC is tried, whose link has no offsets and no
+/// acknowledgements for as long as it lasts.
+const PASSING_ERRORS: [&[u8]; 4] = [b"-NOMASTERLINK", b"-LOADING", b"-BUSY", b"-MASTERDOWN"];
+
 impl Following {
     pub(super) fn handle_reply(&mut self, cx: &mut Context<'_>, step: Step, line: &[u8]) {
         let text = || String::from_utf8_lossy(line);
@@ -161,7 +165,7 @@ impl Following {
             self.accept_full(cx, line);
         } else if line.starts_with(b"+CONTINUE") {
             self.accept_partial(cx, serving, line);
-        } else if line.starts_with(b"-NOMASTERLINK") || line.starts_with(b"-LOADING") {
+        } else if PASSING_ERRORS.iter().any(|error| line.starts_with(error)) {
             cx.out.notice(format!(
                 "Master is currently unable to PSYNC but should be in the future: {text}"
             ));

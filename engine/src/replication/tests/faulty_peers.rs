@@ -132,7 +132,12 @@ fn handshake_errors_are_handled() {
 
 #[test]
 fn invalid_psync_replies_are_handled() {
-    for later in ["-NOMASTERLINK Can't SYNC", "-LOADING Redis is loading"] {
+    for later in [
+        "-NOMASTERLINK Can't SYNC",
+        "-LOADING Redis is loading",
+        "-BUSY Redis is busy running a script",
+        "-MASTERDOWN Link with MASTER is down",
+    ] {
         let mut server = awaiting_psync_reply();
         server.receive(alloc::format!("\n\r\n{later}\r\n").as_bytes());
         assert!(server.logged("Master is currently unable to PSYNC"));
