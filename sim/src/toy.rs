@@ -145,10 +145,10 @@ impl Toy {
                             self.synced = upto;
                             self.release();
                         } else {
-                            self.effects.push_back(Effect::Exit { code: 1 });
+                            self.fail();
                         }
                     }
-                    (_, Err(_)) => self.effects.push_back(Effect::Exit { code: 1 }),
+                    (_, Err(_)) => self.fail(),
                     _ => {}
                 }
             }
@@ -224,6 +224,12 @@ impl Toy {
         }
     }
 
+    /// Exits for a disk error. The log has a hole now, so a later sync that is answered in this turn makes nothing safe.
+    fn fail(&mut self) {
+        self.syncs.clear();
+        self.effects.push_back(Effect::Exit { code: 1 });
+    }
+
     fn disk(&mut self, request: DiskRequest, step: Step) -> OpId {
         self.next_op += 1;
         let op = OpId(self.next_op);
@@ -273,6 +279,10 @@ impl Toy {
         if self.bug != Some(ToyBug::ForgetsSyncDir) {
             self.disk(DiskRequest::SyncDir { path: ".".into() }, Step::Other);
         }
+        // What was loaded may be in the page cache only: replies wait for it as for a write.
+        self.journalled = at as u64;
+        let op = self.disk(DiskRequest::Sync { file: FILE }, Step::Sync);
+        self.syncs.push_back((op, self.journalled));
     }
 
     fn request(&mut self, now: Now, session: &mut Session, argv: Vec<Vec<u8>>) {
