@@ -38,6 +38,12 @@ pub(super) fn broken(history: &History, limits: Limits, group: u16, term: usize)
         for (_, fork) in forgetful.terms.iter_mut().flat_map(|term| &mut term.parent) {
             *fork = Fork::Anything;
         }
+        // Each term may now begin in any state of all before it.
+        let limits = Limits {
+            configurations: 10 * limits.configurations,
+            starts: 10 * limits.starts,
+            ..limits
+        };
         if is_explained(&forgetful, limits) {
             return invariant;
         }
