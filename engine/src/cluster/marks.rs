@@ -218,21 +218,65 @@ impl Cluster {
     /// The primary that has replaced us without knowing of the slots that we had just imported, if we have no others
     /// left. It may need us as a replica before it can claim them.
     pub(super) fn replacement_without_imports(&self) -> Option<NodeKey> {
+        let successor = self.replacement()?;
+        let mut slots = self.nodes.me().slots.iter();
+        slots
+            .all(|slot| self.is_imported(slot))
+            .then_some(successor)
+    }
+
+    /// Another primary of our shard that has more slots, while we have marks.
+    fn replacement(&self) -> Option<NodeKey> {
         let (me, marks) = (self.nodes.me(), self.moves.ledger.marks());
         if me.is_replica() || marks.is_empty() && self.imported.is_empty() {
             return None;
         }
         let is_larger_sibling =
             |node: &Node| node.shard == Some(self.my_shard()) && node.slots.len() > me.slots.len();
-        let (successor, _) = self
-            .nodes
-            .iter()
-            .find(|(_, node)| is_larger_sibling(node))?;
-        let is_imported = |slot| match self.moves.ledger.mark_of(slot) {
+        let (successor, _) = (self.nodes.iter()).find(|(_, node)| is_larger_sibling(node))?;
+        Some(successor)
+    }
+
+    fn is_imported(&self, slot: u16) -> bool {
+        match self.moves.ledger.mark_of(slot) {
             Some(mark) => mark.step != Step::Migrating,
             None => self.imported.contains_key(&slot),
+        }
+    }
+
+    /// For a primary that does not lead its replication group: if it has been replaced, and is left with slots whose keys
+    /// have all moved away, hands them over to their targets and follows its successor.
+    ///
+    /// The successor has not claimed them because it has heard a target's claim, which a failover there has undone since.
+    /// Neither of us could serve without the other as its replica.
+    pub fn end_moves_if_replaced(&mut self, now: Now, is_empty: impl Fn(u16) -> bool) {
+        if self.replacement().is_none() {
+            return;
+        }
+        let me = self.nodes.my_key();
+        let target_of = |slot| {
+            // (The mark follows all writes to the slot in the journal, so the data here lacks none of them.)
+            let mark = self.moves.ledger.mark_of(slot)?;
+            let target = self.nodes.find(&self.successor_of(mark.peer)?.id)?;
+            let has_left = self.nodes.slots.migrating.contains_key(&slot) && is_empty(slot);
+            let can_take =
+                self.nodes.node(target).is_primary() && !self.are_of_one_shard(me, target);
+            (has_left && can_take).then_some((slot, target))
         };
-        me.slots.iter().all(is_imported).then_some(successor)
+        let own = (self.nodes.me().slots.iter()).filter(|slot| !self.is_imported(*slot));
+        let Some(moves) = own.map(target_of).collect::<Option<Vec<_>>>() else {
+            return;
+        };
+        for (slot, target) in moves {
+            let id = self.nodes.node(target).id;
+            let text = format!("Handing slot {slot} over to {id}: its keys have all moved");
+            self.log(LogLevel::Notice, text);
+            self.nodes.slots.migrating.remove(&slot);
+            self.drop_channels(alloc::vec![slot]);
+            self.nodes.assign(slot, Some(target));
+            self.handovers.add(slot, target, now.mono_ms());
+        }
+        self.settle(now);
     }
 
     /// Whether two nodes are the same, or one has the other's data.

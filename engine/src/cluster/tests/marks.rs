@@ -67,6 +67,41 @@ fn a_primary_that_comes_back_with_only_a_new_slot_leaves_it_to_its_successor() {
     });
 }
 
+/// Otherwise the source's shard would have two primaries, neither with the replica that it needs.
+#[test]
+fn a_source_that_comes_back_with_only_an_emptied_slot_hands_it_over() {
+    let mut world = world(126);
+    copy_ledger(&mut world, 1, 4);
+    let ledger = world.c(0).ledger().text();
+    // Only the source's replica hears the claim, and both sides fail over.
+    [0, 2, 4, 5]
+        .into_iter()
+        .for_each(|host| world.cut_one_way(1, host));
+    world.cut_one_way(3, 0);
+    assign(&mut world, 1);
+    world.run(200);
+    assert_eq!([0, 3].map(|host| world.owner(host, 7)), [Some(0), Some(1)]);
+    [0, 1].into_iter().for_each(|host| world.crash(host));
+    world.heal();
+    for host in [4, 3] {
+        let taken = world.order(host, |c, now| c.failover(now, false, true));
+        taken.expect("an order");
+        world.run(TIMEOUT);
+    }
+    world.start(1);
+    world.until(4 * TIMEOUT, "the target follows", |w| !w.is_primary(1));
+    world.run(TIMEOUT);
+    world.start(0);
+    world.order(0, |c, _| c.ledger_mut().load(ledger.as_bytes()));
+    world.run(4 * TIMEOUT);
+    world.order(0, |c, now| c.end_moves_if_replaced(now, |_| false));
+    assert!(world.is_primary(0) && world.is_primary(3), "it has keys");
+    world.order(0, |c, now| c.end_moves_if_replaced(now, |_| true));
+    world.until(2 * TIMEOUT, "the target's successor has the slot", |w| {
+        !w.is_primary(0) && (0..6).all(|host| w.owner(host, 7) == Some(4))
+    });
+}
+
 #[test]
 fn the_target_keeps_a_slot_that_the_successor_of_the_source_claims() {
     let mut world = world(121);

@@ -21,7 +21,7 @@ use crate::cluster::node::NodeId;
 use crate::cluster::slots::SlotSet;
 use crate::exec::blocking;
 use crate::exec::calls::Peer;
-use crate::exec::parts::Parts;
+use crate::exec::parts::{Parts, condition};
 use crate::face::{ConnId, LogLevel, Now};
 use crate::planted::{self, Bug};
 use crate::resp::RawReply;
@@ -292,7 +292,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
         if !leads(parts, now) {
             // A primary that does not lead its replication group yet may have an outdated ledger.
             parts.moves.watches = watches;
-            return;
+            return end_moves_if_replaced(parts, now);
         }
         let records: Vec<Record> = parts.in_cluster().ledger().records().into();
         for record in &records {
@@ -327,6 +327,15 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
         && parts.moves.imports.is_empty()
     {
         parts.persistence.hurry_to(0);
+    }
+}
+
+fn end_moves_if_replaced(parts: &mut Parts, now: Now) {
+    if !parts.is(condition::LOADING)
+        && let Some(cluster) = &mut parts.cluster
+    {
+        let store = &parts.keyspace.store;
+        cluster.end_moves_if_replaced(now, |slot| store.slot_size(slot) == 0);
     }
 }
 
