@@ -203,7 +203,11 @@ impl Defrag {
             moves
         };
         let start_us = clock.mono_us();
-        let until_us = start_us + u64::from(engine.config().active_defrag_cycle_us);
+        // During a snapshot the loop does not sleep, so that short steps cost no more than long ones.
+        let until_us = match engine.snapshot_under_way() {
+            true => start_us,
+            false => start_us + u64::from(engine.config().active_defrag_cycle_us),
+        };
         let mut report = DefragReport::default();
         let (is_over, end_us) = loop {
             let is_over =

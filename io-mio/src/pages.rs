@@ -29,6 +29,8 @@ const SAMPLE_BYTES: usize = 1024;
 /// The current setting.
 pub struct Pages {
     huge: bool,
+    /// The process has huge pages, even if it gets no new ones during a snapshot.
+    held: bool,
     /// No new huge pages for the moment, whatever `huge` says.
     paused: bool,
     /// The memory that was mapped before has been converted.
@@ -44,6 +46,7 @@ impl Pages {
     pub fn without_huge_pages() -> Pages {
         Pages {
             huge: false,
+            held: false,
             paused: false,
             collapsed: false,
             peak_bytes: 0,
@@ -51,9 +54,9 @@ impl Pages {
         }
     }
 
-    /// Whether huge pages are allowed, apart from pauses.
+    /// Whether the process has huge pages.
     pub fn are_huge(&self) -> bool {
-        self.huge
+        self.held
     }
 
     /// Begins or ends a short time without new huge pages.
@@ -78,7 +81,9 @@ impl Pages {
             self.peak_bytes = rss_bytes;
             prefault::has_shrunk();
         }
-        let huge = (rss_bytes >= MIN_RSS_BYTES || busy) && !snapshot && !has_holes;
+        let is_wanted = (rss_bytes >= MIN_RSS_BYTES || busy) && !has_holes;
+        let huge = is_wanted && !snapshot;
+        self.held = huge || self.held && is_wanted;
         prefault::set(huge && !self.paused && rss_bytes >= MIN_RSS_BYTES);
         if huge == self.huge {
             return;
@@ -168,6 +173,20 @@ mod tests {
         collapse();
         split_blank().unwrap();
         assert!(words.iter().enumerate().all(|(i, own)| word(i) == *own));
+    }
+
+    /// Otherwise defragmentation would take what they add for waste, and begin a pass with each snapshot.
+    #[test]
+    fn a_snapshot_does_not_end_the_huge_pages_that_exist() {
+        let mut pages = Pages::without_huge_pages();
+        pages.collapsed = true;
+        let mut are_huge = |rss_bytes, snapshot| {
+            pages.update(rss_bytes, false, snapshot, false);
+            pages.are_huge()
+        };
+        assert!(!are_huge(MIN_RSS_BYTES, true));
+        assert!(are_huge(MIN_RSS_BYTES, false) && are_huge(MIN_RSS_BYTES, true));
+        assert!(!are_huge(MIN_RSS_BYTES - 1, true));
     }
 
     #[test]
