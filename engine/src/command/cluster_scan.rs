@@ -17,7 +17,6 @@ use alloc::vec::Vec;
 use super::cluster;
 use crate::cluster::{SLOTS, slot_of};
 use crate::data::error::{CommandError, Outcome};
-use crate::data::object::type_name;
 use crate::data::scan::Options;
 use crate::exec::parts::Server;
 use crate::store::{Hasher, POSITION_ZEROS, SLOT_SHIFT};
@@ -102,7 +101,7 @@ fn scan(
                 due.push(entry.key().to_vec());
                 return;
             }
-            let name = type_name(entry.value()).as_bytes();
+            let name = entry.value().type_name().as_bytes();
             let fits = (options.kind).is_none_or(|kind| kind.eq_ignore_ascii_case(name));
             if fits && options.matches(entry.key()) {
                 found.push(entry.key().to_vec());

@@ -12,8 +12,8 @@ use super::{
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
-    list_blocking, list_move, list_search, object, scan, set, set_algebra, sort, stream, string,
-    vector, zset,
+    list_blocking, list_move, list_pop, list_search, object, scan, set, set_algebra, sort, stream,
+    string, vector, zset,
 };
 use crate::exec::table::Handler::{Container, Data, Server};
 use crate::exec::table::key::{
@@ -113,8 +113,8 @@ static LIST: &[Command] = &commands! {
     "rpush" -3 [WRITE DENYOOM FAST] [WRITE LIST FAST] [at(1, RW | INSERT)] [] Data(list::rpush);
     "lpushx" -3 [WRITE DENYOOM FAST] [WRITE LIST FAST] [at(1, RW | INSERT)] [] Data(list::lpushx);
     "rpushx" -3 [WRITE DENYOOM FAST] [WRITE LIST FAST] [at(1, RW | INSERT)] [] Data(list::rpushx);
-    "lpop" -2 [WRITE FAST] [WRITE LIST FAST] [at(1, RW | ACCESS | DELETE)] [] Data(list::lpop);
-    "rpop" -2 [WRITE FAST] [WRITE LIST FAST] [at(1, RW | ACCESS | DELETE)] [] Data(list::rpop);
+    "lpop" -2 [WRITE FAST] [WRITE LIST FAST] [at(1, RW | ACCESS | DELETE)] [] Data(list_pop::lpop);
+    "rpop" -2 [WRITE FAST] [WRITE LIST FAST] [at(1, RW | ACCESS | DELETE)] [] Data(list_pop::rpop);
     "llen" 2 [READONLY FAST] [READ LIST FAST] [at(1, RO)] [] Data(list::llen);
     "lindex" 3 [READONLY] [READ LIST SLOW] [at(1, RO | ACCESS)] [] Data(list::lindex);
     "linsert" 5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | INSERT)] [] Data(list_search::linsert);
@@ -126,7 +126,7 @@ static LIST: &[Command] = &commands! {
     "lmove" 5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::lmove);
     "lmovem" -5 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::lmovem);
     "rpoplpush" 3 [WRITE DENYOOM] [WRITE LIST SLOW] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_move::rpoplpush);
-    "lmpop" -4 [WRITE MOVABLE_KEYS] [WRITE LIST SLOW] [numbered(1, RW | ACCESS | DELETE)] [] Data(list::lmpop);
+    "lmpop" -4 [WRITE MOVABLE_KEYS] [WRITE LIST SLOW] [numbered(1, RW | ACCESS | DELETE)] [] Data(list_pop::lmpop);
     "blpop" -3 [WRITE BLOCKING] [WRITE LIST SLOW BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(list_blocking::blpop);
     "brpop" -3 [WRITE BLOCKING] [WRITE LIST SLOW BLOCKING] [span(1, -2, 1, RW | ACCESS | DELETE)] [] Data(list_blocking::brpop);
     "blmove" 6 [WRITE DENYOOM BLOCKING] [WRITE LIST SLOW BLOCKING] [at(1, RW | ACCESS | DELETE), at(2, RW | INSERT)] [] Data(list_blocking::blmove);

@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
+use super::blocks::Blocks;
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::long;
@@ -109,7 +110,7 @@ fn counts_bits(arg: Option<&&[u8]>) -> Result<bool, CommandError> {
 
 /// The first and last bit of a range whose ends are given in bits or bytes, negative ones from the end; `None` if it is
 /// empty.
-fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<(u64, u64)> {
+fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
     let total = len as i64 * if bits { 8 } else { 1 };
     let from_end = |i: i64| {
         if i < 0 {
@@ -124,10 +125,44 @@ fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<(u64, u64)> {
     }
     let (start, end) = (start as u64, end as u64);
     Some(if bits {
-        (start, end)
+        Bits(start, end)
     } else {
-        (start * 8, end * 8 + 7)
+        Bits(start * 8, end * 8 + 7)
     })
+}
+
+/// So many bytes are counted or searched in a unit of work.
+const SCANNED_BYTES: usize = 256;
+
+/// The first and the last bit that BITCOUNT or BITPOS looks at.
+#[derive(Clone, Copy)]
+struct Bits(u64, u64);
+
+impl Bits {
+    /// Their bytes, if those take more than a step.
+    fn blocks(self, d: &Data<'_>, text: &Text<'_>) -> Option<Blocks> {
+        let bytes = (self.0 / 8) as usize..(self.1 / 8) as usize + 1;
+        Blocks::of(text, bytes, SCANNED_BYTES, d.read_units())
+    }
+
+    /// The same within `bytes`, which begin at the index `at` of the string.
+    fn within(self, at: usize, bytes: &[u8]) -> (u64, u64) {
+        let start = at as u64 * 8;
+        (
+            self.0.saturating_sub(start),
+            (self.1 - start).min(bytes.len() as u64 * 8 - 1),
+        )
+    }
+
+    fn count(self, at: usize, bytes: &[u8]) -> u64 {
+        let (first, last) = self.within(at, bytes);
+        bitmap::count_range(bytes, first, last)
+    }
+
+    fn find(self, one: bool, at: usize, bytes: &[u8]) -> Option<i64> {
+        let (first, last) = self.within(at, bytes);
+        bitmap::find(bytes, one, first, last).map(|bit| (at as u64 * 8 + bit) as i64)
+    }
 }
 
 /// `BITCOUNT key [start end [BYTE|BIT]]`. <https://redis.io/commands/bitcount/>
@@ -139,15 +174,27 @@ pub(crate) fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => return Err(CommandError::SYNTAX),
     };
-    let count = with_string(d, args[1], |bytes| {
-        if start < 0 && end < 0 && start > end {
-            return 0;
+    let found = d.look(d.first_key(args[1]));
+    let text = found.map(|place| d.string(place)).transpose()?;
+    let text = text.filter(|_| start >= 0 || end >= 0 || start <= end);
+    let Some((bits, text)) =
+        text.and_then(|text| Some((range(text.len(), start, end, bits)?, text)))
+    else {
+        d.out.int(0);
+        return Ok(());
+    };
+    let Some(mut blocks) = bits.blocks(d, &text) else {
+        let count = bits.count(0, &text);
+        d.out.int(count as i64);
+        return Ok(());
+    };
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        let mut count = 0;
+        while let Some(ones) = blocks.next(pace, |at, bytes| bits.count(at, bytes)).await {
+            count += ones;
         }
-        let range = range(bytes.len(), start, end, bits);
-        range.map_or(0, |(first, last)| bitmap::count_range(bytes, first, last))
-    })?;
-    d.out.int(count.unwrap_or(0) as i64);
-    Ok(())
+        out.int(count as i64);
+    })
 }
 
 /// `BITPOS key bit [start [end [BYTE|BIT]]]`. <https://redis.io/commands/bitpos/>
@@ -167,19 +214,36 @@ pub(crate) fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => return Err(CommandError::SYNTAX),
     };
-    let position = with_string(d, args[1], |bytes| {
-        let Some((first, last)) = range(bytes.len(), start, end.unwrap_or(-1), bits) else {
-            return -1;
-        };
-        match bitmap::find(bytes, one, first, last) {
-            Some(position) => position as i64,
-            // Past the end, a string counts as zeros, unless the range has an explicit end.
-            None if one || end.is_some() => -1,
-            None => last as i64 + 1,
+    let Some(place) = d.look(d.first_key(args[1])) else {
+        d.out.int(if one { -1 } else { 0 });
+        return Ok(());
+    };
+    let text = d.string(place)?;
+    let Some(bits) = range(text.len(), start, end.unwrap_or(-1), bits) else {
+        d.out.int(-1);
+        return Ok(());
+    };
+    // Past the end, a string counts as zeros, unless the range has an explicit end.
+    let otherwise = match one || end.is_some() {
+        true => -1,
+        false => bits.1 as i64 + 1,
+    };
+    let Some(mut blocks) = bits.blocks(d, &text) else {
+        let position = bits.find(one, 0, &text);
+        d.out.int(position.unwrap_or(otherwise));
+        return Ok(());
+    };
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        while let Some(found) = blocks
+            .next(pace, |at, bytes| bits.find(one, at, bytes))
+            .await
+        {
+            if let Some(position) = found {
+                return out.int(position);
+            }
         }
-    })?;
-    d.out.int(position.unwrap_or(if one { -1 } else { 0 }));
-    Ok(())
+        out.int(otherwise);
+    })
 }
 
 /// `BITOP operation destination key [key …]`. <https://redis.io/commands/bitop/>

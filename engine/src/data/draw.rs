@@ -1,12 +1,15 @@
 //! The random choice of HRANDFIELD, SRANDMEMBER and ZRANDMEMBER.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::context::Data;
 use super::error::CommandError;
+use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace};
 use super::string::integer;
 use crate::client::limits::EXEMPT_OUTPUT;
 use crate::random::Random;
+use crate::resp::Output;
 
 /// Limit on random draws with repetition (negative counts) in one reply that no output limit ends earlier.
 const MAX_DRAWS: u64 = 1 << 24;
@@ -60,6 +63,80 @@ impl Draw {
             repeats,
             with_values,
         })
+    }
+
+    /// How many elements the reply has, of a collection of `len`.
+    pub(crate) fn replied(&self, len: usize) -> usize {
+        match self.repeats {
+            true => self.count,
+            false => self.count.min(len),
+        }
+    }
+
+    /// A generator for [`Draw::in_steps`], if it takes more than `units` to draw from `len` elements with so much memory.
+    pub(crate) fn long(
+        &self,
+        units: usize,
+        (len, memory): (usize, usize),
+        random: &mut Random,
+    ) -> Option<Random> {
+        let each = LOOKUP + memory / len.max(1) / BYTES_PER_UNIT;
+        (self.replied(len).saturating_mul(each) > units).then(|| Random::new(random.seed(), "draw"))
+    }
+
+    /// Has `write` reply the elements that are drawn from `all`, which are `len`. `nth` finds one by its index, if the
+    /// collection can do so quickly.
+    pub(crate) async fn in_steps<T: Copy>(
+        &self,
+        mut random: Random,
+        (all, len): (impl Iterator<Item = T>, usize),
+        nth: Option<impl Fn(usize) -> Option<T>>,
+        (out, pace): (&mut Output, &mut Pace),
+        write: impl Fn(&mut Output, T),
+    ) {
+        let mut below = |n: usize| random.below(n as u64) as usize;
+        let mut reply = async |pace: &mut Pace, element: Option<T>, units: usize| {
+            pace.reply_each(out, element.into_iter(), &write).await;
+            pace.spend(units).await;
+        };
+        match (self.repeats, nth) {
+            (true, Some(nth)) => {
+                for _ in 0..self.count {
+                    reply(pace, nth(below(len)), LOOKUP).await;
+                }
+            }
+            (true, None) => {
+                let mut listed = Vec::with_capacity(len);
+                for element in all {
+                    listed.push(element);
+                    pace.spend(2).await;
+                }
+                for _ in 0..self.count {
+                    reply(pace, Some(listed[below(len)]), 1).await;
+                }
+            }
+            // The two methods of [`crate::value::sample::distinct`].
+            (false, Some(nth)) if self.count <= len / 4 => {
+                let mut chosen = BTreeSet::new();
+                for top in len - self.count..len {
+                    if !chosen.insert(below(top + 1)) {
+                        chosen.insert(top);
+                    }
+                    pace.spend(LOOKUP).await;
+                }
+                for index in chosen {
+                    reply(pace, nth(index), LOOKUP).await;
+                }
+            }
+            (false, _) => {
+                let mut left = self.replied(len);
+                for (index, element) in all.enumerate() {
+                    let is_taken = below(len - index) < left;
+                    left -= usize::from(is_taken);
+                    reply(pace, is_taken.then_some(element), 1).await;
+                }
+            }
+        }
     }
 
     /// Calls `emit` with `count` elements, of which each is chosen from all. `one` chooses an element by a random

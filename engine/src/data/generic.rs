@@ -5,7 +5,6 @@ use smallvec::SmallVec;
 
 use super::context::{Data, Overdue};
 use super::error::{CommandError, Outcome};
-use super::object::type_name;
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::store::{Deadline, Key, Parts, Place};
@@ -77,7 +76,7 @@ pub(crate) fn touch(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn kind(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let name = match d.peek(key) {
-        Some(place) => type_name(d.value(place)),
+        Some(place) => d.value(place).type_name(),
         None => "none",
     };
     d.out.simple(name);

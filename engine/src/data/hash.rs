@@ -10,7 +10,7 @@ use super::error::{CommandError, Outcome};
 use super::field_expiry::{delete_all_expired_fields, delete_expired_fields, journal_expiry};
 use super::limits::hash_limits;
 use super::long;
-use super::scan::{Options, cursor};
+use super::scan::{scan_collection, split_flag};
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::random::Random;
@@ -340,23 +340,15 @@ pub(crate) fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let draw = Draw::parse(d, &args[2..], b"withvalues")?;
     let (count, with_values) = (draw.count, draw.with_values);
     delete_expired_before_draw(d, args[1]);
+    let (units, before) = (d.read_units(), d.due_before());
     let (hash, out, random) = live(d, args[1])?;
     let Some(hash) = hash.filter(|hash| !hash.is_empty()) else {
         out.array(0);
         return Ok(());
     };
-    let replied = if draw.repeats {
-        count
-    } else {
-        count.min(hash.len())
-    };
     let nested = with_values && out.resp3;
-    out.array(if with_values && !nested {
-        replied * 2
-    } else {
-        replied
-    });
-    let mut emit = |(field, value): (Entry<'_>, Entry<'_>)| {
+    out.array(draw.replied(hash.len()) * (1 + usize::from(with_values && !nested)));
+    let write = move |out: &mut Output, (field, value): (Entry<'_>, Entry<'_>)| {
         if nested {
             out.array(2);
         }
@@ -365,6 +357,19 @@ pub(crate) fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             reply(out, value);
         }
     };
+    if let Some(random) = draw.long(units, (hash.len(), hash.whole().memory_bytes()), random) {
+        let view = long::view(d, args[1]);
+        return long::reply_from_view(d, view, async move |whole: &Hash, out, pace| {
+            let hash = whole.at(before);
+            let is_indexed = whole.as_table().is_some() && !hash.hides_some();
+            let (all, nth) = (
+                (hash.iter(), hash.len()),
+                is_indexed.then_some(|n| whole.nth(n)),
+            );
+            draw.in_steps(random, all, nth, (out, pace), write).await;
+        });
+    }
+    let mut emit = |pair| write(out, pair);
     let whole = hash.whole();
     if draw.repeats {
         let listed = hash.hides_some() || whole.as_table().is_none();
@@ -384,44 +389,23 @@ pub(crate) fn hrandfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]`. <https://redis.io/commands/hscan/>
 pub(crate) fn hscan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let cursor = cursor(args[2])?;
-    let (hash, out, _) = live(d, args[1])?;
-    let Some(hash) = hash else {
-        out.array(2);
-        out.bulk_int(0);
-        out.array(0);
-        return Ok(());
-    };
-    let (mut values, mut words) = (true, Vec::new());
-    let mut rest = &args[3..];
-    while let [word, tail @ ..] = rest {
-        if word.eq_ignore_ascii_case(b"novalues") {
-            (values, rest) = (false, tail);
-        } else {
-            let two;
-            (two, rest) = rest.split_at(rest.len().min(2));
-            words.extend_from_slice(two);
-        }
-    }
-    let o = Options::parse(&words, false)?;
-    let count = usize::try_from(o.count).unwrap_or(usize::MAX);
-    let mut found = Output::default();
-    let mut elements = 0;
-    let next = hash.whole().scan(cursor, count, |field, value| {
-        let text = field.text();
-        if !o.matches(&text) || !hash.shows(&text) {
-            return;
-        }
-        reply(&mut found, field);
-        elements += 1;
-        if values {
-            reply(&mut found, value);
-            elements += 1;
-        }
-    });
-    out.array(2);
-    out.bulk_int(next as i64);
-    out.array(elements);
-    found.slices().for_each(|bytes| out.raw(bytes));
-    Ok(())
+    let (without_values, options) = split_flag(&args[3..], b"novalues");
+    let before = d.due_before();
+    scan_collection(
+        d,
+        args,
+        &options,
+        move |hash: &Hash, cursor, count, found| {
+            let live = hash.at(before);
+            hash.scan(cursor, count, |field, value| {
+                let field = field.text();
+                if found.meets(&field) && live.shows(&field) {
+                    found.reply(&field);
+                    if !without_values {
+                        found.reply(&value.text());
+                    }
+                }
+            })
+        },
+    )
 }

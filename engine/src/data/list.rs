@@ -1,7 +1,7 @@
-//! Commands on one list. Those that search it are in `list_search.rs`, those that move elements between lists in
-//! `list_move.rs`, those that block in `list_blocking.rs`.
+//! Commands on one list. Those that search it are in `list_search.rs`, those that pop in `list_pop.rs`, those that move
+//! elements between lists in `list_move.rs`, those that block in `list_blocking.rs`.
 
-use super::collection::{Reading, delete_if_empty, edit, find, of, read};
+use super::collection::{Reading, edit, find, of, read};
 use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::limits::list_limits;
@@ -11,9 +11,8 @@ use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::resp::Output;
 use crate::store::{Key, Place};
-use crate::value::list::{End, List};
+use crate::value::list::{End, Limits, List};
 use crate::value::listpack::Entry;
-use crate::value::number::ItoaBuffer;
 
 const INDEX_OUT_OF_RANGE: CommandError = CommandError::fixed("ERR index out of range");
 
@@ -94,40 +93,16 @@ pub(crate) fn at_least(arg: &[u8], least: i64, text: &'static str) -> Result<usi
 }
 
 #[inline]
-fn reply(out: &mut Output, entry: Entry<'_>) {
+pub(super) fn reply(out: &mut Output, entry: Entry<'_>) {
     match entry {
         Entry::Int(n) => out.bulk_int(n),
         Entry::Str(bytes) => out.bulk(bytes),
     }
 }
 
-/// Replies up to `count` elements, beginning at one end.
-fn reply_from(d: &mut Data<'_>, place: Place, end: End, count: usize) {
-    let (store, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
-    if let Ok(list) = of::<List>(store.entry(*db, place).value()) {
-        list.visit(0, count, end, |entry| {
-            reply(out, entry);
-            true
-        });
-    }
-}
-
 /// The length of the list at `place`.
 pub(crate) fn len(d: &Data<'_>, place: Place) -> usize {
     of::<List>(d.value(place)).map_or(0, List::len)
-}
-
-/// Removes `count` elements that were replied before, and publishes the keyspace event.
-fn remove_popped(d: &mut Data<'_>, key: Key<'_>, place: Place, end: End, count: usize) {
-    let limits = list_limits(d.config);
-    edit::<List, _>(d, key, Some(place), |list| {
-        list.pop(end, count, &limits);
-        list.shrink(&limits);
-    });
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += count as u64 - 1;
-    d.notify(NotifyEvents::LIST, end.pop_event(), key.bytes);
-    delete_if_empty::<List>(d, key, place);
 }
 
 fn push(d: &mut Data<'_>, args: &[&[u8]], end: End, only_existing: bool) -> Outcome {
@@ -172,122 +147,6 @@ pub(crate) fn lpushx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `RPUSHX key element [element …]`. <https://redis.io/commands/rpushx/>
 pub(crate) fn rpushx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     push(d, args, End::Back, true)
-}
-
-fn pop(d: &mut Data<'_>, args: &[&[u8]], end: End) -> Outcome {
-    let count = match args {
-        [_, _] => None,
-        [_, _, count] => Some(at_least(
-            count,
-            0,
-            "ERR value is out of range, must be positive",
-        )?),
-        _ => {
-            return Err(CommandError::text(alloc::format!(
-                "ERR wrong number of arguments for '{}' command",
-                end.pop_event()
-            )));
-        }
-    };
-    let key = d.first_key(args[1]);
-    let Some(place) = find::<List>(d, key)? else {
-        match count {
-            Some(_) => d.out.null_array(),
-            None => d.out.null(),
-        }
-        return Ok(());
-    };
-    let n = count.unwrap_or(1).min(len(d, place));
-    if count.is_some() {
-        d.out.array(n);
-    }
-    if n > 0 {
-        reply_from(d, place, end, n);
-        remove_popped(d, key, place, end, n);
-    }
-    Ok(())
-}
-
-/// `LPOP key [count]`. <https://redis.io/commands/lpop/>
-pub(crate) fn lpop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    pop(d, args, End::Front)
-}
-
-/// `RPOP key [count]`. <https://redis.io/commands/rpop/>
-pub(crate) fn rpop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    pop(d, args, End::Back)
-}
-
-/// How many elements to pop, and the form of the reply.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Amount {
-    /// One element: the reply is the key and the element.
-    One,
-    /// Up to this many: the reply is the key and an array of elements.
-    UpTo(usize),
-}
-
-/// Pops elements from the non-empty list at `place`, replies them with the key, and journals an LPOP or RPOP.
-pub(crate) fn pop_with_key(d: &mut Data<'_>, key: Key<'_>, place: Place, end: End, amount: Amount) {
-    d.out.array(2);
-    d.out.bulk(key.bytes);
-    let verb = end.pop_command();
-    let n = match amount {
-        Amount::One => {
-            d.keyspace.effects.instead(d.db, &[verb, key.bytes]);
-            1
-        }
-        Amount::UpTo(count) => {
-            let n = count.min(len(d, place));
-            let text = ItoaBuffer::new(n as i64);
-            d.keyspace.effects.instead(d.db, &[verb, key.bytes, &text]);
-            d.out.array(n);
-            n
-        }
-    };
-    reply_from(d, place, end, n);
-    remove_popped(d, key, place, end, n);
-}
-
-/// Parses the arguments of LMPOP and BLMPOP: keys, end and count.
-///
-/// # Errors
-/// With Redis's texts. `args` begins with `numkeys`.
-pub(crate) fn parse_mpop<'a>(
-    args: &'a [&'a [u8]],
-) -> Result<(&'a [&'a [u8]], End, usize), CommandError> {
-    let keys = at_least(args[0], 1, "ERR numkeys should be greater than 0")?;
-    if keys >= args.len() - 1 {
-        return Err(CommandError::SYNTAX);
-    }
-    let (keys, rest) = args[1..].split_at(keys);
-    let end = End::named(rest[0])?;
-    let count = match &rest[1..] {
-        [] => 1,
-        [word, count, rest @ ..] if word.eq_ignore_ascii_case(b"count") => {
-            let count = at_least(count, 1, "ERR count should be greater than 0")?;
-            if !rest.is_empty() {
-                return Err(CommandError::SYNTAX);
-            }
-            count
-        }
-        _ => return Err(CommandError::SYNTAX),
-    };
-    Ok((keys, end, count))
-}
-
-/// `LMPOP numkeys key [key …] LEFT|RIGHT [COUNT count]`. <https://redis.io/commands/lmpop/>
-pub(crate) fn lmpop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (keys, end, count) = parse_mpop(&args[1..])?;
-    for key in keys {
-        let key = d.key(key);
-        if let Some(place) = find::<List>(d, key)? {
-            pop_with_key(d, key, place, end, Amount::UpTo(count));
-            return Ok(());
-        }
-    }
-    d.out.null_array();
-    Ok(())
 }
 
 /// `LLEN key`. <https://redis.io/commands/llen/>
@@ -408,6 +267,25 @@ pub(crate) fn lset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
+/// The work of removing so many elements at an end.
+pub(super) fn removal_units(list: &List, count: usize) -> usize {
+    count / (list.len() / list.nodes()) * REMOVED_NODE
+}
+
+/// Removes elements at one end until `keep` are left, which must be at least one.
+pub(super) async fn cut(list: &mut List, end: End, keep: usize, limits: &Limits, pace: &mut Pace) {
+    let per_node = list.len() / list.nodes();
+    while list.len() > keep {
+        let nodes = pace.left().div_ceil(REMOVED_NODE);
+        let n = (list.len() - keep).min(nodes.saturating_mul(per_node));
+        match end {
+            End::Back => list.remove(list.len() - n, list.len(), limits),
+            End::Front => list.remove(0, n, limits),
+        }
+        pace.spend(n.div_ceil(per_node) * REMOVED_NODE).await;
+    }
+}
+
 /// `LTRIM key start stop`. <https://redis.io/commands/ltrim/>
 pub(crate) fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, stop) = (integer(args[2])?, integer(args[3])?);
@@ -423,20 +301,10 @@ pub(crate) fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.keyspace.store.delete(d.db, key, place);
     } else if count < len || of::<List>(d.value(place))?.as_chunk().is_none() {
         let limits = list_limits(d.config);
-        let per_node = len / of::<List>(d.value(place))?.nodes();
-        let is_long = (len - count) / per_node * REMOVED_NODE > d.write_units();
+        let is_long = removal_units(of(d.value(place))?, len - count) > d.write_units();
         let trim = async move |list: &mut List, pace: &mut Pace| {
-            for (end, keep) in [(End::Back, start + count), (End::Front, count)] {
-                while list.len() > keep {
-                    let nodes = pace.left().div_ceil(REMOVED_NODE);
-                    let n = (list.len() - keep).min(nodes.saturating_mul(per_node));
-                    match end {
-                        End::Back => list.remove(list.len() - n, list.len(), &limits),
-                        End::Front => list.remove(0, n, &limits),
-                    }
-                    pace.spend(n.div_ceil(per_node) * REMOVED_NODE).await;
-                }
-            }
+            cut(list, End::Back, start + count, &limits, pace).await;
+            cut(list, End::Front, count, &limits, pace).await;
             list.shrink(&limits);
         };
         if !long::edit(d, key, place, is_long, trim) {

@@ -3,8 +3,8 @@
 use super::collection::find;
 use super::context::Data;
 use super::error::Outcome;
-use super::list::{Amount, parse_mpop, pop_with_key};
 use super::list_move::{Move, move_elements, reply};
+use super::list_pop::{Amount, parse_mpop, pop_with_key};
 use super::waiting::{Wait, timeout_seconds};
 use crate::client::{Null, WaitKind};
 use crate::value::list::{End, List};
@@ -20,8 +20,7 @@ fn pop_or_block(
     for key in keys {
         let key = d.key(key);
         if let Some(place) = find::<List>(d, key)? {
-            pop_with_key(d, key, place, end, amount);
-            return Ok(());
+            return pop_with_key(d, key, place, end, amount);
         }
     }
     d.block(Wait {

@@ -6,10 +6,12 @@
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
 //!   [`edit`], [`decode`] and [`prepare_string`].
+//! - A pop is first such a write, and then replies from a [`view`] of the old value.
 //!
 //! Small values, and commands that cannot wait, run through the same code without interruption.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::future::Future;
 use core::pin::Pin;
@@ -18,8 +20,9 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 
 use super::collection;
-use super::context::{Data, Text};
+use super::context::{Data, Overdue, Text};
 use super::error::{CommandError, Outcome};
+use super::lookups::Lookups;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
 use super::waiting::keep;
 use crate::resp::{Arg, Output};
@@ -74,6 +77,8 @@ pub(crate) struct Views {
     pub db: usize,
     pub keys: Vec<Box<[u8]>>,
     values: Vec<Option<Object>>,
+    /// For a read that looks up other keys, too.
+    pub lookups: Option<Rc<Lookups>>,
 }
 
 impl Views {
@@ -82,6 +87,7 @@ impl Views {
             db,
             keys: keys.iter().map(|&key| key.into()).collect(),
             values: values.iter().map(|value| value.cloned()).collect(),
+            lookups: None,
         }
     }
 
@@ -116,6 +122,17 @@ impl Data<'_> {
     #[inline]
     pub(crate) fn write_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.writes)
+    }
+
+    /// The same for a pop, which may do either in steps.
+    #[inline]
+    pub(crate) fn pop_units(&self) -> usize {
+        self.units(self.keyspace.long.allowed.any() || is_prepared(self))
+    }
+
+    /// Whether anybody reads the reply; not so for a command of our primary or of a file.
+    fn is_heard(&self) -> bool {
+        self.scripted || self.overdue != Overdue::Keep
     }
 
     #[inline]
@@ -192,20 +209,69 @@ pub(crate) fn reply(
     if !are_large(units, &values) {
         return at_once(write(&values, d.out, &mut Pace::endless()));
     }
-    let (views, mut out) = (Views::new(d.db, keys, &values), d.out.blank());
+    let views = Views::new(d.db, keys, &values);
     drop(values);
-    let own = views.values.clone();
+    begin_reply(d, views, write)
+}
+
+/// Has `write` reply from views: does its first step, and leaves the others to the executor.
+pub(crate) fn begin_reply(
+    d: &mut Data<'_>,
+    views: Views,
+    write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
+    let (own, units, mut out) = (views.values.clone(), d.read_units(), d.out.blank());
     let mut task: Task<Output> = Box::pin(async move {
         let values: Vec<_> = own.iter().map(Option::as_ref).collect();
         write(&values, &mut out, &mut Pace::new(units)).await?;
         Ok(out)
     });
     // (A transaction may have many reads, whose first steps would add up.)
-    match d.may_step.then(|| step(task.as_mut())).flatten() {
-        Some(out) => d.out.append(out?),
-        None => d.keyspace.long.begun = Some(Work::Reply(views, task)),
-    }
+    let begins_now = d.may_step || units == usize::MAX;
+    let Some(out) = begins_now.then(|| step(task.as_mut())).flatten() else {
+        d.keyspace.long.begun = Some(Work::Reply(views, task));
+        return Ok(());
+    };
+    drop(task);
+    views.release(&mut d.keyspace.store);
+    d.out.append(out?);
     Ok(())
+}
+
+/// A view of the collection at a key, if there is one.
+pub(crate) fn view(d: &Data<'_>, key: &[u8]) -> Views {
+    Views::new(d.db, &[key], &[d.keyspace.store.object(d.db, d.key(key))])
+}
+
+/// Has `write` go on with the reply from a [`view`] of the type `C`, in steps. The command may have changed the value
+/// since, as a pop has.
+pub(crate) fn reply_from_view<C: Collection + 'static>(
+    d: &mut Data<'_>,
+    view: Views,
+    write: impl AsyncFnOnce(&C, &mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    if !d.is_heard() {
+        view.release(&mut d.keyspace.store);
+        return Ok(());
+    }
+    begin_reply(d, view, async move |values, out, pace| {
+        let value = values[0].and_then(C::of).ok_or(CommandError::WRONG_TYPE)?;
+        write(value, out, pace).await;
+        Ok(())
+    })
+}
+
+/// Has `write` reply in steps from what it holds itself of the value at `key`.
+pub(crate) fn reply_from_held(
+    d: &mut Data<'_>,
+    key: &[u8],
+    write: impl AsyncFnOnce(&mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    let views = Views::new(d.db, &[key], &[None]);
+    begin_reply(d, views, async move |_, out, pace| {
+        write(out, pace).await;
+        Ok(())
+    })
 }
 
 /// Like [`reply`], without steps.

@@ -2,6 +2,7 @@
 
 pub mod access;
 pub(crate) mod bitmap;
+mod blocks;
 pub(crate) mod collection;
 pub(crate) mod comparison;
 pub mod context;
@@ -30,10 +31,12 @@ pub mod limits;
 pub(crate) mod list;
 pub(crate) mod list_blocking;
 pub(crate) mod list_move;
+pub(crate) mod list_pop;
 pub(crate) mod list_search;
 #[cfg(test)]
 mod list_tests;
 pub(crate) mod long;
+pub(crate) mod lookups;
 pub(crate) mod object;
 pub(crate) mod pace;
 pub(crate) mod scan;

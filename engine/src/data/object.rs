@@ -15,19 +15,6 @@ const SHARED_INTEGERS: i64 = 10_000;
 /// The reference count of a shared integer.
 const SHARED_REFCOUNT: i64 = i32::MAX as i64;
 
-/// The type's name in replies of TYPE.
-pub(crate) fn type_name(value: ValueRef<'_>) -> &'static str {
-    match value {
-        ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => "string",
-        ValueRef::Object(Object::Hash(_)) => "hash",
-        ValueRef::Object(Object::Set(_)) => "set",
-        ValueRef::Object(Object::Stream(_)) => "stream",
-        ValueRef::Object(Object::ZSet(_)) => "zset",
-        ValueRef::Object(Object::List(_)) => "list",
-        ValueRef::Object(Object::Vectors(_)) => "vectorset",
-    }
-}
-
 /// The encoding that Redis reports for such a value.
 pub(crate) fn encoding_name(entry: EntryRef<'_>) -> &'static str {
     match entry.value() {

@@ -76,6 +76,11 @@ impl Pace {
         self.spend(units + text.len() / BYTES_PER_UNIT).await;
     }
 
+    /// The units of a whole step.
+    pub fn step(&self) -> usize {
+        self.step
+    }
+
     /// The units that are left in this step; at least one.
     pub fn left(&self) -> usize {
         self.left.max(1)

@@ -7,10 +7,11 @@ use alloc::vec::Vec;
 
 use super::context::Data;
 use super::error::{CommandError, Outcome};
-use super::long::Work;
-use super::object::type_name;
+use super::long::{self, Work};
+use super::pace::BYTES_PER_UNIT;
 use super::string::integer;
-use crate::store::{POSITION_ZEROS, Place};
+use crate::resp::Output;
+use crate::store::{Collection, POSITION_ZEROS, Page, Place, ValueRef};
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
 
@@ -129,11 +130,109 @@ pub(crate) fn split_flag<'a>(args: &[&'a [u8]], flag: &[u8]) -> (bool, Vec<&'a [
     (found, others)
 }
 
+/// What a scan of a collection has found so far.
+pub(crate) struct Found<'a> {
+    pattern: Option<&'a [u8]>,
+    /// How many elements it has met, and the work that was.
+    met: usize,
+    units: usize,
+    /// The bulk strings of the reply, and their number.
+    texts: Output,
+    replied: usize,
+}
+
+impl<'a> Found<'a> {
+    fn new(pattern: Option<&'a [u8]>) -> Found<'a> {
+        Found {
+            pattern,
+            met: 0,
+            units: 0,
+            texts: Output::default(),
+            replied: 0,
+        }
+    }
+
+    /// Counts an element; returns whether its name matches the pattern.
+    pub fn meets(&mut self, name: &[u8]) -> bool {
+        self.met += 1;
+        self.units += 2 + name.len() / 16;
+        self.pattern.is_none_or(|p| glob_match(p, name, false))
+    }
+
+    /// Adds a name, value or score to the reply.
+    pub fn reply(&mut self, text: &[u8]) {
+        self.texts.bulk(text);
+        self.replied += 1;
+        self.units += 2 + text.len() / BYTES_PER_UNIT;
+    }
+
+    fn end(self, out: &mut Output, cursor: u64) {
+        out.array(2);
+        out.bulk_int(cursor as i64);
+        out.array(self.replied);
+        out.append(self.texts);
+    }
+}
+
+/// A long scan of a collection looks at so many elements, at most, before it counts its work.
+const PART: usize = 256;
+
+/// SSCAN, HSCAN and ZSCAN. `part` goes on from a cursor for a number of elements, and returns the next cursor.
+pub(crate) fn scan_collection<C: Collection + 'static>(
+    d: &mut Data<'_>,
+    args: &[&[u8]],
+    options: &[&[u8]],
+    part: impl Fn(&C, u64, usize, &mut Found<'_>) -> u64 + 'static,
+) -> Outcome {
+    let (mut cursor, units) = (cursor(args[2])?, d.read_units());
+    let key = d.first_key(args[1]);
+    let Some(place) = d.look(key) else {
+        Found::new(None).end(d.out, 0);
+        return Ok(());
+    };
+    let ValueRef::Object(value) = d.keyspace.store.entry(d.db, place).value() else {
+        return Err(CommandError::WRONG_TYPE);
+    };
+    let collection = C::of(value).ok_or(CommandError::WRONG_TYPE)?;
+    let o = Options::parse(options, false)?;
+    let (count, len) = (usize::try_from(o.count).unwrap_or(usize::MAX), value.len());
+    if !long::exceeds(units / 4, count.min(len), len, value.content_bytes()) {
+        let mut found = Found::new(o.pattern);
+        cursor = part(collection, cursor, count, &mut found);
+        found.end(d.out, cursor);
+        return Ok(());
+    }
+    let pattern = o.pattern.map(<[u8]>::to_vec);
+    long::reply_from(d, args[1], async move |collection: &C, out, pace| {
+        let mut found = Found::new(pattern.as_deref());
+        loop {
+            let most = (count - found.met).min(PART).min(pace.left());
+            cursor = part(collection, cursor, most, &mut found);
+            pace.spend(core::mem::take(&mut found.units)).await;
+            if cursor == 0 || found.met >= count {
+                return found.end(out, cursor);
+            }
+        }
+    })
+}
+
 /// `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`. <https://redis.io/commands/scan/>
 pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     d.keyspace.effects.apart();
     let cursor = cursor(args[1])?;
     let o = Options::parse(&args[2..], true)?;
+    if d.keyspace
+        .store
+        .is_long_to_list(d.db, o.count, d.read_units())
+    {
+        let page = Page {
+            from: cursor << CURSOR_SHIFT,
+            keys: o.count,
+            kind: o.kind.map(<[u8]>::to_ascii_lowercase),
+        };
+        list_in_steps(d, o.pattern.unwrap_or(b"*"), Some(page));
+        return Ok(());
+    }
     let mut found: Vec<Place> = Vec::new();
     let mut due: Vec<Vec<u8>> = Vec::new();
     let (mut met, mut looked_up) = (0, 0);
@@ -151,7 +250,7 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 return;
             }
             looked_up += 1;
-            let name = type_name(entry.value()).as_bytes();
+            let name = entry.value().type_name().as_bytes();
             if o.kind.is_none_or(|kind| kind.eq_ignore_ascii_case(name)) {
                 found.push(place);
             }
@@ -179,10 +278,12 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `KEYS pattern`. <https://redis.io/commands/keys/>
 pub(crate) fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (pattern, due_before) = (args[1], d.due_before());
-    if d.keyspace.store.is_long_to_list(d.db, d.read_units()) {
-        let id = d.keyspace.store.begin_listing(d.db, pattern, due_before);
-        d.keyspace.long.begun = Some(Work::Keys(id));
+    let pattern = args[1];
+    if d.keyspace
+        .store
+        .is_long_to_list(d.db, u64::MAX, d.read_units())
+    {
+        list_in_steps(d, pattern, None);
         return Ok(());
     }
     let mut found: Vec<Place> = Vec::new();
@@ -198,6 +299,12 @@ pub(crate) fn keys(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     reply_keys(d, &found);
     Ok(())
+}
+
+fn list_in_steps(d: &mut Data<'_>, pattern: &[u8], page: Option<Page>) {
+    let due_before = d.due_before();
+    let id = (d.keyspace.store).begin_listing(d.db, pattern, due_before, page);
+    d.keyspace.long.begun = Some(Work::Keys(id));
 }
 
 fn reply_keys(d: &mut Data<'_>, places: &[Place]) {

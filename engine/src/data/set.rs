@@ -10,7 +10,7 @@ use super::context::Data;
 use super::draw::Draw;
 use super::error::{CommandError, Outcome};
 use super::long;
-use super::scan::{Options, cursor};
+use super::scan::scan_collection;
 use super::texts::Texts;
 use crate::config::{Config, NotifyEvents};
 use crate::resp::Output;
@@ -249,21 +249,29 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.set(0);
         return Ok(());
     };
-    let limits = limits(d.config, &d.keyspace.store);
+    let (limits, units) = (limits(d.config, &d.keyspace.store), d.pop_units());
     let Keyspace { store, random, .. } = &mut *d.keyspace;
     let (out, db) = (&mut *d.out, &d.db);
     let set = collection::of::<Set>(store.entry(*db, place).value())?;
     let len = set.len();
     out.set(count.min(len));
     if count >= len {
-        set.iter().for_each(|member| reply(out, member));
+        let is_long = long::exceeds(units, len, len, set.memory_bytes());
+        if !is_long {
+            set.iter().for_each(|member| reply(out, member));
+        }
+        let before = is_long.then(|| long::view(d, key.bytes));
         d.changed(key.bytes);
         d.keyspace.effects.dirty += len as u64 - 1;
         d.notify(NotifyEvents::SET, "spop", key.bytes);
         d.delete_emptied(key, place);
         let verb = deletion(d.config.lazyfree_lazy_server_del);
         d.keyspace.effects.instead(d.db, &[verb, key.bytes]);
-        return Ok(());
+        return before.map_or(Ok(()), |before| {
+            long::reply_from_view(d, before, async |set: &Set, out, pace| {
+                pace.reply_each(out, set.iter(), reply).await;
+            })
+        });
     }
     let (mut taken, mut rest) = (Texts::default(), None);
     let left = len - count;
@@ -322,18 +330,29 @@ pub(crate) fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         [_] => Draw::parse(d, &args[2..], b"")?,
         _ => return Err(CommandError::SYNTAX),
     };
-    let count = draw.count;
+    let units = d.read_units();
     let Reading { value, out, random } = read::<Set>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
     };
+    out.array(draw.replied(set.len()));
+    if let Some(random) = draw.long(units, (set.len(), set.memory_bytes()), random) {
+        let view = long::view(d, args[1]);
+        return long::reply_from_view(d, view, async move |set: &Set, out, pace| {
+            let (all, nth) = (
+                (set.iter(), set.len()),
+                set.as_table().map(|_| |n| set.nth(n)),
+            );
+            draw.in_steps(random, all, nth, (out, pace), reply).await;
+        });
+    }
     if !draw.repeats {
-        out.array(count.min(set.len()));
-        set.sample(count, &mut || random.word(), |member| reply(out, member));
+        set.sample(draw.count, &mut || random.word(), |member| {
+            reply(out, member)
+        });
         return Ok(());
     }
-    out.array(count);
     let members = set.as_table().is_none().then(|| set.iter().collect());
     draw.repeat(
         random,
@@ -346,27 +365,12 @@ pub(crate) fn srandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SSCAN key cursor [MATCH pattern] [COUNT count]`. <https://redis.io/commands/sscan/>
 pub(crate) fn sscan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let cursor = cursor(args[2])?;
-    let Reading { value, out, .. } = read::<Set>(d, args[1])?;
-    let Some(set) = value else {
-        out.array(2);
-        out.bulk_int(0);
-        out.array(0);
-        return Ok(());
-    };
-    let o = Options::parse(&args[3..], false)?;
-    let count = usize::try_from(o.count).unwrap_or(usize::MAX);
-    let mut found = Output::default();
-    let mut elements = 0;
-    let next = set.scan(cursor, count, |member| {
-        if o.matches(&member.text()) {
-            reply(&mut found, member);
-            elements += 1;
-        }
-    });
-    out.array(2);
-    out.bulk_int(next as i64);
-    out.array(elements);
-    found.slices().for_each(|bytes| out.raw(bytes));
-    Ok(())
+    scan_collection(d, args, &args[3..], |set: &Set, cursor, count, found| {
+        set.scan(cursor, count, |member| {
+            let member = member.text();
+            if found.meets(&member) {
+                found.reply(&member);
+            }
+        })
+    })
 }

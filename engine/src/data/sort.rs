@@ -3,7 +3,9 @@
 //! The elements are copied to one buffer, with what they are sorted by. So looking up other keys (BY, GET) cannot
 //! conflict with a borrowed collection, and sorting moves only small items.
 //!
-//! A large collection is sorted [in steps](super::long), unless other keys are looked up: those have no view.
+//! A large collection is sorted [in steps](super::long), unless other keys are looked up for a result that is stored.
+
+mod other_keys;
 
 use alloc::vec::Vec;
 use core::cmp::Ordering;
@@ -11,15 +13,15 @@ use core::ops::Range;
 
 use super::collection;
 use super::collection::{edit, of};
-use super::context::{Data, Text};
+use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::keys::{ParsedKeys, option_positions};
 use super::limits::{list_limits, zset_limits};
-use super::pace::{Pace, at_once};
+use super::pace::Pace;
 use super::string::integer;
 use super::{list, long};
 use crate::config::NotifyEvents;
-use crate::store::{Object, ValueRef};
+use crate::store::Object;
 use crate::value::list::{End, List};
 use crate::value::number::parse_f64_bound;
 use crate::value::slot::{pattern_slot, slot_of};
@@ -220,45 +222,22 @@ impl Items {
         });
     }
 
+    /// Notes what the item at an index is sorted by; false if that is no number, as it has to be without `alpha`.
+    fn weigh(&mut self, index: usize, weight: &[u8], alpha: bool) -> bool {
+        let item = &mut self.list[index];
+        if alpha {
+            item.by = Some(self.buffer.len()..self.buffer.len() + weight.len());
+            self.buffer.extend_from_slice(weight);
+            return true;
+        }
+        parse_f64_bound(weight)
+            .map(|score| item.score = score)
+            .is_some()
+    }
+
     fn text(&self, item: &Item) -> &[u8] {
         &self.buffer[item.text.clone()]
     }
-}
-
-/// Calls `emit` with the value that a pattern refers to for an element.
-fn look_up<R>(
-    d: &mut Data<'_>,
-    pattern: Pattern<'_>,
-    element: &[u8],
-    emit: impl FnOnce(&mut Data<'_>, Option<&[u8]>) -> R,
-) -> R {
-    let (before, after, field) = match pattern {
-        Pattern::Element => return emit(d, Some(element)),
-        Pattern::Nothing => return emit(d, None),
-        Pattern::Key {
-            before,
-            after,
-            field,
-        } => (before, after, field),
-    };
-    let name: smallvec::SmallVec<[u8; 128]> = [before, element, after]
-        .into_iter()
-        .flatten()
-        .copied()
-        .collect();
-    let key = d.key(&name);
-    let Some(place) = d.look(key) else {
-        return emit(d, None);
-    };
-    let value: Option<smallvec::SmallVec<[u8; 128]>> = match (d.value(place), field) {
-        (ValueRef::Object(Object::Hash(hash)), Some(field)) => hash
-            .at(d.due_before())
-            .get(field)
-            .map(|value| value.text().iter().copied().collect()),
-        (_, Some(_)) => None,
-        (value, None) => Text::of(value).map(|text| text.iter().copied().collect()),
-    };
-    emit(d, value.as_deref())
 }
 
 const NOT_A_NUMBER: CommandError =
@@ -350,29 +329,6 @@ async fn parse_weights(items: &mut Items, pace: &mut Pace) -> Outcome {
     Ok(())
 }
 
-/// Looks up what each element is sorted by.
-fn look_up_weights(d: &mut Data<'_>, items: &mut Items, alpha: bool, by: Pattern<'_>) -> Outcome {
-    let mut all = true;
-    for i in 0..items.list.len() {
-        let element: smallvec::SmallVec<[u8; 64]> = items.text(&items.list[i]).into();
-        look_up(d, by, &element, |_, value| {
-            let Some(value) = value else {
-                return;
-            };
-            if alpha {
-                let start = items.buffer.len();
-                items.buffer.extend_from_slice(value);
-                items.list[i].by = Some(start..items.buffer.len());
-            } else {
-                let score = parse_f64_bound(value);
-                all &= score.is_some();
-                items.list[i].score = score.unwrap_or(0.0);
-            }
-        });
-    }
-    all.then_some(()).ok_or(NOT_A_NUMBER)
-}
-
 /// Sorts the items as far as LIMIT needs them, and returns its range. Without `by_pattern` they are their own weights.
 async fn sort_items(
     items: &mut Items,
@@ -434,7 +390,7 @@ fn execute(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         o.gets.push(Pattern::Element);
     }
     match (o.without_other_keys(), o.store) {
-        (None, _) => sort_with_other_keys(d, args, o),
+        (None, _) => other_keys::sort(d, args, o),
         (Some(o), None) => reply_own(d, args[1], o),
         (Some(o), Some(at)) => store_own(d, args[1], o, args[at]),
     }
@@ -480,47 +436,6 @@ fn store_own(d: &mut Data<'_>, key: &[u8], mut o: Options<'static>, destination:
     };
     enlarge_sorted_set(d, key);
     store(d, destination, built?);
-    Ok(())
-}
-
-fn sort_with_other_keys(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outcome {
-    let key = d.first_key(args[1]);
-    let found = d.look(key);
-    enlarge_sorted_set(d, args[1]);
-    let value = match found.map(|place| d.value(place)) {
-        None => None,
-        Some(ValueRef::Object(object)) if is_sortable(object) => Some(object),
-        Some(_) => return Err(CommandError::WRONG_TYPE),
-    };
-    let pace = &mut Pace::endless();
-    let (mut items, sorted) = at_once(collect_items(value, &mut o, d.scripted, pace));
-    let mut range = 0..items.list.len();
-    if sorted {
-        let by = (o.by.map(Pattern::parse)).filter(|by| matches!(by, Pattern::Key { .. }));
-        if let Some(by) = by {
-            look_up_weights(d, &mut items, o.alpha, by)?;
-        }
-        range = at_once(sort_items(&mut items, &o, by.is_some(), pace))?;
-    }
-    let results = (items.list[range].iter())
-        .flat_map(|item| o.gets.iter().map(|get| (*get, items.text(item))));
-    let Some(at) = o.store else {
-        d.out.array(results.clone().count());
-        for (get, element) in results {
-            look_up(d, get, element, |d, value| match value {
-                Some(value) => d.out.bulk(value),
-                None => d.out.null(),
-            });
-        }
-        return Ok(());
-    };
-    let (limits, mut list) = (list_limits(d.config), List::new());
-    for (get, element) in results {
-        look_up(d, get, element, |_, value| {
-            list.append(value.unwrap_or_default(), &limits);
-        });
-    }
-    store(d, args[at], list);
     Ok(())
 }
 

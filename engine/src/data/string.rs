@@ -2,12 +2,17 @@
 
 use alloc::format;
 use alloc::vec::Vec;
+
+use bytes::Bytes;
 use core::ops::Range;
 
 use super::access;
+use super::blocks::Blocks;
 use super::context::{Data, Overdue, Text};
 use super::error::{CommandError, Outcome};
 use super::keyspace::deletion;
+use super::long;
+use super::pace::BYTES_PER_UNIT;
 use super::string_options::{EX, Options, PX, PXAT, TimeUnit, parse_deadline};
 use crate::config::NotifyEvents;
 use crate::planted::{self, Bug};
@@ -519,7 +524,7 @@ pub(crate) fn setrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `GETRANGE key start end`. <https://redis.io/commands/getrange/>
 pub(crate) fn getrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, end) = (integer(args[2])?, integer(args[3])?);
-    let key = d.first_key(args[1]);
+    let (key, units) = (d.first_key(args[1]), d.read_units());
     let Some(place) = d.look(key) else {
         d.out.bulk(b"");
         return Ok(());
@@ -539,12 +544,20 @@ pub(crate) fn getrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     };
     let (start, end) = (from_end(start), from_end(end).min(len - 1));
-    d.out.bulk(if start > end {
-        b""
-    } else {
-        &text[start as usize..=end as usize]
-    });
-    Ok(())
+    let range = match start > end {
+        true => 0..0,
+        false => start as usize..end as usize + 1,
+    };
+    let Some(mut blocks) = Blocks::of(&text, range.clone(), BYTES_PER_UNIT / 4, units) else {
+        d.out.bulk(&text[range]);
+        return Ok(());
+    };
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        let mut pieces = Vec::new();
+        let mut copy = |_, block: &[u8]| pieces.push(Bytes::copy_from_slice(block));
+        while blocks.next(pace, &mut copy).await.is_some() {}
+        out.bulk_pieces(pieces);
+    })
 }
 
 /// `SUBSTR key start end`: the old name of GETRANGE. <https://redis.io/commands/substr/>

@@ -243,19 +243,24 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
     let Some((mut call, work)) = parts.long.queue.pop_front() else {
         return;
     };
+    // (The directive may have been changed to 0 meanwhile.)
+    let units = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
+    if let Work::Reply(views, _) = &work
+        && let Some(lookups) = &views.lookups
+        && let Some(mut session) = parts.sessions.clients.take(call.conn)
+    {
+        lookups.answer(&mut parts.data(&mut session, now, None), units);
+        parts.sessions.clients.put(session);
+    }
     let store = &mut parts.keyspace.store;
     let left = match work {
-        Work::Keys(id) => {
-            // (The directive may have been changed to 0 meanwhile.)
-            let units = parts.config.long_command_step.wrapping_sub(1) as usize;
-            match store.listing_step(id, units.saturating_add(1)) {
-                None => Some(Work::Keys(id)),
-                Some(reply) => {
-                    end_read(parts, now, &mut call, Ok(reply));
-                    None
-                }
+        Work::Keys(id) => match store.listing_step(id, units) {
+            None => Some(Work::Keys(id)),
+            Some(reply) => {
+                end_read(parts, now, &mut call, Ok(reply));
+                None
             }
-        }
+        },
         Work::Reply(views, mut task) => match pace::step(task.as_mut()) {
             None => Some(Work::Reply(views, task)),
             Some(reply) => {

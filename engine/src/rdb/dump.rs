@@ -11,6 +11,7 @@ use super::{
     CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
 };
 use crate::value::listpack::Entry;
+use crate::value::stream::Stream;
 use crate::value::vector::VectorSet;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -44,15 +45,20 @@ pub fn dump_for(reader: Origin, value: ValueView<'_>, compress: bool) -> Vec<u8>
             encoder.with_times_for_valkey();
             super::VALKEY_VERSION
         }
-        (ValueView::Stream(stream), _) => match kind_of(stream) {
-            kind::STREAM_5 => super::VERSION_OF_STREAMS,
-            kind::STREAM_4 => super::VERSION_WITH_MESSAGES,
-            _ => super::VERSION,
-        },
+        (ValueView::Stream(stream), _) => version_of_stream(kind_of(stream)),
         _ => super::VERSION,
     };
     encoder.object(value);
     with_footer(encoder, version)
+}
+
+/// The first version that has this kind of stream.
+fn version_of_stream(kind: u8) -> u32 {
+    match kind {
+        kind::STREAM_5 => super::VERSION_OF_STREAMS,
+        kind::STREAM_4 => super::VERSION_WITH_MESSAGES,
+        _ => super::VERSION,
+    }
 }
 
 /// The payload of a hash with `count` pairs, which must be the length of the iterator.
@@ -89,39 +95,65 @@ pub fn dump_zset<'a>(
     with_footer(encoder, super::VERSION)
 }
 
-/// The payload of a large collection, in pieces that are checksummed as they are written.
+/// The payload of a large value, in pieces that are checksummed as they are written.
 pub(crate) struct Pieces {
     /// For the elements, as in a snapshot.
     pub encoder: Encoder,
     pieces: Vec<Bytes>,
+    version: u32,
 }
 
 /// What [`Pieces`] hold, with the number of pairs, nodes or members.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Shape {
+pub(crate) enum Shape<'a> {
+    Text,
     Hash(usize),
+    /// With the earliest time of its fields, and who reads it.
+    TimedHash(usize, u64, Origin),
     List(usize),
     Set(usize),
     ZSet(usize),
+    Stream(&'a Stream),
+    Vectors,
 }
 
 impl Pieces {
     const PIECE_BYTES: usize = 32 << 10;
 
     /// Begins a payload.
-    pub fn new(shape: Shape, compress: bool) -> Pieces {
+    pub fn new(shape: Shape<'_>, compress: bool) -> Pieces {
         let checksum = true;
         let mut encoder = Encoder::new(Options { compress, checksum });
         let (kind, len) = match shape {
-            Shape::Hash(pairs) => (kind::HASH, pairs),
-            Shape::List(nodes) => (kind::LIST_QUICKLIST_2, nodes),
-            Shape::Set(members) => (kind::SET, members),
-            Shape::ZSet(members) => (kind::ZSET_2, members),
+            Shape::Text => (kind::STRING, None),
+            Shape::Hash(pairs) => (kind::HASH, Some(pairs)),
+            Shape::TimedHash(pairs, _, Origin::Redis) => (kind::HASH_TIMED, Some(pairs)),
+            Shape::TimedHash(pairs, _, Origin::Valkey) => (kind::HASH_TIMED_VALKEY, Some(pairs)),
+            Shape::List(nodes) => (kind::LIST_QUICKLIST_2, Some(nodes)),
+            Shape::Set(members) => (kind::SET, Some(members)),
+            Shape::ZSet(members) => (kind::ZSET_2, Some(members)),
+            Shape::Stream(stream) => (kind_of(stream), None),
+            Shape::Vectors => (kind::MODULE_2, None),
         };
         encoder.raw(&[kind]);
-        encoder.length(len as u64);
-        let pieces = Vec::new();
-        Pieces { encoder, pieces }
+        let version = match shape {
+            Shape::TimedHash(_, first_ms, Origin::Redis) => {
+                encoder.raw(&first_ms.to_le_bytes());
+                super::VERSION_WITH_TIMES
+            }
+            Shape::TimedHash(_, _, Origin::Valkey) => {
+                encoder.with_times_for_valkey();
+                super::VALKEY_VERSION
+            }
+            Shape::Stream(_) => version_of_stream(kind),
+            _ => super::VERSION,
+        };
+        len.into_iter().for_each(|len| encoder.length(len as u64));
+        Pieces {
+            encoder,
+            pieces: Vec::new(),
+            version,
+        }
     }
 
     /// To be called between elements.
@@ -133,7 +165,7 @@ impl Pieces {
 
     /// The whole payload, after the last element.
     pub fn end(mut self) -> Vec<Bytes> {
-        self.encoder.raw(&(super::VERSION as u16).to_le_bytes());
+        self.encoder.raw(&(self.version as u16).to_le_bytes());
         self.encoder.checksum();
         self.pieces.push(self.encoder.take());
         self.pieces

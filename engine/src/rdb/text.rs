@@ -30,12 +30,24 @@ pub enum TextPosition {
 }
 
 impl TextPosition {
+    /// The beginning of a string that is compressed whatever its length, if the encoder compresses.
+    pub(crate) fn of_any_length(text: &[u8], encoder: &Encoder) -> TextPosition {
+        match encoder.compresses() {
+            true => TextPosition::packing(text),
+            false => TextPosition::Begin,
+        }
+    }
+
+    fn packing(text: &[u8]) -> TextPosition {
+        TextPosition::Packing(Packing::new(text, text.len().saturating_sub(MIN_GAIN)))
+    }
+
     /// Writes the next piece of `text`, which must be the same in each call; returns whether it is complete.
     pub fn step(&mut self, text: &[u8], encoder: &mut Encoder) -> bool {
         match self {
             TextPosition::Begin => {
                 *self = if encoder.compresses() && text.len() <= MAX_COMPRESSED {
-                    TextPosition::Packing(Packing::new(text, text.len().saturating_sub(MIN_GAIN)))
+                    TextPosition::packing(text)
                 } else {
                     TextPosition::plain(text, encoder)
                 };

@@ -10,8 +10,16 @@ use crate::data::error::Outcome;
 use crate::data::long;
 use crate::data::pace::Pace;
 use crate::rdb::dump::{Pieces, Shape};
-use crate::rdb::{self, ValueView};
-use crate::store::{EntryRef, Object, ValueRef};
+use crate::rdb::{self, StreamPosition, TextPosition, ValueView, VectorPosition};
+use crate::store::{EntryRef, INLINE_MAX, Object, ValueRef};
+
+/// Whose format a hash with expiring fields gets.
+fn reader(config: &Config) -> rdb::Origin {
+    match config.rdb_compatibility {
+        RdbCompatibility::Redis => rdb::Origin::Redis,
+        RdbCompatibility::Valkey => rdb::Origin::Valkey,
+    }
+}
 
 /// The serialized value that DUMP replies: see [`rdb::dump`].
 pub(crate) fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
@@ -29,11 +37,7 @@ pub(crate) fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
             rdb::dump::dump(ValueView::Vectors(set), compress)
         }
         ValueRef::Object(Object::Hash(hash)) if hash.next_time().is_some() => {
-            let reader = match config.rdb_compatibility {
-                RdbCompatibility::Redis => rdb::Origin::Redis,
-                RdbCompatibility::Valkey => rdb::Origin::Valkey,
-            };
-            rdb::dump::dump_for(reader, ValueView::HashTimed(hash), compress)
+            rdb::dump::dump_for(reader(config), ValueView::HashTimed(hash), compress)
         }
         ValueRef::Object(Object::Hash(hash)) => match hash.to_pack() {
             Some(pack) => rdb::dump::dump(ValueView::HashPack(&pack), compress),
@@ -70,7 +74,7 @@ pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             value.len(),
             value.content_bytes(),
         )
-        && let Some(shape) = shape_of(value)
+        && let Some(shape) = shape_of(value, d.config)
     {
         let pieces = Pieces::new(shape, d.config.rdbcompression);
         return long::reply(d, &args[1..], async move |values, out, pace| {
@@ -84,17 +88,24 @@ pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// The shape of a value that can be dumped element by element.
-fn shape_of(value: &Object) -> Option<Shape> {
+fn shape_of<'a>(value: &'a Object, config: &Config) -> Option<Shape<'a>> {
     match value {
-        Object::Hash(hash) if hash.as_table().is_some() && hash.next_time().is_none() => {
-            Some(Shape::Hash(hash.len()))
-        }
+        Object::Str(text) if text.len() > INLINE_MAX => Some(Shape::Text),
+        Object::Hash(hash) if hash.as_table().is_some() => Some(match hash.next_time() {
+            None => Shape::Hash(hash.len()),
+            Some(first_ms) => Shape::TimedHash(hash.len(), first_ms, reader(config)),
+        }),
+        Object::Stream(stream) => Some(Shape::Stream(stream)),
+        Object::Vectors(_) => Some(Shape::Vectors),
         Object::List(list) => Some(Shape::List(list.nodes())),
         Object::Set(set) if set.as_intset().is_none() => Some(Shape::Set(set.len())),
         Object::ZSet(set) if set.as_pack().is_none() => Some(Shape::ZSet(set.len())),
         _ => None,
     }
 }
+
+/// A part of a string, stream or vector set takes as long as to compress so many bytes.
+const PART_BYTES: usize = 2 << 10;
 
 /// Completes the payload of a value that has a [shape](shape_of).
 async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace) -> Vec<Bytes> {
@@ -104,10 +115,34 @@ async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace)
         pace.spend(3 + bytes / 4).await;
     };
     match value {
+        Some(Object::Str(text)) => {
+            let mut at = TextPosition::of_any_length(text, &to.encoder);
+            while !at.step(text, &mut to.encoder) {
+                wrote(&mut to, PART_BYTES).await;
+            }
+        }
+        Some(Object::Stream(stream)) => {
+            let mut at = StreamPosition::default();
+            while !at.step(stream, &mut to.encoder, PART_BYTES / 4) {
+                wrote(&mut to, PART_BYTES).await;
+            }
+        }
+        Some(Object::Vectors(set)) => {
+            let mut at = VectorPosition::default();
+            while !at.step(set, &mut to.encoder, PART_BYTES) {
+                wrote(&mut to, PART_BYTES).await;
+            }
+        }
         Some(Object::Hash(hash)) => {
+            let first_ms = hash.next_time();
             for (field, value) in hash.iter() {
                 let (field, value) = (field.text(), value.text());
-                to.encoder.pair(&field, &value);
+                match first_ms {
+                    None => to.encoder.pair(&field, &value),
+                    Some(first) => {
+                        (to.encoder).timed_pair(&field, &value, hash.time(&field), first)
+                    }
+                }
                 wrote(&mut to, field.len() + value.len()).await;
             }
         }
@@ -131,7 +166,7 @@ async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace)
                 wrote(&mut to, member.len()).await;
             }
         }
-        _ => {}
+        None => {}
     }
     to.end()
 }

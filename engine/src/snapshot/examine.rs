@@ -5,7 +5,6 @@ use alloc::string::String;
 use super::dataset;
 use super::dataset::Limits;
 use crate::config::Config;
-use crate::data::object::type_name;
 use crate::rdb;
 use crate::store::{Hasher, Object, OwnedValue, Store};
 
@@ -56,7 +55,7 @@ impl Examiner {
             },
         };
         Ok(Examined {
-            type_name: type_name(value.view()),
+            type_name: value.view().type_name(),
             elements: elements as u64,
         })
     }

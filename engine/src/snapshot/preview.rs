@@ -1,7 +1,6 @@
 //! The beginning of a value, for people.
 
 use crate::data::context::Text;
-use crate::data::object::type_name;
 use crate::store::{EntryRef, Object, ValueRef};
 use crate::value::list::End;
 use crate::value::number::write_score;
@@ -76,7 +75,7 @@ pub(crate) fn of(entry: EntryRef<'_>) -> Preview {
         }),
     };
     Preview {
-        kind: type_name(entry.value()),
+        kind: entry.value().type_name(),
         len,
         elements,
         deadline_ms: entry.deadline(),

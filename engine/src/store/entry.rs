@@ -774,6 +774,19 @@ impl OwnedValue {
 }
 
 impl ValueRef<'_> {
+    /// The type's name in replies of TYPE.
+    pub(crate) fn type_name(self) -> &'static str {
+        match self {
+            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => "string",
+            ValueRef::Object(Object::Hash(_)) => "hash",
+            ValueRef::Object(Object::Set(_)) => "set",
+            ValueRef::Object(Object::Stream(_)) => "stream",
+            ValueRef::Object(Object::ZSet(_)) => "zset",
+            ValueRef::Object(Object::List(_)) => "list",
+            ValueRef::Object(Object::Vectors(_)) => "vectorset",
+        }
+    }
+
     /// The earliest expiry of a hash field, in Unix milliseconds.
     #[inline]
     pub fn next_time(self) -> Option<u64> {

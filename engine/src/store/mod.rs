@@ -8,6 +8,7 @@ mod garbage;
 mod item;
 mod key;
 mod listing;
+mod old_values;
 mod sizes;
 mod slots;
 mod snapshot;
@@ -20,7 +21,8 @@ pub use entry::{
 };
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
-pub(crate) use listing::ListingId;
+pub(crate) use listing::{ListingId, Page};
+pub(crate) use old_values::{Found, KeyPattern, OldValues};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};

@@ -158,6 +158,14 @@ impl LongText {
         }
     }
 
+    /// Whether the content is held already.
+    pub(crate) fn is_held(&self) -> bool {
+        let before = self.inner.before.take();
+        let is_held = before.is_some();
+        self.inner.before.set(before);
+        is_held
+    }
+
     /// Holds the current content.
     pub fn hold(&self) -> Held {
         let before = self.inner.before.take();
@@ -321,6 +329,12 @@ impl Held {
     /// Whether everything was read.
     pub fn is_over(&self) -> bool {
         self.next * BLOCK >= self.len
+    }
+
+    /// Goes on with the block that has the byte at `index`; returns the index of that block's first byte.
+    pub(crate) fn skip_to(&mut self, index: usize) -> usize {
+        self.next = self.next.max(index / BLOCK);
+        self.next * BLOCK
     }
 
     /// Passes the next 32 KiB, or the rest, to `read`.

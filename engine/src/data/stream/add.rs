@@ -9,6 +9,8 @@ use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::Pace;
 use crate::data::string::integer;
 use crate::store::{Key, Place};
 use crate::value::listpack::SAFE_BYTES;
@@ -456,18 +458,56 @@ fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: Stre
     d.keyspace.effects.instead(d.db, &words);
 }
 
+/// Units of work of removing a block.
+const REMOVED_BLOCK: usize = 8;
+
+/// If trimming takes more than a step, removes the whole blocks of it, and returns the number of their entries; `None` if
+/// that has to be [prepared](long::edit). Trimming with a limit, or with an eye on groups, is left to the caller.
+fn remove_many_blocks(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    place: Place,
+    trim: Trim,
+    o: &Options<'_>,
+) -> Result<Option<u64>, CommandError> {
+    let stream = collection::of::<Stream>(d.value(place))?;
+    let is_plain =
+        matches!(o.references, None | Some((References::Keep, _))) || stream.groups.is_empty();
+    let blocks = d.write_units() / REMOVED_BLOCK;
+    let is_long = || long::is_prepared(d) || stream.entries.trims_more_than(trim.keep, blocks);
+    if !is_plain || trim.limit > 0 || !is_long() {
+        return Ok(Some(0));
+    }
+    let before = stream.entries.len();
+    let remove = async move |stream: &mut Stream, pace: &mut Pace| {
+        while stream.entries.trim_first_block(trim.keep) {
+            pace.spend(REMOVED_BLOCK).await;
+        }
+    };
+    if !long::edit(d, key, place, true, remove) {
+        return Ok(None);
+    }
+    Ok(Some(
+        before - collection::of::<Stream>(d.value(place))?.entries.len(),
+    ))
+}
+
 /// `XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]`.
 /// <https://redis.io/commands/xtrim/>
 pub(crate) fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let o = parse(d, args, false)?;
     let key = d.first_key(args[1]);
-    let (Some(place), Some(_)) = (find::<Stream>(d, key)?, o.trim) else {
+    let (Some(place), Some(trim)) = (find::<Stream>(d, key)?, o.trim) else {
         d.out.int(0);
         return Ok(());
     };
-    let (trimming, counters) = edit(d, key, place, |stream, _, _| {
+    let Some(removed) = remove_many_blocks(d, key, place, trim, &o)? else {
+        return Ok(());
+    };
+    let (mut trimming, counters) = edit(d, key, place, |stream, _, _| {
         (Trimming::run(stream, &o), Counters::of(&stream.entries))
     });
+    trimming.count += removed;
     if trimming.count > 0 {
         d.notify(NotifyEvents::STREAM, "xtrim", key.bytes);
         entries_removed(d, key.bytes, trimming.count);

@@ -1,13 +1,17 @@
 //! Commands that pop the members with the lowest or highest scores, blocking or not.
 
-use super::{at, edit, reply};
+use super::range::remove_ranks;
+use super::{edit, reply};
 use crate::client::{Null, WaitKind};
 use crate::config::NotifyEvents;
-use crate::data::collection::find;
+use crate::data::collection::{find, of};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
 use crate::data::waiting::{Wait, timeout_seconds};
+use crate::resp::Output;
 use crate::store::{Key, Place};
+use crate::value::listpack::Entry;
 use crate::value::number::{ItoaBuffer, parse_i64};
 use crate::value::zset::ZSet;
 
@@ -47,7 +51,37 @@ enum Shape {
     KeyNested,
 }
 
-/// Pops up to `count` members (at least one) from the set at `place`, and replies them. Returns how many.
+impl Shape {
+    /// Replies what comes before `count` members.
+    #[inline]
+    fn begin(self, out: &mut Output, key: &[u8], count: usize) {
+        match self {
+            Shape::Flat => out.array(count * 2),
+            Shape::Nested => out.array(count),
+            Shape::KeyFlat => {
+                out.array(count * 2 + 1);
+                out.bulk(key);
+            }
+            Shape::KeyNested => {
+                out.array(2);
+                out.bulk(key);
+                out.array(count);
+            }
+        }
+    }
+
+    #[inline]
+    fn reply(self, out: &mut Output, (member, score): (Entry<'_>, f64)) {
+        if matches!(self, Shape::Nested | Shape::KeyNested) {
+            out.array(2);
+        }
+        reply(out, member);
+        out.double(score);
+    }
+}
+
+/// Pops up to `count` members (at least one) from the set at `place`, and replies them. Returns how many; none if the
+/// pop has to be [prepared](long::edit).
 fn take(
     d: &mut Data<'_>,
     key: Key<'_>,
@@ -55,47 +89,48 @@ fn take(
     end: End,
     count: usize,
     shape: Shape,
-) -> usize {
-    let back = end == End::Max;
-    let len = at(d, Some(place)).map_or(0, ZSet::len);
+) -> Result<usize, CommandError> {
+    let set = of::<ZSet>(d.keyspace.store.entry(d.db, place).value())?;
+    let (len, back) = (set.len(), end == End::Max);
     let count = count.min(len);
-    let (store, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);
-    match shape {
-        Shape::Flat => out.array(count * 2),
-        Shape::Nested => out.array(count),
-        Shape::KeyFlat => {
-            out.array(count * 2 + 1);
-            out.bulk(key.bytes);
+    let ranks = if back { len - count..len } else { 0..count };
+    if count > 1 && long::exceeds(d.pop_units() / 2, count, len, set.memory_bytes()) {
+        let before = long::view(d, key.bytes);
+        if count < len && !remove_ranks(d, key, place, ranks.clone()) {
+            return Ok(0);
         }
-        Shape::KeyNested => {
-            out.array(2);
-            out.bulk(key.bytes);
-            out.array(count);
-        }
-    }
-    let nested = matches!(shape, Shape::Nested | Shape::KeyNested);
-    let value = store.entry(*db, place).value();
-    if let Ok(set) = crate::data::collection::of::<ZSet>(value) {
-        let first = if back { len.saturating_sub(1) } else { 0 };
-        for (member, score) in set.range(first, count, back) {
-            if nested {
-                out.array(2);
+        shape.begin(d.out, key.bytes, count);
+        popped(d, key, place, end, count, count == len);
+        long::reply_from_view(d, before, async move |set: &ZSet, out, pace| {
+            for pair in set.slice(ranks, back) {
+                shape.reply(out, pair);
+                pace.spend_on(6, &pair.0.text()).await;
             }
-            reply(out, member);
-            out.double(score);
-        }
+        })?;
+        return Ok(count);
+    }
+    shape.begin(d.out, key.bytes, count);
+    for pair in set.slice(ranks.clone(), back) {
+        shape.reply(d.out, pair);
     }
     if count < len {
-        let rank = if back { len - count } else { 0 };
-        edit(d, key, Some(place), |set, _| set.remove_range(rank, count));
+        edit(d, key, Some(place), |set, _| {
+            set.remove_range(ranks.start, count)
+        });
     }
+    popped(d, key, place, end, count, count == len);
+    Ok(count)
+}
+
+/// Counts and publishes a pop, and deletes the key if it has taken `all`.
+#[inline]
+fn popped(d: &mut Data<'_>, key: Key<'_>, place: Place, end: End, count: usize, all: bool) {
     d.changed(key.bytes);
     d.keyspace.effects.dirty += (count as u64).saturating_sub(1);
     d.notify(NotifyEvents::ZSET, end.event(), key.bytes);
-    if count == len {
+    if all {
         d.delete_emptied(key, place);
     }
-    count
 }
 
 /// The first of the keys that exists; it must be a sorted set.
@@ -134,7 +169,7 @@ fn pop(d: &mut Data<'_>, args: &[&[u8]], end: End) -> Outcome {
     } else {
         Shape::Flat
     };
-    take(d, key, place, end, count.unwrap_or(1), shape);
+    take(d, key, place, end, count.unwrap_or(1), shape)?;
     Ok(())
 }
 
@@ -198,11 +233,15 @@ impl<'a, 'b> MpopArgs<'a, 'b> {
         let Some((key, place)) = first_found(d, self.keys)? else {
             return Ok(false);
         };
-        let taken = take(d, key, place, self.end, self.count, Shape::KeyNested);
-        let taken = ItoaBuffer::new(taken as i64);
-        d.keyspace
-            .effects
-            .instead(d.db, &[self.end.command(), key.bytes, &taken]);
+        let taken = take(d, key, place, self.end, self.count, Shape::KeyNested)?;
+        if taken > 0 {
+            let words = [
+                self.end.command(),
+                key.bytes,
+                &ItoaBuffer::new(taken as i64),
+            ];
+            d.keyspace.effects.instead(d.db, &words);
+        }
         Ok(true)
     }
 }
@@ -241,7 +280,7 @@ fn blocking_pop(d: &mut Data<'_>, args: &[&[u8]], end: End) -> Outcome {
     let until_us = timeout_seconds(timeout, d.now)?;
     match first_found(d, keys)? {
         Some((key, place)) => {
-            take(d, key, place, end, 1, Shape::KeyFlat);
+            take(d, key, place, end, 1, Shape::KeyFlat)?;
             d.keyspace
                 .effects
                 .instead(d.db, &[end.command(), key.bytes]);

@@ -2,12 +2,13 @@
 
 use alloc::vec::Vec;
 
-use super::{reply, reply_members};
+use super::{begin_members, reply, reply_member, reply_members};
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::draw::Draw;
 use crate::data::error::Outcome;
-use crate::data::scan::{Options, cursor, split_flag};
+use crate::data::long;
+use crate::data::scan::{scan_collection, split_flag};
 use crate::resp::Output;
 use crate::value::number::write_f64;
 use crate::value::zset::ZSet;
@@ -24,11 +25,22 @@ pub fn zrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let draw = Draw::parse(d, &args[2..], b"withscores")?;
     let (count, scores) = (draw.count, draw.with_values);
+    let units = d.read_units();
     let Reading { value, out, random } = read::<ZSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
         return Ok(());
     };
+    if let Some(random) = draw.long(units, (set.len(), set.memory_bytes()), random) {
+        begin_members(out, draw.replied(set.len()), scores);
+        let view = long::view(d, args[1]);
+        return long::reply_from_view(d, view, async move |set: &ZSet, out, pace| {
+            let all = (set.slice(0..set.len(), count >= set.len()), set.len());
+            let nth = (set.as_pack().is_none()).then_some(|n| set.range(n, 1, false).next());
+            let write = |out: &mut Output, pair| reply_member(out, pair, scores);
+            draw.in_steps(random, all, nth, (out, pace), write).await;
+        });
+    }
     let mut chosen = Vec::new();
     if draw.repeats {
         let members = set.as_pack().map(|_| set.iter().collect());
@@ -54,35 +66,25 @@ pub fn zrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]`. <https://redis.io/commands/zscan/>; NOSCORES is
 /// Valkey's: <https://valkey.io/commands/zscan/>
 pub fn zscan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let cursor = cursor(args[2])?;
-    let Reading { value, out, .. } = read::<ZSet>(d, args[1])?;
-    let Some(set) = value else {
-        out.array(2);
-        out.bulk_int(0);
-        out.array(0);
-        return Ok(());
-    };
     let (without_scores, options) = split_flag(&args[3..], b"noscores");
-    let o = Options::parse(&options, false)?;
-    let count = usize::try_from(o.count).unwrap_or(usize::MAX);
-    let (mut found, mut text) = (Output::default(), Vec::new());
-    let mut elements = 0;
-    let next = set.scan(cursor, count, |member, score| {
-        if !o.matches(&member.text()) {
-            return;
-        }
-        reply(&mut found, member);
-        elements += 1;
-        if !without_scores {
-            text.clear();
-            write_f64(&mut text, score);
-            found.bulk(&text);
-            elements += 1;
-        }
-    });
-    out.array(2);
-    out.bulk_int(next as i64);
-    out.array(elements);
-    found.slices().for_each(|bytes| out.raw(bytes));
-    Ok(())
+    scan_collection(
+        d,
+        args,
+        &options,
+        move |set: &ZSet, cursor, count, found| {
+            let mut text = Vec::new();
+            set.scan(cursor, count, |member, score| {
+                let member = member.text();
+                if !found.meets(&member) {
+                    return;
+                }
+                found.reply(&member);
+                if !without_scores {
+                    text.clear();
+                    write_f64(&mut text, score);
+                    found.reply(&text);
+                }
+            })
+        },
+    )
 }

@@ -11,7 +11,7 @@ use crate::data::limits::zset_limits;
 use crate::data::long;
 use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
-use crate::store::{Collection, Object};
+use crate::store::{Collection, Key, Object, Place};
 use crate::value::number::parse_f64_bound;
 use crate::value::zset::{LexBound, LexRange, ScoreRange, ZSet};
 
@@ -298,6 +298,27 @@ pub fn zlexcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     count(d, args, By::Member)
 }
 
+/// Removes some members of the set at `place`, not all. False if that has to be [prepared](long::edit).
+pub(super) fn remove_ranks(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    place: Place,
+    ranks: Range<usize>,
+) -> bool {
+    // (A copy of the pieces that change costs more than the removal: it is only worth it for several steps.)
+    let is_long = ranks.len() * 2 > d.write_units();
+    let remove = async move |set: &mut ZSet, pace: &mut Pace| {
+        let mut left = ranks.len();
+        while left > 0 {
+            let count = left.min(pace.left().div_ceil(REMOVED_MEMBER));
+            set.remove_range(ranks.start, count);
+            left -= count;
+            pace.spend(count * REMOVED_MEMBER).await;
+        }
+    };
+    long::edit(d, key, place, is_long, remove)
+}
+
 fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outcome {
     let span = Span::parse(by, args[2], args[3])?;
     let key = d.first_key(args[1]);
@@ -309,21 +330,8 @@ fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outc
         return Ok(());
     };
     let removed = ranks.len();
-    if removed < len {
-        // (A copy of the pieces that change costs more than the removal: it is only worth it for several steps.)
-        let is_long = removed * 2 > d.write_units();
-        let remove = async move |set: &mut ZSet, pace: &mut Pace| {
-            let mut left = removed;
-            while left > 0 {
-                let count = left.min(pace.left().div_ceil(REMOVED_MEMBER));
-                set.remove_range(ranks.start, count);
-                left -= count;
-                pace.spend(count * REMOVED_MEMBER).await;
-            }
-        };
-        if !long::edit(d, key, place, is_long, remove) {
-            return Ok(());
-        }
+    if removed < len && !remove_ranks(d, key, place, ranks) {
+        return Ok(());
     }
     d.changed(key.bytes);
     d.keyspace.effects.dirty += removed as u64 - 1;

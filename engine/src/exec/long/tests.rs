@@ -1,6 +1,7 @@
 //! Long commands give the results that they would give at once, whatever others do between their steps.
 
 mod inner;
+mod parts;
 
 use alloc::format;
 use alloc::string::String;
@@ -21,6 +22,7 @@ fn filled(step: u32, len: usize) -> Engine {
         long_command_step: step,
         hash_max_listpack_entries: 128,
         list_max_listpack_size: 8,
+        stream_node_max_entries: 4,
         enable_debug_command: ProtectedAction::Yes,
         ..Config::default()
     });
@@ -32,6 +34,8 @@ fn filled(step: u32, len: usize) -> Engine {
          redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) end"
     );
     assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
+    run(&mut e, "RPUSH q 1");
+    run(&mut e, "SETRANGE w 99000 end");
     e
 }
 
@@ -49,14 +53,19 @@ fn finish(e: &mut Engine, client: ConnId) -> String {
 }
 
 const READS: &[&str] = &[
+    "BITCOUNT w",
+    "BITPOS w 1 9 -7 BIT",
+    "DUMP w",
     "DUMP h",
     "DUMP l",
     "DUMP s",
+    "DUMP x ",
     "DUMP z",
     "GEORADIUSBYMEMBER g m3 900 km DESC WITHCOORD",
     "GEOSEARCH g BYPOLYGON 3 0 0 9 0 0 12 WITHHASH",
     "GEOSEARCH g FROMLONLAT 3 5 BYBOX 900 700 km COUNT 40 WITHDIST",
     "GEOSEARCH g FROMLONLAT 3 5 BYRADIUS 500 mi COUNT 50 ANY ASC",
+    "GETRANGE w 33000 -2",
     "HGETALL h",
     "HKEYS h",
     "HVALS h",
@@ -65,6 +74,7 @@ const READS: &[&str] = &[
     "LPOS l 7 RANK -2 COUNT 0",
     "LPOS l none MAXLEN 190",
     "LRANGE l 1 -2",
+    "SCAN 0 COUNT 999 MATCH k* TYPE STRING",
     "SDIFF s t",
     "SDIFF s n x",
     "SDIFFCARD 2 s t",
@@ -73,6 +83,9 @@ const READS: &[&str] = &[
     "SMEMBERS s",
     "SORT l",
     "SORT l DESC LIMIT 3 20 GET # GET a",
+    "SORT l BY k* DESC GET k*0 GET # GET *->f3",
+    "SORT n BY k1* ALPHA LIMIT 0 150",
+    "SORT n BY nosort GET k*",
     "SORT s",
     "SORT s ALPHA",
     "SORT z BY nosort DESC LIMIT 2 90",
@@ -107,6 +120,8 @@ const STORES: &[&str] = &[
     "SORT s STORE d",
     "SORT s BY nosort STORE l",
     "SUNIONSTORE s s t",
+    "XTRIM x MAXLEN 3",
+    "XTRIM x MINID ~ 190 LIMIT 0",
     "ZDIFFSTORE d 2 y z",
     "ZINTERSTORE y 2 y z",
     "ZRANGESTORE d z 2 -2",
@@ -116,21 +131,36 @@ const STORES: &[&str] = &[
     "ZUNIONSTORE d 2 y none AGGREGATE COUNT",
 ];
 
+/// Writes with a long reply.
+const POPS: &[&str] = &[
+    "BLMPOP 0 3 none l q LEFT COUNT 140",
+    "LMPOP 2 none l RIGHT COUNT 999",
+    "LPOP l 150",
+    "RPOP l 17",
+    "SPOP s 999",
+    "ZMPOP 2 y z MAX COUNT 120",
+    "ZPOPMAX z 999",
+    "ZPOPMIN y 110",
+];
+
 /// The last ones change keys without naming them.
 const CHANGES: &[&str] = &[
     "DEL h k1 k10 k11",
     "DEL s z",
     "HDEL h f1 f2",
     "HSET h f3 new g 1",
-    "LPOP l 3",
+    "LPOP l",
     "RENAME k12 k1new",
     "RPUSH l 5",
     "SADD s new",
     "SET k1 again",
+    "SET k17 0 PX 5",
+    "SET k1000 7",
     "SET k1brand new",
     "SREM t m2",
     "SWAPDB 0 1",
     "SETBIT b 70 1",
+    "SETBIT w 700000 1",
     "XDEL x 4-1",
     "ZREM g m3",
     "ZADD none 1 a",
@@ -146,10 +176,10 @@ const CHANGES: &[&str] = &[
     "EVAL \"redis.call('lpush', 'l', 7, 100)\" 0",
 ];
 
-/// The reply of KEYS has no order.
+/// The replies of KEYS and SCAN have no order.
 fn comparable(command: &str, reply: &str) -> Vec<String> {
     let mut words: Vec<String> = reply.split(' ').map(String::from).collect();
-    if command.starts_with("KEYS") {
+    if command.contains("KEYS") || command.contains("SCAN") {
         words.sort();
     }
     words
@@ -218,7 +248,7 @@ proptest! {
 
     #[test]
     fn a_write_gives_what_it_would_at_its_place_among_the_others(
-        store in prop::sample::select(STORES),
+        store in prop::sample::select([STORES, POPS].concat()),
         changes in prop::collection::vec(prop::sample::select(CHANGES), 0..6),
         (step, len) in (1u32..300, prop_oneof![Just(20usize), Just(200)]),
     ) {
@@ -235,8 +265,8 @@ proptest! {
         let order: Vec<usize> = order.collect();
         prop_assert_eq!(order.len(), commands.len());
         for at in order {
-            replies[at] += &collect(&mut e, clients[at]);
-            prop_assert_eq!(&replies[at], &run(&mut plain, commands[at]));
+            replies[at] += &format!(" {}", collect(&mut e, clients[at]));
+            prop_assert_eq!(replies[at].trim(), &run(&mut plain, commands[at]));
         }
         prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
         e.invariants();

@@ -295,6 +295,31 @@ impl Entries {
         deleted
     }
 
+    /// Whether trimming removes more than so many blocks. Takes time in proportion to those that it does remove.
+    pub(crate) fn trims_more_than(&self, keep: Keep, blocks: usize) -> bool {
+        let mut length = self.length;
+        let goes = |(base, block): &(&StreamId, &Rc<Block>)| match keep {
+            Keep::Newest(most) => {
+                length -= block.live();
+                length >= most
+            }
+            Keep::From(first) => **base < first,
+        };
+        self.blocks.len() > blocks && self.blocks.iter().take_while(goes).nth(blocks).is_some()
+    }
+
+    /// Removes the first block if trimming removes all of it; returns whether it does.
+    pub(crate) fn trim_first_block(&mut self, keep: Keep) -> bool {
+        let limit = self.blocks.first().map_or(0, |(_, block)| block.live());
+        let approximate = true;
+        limit > 0
+            && self.trim(&Trim {
+                keep,
+                approximate,
+                limit,
+            }) > 0
+    }
+
     /// Whether trimming removes all of a block; `None` if the stream is short enough.
     fn trims_whole(&self, base: StreamId, block: &Block, keep: Keep) -> Option<bool> {
         match keep {

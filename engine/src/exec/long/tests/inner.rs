@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use proptest::prelude::*;
 
-use super::{CHANGES, READS, STORES, comparable, filled, finish};
+use super::{CHANGES, POPS, READS, STORES, comparable, filled, finish};
 use crate::Engine;
 use crate::face::{ConnId, Input};
 use crate::testing::*;
@@ -38,7 +38,7 @@ fn any_command() -> impl Strategy<Value = &'static str> {
     let of = |commands| prop::sample::select(commands);
     // (Database 2 has the order of the requests.)
     let change = of(CHANGES).prop_map(|c| if c == "FLUSHALL" { "FLUSHDB" } else { c });
-    prop_oneof![3 => of(READS), 3 => of(STORES), 1 => change, 1 => other]
+    prop_oneof![3 => of(READS), 3 => of(STORES), 1 => of(POPS), 1 => change, 1 => other]
 }
 
 proptest! {
@@ -65,8 +65,7 @@ proptest! {
         replies.sort_by_key(|(reply, _)| reply.rsplit(' ').nth(1).map(String::from));
         for (reply, request) in replies {
             let expected = ask(&mut plain, conn(), request);
-            let kind = if request.contains("KEYS") { "KEYS" } else { "" };
-            prop_assert_eq!(comparable(kind, &reply), comparable(kind, &expected), "{}", request);
+            prop_assert_eq!(comparable(request, &reply), comparable(request, &expected), "{}", request);
         }
         prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
         e.invariants();
@@ -75,7 +74,7 @@ proptest! {
 
 #[test]
 fn others_are_served_during_each_long_command_of_a_transaction() {
-    for command in READS.iter().chain(STORES).filter(|c| !c.ends_with(" x")) {
+    for command in (READS.iter().chain(STORES).chain(POPS)).filter(|c| !c.ends_with(" x")) {
         let mut e = filled(10, 300);
         let client = join(&mut e, 1);
         let begun = ask(
