@@ -219,9 +219,13 @@ impl Keyspace {
             b"LPOP" => self
                 .list(key)
                 .map(|list| list.pop_front().map_or(Reply::Nil, Reply::Bulk)),
-            b"RPOP" => self
-                .list(key)
-                .map(|list| list.pop_back().map_or(Reply::Nil, Reply::Bulk)),
+            b"RPOP" => self.list(key).map(|list| match argv.get(2) {
+                Some(count) if !list.is_empty() => {
+                    let popped = (0..integer(count)).map_while(|_| list.pop_back());
+                    Reply::Array(popped.map(Reply::Bulk).collect())
+                }
+                _ => list.pop_back().map_or(Reply::Nil, Reply::Bulk),
+            }),
             b"BLPOP" => self.list(key).map(|list| {
                 let first = list.pop_front();
                 first.map_or(Reply::Nil, |first| {

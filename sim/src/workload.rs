@@ -391,6 +391,7 @@ fn argv(verb: Verb, group: u16, client: u16, value: u32, large: u32) -> Argv {
         PExpire => return words(&["PEXPIRE", &any, &long()]),
         Persist => vec!["PERSIST", &any],
         Rename => return words(&["RENAME", &key("s0"), &key("s1")]),
+        RPop if (value / 4).is_multiple_of(3) => return words(&["RPOP", &key("l"), "2"]),
         RPop => return words(&["RPOP", &key("l")]),
         RPush => return words(&["RPUSH", &key("l"), &unique]),
         SAdd => return words(&["SADD", &key("t"), &unique, few]),
