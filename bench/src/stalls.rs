@@ -23,13 +23,18 @@ pub struct Options {
 }
 
 /// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 22] = [
+const COMMANDS: [&str; 31] = [
     "KEYS nothing*",
     "KEYS key:0*",
+    "SCAN 0 COUNT 1000000",
     "SMEMBERS set",
+    "SRANDMEMBER set 200000",
+    "HSCAN hash 0 COUNT 1000000",
+    "BITCOUNT bits",
     "HGETALL hash",
     "LRANGE list 0 -1",
     "SORT set LIMIT 0 10",
+    "SORT list ALPHA BY key:* LIMIT 0 10",
     "ZUNIONSTORE union 2 zset zset2",
     "MULTI; ZUNIONSTORE union 2 zset zset2; EXPIRE union 999; EXEC",
     "EVAL \"return redis.call('zunionstore', 'union', 2, 'zset', 'zset2')\" 0",
@@ -39,8 +44,12 @@ const COMMANDS: [&str; 22] = [
     "SUNIONSTORE copy set",
     "COPY hash hash2",
     "DUMP zset",
+    "DUMP stream",
+    "XTRIM stream MAXLEN 10",
+    "ZPOPMIN zset 200000",
     "LPOS list none",
     "LREM list 0 none",
+    "RPOP list 200000",
     "LTRIM list 0 9",
     "ZREMRANGEBYRANK zset2 1 -2",
     "DEL union",
@@ -84,6 +93,8 @@ fn fill(conn: &mut Connection, elements: u64) -> Result<()> {
     )?;
     let entry = |n| redis::cmd("XADD").arg(("stream", "*", "field", n)).clone();
     load(conn, (0..elements).map(entry))?;
+    let last_bit = (elements * 1000).min(u32::MAX.into());
+    redis::cmd("SETBIT").arg(("bits", last_bit, 1)).exec(conn)?;
     load(conn, strings(2 * elements, "value"))
 }
 
