@@ -57,12 +57,13 @@ impl View {
         own.map(|(first, last, _)| (*first, *last)).collect()
     }
 
+    fn me(&self) -> Option<&MemberProbe> {
+        (self.members.iter()).find(|member| member.id == self.probe.my_id)
+    }
+
     /// The replicas in the shard of a replica, itself included.
     fn siblings(&self) -> impl Iterator<Item = &MemberProbe> {
-        let me = self
-            .members
-            .iter()
-            .find(|member| member.id == self.probe.my_id);
+        let me = self.me();
         let is_sibling =
             move |member: &&MemberProbe| me.is_some_and(|me| me.follows == member.follows);
         self.members.iter().filter(is_sibling)
@@ -140,11 +141,14 @@ impl World<'_> {
             probe,
             members,
         };
-        if let Some(before) = self.cluster.views.remove(&id)
-            && !before.probe.primary
-            && view.probe.primary
-        {
-            self.check_promotion(id, &standing, &before, &view);
+        if let Some(before) = self.cluster.views.remove(&id) {
+            if !before.probe.primary && view.probe.primary {
+                self.check_promotion(id, &standing, &before, &view);
+            }
+            // A replica that is sent to another primary and back may not know that its data is still the shard's.
+            if before.me().map(|me| &me.follows) != view.me().map(|me| &me.follows) {
+                self.followed.remove(&id);
+            }
         }
         if !self.cluster.has_unelected_epochs {
             self.violations

@@ -162,7 +162,7 @@ struct World<'p> {
     core_served_in: Option<Micros>,
     /// Nodes that stay away in the phase `Core`.
     kept_away: BTreeSet<u16>,
-    /// For each node: when it last was a replica with a working link, and with which replication id.
+    /// For each node: when it last had a working link to the primary that it has followed since, and with which replication id.
     followed: BTreeMap<u16, (Micros, [u8; 40])>,
     /// The intended primary (kind `replicated`).
     intended_primary: u16,
