@@ -1,6 +1,7 @@
 //! The sorted set type: members with scores, ordered by (score, member). A small one is a [`Pack`] of member, score,
 //! member, score, …; a larger one a [`Tree`].
 
+mod ahead;
 mod chunked;
 mod edit;
 mod index;
@@ -16,6 +17,7 @@ use super::listpack::{Entry, Malformed};
 use super::mover::Mover;
 use super::pack::Pack;
 use super::sample;
+pub(crate) use ahead::fetch;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::{Deref, Range};

@@ -80,6 +80,9 @@ impl Tree {
             });
         }
         let mut number = self.leaf_for(score, member);
+        if self.is_worth_prefetching() {
+            self.leaf(number).prefetch();
+        }
         let mut at = self.leaf(number).place_of(score, member);
         while !self.leaf(number).has_room(member.len()) {
             (number, at) = self.make_room(number, at, score);
@@ -144,6 +147,17 @@ impl Tree {
                 .map(|at| self.hash(leaf.member(at)).0)
                 .collect();
             hashes.iter().for_each(|hash| self.index.prefetch(*hash));
+            if count == 1 && self.is_worth_prefetching() {
+                // A queue: the member beside this one is popped next.
+                let next = if rank == 0 {
+                    1
+                } else {
+                    place.at.wrapping_sub(1)
+                };
+                if next < leaf.count() {
+                    self.index.prefetch_removal(self.hash(leaf.member(next)).0);
+                }
+            }
             for hash in hashes {
                 self.index.remove(hash, place.leaf);
             }

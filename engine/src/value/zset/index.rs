@@ -160,6 +160,17 @@ impl Index {
     /// Prefetches what a lookup of this hash reads first.
     #[inline]
     pub(super) fn prefetch(&self, hash: u32) {
+        self.prefetch_from(hash, 2);
+    }
+
+    /// Prefetches what the removal of this hash reads and moves.
+    #[inline]
+    pub(super) fn prefetch_removal(&self, hash: u32) {
+        self.prefetch_from(hash, 2 * MEAN_ENTRIES / 8);
+    }
+
+    #[inline]
+    fn prefetch_from(&self, hash: u32, lines: usize) {
         if self.len > 0 {
             let (number, bits) = self.locate(hash);
             if let Some(words) = &self.segments.get(number).0 {
@@ -168,7 +179,7 @@ impl Index {
                 let within = u64::from(hash.checked_shl(bits).unwrap_or(0));
                 let at = ((within * words.len() as u64) >> 32) as usize;
                 probe::prefetch_words(&words[..1], 1);
-                probe::prefetch_words(&words[at.saturating_sub(4)..], 2);
+                probe::prefetch_words(&words[at.saturating_sub(4)..], lines);
             }
         }
     }

@@ -19,6 +19,7 @@
 use super::chunked::Chunked;
 use super::index::Index;
 use super::leaf::{Leaf, order};
+use crate::value::hashtable::prefetch_lines;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use siphasher::sip::SipHasher13;
@@ -190,6 +191,12 @@ impl Tree {
             + self.index.memory_bytes()
     }
 
+    /// Whether it is too large to stay in the processor's nearer caches.
+    #[inline]
+    pub(super) fn is_worth_prefetching(&self) -> bool {
+        self.len >= 8192
+    }
+
     /// The secret key of the hash function.
     pub(super) fn key(&self) -> (u64, u64) {
         self.key
@@ -322,6 +329,10 @@ impl Tree {
         loop {
             let node = self.node(number);
             let later = &node.children[1..];
+            if node.level == 0 && self.is_worth_prefetching() {
+                // Or each step of the search would wait for its own line.
+                prefetch_lines(later.as_ptr(), size_of_val(later));
+            }
             let mut at = later.partition_point(|child| child.bound < score);
             if later.get(at).is_some_and(|child| child.bound == score) {
                 let tied = later[at..].partition_point(|child| child.bound == score);
