@@ -5,6 +5,9 @@
 //! This only affects speed, not results.
 
 mod batch;
+mod heads;
+#[cfg(test)]
+mod tests;
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -79,7 +82,6 @@ impl<'a> Turn<'a> {
     pub(crate) fn new(engine: &'a mut Engine, reads: &'a [(ConnId, &'a [u8])]) -> Turn<'a> {
         let mut scratch = mem::take(&mut engine.scratch);
         scratch.batch.clear();
-        scratch.args.clear();
         scratch.sources.clear();
         let processed = engine.parts.stats.processed;
         let resumes_exec = engine.parts.suspended.transaction.is_some();
@@ -135,13 +137,15 @@ impl<'a> Turn<'a> {
             return false;
         }
         loop {
-            if self.at == self.scratch.batch.len() && !self.next_batch(now) {
+            if self.at == self.scratch.batch.requests.len() && !self.next_batch(now) {
                 return long::can_step(&self.engine.parts) && self.step_long(now);
             }
-            let item = &self.scratch.batch[self.at];
+            let item = &self.scratch.batch.requests[self.at];
             self.at += 1;
             if !self.scratch.sources[item.source as usize].halted {
-                self.execute_request(now, self.at - 1);
+                if !self.execute_plain(now, self.at - 1) {
+                    self.execute_request(now, self.at - 1);
+                }
                 return true;
             }
         }
@@ -205,7 +209,7 @@ impl<'a> Turn<'a> {
         let Some(at) = running.at else {
             return;
         };
-        let source = &self.scratch.sources[self.scratch.batch[at].source as usize];
+        let source = &self.scratch.sources[self.scratch.batch.requests[at].source as usize];
         let session = (self.engine.parts.sessions.clients).get_mut(source.conn);
         if let Some(Blocked::Keys(waiting)) = session.and_then(|s| s.blocked.as_deref_mut()) {
             waiting.micros += micros;
@@ -227,13 +231,13 @@ impl<'a> Turn<'a> {
         };
         let (len, slot) = match running.at {
             Some(at) => {
-                let item = &self.scratch.batch[at];
+                let item = &self.scratch.batch.requests[at];
                 let RequestKind::Command { args, .. } = item.kind else {
                     return;
                 };
                 let source = &self.scratch.sources[item.source as usize];
                 let bytes = &source.origin.bytes(self.reads)[item.start..item.start + item.len];
-                let args = &self.scratch.args[args.0 as usize..args.1 as usize];
+                let args = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
                 (item.len, first_slot(bytes, args))
             }
             None => {
@@ -273,13 +277,13 @@ impl<'a> Turn<'a> {
                 (transaction.conn, queued.request.len(), words)
             }
             Some(at) => {
-                let item = &self.scratch.batch[at];
+                let item = &self.scratch.batch.requests[at];
                 let source = &self.scratch.sources[item.source as usize];
                 let bytes = source.origin.bytes(self.reads);
                 let bytes = &bytes[item.start..item.start + item.len];
                 let words = match item.kind {
                     RequestKind::Command { args, .. } => {
-                        let ranges = &self.scratch.args[args.0 as usize..args.1 as usize];
+                        let ranges = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
                         ranges.iter().map(|a| a.of(bytes)).collect()
                     }
                     RequestKind::Inline { line } => {
@@ -334,8 +338,73 @@ impl<'a> Turn<'a> {
         (self.exec, self.resumes_exec, self.link_reads) = (None, false, false);
     }
 
+    /// Executes a request as [`Turn::execute_request`] would, if it is of the most common kind: a short command on data that
+    /// no gate concerns. Returns whether it is.
+    #[inline(never)]
+    fn execute_plain(&mut self, now: Now, at: usize) -> bool {
+        let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
+        let RequestKind::Command {
+            args,
+            canonical: true,
+            shape,
+            hash,
+        } = item.kind
+        else {
+            return false;
+        };
+        if !shape.is_plain
+            || item.len >= ADOPT_MIN_BYTES
+            || parts.config.maxmemory_clients != 0
+            || !execute::is_plain_server(parts)
+        {
+            return false;
+        }
+        let source = &mut self.scratch.sources[item.source as usize];
+        let Some(mut session) = parts.sessions.clients.take_plain(source.conn) else {
+            return false;
+        };
+        let bytes = &source.origin.bytes(self.reads)[item.start..][..item.len];
+        let ranges = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
+        let (processed, reply_from) = (parts.stats.processed, session.out.position());
+        with_words(
+            ranges,
+            bytes,
+            #[inline(always)]
+            |words| {
+                execute::process_plain(
+                    parts,
+                    &mut session,
+                    now,
+                    shape.request(words, Some(bytes), hash),
+                );
+            },
+        );
+        let replied = session.out.position().wrapping_sub(reply_from);
+        if !session.runs()
+            || !limits::is_exempt(&session)
+            || is_large(&parts.config, item.len as u64, replied)
+        {
+            self.end_request(now, at, session, (processed, reply_from));
+            return true;
+        }
+        source.done = item.start + item.len;
+        session.note_executed(item.len);
+        self.running = Some(Running {
+            number: shape.number,
+            since_us: now.mono_us,
+            at: Some(at),
+            reply_bytes: replied,
+            large: false,
+            waits: false,
+            goes_on: false,
+        });
+        parts.sessions.clients.put_with_output(session);
+        true
+    }
+
+    #[inline(never)]
     fn execute_request(&mut self, now: Now, at: usize) {
-        let item = &self.scratch.batch[at];
+        let item = &self.scratch.batch.requests[at];
         let source = &mut self.scratch.sources[item.source as usize];
         let parts = &mut self.engine.parts;
         let Some(mut session) = parts.sessions.clients.take(source.conn) else {
@@ -362,39 +431,19 @@ impl<'a> Turn<'a> {
             RequestKind::Command {
                 args,
                 canonical,
-                command,
+                shape,
                 hash,
             } => {
-                let ranges = &self.scratch.args[args.0 as usize..args.1 as usize];
-                let word = |range: Arg| range.of(bytes);
-                let (two, three);
-                let many: SmallVec<[&[u8]; 16]>;
-                let words: &[&[u8]] = match *ranges {
-                    [a, b] => {
-                        two = [word(a), word(b)];
-                        &two
-                    }
-                    [a, b, c] => {
-                        three = [word(a), word(b), word(c)];
-                        &three
-                    }
-                    _ => {
-                        many = ranges.iter().copied().map(word).collect();
-                        &many
-                    }
-                };
-                let request = Request {
-                    args: words,
-                    raw: canonical.then_some(bytes),
-                    command: command.map(|(n, c)| (usize::from(n), c)),
-                    first_hash: hash,
-                };
+                let ranges = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
                 let lends = item.len >= ADOPT_MIN_BYTES
                     && item.len == source.origin.bytes(self.reads).len();
                 if let (true, Origin::Kept(kept)) = (lends, &source.origin) {
                     parts.keyspace.store.lend(kept.clone());
                 }
-                execute::process(parts, &mut session, now, request);
+                with_words(ranges, bytes, |words| {
+                    let request = shape.request(words, canonical.then_some(bytes), hash);
+                    execute::process(parts, &mut session, now, request);
+                });
                 if lends {
                     parts.keyspace.store.end_loan();
                 }
@@ -420,6 +469,20 @@ impl<'a> Turn<'a> {
                 memcached::process(parts, &mut session, now, (frame, bytes), hash);
             }
         }
+        self.end_request(now, at, session, (processed, reply_from));
+    }
+
+    /// Finds out what has become of a request, before which so many commands were `processed`.
+    #[inline(always)]
+    fn end_request(
+        &mut self,
+        now: Now,
+        at: usize,
+        session: Box<Session>,
+        (processed, reply_from): (u64, u64),
+    ) {
+        let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
+        let source = &mut self.scratch.sources[item.source as usize];
         // (The transaction may be another client's, whose script keeps the server busy.)
         if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
             source.done = item.start + item.len;
@@ -447,12 +510,11 @@ impl<'a> Turn<'a> {
         ran: Option<u16>,
         (since_us, reply_from): (u64, u64),
     ) {
-        let item = &self.scratch.batch[at];
+        let item = &self.scratch.batch.requests[at];
         let source = &mut self.scratch.sources[item.source as usize];
         let parts = &mut self.engine.parts;
         source.halted = !session.runs();
-        session.request_bytes = session.request_bytes.saturating_sub(item.len);
-        session.awaited_bytes = 0;
+        session.note_executed(item.len);
         let conn = source.conn;
         if session.is(alert::CLOSING) && session.out.pending() == 0 {
             parts.sessions.clients.doom(conn);
@@ -515,7 +577,7 @@ impl<'a> Turn<'a> {
                 transaction.interrupted = true;
                 session.out.suspend(transaction.start);
                 if let Some(at) = self.exec {
-                    let source = self.scratch.batch[at].source;
+                    let source = self.scratch.batch.requests[at].source;
                     self.scratch.sources[source as usize].halted = true;
                 }
             } else {
@@ -567,12 +629,11 @@ impl<'a> Turn<'a> {
     /// Decodes the next batch; false if there is nothing left.
     fn next_batch(&mut self, now: Now) -> bool {
         self.scratch.batch.clear();
-        self.scratch.args.clear();
         self.at = 0;
         self.engine.begin(now);
         self.receive_links();
         self.decode_ahead();
-        !self.scratch.batch.is_empty()
+        !self.scratch.batch.requests.is_empty()
     }
 
     /// Gives the requests that were not executed back to their sessions; with `resume` they go on in the next turn.
@@ -616,6 +677,32 @@ impl<'a> Turn<'a> {
             }
         }
     }
+}
+
+/// Calls `execute` with the words of a request.
+#[inline(always)]
+fn with_words(ranges: &[Arg], bytes: &[u8], execute: impl FnOnce(&[&[u8]])) {
+    let word = |range: Arg| range.of(bytes);
+    let (two, three, four);
+    let many: SmallVec<[&[u8]; 16]>;
+    execute(match *ranges {
+        [a, b] => {
+            two = [word(a), word(b)];
+            &two
+        }
+        [a, b, c] => {
+            three = [word(a), word(b), word(c)];
+            &three
+        }
+        [a, b, c, d] => {
+            four = [word(a), word(b), word(c), word(d)];
+            &four
+        }
+        _ => {
+            many = ranges.iter().copied().map(word).collect();
+            &many
+        }
+    });
 }
 
 /// Replies to a protocol error, and closes the connection.

@@ -75,9 +75,13 @@ const OUTPUT_BLOCK: u64 = 20 << 10;
 /// Whether a client exceeds `client-output-buffer-limit`. Replicas have a limit of their own, in `replication`.
 #[inline(always)]
 pub fn overrun(session: &mut Session, config: &Config, now: Now) -> bool {
-    let is_short = session.out.pending() <= EXEMPT_OUTPUT;
-    (!is_short || session.above_soft_limit_since_ms.is_some())
-        && exceeds_limit(session, config, now)
+    !is_exempt(session) && exceeds_limit(session, config, now)
+}
+
+/// Whether a client has too little output for any limit, and had so before.
+#[inline(always)]
+pub(crate) fn is_exempt(session: &Session) -> bool {
+    session.out.pending() <= EXEMPT_OUTPUT && session.above_soft_limit_since_ms.is_none()
 }
 
 fn exceeds_limit(session: &mut Session, config: &Config, now: Now) -> bool {

@@ -112,6 +112,12 @@ impl Clients {
             .take_if(|s| s.conn == conn)
     }
 
+    /// Like [`Clients::take`], if the session has no [`alert`].
+    #[inline(always)]
+    pub(crate) fn take_plain(&mut self, conn: ConnId) -> Option<Box<Session>> {
+        (self.slots.get_mut(conn.index())?).take_if(|s| s.conn == conn && s.alerts == 0)
+    }
+
     /// Puts a session back.
     #[inline]
     pub fn put(&mut self, session: Box<Session>) {

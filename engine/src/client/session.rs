@@ -391,6 +391,13 @@ impl Session {
         self.blocked.is_none() && !self.is(alert::CLOSING)
     }
 
+    /// A request of so many bytes has left its query buffer.
+    #[inline]
+    pub(crate) fn note_executed(&mut self, bytes: usize) {
+        self.request_bytes = self.request_bytes.saturating_sub(bytes);
+        self.awaited_bytes = 0;
+    }
+
     /// Whether it counts as blocked in INFO and CLIENT LIST: not while its own command is being executed.
     pub(crate) fn shows_as_blocked(&self) -> bool {
         (self.blocked.as_deref()).is_some_and(|why| *why != Blocked::Steps)

@@ -59,11 +59,10 @@ pub(crate) fn find<C: Collection>(
     d: &mut Data<'_>,
     key: Key<'_>,
 ) -> Result<Option<Place>, CommandError> {
-    let found = d.look_to_write(key);
-    if let Some(place) = found {
-        of::<C>(d.value(place))?;
+    match d.look_to_write_with(key, |value, _| of::<C>(value).is_ok()) {
+        Some((_, false)) => Err(CommandError::WRONG_TYPE),
+        found => Ok(found.map(|(place, _)| place)),
     }
-    Ok(found)
 }
 
 /// Calls `change` with the collection at a key, which is created if absent. `found` is the result of [`find`].

@@ -26,6 +26,15 @@ pub enum Overdue {
     Show,
 }
 
+impl Overdue {
+    /// Whether a key with this deadline counts as absent.
+    #[inline(always)]
+    fn hides(self, deadline: Option<u64>, now: Now) -> bool {
+        deadline.is_some_and(|at| at < now.unix_ms())
+            && !matches!(self, Overdue::Keep | Overdue::Show)
+    }
+}
+
 /// What a command on data has access to.
 pub struct Data<'a> {
     /// The time; it does not change while the command runs.
@@ -114,10 +123,17 @@ impl Data<'_> {
 
     /// Before a key is written: publishes the event `new` if it does not exist. (The lookup deletes an expired key,
     /// with its event `expired`.)
-    #[inline]
+    #[inline(always)]
     pub fn notify_if_new(&mut self, db: usize, key: Key<'_>) {
         let chosen = self.config.notify_keyspace_events;
-        if !chosen.is_empty() && self.seek_in(db, key).is_none() {
+        if !chosen.is_empty() {
+            self.notify_unless_found(db, key);
+        }
+    }
+
+    #[inline(never)]
+    fn notify_unless_found(&mut self, db: usize, key: Key<'_>) {
+        if self.seek_in(db, key).is_none() {
             self.notify_new(db, key);
         }
     }
@@ -131,12 +147,47 @@ impl Data<'_> {
     /// Looks up a key to change its value: records the use, but counts no hit or miss.
     #[inline]
     pub fn look_to_write(&mut self, key: Key<'_>) -> Option<Place> {
-        if !self.touches || is_lfu(self.config) {
-            return self.seek_and_use(key);
+        Some(self.look_to_write_with(key, |_, _| ())?.0)
+    }
+
+    /// Like [`Data::look`], and has `reply` read the value, which need not be found again by its place.
+    #[inline(always)]
+    pub(crate) fn look_with<R>(
+        &mut self,
+        key: Key<'_>,
+        reply: impl FnOnce(ValueRef<'_>, &mut Output) -> R,
+    ) -> Option<R> {
+        let found = self.look_to_write_with(key, reply);
+        match found {
+            Some(_) => self.stats.hits += 1,
+            None => self.missed(key),
         }
-        let (db, access) = (self.db, self.now.access_clock());
-        let (place, deadline) = self.keyspace.store.find_and_touch(db, key, access)?;
-        self.unless_due(db, key, place, deadline)
+        Some(found?.1)
+    }
+
+    /// The same for [`Data::look_to_write`].
+    #[inline(always)]
+    pub(crate) fn look_to_write_with<R>(
+        &mut self,
+        key: Key<'_>,
+        read: impl FnOnce(ValueRef<'_>, &mut Output) -> R,
+    ) -> Option<(Place, R)> {
+        let (db, now) = (self.db, self.now);
+        let (place, entry) = if !self.touches || is_lfu(self.config) {
+            let place = self.seek_and_use(key)?;
+            (place, self.keyspace.store.entry(db, place))
+        } else {
+            let (place, entry) = self
+                .keyspace
+                .store
+                .find_and_touch(db, key, now.access_clock())?;
+            if self.overdue.hides(entry.deadline(), now) {
+                self.found_expired(db, key, place);
+                return None;
+            }
+            (place, entry)
+        };
+        Some((place, read(entry.value(), self.out)))
     }
 
     #[inline(never)]
@@ -149,8 +200,7 @@ impl Data<'_> {
     /// Whether a key with this deadline has expired as far as this command is concerned.
     #[inline]
     pub fn is_due(&self, deadline: Option<u64>) -> bool {
-        deadline.is_some_and(|at| at < self.now.unix_ms())
-            && !matches!(self.overdue, Overdue::Keep | Overdue::Show)
+        self.overdue.hides(deadline, self.now)
     }
 
     /// The time (Unix milliseconds) before which fields of hashes have expired as far as this command is concerned.
@@ -179,25 +229,19 @@ impl Data<'_> {
     #[inline]
     pub fn seek_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
         let (place, entry) = self.keyspace.store.find_entry(db, key)?;
-        self.unless_due(db, key, place, entry.deadline())
-    }
-
-    /// The place of a key, unless it has expired: then it is deleted, if this command may do that.
-    #[inline(always)]
-    fn unless_due(
-        &mut self,
-        db: usize,
-        key: Key<'_>,
-        place: Place,
-        deadline: Option<u64>,
-    ) -> Option<Place> {
-        if self.is_due(deadline) {
-            if self.overdue == Overdue::Delete {
-                self.expire(db, key, place);
-            }
+        if self.is_due(entry.deadline()) {
+            self.found_expired(db, key, place);
             return None;
         }
         Some(place)
+    }
+
+    /// Deletes an expired key, if this command may do that.
+    #[cold]
+    fn found_expired(&mut self, db: usize, key: Key<'_>, place: Place) {
+        if self.overdue == Overdue::Delete {
+            self.expire(db, key, place);
+        }
     }
 
     /// Deletes an expired key, and journals the deletion.

@@ -16,6 +16,7 @@ use super::pace::BYTES_PER_UNIT;
 use super::string_options::{EX, Options, PX, PXAT, TimeUnit, parse_deadline};
 use crate::config::NotifyEvents;
 use crate::planted::{self, Bug};
+use crate::resp::Output;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
 use crate::value::long_text::TextMut;
 use crate::value::number::{ItoaBuffer, parse_i64};
@@ -40,8 +41,8 @@ pub(crate) fn encoded(bytes: &[u8]) -> Value<'_> {
 /// `GET key` → the value, or nil. <https://redis.io/commands/get/>
 pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
-    reply_string(d, found)
+    d.look_with(key, reply_value)
+        .unwrap_or_else(|| reply_string(d, None))
 }
 
 /// Replies the string at `place`, or nil.
@@ -50,9 +51,16 @@ fn reply_string(d: &mut Data<'_>, place: Option<Place>) -> Outcome {
         d.out.null();
         return Ok(());
     };
-    match Text::of(d.keyspace.store.entry(d.db, place).value()).ok_or(CommandError::WRONG_TYPE)? {
-        Text::Long(bytes) => d.out.bulk_value(bytes),
-        text => d.out.bulk(&text),
+    reply_value(d.keyspace.store.entry(d.db, place).value(), d.out)
+}
+
+#[inline(always)]
+fn reply_value(value: ValueRef<'_>, out: &mut Output) -> Outcome {
+    match value {
+        ValueRef::Inline(bytes) => out.bulk(bytes),
+        ValueRef::Int(n) => out.bulk_int(n),
+        ValueRef::Object(Object::Str(text)) => out.bulk_value(text),
+        ValueRef::Object(_) => return Err(CommandError::WRONG_TYPE),
     }
     Ok(())
 }

@@ -114,6 +114,53 @@ pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     }
 }
 
+/// Whether the server's state allows [`process_plain`].
+#[inline(always)]
+pub(crate) fn is_plain_server(parts: &Parts) -> bool {
+    gates::are_open(parts) && !parts.keyspace.watches.tracking.is_on()
+}
+
+/// What is left of [`process`] if the [server is plain](is_plain_server), the session has no alert, and the request is a
+/// command on data that needs no [resolving](resolve) and is not renamed.
+#[inline(always)]
+pub(crate) fn process_plain(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) {
+    let Some((
+        number,
+        command @ Command {
+            handler: Handler::Data(handler),
+            ..
+        },
+    )) = request.command
+    else {
+        unreachable!("a plain request is a command on data");
+    };
+    let start = session.out.position();
+    session.active_ms = now.mono_ms();
+    session.last_command = Some(number as u16);
+    parts.process.current = Some((session.id, session.conn, command.name));
+    with_effects(
+        parts,
+        session,
+        now,
+        (number, command),
+        &request,
+        #[inline(always)]
+        |parts, session| {
+            handler(
+                &mut parts.data(session, now, request.first_hash),
+                request.args,
+            )
+        },
+    );
+    after_call(parts, session, now, (number, command), request.args);
+    after_command(parts, session, now, start);
+}
+
 #[cold]
 fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     let start = session.out.position();
@@ -361,16 +408,28 @@ pub fn call(
 ) {
     parts.process.current = Some((session.id, session.conn, command.name));
     execute(parts, session, now, number, command, request);
-    if parts.keyspace.long.begun.is_some() && !long::begin(parts, session, number, request.args) {
+    after_call(parts, session, now, (number, command), request.args);
+}
+
+/// Counts a command and shows it to monitors; blocks its session if it has not ended.
+#[inline(always)]
+fn after_call(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    args: &[&[u8]],
+) {
+    if parts.keyspace.long.begun.is_some() && !long::begin(parts, session, number, args) {
         return;
     }
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
-        Some(_) => blocking::begin(parts, session, number, request.args),
+        Some(_) => blocking::begin(parts, session, number, args),
         None => count(parts, session, number),
     }
     if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
-        monitor::show(parts, session, now, command, request.args);
+        monitor::show(parts, session, now, command, args);
     }
 }
 
@@ -501,7 +560,8 @@ fn with_effects(
             && command.flags & flag::WRITE != 0
             && parts.keyspace.effects.dirty > 0
         {
-            own_keys::note(parts, session, command, request);
+            // (A copy, so that the request itself can stay in registers.)
+            own_keys::note(parts, session, command, &{ *request });
         }
     }
     if tracks {

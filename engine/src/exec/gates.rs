@@ -47,10 +47,16 @@ pub fn check(
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
-    if session.alerts == 0 && parts.conditions == 0 {
+    if session.alerts == 0 && are_open(parts) {
         return Pass;
     }
     check_all(parts, session, now, (number, command), request)
+}
+
+/// Whether every command of a session without alerts passes.
+#[inline(always)]
+pub(super) fn are_open(parts: &Parts) -> bool {
+    !parts.is(!condition::HELD_REPLIES)
 }
 
 #[cold]

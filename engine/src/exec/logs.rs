@@ -151,7 +151,8 @@ pub fn is_large(config: &Config, request_bytes: u64, reply_bytes: u64) -> bool {
         || exceeds(config.commandlog_reply_larger_than, reply_bytes)
 }
 
-/// Whether `bytes` exceed a limit; a negative limit means none.
+/// Whether `bytes` exceed a limit; a negative limit means none, and is above any size as an unsigned number.
+#[inline]
 fn exceeds(limit: i64, bytes: u64) -> bool {
-    u64::try_from(limit).is_ok_and(|limit| bytes > limit)
+    bytes > limit.cast_unsigned()
 }

@@ -363,11 +363,16 @@ impl Command {
         }
     }
 
-    /// The indexes of the key and of the first element, for commands that mainly look up an element of a set or hash.
+    /// The indexes of the key and of the first element, for commands that mainly look up an element of a collection.
     #[inline]
     pub fn element(&self) -> Option<(usize, usize)> {
         let of_elements = category::SET | category::HASH;
-        (self.flags & flag::FAST != 0 && self.categories & of_elements != 0).then_some((1, 2))
+        match self.name {
+            "zadd" | "zincrby" => Some((1, 3)),
+            "zmscore" | "zrank" | "zrem" | "zrevrank" | "zscore" => Some((1, 2)),
+            _ => (self.flags & flag::FAST != 0 && self.categories & of_elements != 0)
+                .then_some((1, 2)),
+        }
     }
 
     /// The subcommand with this name, in any case.

@@ -69,6 +69,12 @@ impl Partial {
         }
     }
 
+    /// Whether nothing of a multibulk request has been decoded.
+    #[inline]
+    pub(crate) fn is_at_start(&self) -> bool {
+        self.missing == 0
+    }
+
     /// See [`Partial::waiting`].
     pub(crate) fn searched(&self) -> usize {
         self.at as usize
@@ -270,50 +276,70 @@ fn fits_request(at: usize, len: u64) -> bool {
 /// without changing anything.
 #[inline(always)]
 fn decode_short(buf: &[u8], args: &mut Vec<Arg>, limits: &Limits) -> Option<usize> {
-    if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX {
+    let (count, rest) = short_line(buf, b'*').filter(|&(count, _)| count > 0)?;
+    let (name, _) = short_word(buf, rest)?;
+    decode_after_name(buf, (count, name), args, limits)
+}
+
+/// Like [`decode_short`], for a request whose number of words and first word are known, and valid.
+#[inline(always)]
+pub(crate) fn decode_after_name(
+    buf: &[u8],
+    (count, name): (usize, Arg),
+    args: &mut Vec<Arg>,
+    limits: &Limits,
+) -> Option<usize> {
+    if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX || count as u64 > SHORT_NUMBER_MAX {
         return None;
     }
-    let (count, mut at) = short_line(buf, 0, b'*').filter(|&(count, _)| count > 0)?;
-    let first = args.len();
-    for _ in 0..count {
-        let arg = short_line(buf, at, b'$').map(|(len, start)| (start, start + len));
-        let Some((start, end)) = arg.filter(|&(_, end)| buf.get(end..end + 2) == Some(b"\r\n"))
-        else {
+    let (first, mut rest) = (args.len(), buf.get(name.end as usize + 2..)?);
+    args.push(name);
+    for _ in 1..count {
+        let Some((arg, after)) = short_word(buf, rest) else {
             args.truncate(first);
             return None;
         };
-        args.push(Arg {
-            start: start as u32,
-            end: end as u32,
-        });
-        at = end + 2;
+        args.push(arg);
+        rest = after;
     }
-    Some(at)
+    Some(buf.len() - rest.len())
+}
+
+/// The short bulk string at the start of `rest`, which is the end of `buf`, and what follows it.
+#[inline(always)]
+fn short_word<'a>(buf: &[u8], rest: &'a [u8]) -> Option<(Arg, &'a [u8])> {
+    let (len, rest) = short_line(rest, b'$')?;
+    let (word, after) = rest.split_at_checked(len + 2)?;
+    let start = (buf.len() - rest.len()) as u32;
+    let end = start + len as u32;
+    word.ends_with(b"\r\n")
+        .then_some((Arg { start, end }, after))
 }
 
 /// The largest number that [`short_line`] reads.
 const SHORT_NUMBER_MAX: u64 = 999;
 
-/// The number on a line of `kind`, up to three digits and `\r\n`, and the position after the line. Needs six bytes at
-/// `at`, which every complete request has.
+/// The number on a line of `kind`, up to three digits and `\r\n`, and what follows the line. Needs six bytes, which
+/// every complete request has there.
 #[inline(always)]
-fn short_line(buf: &[u8], at: usize, kind: u8) -> Option<(usize, usize)> {
-    let &[first, a, b, c, d, e] = buf.get(at..)?.first_chunk()?;
-    let digit = |byte: u8| usize::from(byte.wrapping_sub(b'0'));
-    let (x, y, z) = (digit(a), digit(b), digit(c));
-    if first != kind || x > 9 {
+fn short_line(buf: &[u8], kind: u8) -> Option<(usize, &[u8])> {
+    let line: &[u8; 6] = buf.first_chunk()?;
+    let digit = |at: usize| usize::from(line[at]).wrapping_sub(usize::from(b'0'));
+    let ends = |at: usize| line[at..at + 2] == *b"\r\n";
+    if line[0] != kind || digit(1) > 9 {
         return None;
     }
-    if [b, c] == *b"\r\n" {
-        return Some((x, at + 4));
+    if ends(2) {
+        return Some((digit(1), &buf[4..]));
     }
-    if x == 0 || y > 9 {
+    if digit(1) == 0 || digit(2) > 9 {
         return None;
     }
-    if [c, d] == *b"\r\n" {
-        return Some((x * 10 + y, at + 5));
+    let two = digit(1) * 10 + digit(2);
+    if ends(3) {
+        return Some((two, &buf[5..]));
     }
-    (z < 10 && [d, e] == *b"\r\n").then(|| (x * 100 + y * 10 + z, at + 6))
+    (digit(3) < 10 && ends(4)).then(|| (two * 10 + digit(3), &buf[6..]))
 }
 
 /// The number on the line that starts at `at` (`None` if it is invalid), and the position after the line. Like Redis,
@@ -324,8 +350,8 @@ fn number_line(
     at: usize,
     too_long: ProtocolError,
 ) -> Result<Option<(Option<i64>, usize)>, ProtocolError> {
-    if let Some((number, next)) = short_line(buf, at - 1, buf[at - 1]) {
-        return Ok(Some((Some(number as i64), next)));
+    if let Some((number, rest)) = short_line(&buf[at - 1..], buf[at - 1]) {
+        return Ok(Some((Some(number as i64), buf.len() - rest.len())));
     }
     let rest = &buf[at..];
     match memchr::memchr(b'\r', rest) {

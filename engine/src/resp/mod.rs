@@ -10,6 +10,7 @@ mod reply;
 mod request;
 mod words;
 
+pub(crate) use decode::decode_after_name;
 pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
 pub use error::{c_string, error_text, shown};
 pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};

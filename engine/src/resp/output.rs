@@ -24,6 +24,25 @@ const STATIC_BUFFER: usize = 16 * 1024;
 /// A tail buffer above this capacity is freed once it has been sent.
 const TAIL_KEEP: usize = 16 * 1024;
 
+/// The line for each small number, little-endian: room for its kind, digits and line end; in the last byte its length.
+static SHORT_HEADERS: [u64; 1000] = {
+    let (mut lines, mut n) = ([0; 1000], 0);
+    while n < lines.len() {
+        let (hundreds, tens, ones) = (
+            b'0' + (n / 100) as u8,
+            b'0' + (n / 10 % 10) as u8,
+            b'0' + (n % 10) as u8,
+        );
+        lines[n] = u64::from_le_bytes(match n {
+            0..10 => [0, ones, b'\r', b'\n', 0, 0, 0, 4],
+            10..100 => [0, tens, ones, b'\r', b'\n', 0, 0, 5],
+            _ => [0, hundreds, tens, ones, b'\r', b'\n', 0, 6],
+        });
+        n += 1;
+    }
+    lines
+};
+
 #[derive(Debug)]
 enum Chunk {
     Owned(Vec<u8>),
@@ -357,13 +376,18 @@ impl Output {
         if self.tail.len() + 32 > TAIL_MAX {
             self.seal();
         }
-        let (short, digit) = (n as u16, |n: u16| b'0' + (n % 10) as u8);
-        let (ones, tens, hundreds) = (|| digit(short), || digit(short / 10), || digit(short / 100));
+        self.header_in_tail(kind, n);
+    }
+
+    #[inline(always)]
+    fn header_in_tail(&mut self, kind: u8, n: i64) {
         match n {
-            0..10 => (self.tail).extend_from_slice(&[kind, ones(), b'\r', b'\n']),
-            10..100 => (self.tail).extend_from_slice(&[kind, tens(), ones(), b'\r', b'\n']),
-            100..1000 => {
-                (self.tail).extend_from_slice(&[kind, hundreds(), tens(), ones(), b'\r', b'\n'])
+            0..1000 => {
+                // Eight bytes are one store; those after the line's end are taken back.
+                let line = SHORT_HEADERS[n as usize];
+                let end = self.tail.len() + (line >> 56) as usize;
+                (self.tail).extend_from_slice(&(line | u64::from(kind)).to_le_bytes());
+                self.tail.truncate(end);
             }
             _ => self.long_header(kind, n),
         }
@@ -415,6 +439,16 @@ impl Output {
     /// A bulk string.
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
+        if self.tail.len() + bytes.len() + 32 > TAIL_MAX {
+            return self.bulk_across_chunks(bytes);
+        }
+        self.header_in_tail(b'$', bytes.len() as i64);
+        self.tail.extend_from_slice(bytes);
+        self.tail.extend_from_slice(b"\r\n");
+    }
+
+    #[cold]
+    fn bulk_across_chunks(&mut self, bytes: &[u8]) {
         self.header(b'$', bytes.len() as i64);
         self.raw(bytes);
         self.raw(b"\r\n");

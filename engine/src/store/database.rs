@@ -286,20 +286,20 @@ impl Store {
         self.databases[db].table.find_entry(key.hash, key.bytes)
     }
 
-    /// [`Store::find`] and [`Store::touch`] in one. Returns the key's deadline, too.
+    /// [`Store::find`] and [`Store::touch`] in one. Returns the entry, too.
     #[inline]
     pub(crate) fn find_and_touch(
         &mut self,
         db: usize,
         key: Key<'_>,
         access: u32,
-    ) -> Option<(Place, Option<u64>)> {
+    ) -> Option<(Place, EntryRef<'_>)> {
         self.note_lookup(key);
         let (place, mut entry) = self.databases[db]
             .table
             .find_entry_mut(key.hash, key.bytes)?;
         entry.touch(access);
-        Some((place, entry.deadline()))
+        Some((place, *entry))
     }
 
     #[inline]

@@ -26,4 +26,5 @@ pub(crate) use old_values::{Found, KeyPattern, OldValues};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
+pub(crate) use table::same_key;
 pub use table::{POSITION_ZEROS, Place, Table};

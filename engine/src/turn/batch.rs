@@ -7,15 +7,19 @@
 use alloc::vec::Vec;
 use core::mem;
 
+use smallvec::SmallVec;
+
+use super::heads::{Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
-use crate::exec::table::{Command, Recent};
+use crate::exec::table::Recent;
 use crate::face::ConnId;
 use crate::memcached::{self, Frame};
-use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode};
-use crate::store::{Key, Table};
+use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode, decode_after_name};
+use crate::store::{Hasher, Key, Object, Table, same_key};
 use crate::value::hashtable::{fetch, prefetch_lines};
 use crate::value::long_text::LongText;
+use crate::value::zset;
 
 /// Requests per batch: enough to overlap the cache misses, few enough for the prefetched lines to stay in the cache.
 const BATCH: usize = 32;
@@ -26,9 +30,17 @@ const AHEAD: usize = 8;
 /// Buffers that are reused from turn to turn.
 #[derive(Debug, Default)]
 pub(crate) struct Scratch {
-    pub(super) batch: Vec<BatchedRequest>,
-    pub(super) args: Vec<Arg>,
+    pub(super) batch: Batch,
     pub(super) sources: Vec<Source>,
+}
+
+/// Requests that are decoded.
+#[derive(Debug, Default)]
+pub(super) struct Batch {
+    pub requests: Vec<BatchedRequest>,
+    /// The words of all of them.
+    pub args: Vec<Arg>,
+    heads: Heads,
     recent: Recent,
     /// The databases and hashes of the batch's first keys, without repeats in a row.
     lookups: Vec<(usize, u64)>,
@@ -88,11 +100,12 @@ pub(super) struct BatchedRequest {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum RequestKind {
     Command {
-        /// The range of its words in `Scratch::args`.
+        /// The range of its words in `Batch::args`.
         args: (u32, u32),
         canonical: bool,
-        command: Option<(u16, &'static Command)>,
-        hash: Option<u64>,
+        shape: Shape,
+        /// The hash of its first key, if the shape has one.
+        hash: u64,
     },
     Inline {
         line: usize,
@@ -182,9 +195,8 @@ impl Turn<'_> {
 
     /// Decodes the next batch and prefetches its data. The batch must be empty.
     pub(super) fn decode_ahead(&mut self) {
-        self.scratch.lookups.clear();
-        self.scratch.has_elements = false;
-        while self.scratch.batch.len() < BATCH && self.source < self.scratch.sources.len() {
+        while self.scratch.batch.requests.len() < BATCH && self.source < self.scratch.sources.len()
+        {
             match self.decode_source() {
                 Decode::More => {}
                 Decode::NextSource => self.source += 1,
@@ -192,10 +204,10 @@ impl Turn<'_> {
             }
         }
         // (Their segments were prefetched while decoding.)
-        let lookups = self.scratch.lookups.iter().copied();
+        let lookups = self.scratch.batch.lookups.iter().copied();
         self.engine.parts.keyspace.store.prefetch(lookups);
         // With a single request there is nothing to overlap.
-        if self.scratch.has_elements && self.scratch.batch.len() > 1 {
+        if self.scratch.batch.has_elements && self.scratch.batch.requests.len() > 1 {
             self.prefetch_elements();
         }
     }
@@ -216,7 +228,7 @@ impl Turn<'_> {
         };
         // The limits for a request depend on whether the AUTH before it succeeds: decode one at a time until then.
         let is_ours = |item: &BatchedRequest| item.source as usize == self.source;
-        if limits.unauthenticated && scratch.batch.last().is_some_and(is_ours) {
+        if limits.unauthenticated && scratch.batch.requests.last().is_some_and(is_ours) {
             return Decode::EndBatch;
         }
         if session.is(alert::MEMCACHED) {
@@ -226,62 +238,75 @@ impl Turn<'_> {
         let (db, store) = (session.db, &parts.keyspace.store);
         let table = store.database(db).table();
         let all = source.origin.bytes(self.reads);
-        let mut first = scratch.args.len();
-        if !source.partial_args.is_empty() {
-            scratch.args.append(&mut source.partial_args);
-        }
+        let mut keys = FirstKeys {
+            db,
+            table,
+            hasher: store.hasher(),
+            last: None,
+        };
         loop {
-            let (start, bytes) = (source.decoded, &all[source.decoded..]);
-            let (len, kind) = match decode(bytes, &mut source.partial, &mut scratch.args, &limits) {
-                Ok(Decoded::Command { len, canonical }) => {
-                    let args = &scratch.args[first..];
-                    let command = (parts.index).find_again(args[0].of(bytes), &mut scratch.recent);
-                    let mut hash = None;
-                    if let Some((_, command)) = command
-                        && let Some(key) = command.first_key().and_then(|at| args.get(at))
-                    {
-                        let hash = *hash.insert(store.hasher().hash(key.of(bytes)));
-                        add_lookup(&mut scratch.lookups, table, db, hash);
-                        scratch.has_elements |= command.element().is_some();
-                    }
-                    let kind = RequestKind::Command {
-                        args: (first as u32, scratch.args.len() as u32),
-                        canonical,
-                        command: command.map(|(n, c)| (n as u16, c)),
-                        hash,
-                    };
-                    (len, kind)
-                }
-                Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
-                Ok(Decoded::Empty { len }) => {
-                    source.decoded += len;
+            if source.partial.is_at_start() {
+                let before = scratch.batch.requests.len();
+                let from = (self.source as u32, source.decoded);
+                source.decoded = scratch.batch.decode_known(all, from, limits, &mut keys);
+                source.requests += (scratch.batch.requests.len() - before) as u32;
+                if scratch.batch.requests.len() == BATCH {
                     return Decode::More;
                 }
-                Ok(Decoded::Incomplete) => {
-                    if scratch.args.len() > first {
-                        source.partial_args.extend(scratch.args.drain(first..));
+            }
+            let first = scratch.batch.args.len();
+            if !source.partial_args.is_empty() {
+                scratch.batch.args.append(&mut source.partial_args);
+            }
+            let (start, bytes) = (source.decoded, &all[source.decoded..]);
+            let (len, kind) =
+                match decode(bytes, &mut source.partial, &mut scratch.batch.args, &limits) {
+                    Ok(Decoded::Command { len, canonical }) => {
+                        let args = &scratch.batch.args[first..];
+                        let name = args[0].of(bytes);
+                        let found = parts.index.find_again(name, &mut scratch.batch.recent);
+                        let shape = Shape::new(&parts.index, found, name, args.len());
+                        if canonical {
+                            scratch.batch.heads.remember(bytes, args, shape);
+                        }
+                        (
+                            len,
+                            scratch
+                                .batch
+                                .command(bytes, first, canonical, shape, &mut keys),
+                        )
                     }
-                    session.awaited_bytes = source.partial.wanted(0);
-                    session.pipelined += u64::from(source.requests);
-                    session.pipelines += u64::from(source.requests > 0);
-                    source.requests = 0;
-                    return Decode::NextSource;
-                }
-                Err(error) => (bytes.len(), RequestKind::Broken(error)),
-            };
+                    Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
+                    Ok(Decoded::Empty { len }) => {
+                        source.decoded += len;
+                        return Decode::More;
+                    }
+                    Ok(Decoded::Incomplete) => {
+                        if scratch.batch.args.len() > first {
+                            source
+                                .partial_args
+                                .extend(scratch.batch.args.drain(first..));
+                        }
+                        session.awaited_bytes = source.partial.wanted(0);
+                        session.pipelined += u64::from(source.requests);
+                        session.pipelines += u64::from(source.requests > 0);
+                        source.requests = 0;
+                        return Decode::NextSource;
+                    }
+                    Err(error) => (bytes.len(), RequestKind::Broken(error)),
+                };
             source.decoded += len;
             source.requests += 1;
-            scratch.batch.push(BatchedRequest {
+            scratch.batch.requests.push(BatchedRequest {
                 source: self.source as u32,
                 db,
                 start,
                 len,
                 kind,
             });
-            if scratch.batch.len() == BATCH || limits.unauthenticated {
+            if scratch.batch.requests.len() == BATCH || limits.unauthenticated {
                 return Decode::More;
             }
-            first = scratch.args.len();
         }
     }
 
@@ -319,10 +344,10 @@ impl Turn<'_> {
         .map(|key| store.hasher().hash(key));
         if let Some(hash) = hash {
             let table = store.database(session.db).table();
-            add_lookup(&mut self.scratch.lookups, table, session.db, hash);
+            add_lookup(&mut self.scratch.batch.lookups, table, session.db, hash);
         }
         source.decoded += len;
-        self.scratch.batch.push(BatchedRequest {
+        self.scratch.batch.requests.push(BatchedRequest {
             source: self.source as u32,
             db: session.db,
             start,
@@ -341,34 +366,115 @@ impl Turn<'_> {
     fn prefetch_elements(&self) {
         // (Remember the last collection: often many requests use the same one.)
         let mut last = None;
-        fetch(self.scratch.batch.iter().filter_map(|item| {
+        let mut members = SmallVec::<[_; BATCH]>::new();
+        fetch(self.scratch.batch.requests.iter().filter_map(|item| {
             let RequestKind::Command {
-                args,
-                command: Some((_, command)),
-                hash: Some(hash),
-                ..
+                args, shape, hash, ..
             } = item.kind
             else {
                 return None;
             };
-            let (name, element) = command.element()?;
-            let words = &self.scratch.args[args.0 as usize..args.1 as usize];
-            let (name, element) = (words.get(name)?, words.get(element)?);
+            if shape.element == 0 {
+                return None;
+            }
             let source = &self.scratch.sources[item.source as usize];
-            let bytes = source.origin.bytes(self.reads);
-            let bytes = &bytes[item.start..item.start + item.len];
+            let bytes = &source.origin.bytes(self.reads)[item.start..];
+            let word =
+                |at: u8| self.scratch.batch.args[args.0 as usize + usize::from(at)].of(bytes);
             let object = match last {
                 Some((key, object)) if key == (item.db, hash) => object,
                 _ => {
-                    let bytes = name.of(bytes);
+                    let bytes = word(shape.key);
                     let store = &self.engine.parts.keyspace.store;
                     let object = store.object(item.db, Key { bytes, hash });
                     last = Some(((item.db, hash), object));
                     object
                 }
             };
-            object?.ahead(element.of(bytes))
+            if let Object::ZSet(set) = object? {
+                members.push(set.ahead(word(shape.element))?);
+            }
+            object?.ahead(word(shape.element))
         }));
+        zset::fetch(&members);
+    }
+}
+
+/// What it takes to hash and prefetch the first keys of one source's requests.
+struct FirstKeys<'a> {
+    db: usize,
+    table: &'a Table,
+    hasher: &'a Hasher,
+    /// That of the request before: a pipeline often works on one collection.
+    last: Option<Key<'a>>,
+}
+
+impl Batch {
+    pub fn clear(&mut self) {
+        self.requests.clear();
+        self.args.clear();
+        self.lookups.clear();
+        self.has_elements = false;
+    }
+
+    /// Adds requests from `start` on to the batch, as long as they are short and complete, and have known heads. Returns
+    /// where the next one begins.
+    #[inline(never)]
+    fn decode_known<'a>(
+        &mut self,
+        all: &'a [u8],
+        (source, mut start): (u32, usize),
+        limits: Limits,
+        keys: &mut FirstKeys<'a>,
+    ) -> usize {
+        while self.requests.len() < BATCH
+            && let (bytes, first) = (&all[start..], self.args.len())
+            && let Some(head) = self.heads.find(bytes)
+            && let Some(len) =
+                decode_after_name(bytes, (head.words, head.name), &mut self.args, &limits)
+        {
+            let kind = self.command(bytes, first, true, head.shape, keys);
+            self.requests.push(BatchedRequest {
+                source,
+                db: keys.db,
+                start,
+                len,
+                kind,
+            });
+            start += len;
+        }
+        start
+    }
+
+    /// The request at the start of `bytes`, whose words are those from `first` on. Begins to prefetch its first key.
+    #[inline(always)]
+    fn command<'a>(
+        &mut self,
+        bytes: &'a [u8],
+        first: usize,
+        canonical: bool,
+        shape: Shape,
+        keys: &mut FirstKeys<'a>,
+    ) -> RequestKind {
+        let mut hash = 0;
+        if shape.key != 0 {
+            let key = self.args[first + usize::from(shape.key)].of(bytes);
+            hash = match keys.last {
+                Some(last) if same_key(last.bytes, key) => last.hash,
+                _ => {
+                    let hash = keys.last.insert(keys.hasher.key(key)).hash;
+                    add_lookup(&mut self.lookups, keys.table, keys.db, hash);
+                    hash
+                }
+            };
+            self.has_elements |= shape.element != 0;
+        }
+        RequestKind::Command {
+            args: (first as u32, self.args.len() as u32),
+            canonical,
+            shape,
+            hash,
+        }
     }
 }
 

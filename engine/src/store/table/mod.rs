@@ -147,12 +147,13 @@ impl Probe<'_> {
 
 /// Whether two keys are equal; for the usual lengths without a call.
 #[inline(always)]
-fn same_key(a: &[u8], b: &[u8]) -> bool {
+pub(crate) fn same_key(a: &[u8], b: &[u8]) -> bool {
     fn same_ends<const N: usize>(a: &[u8], b: &[u8]) -> bool {
         a.first_chunk::<N>() == b.first_chunk() && a.last_chunk::<N>() == b.last_chunk()
     }
     a.len() == b.len()
         && match a.len() {
+            4..8 => same_ends::<4>(a, b),
             8..16 => same_ends::<8>(a, b),
             16..=32 => same_ends::<16>(a, b),
             _ => a == b,
@@ -294,7 +295,8 @@ impl Table {
         let segment = &self.segments[index];
         let tag = segment.tag(hash);
         let (fingerprint, mut b) = (segment.fingerprint(hash), segment.home(tag));
-        for _ in 0..segment.probes() {
+        let mut probes = 0;
+        loop {
             let bucket = segment.buckets.at(b);
             let mut matches = bucket.matches(fingerprint);
             while matches != 0 {
@@ -313,12 +315,12 @@ impl Table {
                 }
                 matches &= matches - 1;
             }
-            if !bucket.overflowed() {
+            probes += 1;
+            if !bucket.overflowed() || probes == segment.probes() {
                 return None;
             }
             b = segment.after(b);
         }
-        None
     }
 
     #[inline]

@@ -1,0 +1,97 @@
+//! The short ways through a turn give what the long one does.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use proptest::prelude::*;
+
+use crate::resp::write_command;
+use crate::testing::*;
+
+/// Many have heads that differ only in their number of words, in case, or near their end.
+const COMMANDS: &[&str] = &[
+    "BLPOP list 0",
+    "CLIENT REPLY SKIP",
+    "CONFIG SET commandlog-reply-larger-than 20",
+    "EXEC",
+    "GET counter",
+    "GET counter other",
+    "get counted",
+    "GETX counter",
+    "HINCRBYFLOAT hash field 1.5",
+    "HINCRBYFLOAX hash field 1.5",
+    "INCR counter",
+    "INCR list",
+    "MGET a b c d e f g h i j counter",
+    "MULTI",
+    "OBJECT ENCODING counter",
+    "RPUSH list a b c d e f g h i",
+    "SELECT 1",
+    "SET counted 12345678901234567890123",
+    "SETEX other 100 value",
+    "SETNX other 100 value",
+    "ZADD zset 1 member",
+    "ZREMRANGEBYRANK zset 0 0",
+    "ZREMRANGEBYRANX zset 0 0",
+];
+
+fn request(command: &str) -> Vec<u8> {
+    let words: Vec<&[u8]> = command.split(' ').map(str::as_bytes).collect();
+    let mut bytes = Vec::new();
+    write_command(&mut bytes, &words);
+    bytes
+}
+
+/// The replies to bytes that arrive in pieces of this size, and what the server has counted.
+fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
+    let mut e = engine();
+    let client = join(&mut e, 1);
+    let replies = bytes
+        .chunks(piece)
+        .map(|piece| send_raw(&mut e, client, piece));
+    let replies: Vec<String> = replies.filter(|reply| !reply.is_empty()).collect();
+    e.invariants();
+    let counts = [
+        "COMMANDLOG LEN large-reply",
+        "INFO commandstats errorstats latencystats keyspace",
+    ];
+    let counts = counts.map(|command| run(&mut e, command));
+    [replies.join(" ")].into_iter().chain(counts).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(200))]
+
+    #[test]
+    fn a_pipeline_does_what_its_commands_do_inline(
+        commands in prop::collection::vec(prop::sample::select(COMMANDS), 1..90),
+        piece in prop_oneof![1usize..200, Just(9999)],
+    ) {
+        let commands = [&["RPUSH list a b c"], &commands[..]].concat();
+        let bytes: Vec<u8> = commands.iter().flat_map(|command| request(command)).collect();
+        let inline = format!("{}\r\n", commands.join("\r\n"));
+        prop_assert_eq!(outcome(&bytes, piece), outcome(inline.as_bytes(), 9999));
+    }
+
+    #[test]
+    fn damage_to_a_request_with_a_known_head_is_found_as_it_is_byte_by_byte(
+        at in any::<prop::sample::Index>(),
+        byte in prop::sample::select(&b"*$019\r\n-x"[..]),
+    ) {
+        let whole = request("APPEND counter 0123456789");
+        let mut damaged = whole.clone();
+        *at.get_mut(&mut damaged) = byte;
+        let bytes = [&whole[..], &damaged, &whole].concat();
+        prop_assert_eq!(outcome(&bytes, 9999), outcome(&bytes, 1));
+    }
+}
+
+#[test]
+fn a_known_head_does_not_lift_the_limits_before_authentication() {
+    let (mut e, many) = (engine(), request("MGET a b c d e f g h i j k"));
+    assert!(send_raw(&mut e, conn(), &many).starts_with("*11 "));
+    run(&mut e, "CONFIG SET requirepass secret");
+    let stranger = join(&mut e, 1);
+    assert!(send_raw(&mut e, stranger, &many).ends_with("unauthenticated multibulk length"));
+}
