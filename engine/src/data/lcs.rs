@@ -1,9 +1,21 @@
 //! LCS: the longest common subsequence of two strings.
 
+use alloc::vec::Vec;
+
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
+use super::long;
+use super::pace::{Pace, at_once};
 use super::string::integer;
-use crate::value::lcs::{Match, Table};
+use crate::resp::Output;
+use crate::value::lcs::Filling;
+use crate::value::long_text::LongText;
+
+/// So many cells of a row are a unit of work.
+const CELLS_PER_UNIT: usize = 128;
+
+/// Units of going back by one cell.
+const TRACED_CELL: usize = 3;
 
 #[derive(Default)]
 struct Options {
@@ -48,13 +60,13 @@ pub(crate) fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         CommandError::fixed("ERR The specified keys must contain string values");
     let keys = [d.first_key(args[1]), d.key(args[2])];
     let there = keys.map(|key| d.look(key).is_some());
+    let units = d.read_units();
     let (store, out, config, db) = (&d.keyspace.store, &mut *d.out, d.config, &d.db);
     let text = |i: usize| match store.find(*db, keys[i]).filter(|_| there[i]) {
         Some(place) => Text::of(store.entry(*db, place).value()).ok_or(NOT_STRINGS),
         None => Ok(Text::Inline(b"")),
     };
     let (a, b) = (text(0)?, text(1)?);
-    let (a, b): (&[u8], &[u8]) = (&a, &b);
     let o = Options::parse(&args[3..])?;
     if a.len().max(b.len()) >= u32::MAX as usize - 1 {
         return Err(CommandError::fixed("ERR String too long for LCS"));
@@ -66,25 +78,41 @@ pub(crate) fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
         ));
     }
-    let table = Table::new(a, b, !o.len);
-    if o.len {
-        out.int(table.length() as i64);
+    if a.len() * (b.len() / CELLS_PER_UNIT) + (a.len() + b.len()) * TRACED_CELL <= units {
+        at_once(reply(&a, &b, &o, out, &mut Pace::endless()));
         return Ok(());
+    }
+    let [a, b]: [LongText; 2] = [a, b].map(|text| match text {
+        Text::Long(text) => text.clone(),
+        short => short.to_vec().into(),
+    });
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        reply(&a, &b, &o, out, pace).await
+    })
+}
+
+async fn reply(a: &[u8], b: &[u8], o: &Options, out: &mut Output, pace: &mut Pace) {
+    let mut filling = Filling::new(a, b, !o.len);
+    while filling.add_row() {
+        pace.spend(1 + b.len() / CELLS_PER_UNIT).await;
+    }
+    let table = filling.finish();
+    if o.len {
+        return out.int(table.length() as i64);
+    }
+    let mut matches = Vec::new();
+    for found in table.trace() {
+        matches.extend(found.filter(|m| !o.idx || m.len as i64 >= o.min_match_len));
+        pace.spend(TRACED_CELL).await;
     }
     if !o.idx {
-        out.bulk(&table.text());
-        return Ok(());
+        let parts = matches.iter().rev().flat_map(|m| &a[m.a_start..][..m.len]);
+        return out.bulk(&parts.copied().collect::<Vec<u8>>());
     }
-    let wanted = |m: &Match| m.len as i64 >= o.min_match_len;
-    let mut count = 0;
-    table.matches(|m| count += usize::from(wanted(&m)));
     out.map(2);
     out.bulk(b"matches");
-    out.array(count);
-    table.matches(|m| {
-        if !wanted(&m) {
-            return;
-        }
+    out.array(matches.len());
+    for m in matches {
         out.array(2 + usize::from(o.with_match_len));
         for start in [m.a_start, m.b_start] {
             out.array(2);
@@ -94,8 +122,8 @@ pub(crate) fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if o.with_match_len {
             out.int(m.len as i64);
         }
-    });
+        pace.spend(8).await;
+    }
     out.bulk(b"len");
     out.int(table.length() as i64);
-    Ok(())
 }

@@ -31,44 +31,74 @@ pub struct Match {
     pub len: usize,
 }
 
+/// A [`Table`] that is computed row by row.
+pub(crate) struct Filling<'a> {
+    table: Table<'a>,
+    keeps_rows: bool,
+    /// The bytes of `a` that have no row yet.
+    rest: &'a [u8],
+    row: Vec<u64>,
+    /// For each byte value in `a`: its positions in `b`.
+    masks: [Option<Box<[u64]>>; 256],
+}
+
+impl<'a> Filling<'a> {
+    /// See [`Table::new`].
+    pub fn new(a: &'a [u8], b: &'a [u8], keeps_rows: bool) -> Filling<'a> {
+        let width = b.len().div_ceil(64);
+        let rows = Vec::with_capacity(if keeps_rows { width * a.len() } else { 0 });
+        Filling {
+            table: Table { a, b, width, rows },
+            keeps_rows,
+            rest: a,
+            row: alloc::vec![u64::MAX; width],
+            masks: [const { None }; 256],
+        }
+    }
+
+    /// Computes the next row; false if there is none.
+    #[inline]
+    pub fn add_row(&mut self) -> bool {
+        let Some(&byte) = self.rest.split_off_first() else {
+            return false;
+        };
+        let mask = self.masks[usize::from(byte)].get_or_insert_with(|| {
+            let mut mask = alloc::vec![0; self.table.width].into_boxed_slice();
+            for j in memchr::memchr_iter(byte, self.table.b) {
+                mask[j / 64] |= 1 << (j % 64);
+            }
+            mask
+        });
+        let mut carry = false;
+        for (word, mask) in self.row.iter_mut().zip(mask) {
+            let common = *word & *mask;
+            let (sum, first) = word.overflowing_add(common);
+            let (sum, second) = sum.overflowing_add(carry.into());
+            carry = first || second;
+            *word = sum | (*word & !*mask);
+        }
+        if self.keeps_rows {
+            self.table.rows.extend_from_slice(&self.row);
+        }
+        true
+    }
+
+    /// The table, after its last row.
+    pub fn finish(mut self) -> Table<'a> {
+        if !self.keeps_rows {
+            self.table.rows = self.row;
+        }
+        self.table
+    }
+}
+
 impl<'a> Table<'a> {
     /// Computes the table. With `rows`, all rows are kept, which takes |a|·|b| / 8 bytes; only [`Table::length`] works
     /// without them.
     pub fn new(a: &'a [u8], b: &'a [u8], rows: bool) -> Table<'a> {
-        let width = b.len().div_ceil(64);
-        let mut table = Table {
-            a,
-            b,
-            width,
-            rows: alloc::vec![u64::MAX; width * if rows { a.len() } else { 1 }],
-        };
-        // For each byte value in `a`: its positions in `b`.
-        let mut masks: [Option<Box<[u64]>>; 256] = [const { None }; 256];
-        let mut row = alloc::vec![u64::MAX; width];
-        for (i, byte) in a.iter().enumerate() {
-            let mask = masks[usize::from(*byte)].get_or_insert_with(|| {
-                let mut mask = alloc::vec![0; width].into_boxed_slice();
-                for j in memchr::memchr_iter(*byte, b) {
-                    mask[j / 64] |= 1 << (j % 64);
-                }
-                mask
-            });
-            let mut carry = false;
-            for (word, mask) in row.iter_mut().zip(mask) {
-                let common = *word & *mask;
-                let (sum, first) = word.overflowing_add(common);
-                let (sum, second) = sum.overflowing_add(carry.into());
-                carry = first || second;
-                *word = sum | (*word & !*mask);
-            }
-            if rows {
-                table.rows[i * width..(i + 1) * width].copy_from_slice(&row);
-            }
-        }
-        if !rows {
-            table.rows = row;
-        }
-        table
+        let mut filling = Filling::new(a, b, rows);
+        while filling.add_row() {}
+        filling.finish()
     }
 
     /// Length of the longest common subsequence.
@@ -88,20 +118,25 @@ impl<'a> Table<'a> {
     }
 
     /// Calls `visit` with the matching ranges that Redis reports, from last to first. Needs all rows.
-    pub fn matches(&self, mut visit: impl FnMut(Match)) {
+    pub fn matches(&self, visit: impl FnMut(Match)) {
+        self.trace().flatten().for_each(visit);
+    }
+
+    /// Goes back through the table, with an item for each cell: the match that is complete there, if any.
+    pub(crate) fn trace(&self) -> impl Iterator<Item = Option<Match>> {
         let (mut i, mut j) = (self.a.len(), self.b.len());
         let mut current: Option<Match> = None;
-        while i > 0 && j > 0 {
+        core::iter::from_fn(move || {
+            if i == 0 || j == 0 {
+                return current.take().map(Some);
+            }
             if self.a[i - 1] != self.b[j - 1] {
                 if self.grows(i, j) {
                     i -= 1;
                 } else {
                     j -= 1;
                 }
-                if let Some(found) = current.take() {
-                    visit(found);
-                }
-                continue;
+                return Some(current.take());
             }
             (i, j) = (i - 1, j - 1);
             // No mismatch in between: this match continues the previous range.
@@ -111,10 +146,8 @@ impl<'a> Table<'a> {
                 b_start: j,
                 len,
             });
-        }
-        if let Some(found) = current {
-            visit(found);
-        }
+            Some(None)
+        })
     }
 
     /// The common subsequence that Redis returns. Needs all rows.

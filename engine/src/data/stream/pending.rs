@@ -7,10 +7,12 @@ use crate::data::collection;
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::{LOOKUP, Pace, at_once};
 use crate::data::string::integer;
 use crate::resp::Output;
 use crate::value::number::parse_i64;
-use crate::value::stream::{Group, Pending, Stream, StreamId};
+use crate::value::stream::{Group, Name, Stream, StreamId};
 
 /// `XACK key group id [id …]`. <https://redis.io/commands/xack/>
 pub(crate) fn xack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -162,15 +164,27 @@ pub(crate) fn xnack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// The arguments of XPENDING's extended form.
-struct Filter<'a> {
+struct Filter {
     start: StreamId,
     end: StreamId,
     count: u64,
     min_idle_ms: i64,
-    consumer: Option<&'a [u8]>,
+    consumer: Option<Name>,
 }
 
-fn parse<'a>(args: &'a [&'a [u8]]) -> Result<Option<Filter<'a>>, CommandError> {
+impl Filter {
+    /// How many pending entries may have to be looked at.
+    fn examined(&self, group: &Group) -> usize {
+        let most = if self.min_idle_ms == 0 {
+            self.count
+        } else {
+            u64::MAX
+        };
+        most.min(group.pending().len() as u64) as usize
+    }
+}
+
+fn parse(args: &[&[u8]]) -> Result<Option<Filter>, CommandError> {
     match args.len() {
         3 => return Ok(None),
         6..=9 => {}
@@ -190,7 +204,7 @@ fn parse<'a>(args: &'a [&'a [u8]]) -> Result<Option<Filter<'a>>, CommandError> {
         end: range_end(args[at + 1])?,
         count,
         min_idle_ms,
-        consumer: args.get(at + 3).copied(),
+        consumer: args.get(at + 3).map(|name| Name::from(*name)),
     }))
 }
 
@@ -198,7 +212,7 @@ fn parse<'a>(args: &'a [&'a [u8]]) -> Result<Option<Filter<'a>>, CommandError> {
 /// <https://redis.io/commands/xpending/>
 pub(crate) fn xpending(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let wanted = parse(args)?;
-    let now_ms = now_ms(d);
+    let (now_ms, units) = (now_ms(d), d.read_units());
     let Reading { value, out, .. } = read::<Stream>(d, args[1])?;
     let group = value.and_then(|stream| stream.groups.get(args[2]));
     let Some(group) = group else {
@@ -206,7 +220,20 @@ pub(crate) fn xpending(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     match wanted {
         None => reply_summary(out, group),
-        Some(wanted) => reply_pending(out, group, &wanted, now_ms),
+        Some(wanted) if wanted.examined(group) * 2 * LOOKUP > units => {
+            let (name, view) = (Name::from(args[2]), long::view(d, args[1]));
+            return long::reply_from_view(d, view, async move |stream: &Stream, out, pace| {
+                let group = stream.groups.get(&name).expect("the view has it");
+                reply_pending(out, group, &wanted, now_ms, pace).await;
+            });
+        }
+        Some(wanted) => at_once(reply_pending(
+            out,
+            group,
+            &wanted,
+            now_ms,
+            &mut Pace::endless(),
+        )),
     }
     Ok(())
 }
@@ -237,51 +264,34 @@ fn reply_summary(out: &mut Output, group: &Group) {
     });
 }
 
-fn reply_pending(out: &mut Output, group: &Group, wanted: &Filter<'_>, now_ms: i64) {
-    let mut left = wanted.count;
-    let mut body = out.blank();
-    let mut replied = 0;
-    // Returns whether to continue.
-    let mut reply = |id: StreamId, pending: &Pending| {
-        if id > wanted.end || left == 0 {
-            return false;
+async fn reply_pending(
+    out: &mut Output,
+    group: &Group,
+    wanted: &Filter,
+    now_ms: i64,
+    pace: &mut Pace,
+) {
+    let of_all = (wanted.consumer.is_none()).then(|| group.pending().iter_from(&wanted.start));
+    let consumer = (wanted.consumer.as_ref()).and_then(|name| group.consumers().get(name));
+    let of_consumer = (consumer.into_iter())
+        .flat_map(|consumer| consumer.pending().iter_from(&wanted.start))
+        .filter_map(|(id, ())| Some((id, group.pending().get(id)?)));
+    let (mut body, mut replied) = (out.blank(), 0);
+    for (id, pending) in of_all.into_iter().flatten().chain(of_consumer) {
+        if *id > wanted.end || replied == wanted.count {
+            break;
         }
-        let idle = pending
-            .owner()
-            .map(|_| now_ms.wrapping_sub(pending.delivered_ms()));
+        let idle = (pending.owner()).map(|_| now_ms.wrapping_sub(pending.delivered_ms()));
         if wanted.min_idle_ms == 0 || idle.is_none_or(|idle| idle >= wanted.min_idle_ms) {
-            left -= 1;
             replied += 1;
             body.array(4);
-            reply_id(&mut body, id);
+            reply_id(&mut body, *id);
             body.bulk(pending.owner_text());
             body.int(idle.map_or(-1, |idle| idle.max(0)));
             body.int(pending.deliveries as i64);
         }
-        true
-    };
-    match wanted.consumer {
-        None => {
-            let all = group.pending().iter_from(&wanted.start);
-            for (id, pending) in all {
-                if !reply(*id, pending) {
-                    break;
-                }
-            }
-        }
-        Some(name) => {
-            let ids = group
-                .consumers()
-                .get(name)
-                .map(|consumer| consumer.pending());
-            for (id, ()) in ids.iter().flat_map(|ids| ids.iter_from(&wanted.start)) {
-                let known = group.pending().get(id);
-                if !known.is_some_and(|pending| reply(*id, pending)) {
-                    break;
-                }
-            }
-        }
+        pace.spend_on(LOOKUP, pending.owner_text()).await;
     }
-    out.array(replied);
-    body.slices().for_each(|bytes| out.raw(bytes));
+    out.array(replied as usize);
+    out.append(body);
 }
