@@ -240,18 +240,20 @@ struct Trimming {
 }
 
 impl Trimming {
-    fn run(stream: &mut Stream, o: &Options<'_>) -> Trimming {
-        let Some(trim) = &o.trim else {
+    /// Does what is left after [`remove_many_blocks`] has `removed` so many entries.
+    fn run(stream: &mut Stream, o: &Options<'_>, removed: u64) -> Trimming {
+        let Some(mut trim) = o.trim else {
             return Trimming::default();
         };
+        trim.limit = trim.limit.saturating_sub(removed);
         let references = match o.references {
             Some((references, _)) if !stream.groups.is_empty() => references,
             _ => References::Keep,
         };
-        let trimmed = stream.trim(trim, references);
+        let trimmed = stream.trim(&trim, references);
         let mut done = Trimming {
-            count: trimmed.count,
-            exact: exact_threshold(stream, trim),
+            count: removed + trimmed.count,
+            exact: exact_threshold(stream, &trim),
             ..Trimming::default()
         };
         match references {
@@ -414,6 +416,13 @@ pub(crate) fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Elements are too large to be stored",
         ));
     }
+    let removed = match found.zip(o.trim) {
+        Some((place, trim)) => remove_many_blocks(d, key, place, trim, &o)?,
+        None => Some(0),
+    };
+    let Some(removed) = removed else {
+        return Ok(());
+    };
     let (limits, config, now_ms) = (limits(d.config), d.config, d.now.unix_ms());
     let (trimming, counters) = collection::edit::<Stream, _>(d, key, found, |stream| {
         stream.entries.append(id, pairs, &limits);
@@ -422,7 +431,10 @@ pub(crate) fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             idempotency.record(message, id, now_ms);
             idempotency.added += 1;
         }
-        (Trimming::run(stream, &o), Counters::of(&stream.entries))
+        (
+            Trimming::run(stream, &o, removed),
+            Counters::of(&stream.entries),
+        )
     });
     reply_id(d.out, id);
     d.changed(key.bytes);
@@ -459,10 +471,10 @@ fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: Stre
 }
 
 /// Units of work of removing a block.
-const REMOVED_BLOCK: usize = 8;
+const REMOVED_BLOCK: usize = 40;
 
 /// If trimming takes more than a step, removes the whole blocks of it, and returns the number of their entries; `None` if
-/// that has to be [prepared](long::edit). Trimming with a limit, or with an eye on groups, is left to the caller.
+/// that has to be [prepared](long::edit). Trimming with an eye on groups is left to the caller.
 fn remove_many_blocks(
     d: &mut Data<'_>,
     key: Key<'_>,
@@ -474,13 +486,16 @@ fn remove_many_blocks(
     let is_plain =
         matches!(o.references, None | Some((References::Keep, _))) || stream.groups.is_empty();
     let blocks = d.write_units() / REMOVED_BLOCK;
-    let is_long = || long::is_prepared(d) || stream.entries.trims_more_than(trim.keep, blocks);
-    if !is_plain || trim.limit > 0 || !is_long() {
+    let is_long = || long::is_prepared(d) || stream.entries.trims_more_than(&trim, blocks);
+    if !is_plain || !is_long() {
         return Ok(Some(0));
     }
     let before = stream.entries.len();
     let remove = async move |stream: &mut Stream, pace: &mut Pace| {
-        while stream.entries.trim_first_block(trim.keep) {
+        while stream
+            .entries
+            .trim_first_block(&trim, before - stream.entries.len())
+        {
             pace.spend(REMOVED_BLOCK).await;
         }
     };
@@ -504,10 +519,12 @@ pub(crate) fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Some(removed) = remove_many_blocks(d, key, place, trim, &o)? else {
         return Ok(());
     };
-    let (mut trimming, counters) = edit(d, key, place, |stream, _, _| {
-        (Trimming::run(stream, &o), Counters::of(&stream.entries))
+    let (trimming, counters) = edit(d, key, place, |stream, _, _| {
+        (
+            Trimming::run(stream, &o, removed),
+            Counters::of(&stream.entries),
+        )
     });
-    trimming.count += removed;
     if trimming.count > 0 {
         d.notify(NotifyEvents::STREAM, "xtrim", key.bytes);
         entries_removed(d, key.bytes, trimming.count);

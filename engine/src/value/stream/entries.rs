@@ -295,24 +295,40 @@ impl Entries {
         deleted
     }
 
-    /// Whether trimming removes more than so many blocks. Takes time in proportion to those that it does remove.
-    pub(crate) fn trims_more_than(&self, keep: Keep, blocks: usize) -> bool {
-        let mut length = self.length;
-        let goes = |(base, block): &(&StreamId, &Rc<Block>)| match keep {
-            Keep::Newest(most) => {
-                length -= block.live();
-                length >= most
+    /// The number of entries in the blocks that begin after an ID, counted until there are more than `most`.
+    pub(crate) fn count_after(&self, id: StreamId, most: usize) -> usize {
+        let mut count = 0;
+        for (_, block) in self.blocks_after(&id) {
+            count += block.live() as usize;
+            if count > most {
+                break;
             }
-            Keep::From(first) => **base < first,
+        }
+        count
+    }
+
+    /// Whether trimming removes more than so many blocks. Takes time in proportion to those that it does remove.
+    pub(crate) fn trims_more_than(&self, trim: &Trim, blocks: usize) -> bool {
+        let mut length = self.length;
+        let goes = |(base, block): &(&StreamId, &Rc<Block>)| {
+            length -= block.live();
+            (trim.limit == 0 || self.length - length <= trim.limit)
+                && match trim.keep {
+                    Keep::Newest(most) => length >= most,
+                    Keep::From(first) => **base < first,
+                }
         };
         self.blocks.len() > blocks && self.blocks.iter().take_while(goes).nth(blocks).is_some()
     }
 
-    /// Removes the first block if trimming removes all of it; returns whether it does.
-    pub(crate) fn trim_first_block(&mut self, keep: Keep) -> bool {
+    /// A part of trimming that has `removed` so many entries: removes the first block if all of it goes, and returns whether
+    /// it does. Leaves a rest of the limit, and the last block, to which an entry may be added before the trimming ends.
+    pub(crate) fn trim_first_block(&mut self, trim: &Trim, removed: u64) -> bool {
         let limit = self.blocks.first().map_or(0, |(_, block)| block.live());
-        let approximate = true;
+        let (keep, approximate) = (trim.keep, true);
         limit > 0
+            && self.blocks.len() > 1
+            && (trim.limit == 0 || removed + limit < trim.limit)
             && self.trim(&Trim {
                 keep,
                 approximate,
