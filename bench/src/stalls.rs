@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 /// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 31] = [
+const COMMANDS: [&str; 38] = [
     "KEYS nothing*",
     "KEYS key:0*",
     "SCAN 0 COUNT 1000000",
@@ -31,10 +31,12 @@ const COMMANDS: [&str; 31] = [
     "SRANDMEMBER set 200000",
     "HSCAN hash 0 COUNT 1000000",
     "BITCOUNT bits",
+    "LCS text text2",
     "HGETALL hash",
     "LRANGE list 0 -1",
     "SORT set LIMIT 0 10",
     "SORT list ALPHA BY key:* LIMIT 0 10",
+    "SORT list ALPHA BY key:* STORE sorted",
     "ZUNIONSTORE union 2 zset zset2",
     "MULTI; ZUNIONSTORE union 2 zset zset2; EXPIRE union 999; EXEC",
     "EVAL \"return redis.call('zunionstore', 'union', 2, 'zset', 'zset2')\" 0",
@@ -45,7 +47,12 @@ const COMMANDS: [&str; 31] = [
     "COPY hash hash2",
     "DUMP zset",
     "DUMP stream",
+    "XREADGROUP GROUP group one COUNT 200000 STREAMS stream >",
+    "XPENDING stream group - + 200000",
+    "XAUTOCLAIM stream group other 0 0 COUNT 200000",
+    "XGROUP DELCONSUMER stream group other",
     "XTRIM stream MAXLEN 10",
+    "SPOP set 200000",
     "ZPOPMIN zset 200000",
     "LPOS list none",
     "LREM list 0 none",
@@ -93,6 +100,16 @@ fn fill(conn: &mut Connection, elements: u64) -> Result<()> {
     )?;
     let entry = |n| redis::cmd("XADD").arg(("stream", "*", "field", n)).clone();
     load(conn, (0..elements).map(entry))?;
+    redis::cmd("XGROUP")
+        .arg(("CREATE", "stream", "group", 0))
+        .exec(conn)?;
+    let texts = (
+        "text",
+        "some words".repeat(1000),
+        "text2",
+        "other ones".repeat(1000),
+    );
+    redis::cmd("MSET").arg(texts).exec(conn)?;
     let last_bit = (elements * 1000).min(u32::MAX.into());
     redis::cmd("SETBIT").arg(("bits", last_bit, 1)).exec(conn)?;
     load(conn, strings(2 * elements, "value"))

@@ -104,6 +104,11 @@ impl Data<'_> {
         found
     }
 
+    /// Takes back the hits of a long write, which will be executed once more.
+    pub(crate) fn uncount_hits(&mut self, hits: usize) {
+        self.stats.hits -= hits as u64;
+    }
+
     /// Looks up a key to inspect it: counts a hit or miss, but records no use.
     #[inline]
     pub fn peek(&mut self, key: Key<'_>) -> Option<Place> {

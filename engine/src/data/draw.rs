@@ -10,6 +10,7 @@ use super::string::integer;
 use crate::client::limits::EXEMPT_OUTPUT;
 use crate::random::Random;
 use crate::resp::Output;
+use crate::value::sample;
 
 /// Limit on random draws with repetition (negative counts) in one reply that no output limit ends earlier.
 const MAX_DRAWS: u64 = 1 << 24;
@@ -94,48 +95,28 @@ impl Draw {
         (out, pace): (&mut Output, &mut Pace),
         write: impl Fn(&mut Output, T),
     ) {
-        let mut below = |n: usize| random.below(n as u64) as usize;
-        let mut reply = async |pace: &mut Pace, element: Option<T>, units: usize| {
-            pace.reply_each(out, element.into_iter(), &write).await;
-            pace.spend(units).await;
+        let mut reply = |element: T| {
+            let start = out.position();
+            write(out, element);
+            2 + (out.position() - start) as usize / BYTES_PER_UNIT
         };
-        match (self.repeats, nth) {
-            (true, Some(nth)) => {
-                for _ in 0..self.count {
-                    reply(pace, nth(below(len)), LOOKUP).await;
-                }
+        if !self.repeats {
+            return distinct(self.count, &mut random, (all, len), nth, pace, reply).await;
+        }
+        let indexes = (0..self.count).map(|_| sample::below(len, random.word()));
+        if let Some(nth) = nth {
+            for element in indexes.filter_map(nth) {
+                pace.spend(LOOKUP + reply(element)).await;
             }
-            (true, None) => {
-                let mut listed = Vec::with_capacity(len);
-                for element in all {
-                    listed.push(element);
-                    pace.spend(2).await;
-                }
-                for _ in 0..self.count {
-                    reply(pace, Some(listed[below(len)]), 1).await;
-                }
-            }
-            // The two methods of [`crate::value::sample::distinct`].
-            (false, Some(nth)) if self.count <= len / 4 => {
-                let mut chosen = BTreeSet::new();
-                for top in len - self.count..len {
-                    if !chosen.insert(below(top + 1)) {
-                        chosen.insert(top);
-                    }
-                    pace.spend(LOOKUP).await;
-                }
-                for index in chosen {
-                    reply(pace, nth(index), LOOKUP).await;
-                }
-            }
-            (false, _) => {
-                let mut left = self.replied(len);
-                for (index, element) in all.enumerate() {
-                    let is_taken = below(len - index) < left;
-                    left -= usize::from(is_taken);
-                    reply(pace, is_taken.then_some(element), 1).await;
-                }
-            }
+            return;
+        }
+        let mut listed = Vec::with_capacity(len);
+        for element in all {
+            listed.push(element);
+            pace.spend(2).await;
+        }
+        for index in indexes {
+            pace.spend(1 + reply(listed[index])).await;
         }
     }
 
@@ -155,6 +136,32 @@ impl Draw {
                 .for_each(emit),
             None => draws.filter_map(|_| one(random.word())).for_each(emit),
         }
+    }
+}
+
+/// Calls `emit` with `count` different elements of `all`, as [`Draw::in_steps`] takes them. It returns its units of work.
+pub(crate) async fn distinct<T>(
+    count: usize,
+    random: &mut Random,
+    (all, len): (impl Iterator<Item = T>, usize),
+    nth: Option<impl Fn(usize) -> Option<T>>,
+    pace: &mut Pace,
+    mut emit: impl FnMut(T) -> usize,
+) {
+    let Some(nth) = nth.filter(|_| !sample::is_dense(len, count)) else {
+        for (element, is_taken) in all.zip(sample::selection(len, count, || random.word())) {
+            pace.spend(2 + if is_taken { emit(element) } else { 0 })
+                .await;
+        }
+        return;
+    };
+    let mut chosen = BTreeSet::new();
+    for top in len - count..len {
+        sample::choose_up_to(&mut chosen, top, random.word());
+        pace.spend(LOOKUP).await;
+    }
+    for element in chosen.into_iter().filter_map(nth) {
+        pace.spend(LOOKUP + emit(element)).await;
     }
 }
 

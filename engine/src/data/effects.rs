@@ -10,9 +10,12 @@ use alloc::vec::Vec;
 use crate::changes::{Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
 use crate::planted::{self, Bug};
-use crate::resp::write_command;
+use crate::resp::{RawReply, write_command};
 // Its path in the first release.
 pub use crate::resp::write_command as encode;
+
+/// The size of a run of commands. One that is long and fills most of its memory becomes a chunk of the journal as it is.
+const RUN_BYTES: usize = 64 << 10;
 
 /// The effects of the running command.
 #[derive(Debug, Default)]
@@ -25,8 +28,11 @@ pub struct Effects {
     pub audience: Audience,
     /// The change log, if there is one: it gets all effects, whether the journal does or not.
     pub(crate) log: Option<Box<ChangeLog>>,
-    /// Commands in RESP with their databases.
+    /// Commands in RESP with their databases. Those of a draft are joined in runs, except for its first: so there is more
+    /// than one item if there is more than one command.
     commands: Vec<(usize, Vec<u8>, Audience)>,
+    /// These are the effects of a [draft](super::draft).
+    is_draft: bool,
     replaced: bool,
     /// The effects are independent of each other: no transaction is needed.
     apart: bool,
@@ -55,10 +61,47 @@ impl Effects {
         if let Some(log) = &mut self.log {
             log.add(db, cause, args, None);
         }
-        if self.wanted {
-            let mut bytes = Vec::new();
-            write_command(&mut bytes, args);
-            self.commands.push((db, bytes, self.audience));
+        if !self.wanted {
+            return;
+        }
+        let mut bytes = Vec::new();
+        if self.is_draft
+            && let [_, runs @ ..] = &mut self.commands[..]
+        {
+            // (Sixteen bytes are enough for the lines around a word.)
+            let most = 16 + args.iter().map(|word| word.len() + 16).sum::<usize>();
+            match runs.last_mut() {
+                Some((own, run, _)) if *own == db && run.len() + most <= RUN_BYTES => {
+                    return write_command(run, args);
+                }
+                _ => bytes.reserve_exact(most.max(RUN_BYTES)),
+            }
+        }
+        write_command(&mut bytes, args);
+        self.commands.push((db, bytes, self.audience));
+    }
+
+    /// Collects the effects of a [draft](super::draft), if anybody would read them now.
+    pub(crate) fn draft(&self) -> Effects {
+        Effects {
+            wanted: self.are_read(),
+            is_draft: true,
+            ..Effects::default()
+        }
+    }
+
+    /// Makes the effects of a draft those of the running command.
+    pub(crate) fn adopt(&mut self, draft: Effects) {
+        self.replaced |= draft.replaced;
+        for (db, run, _) in draft.commands {
+            if let Some(log) = &mut self.log {
+                for command in RawReply::all_in(&run) {
+                    log.add(db, Cause::Request, &[], Some(command.0));
+                }
+            }
+            if self.wanted {
+                self.commands.push((db, run, self.audience));
+            }
         }
     }
 
@@ -153,7 +196,14 @@ impl Effects {
         }
         for (db, bytes, audience) in self.commands.drain(..) {
             journal.select(db as u32);
-            journal.append_for(audience, &bytes);
+            if audience == Audience::Everyone
+                && bytes.len() >= RUN_BYTES / 2
+                && bytes.capacity() <= bytes.len() / 3 * 4
+            {
+                journal.append_chunk(bytes.into());
+            } else {
+                journal.append_for(audience, &bytes);
+            }
         }
     }
 

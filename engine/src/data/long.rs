@@ -7,6 +7,7 @@
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
 //!   [`edit`], [`decode`] and [`prepare_string`].
 //! - A pop is first such a write, and then replies from a [`view`] of the old value.
+//! - A write whose reply and effects arise with its work is a [draft](super::draft).
 //!
 //! Small values, and commands that cannot wait, run through the same code without interruption.
 
@@ -21,6 +22,7 @@ use smallvec::SmallVec;
 
 use super::collection;
 use super::context::{Data, Overdue, Text};
+use super::draft::Draft;
 use super::error::{CommandError, Outcome};
 use super::lookups::Lookups;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
@@ -38,12 +40,49 @@ pub(crate) type Task<T> = Pin<Box<dyn Future<Output = Result<T, CommandError>>>>
 pub(crate) enum Work {
     /// To write the reply of a read.
     Reply(Views, Task<Output>),
-    /// To prepare the value that a write stores.
-    Build(Views, Task<OwnedValue>),
+    /// To prepare a write.
+    Build(Views, Task<Product>),
     /// To list the keys of a database.
     Keys(ListingId),
     /// To begin again, when another write has been prepared.
     Wait,
+}
+
+/// What has been prepared for a write.
+pub(crate) enum Product {
+    /// The value that it stores.
+    Value(OwnedValue),
+    /// All that it does.
+    Draft(Box<Draft>),
+}
+
+impl From<Object> for Product {
+    fn from(value: Object) -> Product {
+        Product::Value(value.into())
+    }
+}
+
+impl Product {
+    /// The collection that a task has made.
+    pub fn into_collection<C: Collection>(self) -> Option<C> {
+        match self {
+            Product::Value(OwnedValue::Object(mut object)) => {
+                C::of_mut(&mut object).map(core::mem::take)
+            }
+            _ => None,
+        }
+    }
+
+    /// Frees it in steps: it was prepared in vain.
+    pub fn release(self, store: &mut Store) {
+        match self {
+            Product::Value(OwnedValue::Object(value)) => store.discard_object(value),
+            Product::Value(_) => {}
+            Product::Draft(draft) => {
+                (draft.into_values().into_iter()).for_each(|value| store.discard_object(value))
+            }
+        }
+    }
 }
 
 /// What may go on in steps, of a command that is no plain request of a client.
@@ -65,7 +104,7 @@ pub(crate) struct Handover {
     /// The command that has just run is not complete.
     pub begun: Option<Work>,
     /// The result of [`Work::Build`], while its command is executed once more.
-    pub prepared: Option<(Views, Result<OwnedValue, CommandError>)>,
+    pub prepared: Option<(Views, Result<Product, CommandError>)>,
     /// The request of `begun`, if its handler has made a copy of it.
     pub request: Option<(Bytes, Box<[Arg]>)>,
     /// Set while a command of a transaction, a script or the primary runs.
@@ -77,12 +116,12 @@ pub(crate) struct Views {
     pub db: usize,
     pub keys: Vec<Box<[u8]>>,
     values: Vec<Option<Object>>,
-    /// For a read that looks up other keys, too.
+    /// For a command that looks up other keys, too.
     pub lookups: Option<Rc<Lookups>>,
 }
 
 impl Views {
-    fn new(db: usize, keys: &[&[u8]], values: &Values<'_>) -> Views {
+    pub fn new(db: usize, keys: &[&[u8]], values: &Values<'_>) -> Views {
         Views {
             db,
             keys: keys.iter().map(|&key| key.into()).collect(),
@@ -92,7 +131,7 @@ impl Views {
     }
 
     /// Whether the keys have these values still.
-    fn show(&self, values: &Values<'_>) -> bool {
+    pub fn show(&self, values: &Values<'_>) -> bool {
         let same = |(view, value): (&Option<Object>, &Option<&Object>)| match (view, value) {
             (Some(view), Some(value)) => view.is_clone_of(value),
             (view, value) => view.is_none() && value.is_none(),
@@ -319,7 +358,7 @@ pub(crate) fn build<C: Collection + 'static>(
         .map(|values| Views::new(d.db, keys, &values));
     if let Some(views) = large {
         let own = views.values.clone();
-        let mut task: Task<OwnedValue> = Box::pin(async move {
+        let mut task: Task<Product> = Box::pin(async move {
             let values: Vec<_> = own.iter().map(Option::as_ref).collect();
             Ok(make(&values, &mut Pace::new(units))
                 .await?
@@ -331,22 +370,14 @@ pub(crate) fn build<C: Collection + 'static>(
             return Ok(None);
         };
         look_up(d, keys, accepts)?;
-        return result.map(unwrapped);
+        return result.map(Product::into_collection);
     }
     look_up(d, keys, accepts)?;
     let values = values_of(&d.keyspace.store, at, keys)?;
     let prepared = (d.keyspace.long.prepared).take_if(|(views, _)| views.show(&values));
     match prepared {
-        Some((_, result)) => result.map(unwrapped),
+        Some((_, result)) => result.map(Product::into_collection),
         None => at_once(make(&values, &mut Pace::endless())).map(Some),
-    }
-}
-
-/// The collection that a task has made.
-fn unwrapped<C: Collection>(value: OwnedValue) -> Option<C> {
-    match value {
-        OwnedValue::Object(mut object) => C::of_mut(&mut object).map(core::mem::take),
-        _ => None,
     }
 }
 
@@ -402,9 +433,8 @@ pub(crate) fn prepare_string(
                 _ => &[],
             })
             .collect();
-        Ok(OwnedValue::Bytes(
-            make(&sources, &mut Pace::new(units)).await,
-        ))
+        let text = make(&sources, &mut Pace::new(units)).await;
+        Ok(Product::Value(OwnedValue::Bytes(text)))
     });
     d.keyspace.long.begun = Some(Work::Build(views, task));
     true
@@ -415,7 +445,7 @@ pub(crate) fn prepared_string(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Vec<u8
     let current = is_prepared(d).then(|| strings_of(d, keys))??;
     let current: Vec<_> = current.iter().map(Option::as_ref).collect();
     match (d.keyspace.long.prepared).take_if(|(views, _)| views.show(&current))? {
-        (_, Ok(OwnedValue::Bytes(bytes))) => Some(bytes),
+        (_, Ok(Product::Value(OwnedValue::Bytes(bytes)))) => Some(bytes),
         _ => None,
     }
 }
@@ -449,7 +479,7 @@ pub(crate) fn edit<C: Collection + 'static>(
                 Views::new(d.db, &[key.bytes], &[Some(value)]),
                 value.clone(),
             );
-            let mut task: Task<OwnedValue> = Box::pin(async move {
+            let mut task: Task<Product> = Box::pin(async move {
                 if let Some(collection) = C::of_mut(&mut clone) {
                     change(collection, &mut Pace::new(units)).await;
                 }
@@ -464,10 +494,8 @@ pub(crate) fn edit<C: Collection + 'static>(
         _ => Err(change),
     };
     match result {
-        Ok(Ok(OwnedValue::Object(new))) => {
-            let store = &mut d.keyspace.store;
-            let old = store.modify(d.db, key, place, |value| core::mem::replace(value, new));
-            old.into_iter().for_each(|old| store.discard_object(old));
+        Ok(Ok(Product::Value(OwnedValue::Object(new)))) => {
+            d.keyspace.store.replace_object(d.db, key, place, new)
         }
         Ok(_) => unreachable!("the task of an edit ends with its clone"),
         Err(change) => collection::edit(d, key, Some(place), |collection| {
@@ -489,8 +517,10 @@ pub(crate) fn decode(
     is_long: bool,
     make: impl AsyncFnOnce(&[u8], &mut Pace) -> Result<OwnedValue, CommandError> + 'static,
 ) -> Result<Option<OwnedValue>, CommandError> {
-    if let Some((_, result)) = d.keyspace.long.prepared.take() {
-        return result.map(Some);
+    if let Some((_, result)) = d.keyspace.long.prepared.take()
+        && let Product::Value(value) = result?
+    {
+        return Ok(Some(value));
     }
     if !is_long {
         return at_once(make(args[at], &mut Pace::endless())).map(Some);
@@ -498,7 +528,8 @@ pub(crate) fn decode(
     let (units, (request, words)) = (d.write_units(), keep(args));
     let request = Bytes::from(request);
     let text = request.slice_ref(words[at].of(&request));
-    let task = Box::pin(async move { make(&text, &mut Pace::new(units)).await });
+    let task =
+        Box::pin(async move { make(&text, &mut Pace::new(units)).await.map(Product::Value) });
     let views = Views::new(d.db, &args[1..2], &[None]);
     d.keyspace.long.begun = Some(Work::Build(views, task));
     d.keyspace.long.request = Some((request, words));

@@ -1,11 +1,11 @@
-//! Lets a [long read](super::long) look up keys that its request does not name, as they were when it began.
+//! Lets a [long command](super::long) look up keys that its request does not name, as they were when it began.
 //!
 //! Its task has no access to the store. It asks for a batch, ends its step, and finds the answers in a later one.
 
 use alloc::collections::VecDeque;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use core::cell::RefCell;
+use core::cell::{Cell, RefCell};
 
 use smallvec::SmallVec;
 
@@ -22,6 +22,8 @@ pub(crate) struct Lookups {
     /// Names of keys, each with the index of its pattern.
     asked: RefCell<VecDeque<(Vec<u8>, usize)>>,
     answers: RefCell<VecDeque<Found>>,
+    /// The earliest time at which a key that was met, or one of its fields, expires; in Unix milliseconds.
+    first_deadline: Cell<u64>,
 }
 
 impl Lookups {
@@ -32,7 +34,20 @@ impl Lookups {
             old: d.keyspace.store.keep_old_values(old),
             asked: RefCell::default(),
             answers: RefCell::default(),
+            first_deadline: Cell::new(u64::MAX),
         })
+    }
+
+    /// Whether one of the patterns can name this key.
+    pub fn may_ask_for(&self, key: &[u8]) -> bool {
+        self.old.borrow().matches(key)
+    }
+
+    /// Whether the running command would get the same answers, and so would whoever repeats it from the journal. They
+    /// would not if a key has expired: its deletion has to be journalled first.
+    pub fn are_current(&self, d: &Data<'_>) -> bool {
+        self.old.borrow().are_current_in(d.db)
+            && self.first_deadline.get() >= d.due_before().max(self.old.borrow().due_before)
     }
 
     /// How many elements make a batch, if each is looked up so often.
@@ -76,7 +91,7 @@ impl Lookups {
                 part.iter().map(|(name, _)| d.key(name)).collect();
             d.prefetch(&keys);
             for (key, (_, pattern)) in keys.into_iter().zip(&part) {
-                let found = find(d, &old, key, *pattern);
+                let found = self.find(d, &old, key, *pattern);
                 match found {
                     Some(_) => d.stats.hits += 1,
                     None => d.stats.misses += 1,
@@ -87,15 +102,28 @@ impl Lookups {
             }
         }
     }
-}
 
-/// What a pattern finds in a key; `None` if that did not exist.
-fn find(d: &mut Data<'_>, old: &OldValues, key: Key<'_>, pattern: usize) -> Option<Found> {
-    if let Some(settled) = old.settled(key.bytes) {
-        return Some(settled?[pattern].clone());
+    /// What a pattern finds in a key; `None` if that did not exist.
+    fn find(
+        &self,
+        d: &mut Data<'_>,
+        old: &OldValues,
+        key: Key<'_>,
+        pattern: usize,
+    ) -> Option<Found> {
+        if let Some(settled) = old.settled(key.bytes) {
+            return Some(settled?[pattern].clone());
+        }
+        let (place, entry) = d.keyspace.store.find_entry(d.db, key)?;
+        let deadlines = [entry.deadline(), entry.value().next_time()]
+            .into_iter()
+            .flatten();
+        self.first_deadline
+            .update(|first| deadlines.fold(first, u64::min));
+        if !old.shows(entry) {
+            return None;
+        }
+        d.used(place);
+        Some(old.patterns[pattern].find(d.value(place), old.due_before))
     }
-    let store = &d.keyspace.store;
-    let place = (store.find(d.db, key)).filter(|place| old.shows(store.entry(d.db, *place)))?;
-    d.used(place);
-    Some(old.patterns[pattern].find(d.value(place), old.due_before))
 }

@@ -9,6 +9,7 @@ pub mod context;
 pub(crate) mod counter;
 #[cfg(test)]
 mod data_tests;
+pub(crate) mod draft;
 pub(crate) mod draw;
 pub mod effects;
 pub mod error;

@@ -49,6 +49,11 @@ impl Pace {
         Pace::new(usize::MAX)
     }
 
+    /// Whether the work is never interrupted.
+    pub fn is_endless(&self) -> bool {
+        self.step == usize::MAX
+    }
+
     /// Counts work that was done, and ends the step if it is full.
     #[inline]
     pub async fn spend(&mut self, units: usize) {

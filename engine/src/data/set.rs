@@ -1,20 +1,21 @@
 //! Commands on one set. For several sets see [`super::set_algebra`].
 
-use super::keyspace::Keyspace;
 use super::keyspace::deletion;
 use alloc::vec::Vec;
 
 use super::collection;
 use super::collection::{Reading, find, read};
 use super::context::Data;
-use super::draw::Draw;
+use super::draft::{self, Writing};
+use super::draw::{self, Draw};
 use super::error::{CommandError, Outcome};
 use super::long;
+use super::pace::{BYTES_PER_UNIT, LOOKUP};
 use super::scan::scan_collection;
 use super::texts::Texts;
 use crate::config::{Config, NotifyEvents};
 use crate::resp::Output;
-use crate::store::{Collection, Deadline, Key, Place, Store, Value};
+use crate::store::{Key, Place, Store};
 use crate::value::hashtable::fetch;
 use crate::value::listpack::Entry;
 use crate::value::number::parse_i64;
@@ -250,12 +251,10 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     let (limits, units) = (limits(d.config, &d.keyspace.store), d.pop_units());
-    let Keyspace { store, random, .. } = &mut *d.keyspace;
-    let (out, db) = (&mut *d.out, &d.db);
-    let set = collection::of::<Set>(store.entry(*db, place).value())?;
-    let len = set.len();
-    out.set(count.min(len));
+    let set = collection::of::<Set>(d.keyspace.store.entry(d.db, place).value())?;
+    let (len, out) = (set.len(), &mut *d.out);
     if count >= len {
+        out.set(len);
         let is_long = long::exceeds(units, len, len, set.memory_bytes());
         if !is_long {
             set.iter().for_each(|member| reply(out, member));
@@ -273,47 +272,79 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             })
         });
     }
-    let (mut taken, mut rest) = (Texts::default(), None);
-    let left = len - count;
+    let units = count * (3 * LOOKUP + set.memory_bytes() / len / BYTES_PER_UNIT);
+    let pop =
+        async move |set: &mut Set, w: &mut Writing<'_>| pop_some(set, count, &limits, w).await;
+    if draft::edit(d, args, (key, place), units, pop).is_some() {
+        d.changed(key.bytes);
+        d.keyspace.effects.dirty += count as u64 - 1;
+        d.notify(NotifyEvents::SET, "spop", key.bytes);
+    }
+    Ok(())
+}
+
+/// Calls `emit` with `count` different members, for each of which it takes so many `units`.
+async fn choose(
+    set: &Set,
+    count: usize,
+    w: &mut Writing<'_>,
+    units: usize,
+    mut emit: impl FnMut(Entry<'_>),
+) {
+    if w.pace.is_endless() {
+        return set.sample(count, &mut || w.random.word(), emit);
+    }
+    let (all, nth) = (
+        (set.iter(), set.len()),
+        set.as_table().map(|_| |n| set.nth(n)),
+    );
+    let emit = |member: Entry<'_>| {
+        emit(member);
+        units + member.text().len() / BYTES_PER_UNIT
+    };
+    draw::distinct(count, w.random, all, nth, &mut w.pace, emit).await;
+}
+
+/// Removes, replies and journals `count` members, which are not all.
+async fn pop_some(set: &mut Set, count: usize, limits: &Limits, w: &mut Writing<'_>) {
+    let (mut taken, left) = (Texts::default(), set.len() - count);
+    // To grow its buffers would copy them within one step.
+    taken.reserve(count, count * (set.memory_bytes() / set.len()));
     if left.saturating_mul(5) > count {
-        set.sample(count, &mut || random.word(), |member| taken.push(member));
+        choose(set, count, w, 2, |member| taken.push(member)).await;
+        for member in taken.iter() {
+            set.remove(member);
+            w.pace.spend_on(2 * LOOKUP, member).await;
+        }
     } else {
         // Few members remain: build a new set of them.
         let mut kept = match set.as_intset() {
             Some(_) => Set::new(),
             None => Set::new_pack(),
         };
-        set.sample(left, &mut || random.word(), |member| {
-            kept.insert_entry(member, &limits);
-        });
-        set.iter()
-            .filter(|member| !kept.contains_entry(*member))
-            .for_each(|member| taken.push(member));
-        rest = Some(kept);
-    }
-    taken.iter().for_each(|member| out.bulk(member));
-    if let Some(rest) = rest {
-        let (access, value) = (d.access(), Value::Object(rest.into_object()));
-        d.keyspace
-            .store
-            .set_at(d.db, key, place, value, Deadline::Keep, access);
-    } else {
-        collection::edit(d, key, found, |set: &mut Set| {
-            for member in taken.iter() {
-                set.remove(member);
+        choose(set, left, w, LOOKUP, |member| {
+            _ = kept.insert_entry(member, limits)
+        })
+        .await;
+        for member in set.iter() {
+            if !kept.contains_entry(member) {
+                taken.push(member);
             }
-        });
+            w.pace.spend_on(LOOKUP, &member.text()).await;
+        }
+        *set = kept;
     }
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += count as u64 - 1;
-    d.notify(NotifyEvents::SET, "spop", key.bytes);
-    let members: Vec<&[u8]> = taken.iter().collect();
-    for members in members.chunks(MAX_SREM_MEMBERS) {
-        let mut words: Vec<&[u8]> = alloc::vec![b"SREM", key.bytes];
-        words.extend_from_slice(members);
-        d.keyspace.effects.instead(d.db, &words);
+    w.out.set(count);
+    let mut words: Vec<&[u8]> = alloc::vec![b"SREM", w.args[1]];
+    for (n, member) in (1..).zip(taken.iter()) {
+        w.out.bulk(member);
+        words.push(member);
+        if n == count || n.is_multiple_of(MAX_SREM_MEMBERS) {
+            w.effects.instead(w.db, &words);
+            words.truncate(2);
+        }
+        w.pace.spend_on(4, member).await;
     }
-    Ok(())
 }
 
 /// `SRANDMEMBER key [count]`. <https://redis.io/commands/srandmember/>

@@ -3,7 +3,7 @@
 //! The elements are copied to one buffer, with what they are sorted by. So looking up other keys (BY, GET) cannot
 //! conflict with a borrowed collection, and sorting moves only small items.
 //!
-//! A large collection is sorted [in steps](super::long), unless other keys are looked up for a result that is stored.
+//! A large collection is sorted [in steps](super::long).
 
 mod other_keys;
 

@@ -12,6 +12,12 @@ pub(crate) struct Texts {
 }
 
 impl Texts {
+    /// Makes room for so many texts, with so many bytes in all.
+    pub(crate) fn reserve(&mut self, texts: usize, bytes: usize) {
+        self.ends.reserve_exact(texts);
+        self.bytes.reserve_exact(bytes);
+    }
+
     /// Appends the text of an element.
     pub(crate) fn push(&mut self, element: Entry<'_>) {
         self.bytes.extend_from_slice(&element.text());

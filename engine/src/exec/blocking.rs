@@ -138,7 +138,10 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
             return end(parts, session, &waiting, now, start);
         }
     }
+    // (What was prepared in vain for the command that wakes it is not for this one.)
+    let unused = parts.keyspace.long.prepared.take();
     execute::execute(parts, &mut session, now, number, command, &request);
+    parts.keyspace.long.prepared = unused;
     if parts.running.waiting.take().is_some() {
         // It still waits, but may have changed something.
         parts.sessions.clients.put(session);

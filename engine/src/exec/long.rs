@@ -17,6 +17,7 @@ mod tests;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::mem;
 
@@ -29,12 +30,13 @@ use crate::client::tracking::Notice;
 use crate::client::{Blocked, Session, alert, limits};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
-use crate::data::long::{Views, Work};
+use crate::data::long::{Product, Views, Work};
+use crate::data::lookups::Lookups;
 use crate::data::pace;
 use crate::data::waiting::keep;
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, Output, Partial};
-use crate::store::{OwnedValue, Store};
+use crate::store::Store;
 
 /// So many commands take turns, and the others wait: each has an incomplete result in memory.
 const AT_A_TIME: usize = 4;
@@ -50,10 +52,17 @@ pub(crate) struct LongCommands {
     queue: VecDeque<(Call, Work)>,
     /// The command of the last step, until the time of that is known; without work if it has ended.
     stepped: Option<(Call, Option<Work>)>,
-    /// The keys that the write which is being prepared reads, sorted, and their database.
-    sources: Option<(usize, Vec<Box<[u8]>>)>,
+    sources: Option<Sources>,
     /// The result of an [`inner`] write, until its command is executed again.
     prepared: Option<Box<inner::Prepared>>,
+}
+
+/// What the write that is being prepared reads.
+struct Sources {
+    db: usize,
+    /// Sorted.
+    keys: Vec<Box<[u8]>>,
+    others: Option<Rc<Lookups>>,
 }
 
 /// A command with its arguments.
@@ -148,8 +157,13 @@ impl LongCommands {
 
     /// Whether the write that is being prepared reads this key; `None`: in any database.
     pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
-        self.sources.as_ref().is_some_and(|(own, keys)| {
-            db.is_none_or(|db| db == *own) && keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
+        self.sources.as_ref().is_some_and(|sources| {
+            db.is_none_or(|db| db == sources.db)
+                && (sources.keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
+                    || sources
+                        .others
+                        .as_ref()
+                        .is_some_and(|others| others.may_ask_for(key)))
         })
     }
 
@@ -231,7 +245,11 @@ fn enqueue(parts: &mut Parts, call: Call, work: Work) {
     if let Work::Build(views, _) = &work {
         let mut keys = views.keys.clone();
         keys.sort_unstable();
-        parts.long.sources = Some((views.db, keys));
+        parts.long.sources = Some(Sources {
+            db: views.db,
+            keys,
+            others: views.lookups.clone(),
+        });
         parts.update_conditions();
     }
     parts.long.queue.push_back((call, work));
@@ -245,12 +263,16 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
     };
     // (The directive may have been changed to 0 meanwhile.)
     let units = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
-    if let Work::Reply(views, _) = &work
+    if let Work::Reply(views, _) | Work::Build(views, _) = &work
         && let Some(lookups) = &views.lookups
-        && let Some(mut session) = parts.sessions.clients.take(call.conn)
     {
-        lookups.answer(&mut parts.data(&mut session, now, None), units);
-        parts.sessions.clients.put(session);
+        if let Some(mut session) = parts.sessions.clients.take(call.conn) {
+            lookups.answer(&mut parts.data(&mut session, now, None), units);
+            parts.sessions.clients.put(session);
+        } else if let Some(mut session) = parts.sessions.primary.take() {
+            lookups.answer(&mut parts.data(&mut session, now, None), units);
+            parts.sessions.primary = Some(session);
+        }
     }
     let store = &mut parts.keyspace.store;
     let left = match work {
@@ -366,7 +388,7 @@ fn end_write(
     now: Now,
     call: &mut Call,
     views: Views,
-    result: Result<OwnedValue, CommandError>,
+    result: Result<Product, CommandError>,
 ) -> bool {
     unlock(parts);
     if !matches!(call.part_of, PartOf::Nothing) {
@@ -419,10 +441,10 @@ fn execute_again(parts: &mut Parts, now: Now, call: &mut Call) {
 }
 
 /// Frees a result that was prepared in vain.
-fn release(store: &mut Store, views: Views, unused: Result<OwnedValue, CommandError>) {
+fn release(store: &mut Store, views: Views, unused: Result<Product, CommandError>) {
     views.release(store);
-    if let Ok(OwnedValue::Object(value)) = unused {
-        store.discard_object(value);
+    if let Ok(product) = unused {
+        product.release(store);
     }
 }
 

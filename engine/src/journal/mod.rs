@@ -125,6 +125,12 @@ impl Journal {
         self.tail.extend_from_slice(bytes);
     }
 
+    /// Like [`Journal::append_raw`], without a copy, for many bytes.
+    pub(crate) fn append_chunk(&mut self, bytes: Bytes) {
+        self.freeze_tail();
+        self.push_chunk(bytes);
+    }
+
     /// Appends a keepalive: a PING or REPLCONF GETACK for the replicas.
     pub fn append_keepalive(&mut self, bytes: &[u8]) {
         let at = self.end();
@@ -278,12 +284,16 @@ impl Journal {
     fn freeze_tail(&mut self) {
         if !self.tail.is_empty() {
             let bytes = self.tail.split().freeze();
-            let at = self.tail_at;
-            self.tail_at += bytes.len() as u64;
-            let small = bytes.len() < SMALL_CHUNK_BYTES;
-            self.small_run = if small { self.small_run + 1 } else { 0 };
-            self.chunks.push_back(Chunk { at, bytes });
+            self.push_chunk(bytes);
         }
+    }
+
+    fn push_chunk(&mut self, bytes: Bytes) {
+        let at = self.tail_at;
+        self.tail_at += bytes.len() as u64;
+        let small = bytes.len() < SMALL_CHUNK_BYTES;
+        self.small_run = if small { self.small_run + 1 } else { 0 };
+        self.chunks.push_back(Chunk { at, bytes });
     }
 
     #[cold]

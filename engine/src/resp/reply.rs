@@ -106,15 +106,20 @@ impl<'a> RawReply<'a> {
 
     /// The elements of an array; none of any other reply.
     pub fn elements(self) -> Vec<RawReply<'a>> {
-        let mut elements = Vec::new();
-        let mut rest = self.body();
-        while self.0.starts_with(b"*")
-            && let Ok(Some(len)) = ReplyFramer::default().frame(rest)
-        {
-            elements.push(RawReply(&rest[..len]));
-            rest = &rest[len..];
-        }
-        elements
+        let body = if self.0.starts_with(b"*") {
+            self.body()
+        } else {
+            &[]
+        };
+        RawReply::all_in(body).collect()
+    }
+
+    /// The complete replies, or requests, that follow each other in these bytes.
+    pub(crate) fn all_in(mut bytes: &'a [u8]) -> impl Iterator<Item = RawReply<'a>> {
+        core::iter::from_fn(move || {
+            let len = ReplyFramer::default().frame(bytes).ok()??;
+            bytes.split_off(..len).map(RawReply)
+        })
     }
 }
 

@@ -588,6 +588,13 @@ impl Store {
         Some(result)
     }
 
+    /// Puts an object in the place of another, which is freed in steps.
+    pub(crate) fn replace_object(&mut self, db: usize, key: Key<'_>, place: Place, new: Object) {
+        if let Some(old) = self.modify(db, key, place, |value| core::mem::replace(value, new)) {
+            self.discard_object(old);
+        }
+    }
+
     /// Removes a key and returns its value.
     pub fn remove(&mut self, db: usize, key: Key<'_>, place: Place) -> Parts {
         let entry = self.take(db, key.hash, place);

@@ -28,13 +28,22 @@ impl KeyPattern {
 
     /// What it refers to in a value. Fields that expire before `due_before` do not exist.
     pub fn find(&self, value: ValueRef<'_>, due_before: u64) -> Found {
-        match (value, &self.field) {
+        KeyPattern::read(value, self.field.as_deref(), due_before)
+    }
+
+    /// A copy of a string, or with a `field`, of that field of a hash.
+    pub fn read<T: for<'t> From<&'t [u8]>>(
+        value: ValueRef<'_>,
+        field: Option<&[u8]>,
+        due_before: u64,
+    ) -> Option<T> {
+        match (value, field) {
             (ValueRef::Object(Object::Hash(hash)), Some(field)) => {
-                (hash.at(due_before).get(field)).map(|value| value.text()[..].into())
+                (hash.at(due_before).get(field)).map(|value| T::from(&value.text()))
             }
-            (ValueRef::Inline(text), None) => Some(text.into()),
-            (ValueRef::Int(n), None) => Some(ItoaBuffer::new(n)[..].into()),
-            (ValueRef::Object(Object::Str(text)), None) => Some(text[..].into()),
+            (ValueRef::Inline(text), None) => Some(T::from(text)),
+            (ValueRef::Int(n), None) => Some(T::from(&ItoaBuffer::new(n))),
+            (ValueRef::Object(Object::Str(text)), None) => Some(T::from(text)),
             _ => None,
         }
     }
@@ -63,6 +72,16 @@ impl OldValues {
         }
     }
 
+    /// Whether one of the patterns can name this key.
+    pub fn matches(&self, key: &[u8]) -> bool {
+        self.patterns.iter().any(|pattern| pattern.matches(key))
+    }
+
+    /// Whether all matching keys are in this database as they were.
+    pub fn are_current_in(&self, db: usize) -> bool {
+        self.db == db && self.settled.is_empty() && !self.is_complete
+    }
+
     /// Whether an entry had not expired at the beginning.
     pub fn shows(&self, entry: EntryRef<'_>) -> bool {
         entry.deadline().is_none_or(|at| at >= self.due_before)
@@ -75,7 +94,7 @@ impl OldValues {
 
     /// To be called before a key is changed or removed, with its entry, and before one is created.
     pub(super) fn settle(&mut self, key: &[u8], entry: Option<EntryRef<'_>>) {
-        if self.patterns.iter().any(|p| p.matches(key)) && self.settled(key).is_none() {
+        if self.matches(key) && self.settled(key).is_none() {
             let found = |entry: EntryRef<'_>| {
                 let find = |pattern: &KeyPattern| pattern.find(entry.value(), self.due_before);
                 self.patterns.iter().map(find).collect()

@@ -15,26 +15,40 @@ pub fn distinct(len: usize, count: usize, random: &mut dyn FnMut() -> u64) -> Ve
     if count >= len {
         return (0..len).collect();
     }
-    if count > len / 4 {
-        // Selection sampling: accept each number with the probability that is left (Knuth, 3.4.2 S).
-        let mut left = count;
-        return (0..len)
-            .filter(|i| {
-                let take = below(len - i, random()) < left;
-                left -= usize::from(take);
-                take
-            })
+    if is_dense(len, count) {
+        let taken = (0..len).zip(selection(len, count, random));
+        return taken
+            .filter_map(|(n, is_taken)| is_taken.then_some(n))
             .collect();
     }
-    // Floyd's algorithm: one random word and one lookup per number, for any `len`.
     let mut chosen = BTreeSet::new();
-    for top in len - count..len {
-        let pick = below(top + 1, random());
-        if !chosen.insert(pick) {
-            chosen.insert(top);
-        }
-    }
+    (len - count..len).for_each(|top| choose_up_to(&mut chosen, top, random()));
     chosen.into_iter().collect()
+}
+
+/// Whether so many of `len` numbers are chosen that [`selection`] is quicker than [`choose_up_to`].
+pub(crate) fn is_dense(len: usize, count: usize) -> bool {
+    count > len / 4
+}
+
+/// Whether each of `len` numbers is among `count` chosen ones: it is with the probability that is left (Knuth, 3.4.2 S).
+pub(crate) fn selection(
+    len: usize,
+    mut count: usize,
+    mut random: impl FnMut() -> u64,
+) -> impl Iterator<Item = bool> {
+    (0..len).map(move |n| {
+        let is_taken = below(len - n, random()) < count;
+        count -= usize::from(is_taken);
+        is_taken
+    })
+}
+
+/// A step of Floyd's algorithm, which chooses `count` numbers below `len` by one for each `top` in `len - count..len`.
+pub(crate) fn choose_up_to(chosen: &mut BTreeSet<usize>, top: usize, word: u64) {
+    if !chosen.insert(below(top + 1, word)) {
+        chosen.insert(top);
+    }
 }
 
 #[cfg(test)]

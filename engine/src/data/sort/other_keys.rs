@@ -1,5 +1,6 @@
 //! SORT with a BY or GET that names other keys.
 
+use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -8,14 +9,13 @@ use super::{
     Items, NOT_A_NUMBER, Options, Pattern, collect_items, enlarge_sorted_set, is_sortable,
     sort_items, store,
 };
-use crate::data::context::{Data, Text};
+use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::list_limits;
-use crate::data::long;
+use crate::data::long::{self, Views, Work};
 use crate::data::lookups::Lookups;
 use crate::data::pace::{LOOKUP, Pace, at_once};
-use crate::resp::Output;
-use crate::store::{KeyPattern, Object, ValueRef};
+use crate::store::{Collection, KeyPattern, Object, ValueRef};
 use crate::value::list::List;
 
 /// Calls `emit` with the value that a pattern refers to for an element.
@@ -43,14 +43,8 @@ fn look_up<R>(
     let Some(place) = d.look(key) else {
         return emit(d, None);
     };
-    let value: Option<smallvec::SmallVec<[u8; 128]>> = match (d.value(place), field) {
-        (ValueRef::Object(Object::Hash(hash)), Some(field)) => hash
-            .at(d.due_before())
-            .get(field)
-            .map(|value| value.text().iter().copied().collect()),
-        (_, Some(_)) => None,
-        (value, None) => Text::of(value).map(|text| text.iter().copied().collect()),
-    };
+    let value: Option<smallvec::SmallVec<[u8; 128]>> =
+        KeyPattern::read(d.value(place), field, d.due_before());
     emit(d, value.as_deref())
 }
 
@@ -77,13 +71,41 @@ pub(super) fn sort(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outc
         Some(_) => return Err(CommandError::WRONG_TYPE),
     };
     let len = value.map_or(0, Object::len);
-    let needed = if o.keeps_order() {
+    let needed = if o.keeps_order() && !matches!(value, Some(Object::Set(_))) {
         o.range(len).len()
     } else {
         len
     };
-    if o.store.is_none() && needed * LOOKUP > d.read_units() {
-        return reply_in_steps(d, args[1], &o);
+    match (o.store, &d.keyspace.long.prepared) {
+        (None, _) if needed * LOOKUP > d.read_units() => return reply_in_steps(d, args[1], &o),
+        (Some(_), None) if needed * LOOKUP > d.write_units() => {
+            prepare(d, args[1], &o);
+            return Ok(());
+        }
+        (Some(at), Some((views, _)))
+            if views.show(&[value])
+                && views
+                    .lookups
+                    .as_ref()
+                    .is_some_and(|others| others.are_current(d)) =>
+        {
+            let prepared = d
+                .keyspace
+                .long
+                .prepared
+                .take()
+                .map(|(_, result)| result)
+                .transpose()?;
+            store(
+                d,
+                args[at],
+                prepared
+                    .and_then(long::Product::into_collection)
+                    .expect("a list was prepared"),
+            );
+            return Ok(());
+        }
+        _ => {}
     }
     let pace = &mut Pace::endless();
     let (mut items, sorted) = at_once(collect_items(value, &mut o, d.scripted, pace));
@@ -148,32 +170,85 @@ impl Pattern<'_> {
     }
 }
 
-/// Like [`sort`], in steps and without STORE.
-fn reply_in_steps(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) -> Outcome {
-    let mut patterns = Vec::new();
-    let by = o.by.map(|by| Pattern::parse(by).keep(&mut patterns));
-    let gets: Vec<Kept> = o.gets.iter().map(|get| get.keep(&mut patterns)).collect();
-    let mut o = Options {
-        by: o.keeps_order().then_some(b"nosort"),
-        gets: Vec::new(),
-        ..*o
-    };
-    let (mut views, lookups) = (long::view(d, key), Lookups::begin(d, patterns));
-    views.lookups = Some(Rc::clone(&lookups));
-    long::begin_reply(d, views, async move |values, out, pace| {
-        let (mut items, sorted) = collect_items(values[0], &mut o, false, pace).await;
-        let range = match by {
+/// A SORT in steps.
+struct LongSort {
+    /// Without patterns.
+    options: Options<'static>,
+    by: Option<Kept>,
+    gets: Vec<Kept>,
+    lookups: Rc<Lookups>,
+}
+
+impl LongSort {
+    fn begin(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) -> (Views, LongSort) {
+        let mut patterns = Vec::new();
+        let sort = LongSort {
+            options: Options {
+                by: o.keeps_order().then_some(b"nosort"),
+                gets: Vec::new(),
+                ..*o
+            },
+            by: o.by.map(|by| Pattern::parse(by).keep(&mut patterns)),
+            gets: o.gets.iter().map(|get| get.keep(&mut patterns)).collect(),
+            lookups: Lookups::begin(d, patterns),
+        };
+        let mut views = long::view(d, key);
+        views.lookups = Some(Rc::clone(&sort.lookups));
+        (views, sort)
+    }
+
+    /// The elements of a collection, and the range of them that is the result.
+    async fn items(
+        &mut self,
+        value: Option<&Object>,
+        pace: &mut Pace,
+    ) -> Result<(Items, Range<usize>), CommandError> {
+        let o = &mut self.options;
+        let (mut items, sorted) = collect_items(value, o, false, pace).await;
+        let range = match self.by {
             Some(Kept::Key(by)) => {
-                ask_for_weights(&mut items, o.alpha, (&lookups, by), pace).await?;
-                sort_items(&mut items, &o, true, pace).await?
+                ask_for_weights(&mut items, o.alpha, (&self.lookups, by), pace).await?;
+                sort_items(&mut items, o, true, pace).await?
             }
-            _ if sorted => sort_items(&mut items, &o, false, pace).await?,
+            _ if sorted => sort_items(&mut items, o, false, pace).await?,
             _ => 0..items.list.len(),
         };
-        ask_for_results(&items, range, (&lookups, &gets), out, pace).await;
-        lookups.end(pace).await;
-        Ok(())
+        Ok((items, range))
+    }
+}
+
+/// Like [`sort`], in steps and without STORE.
+fn reply_in_steps(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) -> Outcome {
+    let (views, mut sort) = LongSort::begin(d, key, o);
+    long::begin_reply(d, views, async move |values, out, pace| {
+        let sorted = sort.items(values[0], pace).await;
+        if let Ok((items, range)) = &sorted {
+            out.array(range.len() * sort.gets.len());
+            let reply = |text: Option<&[u8]>| match text {
+                Some(text) => out.bulk(text),
+                None => out.null(),
+            };
+            ask_for_results(items, range.clone(), &sort, pace, reply).await;
+        }
+        sort.lookups.end(pace).await;
+        sorted.map(drop)
     })
+}
+
+/// Begins to prepare the list that [`sort`] stores.
+fn prepare(d: &mut Data<'_>, key: &[u8], o: &Options<'_>) {
+    let (views, mut sort) = LongSort::begin(d, key, o);
+    let value = d.keyspace.store.object(d.db, d.key(key)).cloned();
+    let (limits, mut pace) = (list_limits(d.config), Pace::new(d.write_units()));
+    let task = Box::pin(async move {
+        let (items, range) = sort.items(value.as_ref(), &mut pace).await?;
+        let mut list = List::new();
+        let append = |text: Option<&[u8]>| list.append(text.unwrap_or_default(), &limits);
+        ask_for_results(&items, range, &sort, &mut pace, append).await;
+        Ok(list.into_object().into())
+    });
+    d.uncount_hits(1);
+    d.keyspace.long.begun = Some(Work::Build(views, task));
 }
 
 async fn ask_for_weights(
@@ -199,11 +274,10 @@ async fn ask_for_weights(
 async fn ask_for_results(
     items: &Items,
     range: Range<usize>,
-    (lookups, gets): (&Lookups, &[Kept]),
-    out: &mut Output,
+    LongSort { lookups, gets, .. }: &LongSort,
     pace: &mut Pace,
+    mut emit: impl FnMut(Option<&[u8]>),
 ) {
-    out.array(range.len() * gets.len());
     for batch in items.list[range].chunks(Lookups::batch(pace, gets.len())) {
         let results =
             (batch.iter()).flat_map(|item| gets.iter().map(|get| (*get, items.text(item))));
@@ -222,11 +296,8 @@ async fn ask_for_results(
                     found.as_deref()
                 }
             };
-            match text {
-                Some(text) => out.bulk(text),
-                None => out.null(),
-            }
-            pace.spend_on(4, text.unwrap_or_default()).await;
+            emit(text);
+            pace.spend_on(6, text.unwrap_or_default()).await;
         }
     }
 }

@@ -3,14 +3,17 @@
 use alloc::vec::Vec;
 
 use super::{
-    CREATED_CONSUMER, consumer_of, edit, journal_claim, journal_ids, journal_position, no_group,
-    now_ms, range_start, reply_counted, reply_id, reply_item, strict_id,
+    CREATED_CONSUMER, SEARCH, consumer_of, delivery_units, edit, journal_claim, journal_ids,
+    journal_position, no_group, now_ms, range_start, reply_counted, reply_id, reply_item,
+    strict_id, with_group,
 };
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::context::Data;
+use crate::data::draft::{self, Writing};
 use crate::data::effects::Effects;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::pace::Pace;
 use crate::resp::Output;
 use crate::store::{Key, Place};
 use crate::value::number::parse_i64;
@@ -290,45 +293,63 @@ pub(crate) fn xautoclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     d.keyspace.effects.nothing();
-    let (db, now_ms) = (d.db, now_ms(d));
-    let done = edit(d, key, place, |stream, out, effects| {
-        stream.with_group(args[2], |entries, group| {
-            let (owner, created) = consumer_of(group, args[3], now_ms);
-            let mut claim = Claim {
-                effects,
-                db,
-                names: (args[1], args[2]),
-                now_ms,
-                min_idle_ms,
-                just_id,
-                delivered_ms: now_ms,
-                deliveries: None,
-                force: false,
-                owner,
-                assigned: false,
-                changes: 0,
-            };
-            claim_from(out, &mut claim, entries, group, start, count);
-            if created && !claim.assigned {
-                journal_consumer(claim.effects, db, claim.names, args[3]);
-            }
-            (created, claim.changes)
-        })
-    });
-    finish_claim(d, args[1], done);
+    let (now_ms, stream) = (now_ms(d), collection::of::<Stream>(d.value(place))?);
+    let pending = stream
+        .groups
+        .get(args[2])
+        .map_or(0, |group| group.pending().len());
+    let units = pending.min(count as usize) * (delivery_units(&stream.entries) + SEARCH);
+    let claim_all = async move |entries: &Entries, group: &mut Group, w: &mut Writing<'_>| {
+        let (args, db) = (w.args, w.db);
+        let (owner, created) = consumer_of(group, args[3], now_ms);
+        let mut claim = Claim {
+            effects: w.effects,
+            db,
+            names: (args[1], args[2]),
+            now_ms,
+            min_idle_ms,
+            just_id,
+            delivered_ms: now_ms,
+            deliveries: None,
+            force: false,
+            owner,
+            assigned: false,
+            changes: 0,
+        };
+        claim_from(
+            w.out,
+            &mut claim,
+            entries,
+            group,
+            (start, count),
+            &mut w.pace,
+        )
+        .await;
+        if created && !claim.assigned {
+            journal_consumer(claim.effects, db, claim.names, args[3]);
+        }
+        (created, claim.changes)
+    };
+    let change = async move |stream: &mut Stream, w: &mut Writing<'_>| {
+        with_group(stream, w.args[2], w, claim_all).await
+    };
+    match draft::edit(d, args, (key, place), units, change) {
+        Some(done) => finish_claim(d, args[1], done),
+        None => d.uncount_hits(1),
+    }
     Ok(())
 }
 
 /// Redis allocates room for COUNT deleted IDs, and fails above this, which no machine can allocate.
 const MAX_COUNT: i64 = 1 << 43;
 
-fn claim_from(
+async fn claim_from(
     out: &mut Output,
     claim: &mut Claim<'_>,
     entries: &Entries,
     group: &mut Group,
-    start: StreamId,
-    count: i64,
+    (start, count): (StreamId, i64),
+    pace: &mut Pace,
 ) {
     let mut body = out.blank();
     let (mut left, mut claimed, mut deleted) = (count, 0, Vec::new());
@@ -336,7 +357,7 @@ fn claim_from(
         let mut pending = group.pending().iter_from(&from);
         pending.next().map(|(id, _)| *id)
     };
-    let mut next = first(start, group);
+    let (mut next, units) = (first(start, group), delivery_units(entries) + SEARCH);
     for _ in 0..count.saturating_mul(ATTEMPTS_PER_ENTRY) {
         let Some(id) = next.filter(|_| left > 0) else {
             break;
@@ -353,11 +374,12 @@ fn claim_from(
             Claimed::No => {}
         }
         next = id.next().and_then(|from| first(from, group));
+        pace.spend(units).await;
     }
     out.array(3);
     reply_id(out, next.unwrap_or(StreamId::MIN));
     out.array(claimed);
-    body.slices().for_each(|bytes| out.raw(bytes));
+    out.append(body);
     out.array(deleted.len());
-    deleted.iter().for_each(|id| reply_id(out, *id));
+    pace.reply_each(out, deleted.into_iter(), reply_id).await;
 }

@@ -1,12 +1,14 @@
 //! XGROUP: consumer groups and their consumers.
 
-use super::{CREATED_CONSUMER, edit, no_group_for_key, now_ms, strict_id};
+use super::{CREATED_CONSUMER, edit, no_group_for_key, now_ms, strict_id, with_group};
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::Data;
+use crate::data::draft::{self, Writing};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::store::Place;
 use crate::value::stream::{Group, IdText, Stream, StreamId, UNKNOWN};
@@ -179,9 +181,20 @@ pub(crate) fn createconsumer(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn delconsumer(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let place = existing(d, args)?;
     let key = d.first_key(args[2]);
-    let pending = edit(d, key, place, |stream, _, _| {
-        stream.with_group(args[3], |_, group| group.delete_consumer(args[4]))
-    });
+    let group = collection::of::<Stream>(d.value(place))?
+        .groups
+        .get(args[3]);
+    let consumer = group.and_then(|group| group.consumers().get(args[4]));
+    let units = consumer.map_or(0, |consumer| consumer.pending().len()) * LOOKUP;
+    let delete = async |stream: &mut Stream, w: &mut Writing<'_>| {
+        with_group(stream, w.args[3], w, async |_, group, w| {
+            delete_consumer(group, w.args[4], &mut w.pace).await
+        })
+        .await
+    };
+    let Some(pending) = draft::edit(d, args, (key, place), units, delete) else {
+        return Ok(());
+    };
     let pending = pending.flatten();
     if pending.is_some() {
         d.keyspace.effects.dirty += 1;
@@ -189,6 +202,18 @@ pub(crate) fn delconsumer(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     d.out.int(pending.unwrap_or(0) as i64);
     Ok(())
+}
+
+/// Like [`Group::delete_consumer`].
+async fn delete_consumer(group: &mut Group, name: &[u8], pace: &mut Pace) -> Option<usize> {
+    let ids = group.consumers().get(name)?.pending().clone();
+    if !pace.is_endless() {
+        for (id, ()) in ids.iter() {
+            group.acknowledge(*id);
+            pace.spend(3 * LOOKUP).await;
+        }
+    }
+    group.delete_consumer(name).map(|_| ids.len())
 }
 
 /// `XGROUP HELP`. <https://redis.io/commands/xgroup-help/>

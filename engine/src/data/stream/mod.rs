@@ -13,14 +13,18 @@ pub(crate) mod read;
 mod tests;
 
 use super::context::Data;
+use super::draft::Writing;
 use super::effects::Effects;
 use super::error::CommandError;
+use super::pace::at_once;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::resp::Output;
 use crate::store::{Collection, Key, Place};
 use crate::value::listpack::Entry;
-use crate::value::stream::{IdText, Item, Limits, Name, Pending, References, Stream, StreamId};
+use crate::value::stream::{
+    Entries, Group, IdText, Item, Limits, Name, Pending, References, Stream, StreamId,
+};
 
 const INVALID_ID: CommandError =
     CommandError::fixed("ERR Invalid stream ID specified as stream command argument");
@@ -175,6 +179,33 @@ fn edit<R>(
     result
 }
 
+/// Units of work of making an entry pending, with its reply and its effect.
+const DELIVERY: usize = 64;
+
+/// Units of finding an entry in its block.
+const SEARCH: usize = 96;
+
+/// [`DELIVERY`] for an entry of this stream's average size.
+fn delivery_units(entries: &Entries) -> usize {
+    DELIVERY + entries.memory_bytes() / entries.len().max(1) as usize / 16
+}
+
+/// Like [`Stream::with_group`], for work that may take steps.
+async fn with_group<R>(
+    stream: &mut Stream,
+    name: &[u8],
+    w: &mut Writing<'_>,
+    change: impl AsyncFnOnce(&Entries, &mut Group, &mut Writing<'_>) -> R,
+) -> Option<R> {
+    if w.pace.is_endless() {
+        return stream.with_group(name, |entries, group| at_once(change(entries, group, w)));
+    }
+    let mut group = stream.groups.remove(name)?;
+    let result = change(&stream.entries, &mut group, w).await;
+    stream.groups.add(name, group);
+    Some(result)
+}
+
 /// Journals a command with entries: XDEL or XACK.
 fn journal_ids(effects: &mut Effects, db: usize, command: &[&[u8]], ids: &[StreamId]) {
     if !effects.are_read() || ids.is_empty() {
@@ -260,7 +291,7 @@ fn now_ms(d: &Data<'_>) -> i64 {
 const CREATED_CONSUMER: &str = "xgroup-createconsumer";
 
 /// The consumer of this name, created if absent; true if it was created.
-fn consumer_of(group: &mut crate::value::stream::Group, name: &[u8], now_ms: i64) -> (Name, bool) {
+fn consumer_of(group: &mut Group, name: &[u8], now_ms: i64) -> (Name, bool) {
     if let Some(known) = group.see_consumer(name, now_ms) {
         return (known, false);
     }

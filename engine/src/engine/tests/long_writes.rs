@@ -79,3 +79,27 @@ fn a_replica_that_is_far_behind_takes_no_more_steps() {
     };
     assert!(turns_after(5000) * 3 < turns_after(4000));
 }
+
+#[test]
+fn a_replica_prepares_pops_and_sorts_with_other_keys() {
+    let lines = [
+        "SET wm7 seven",
+        "SORT s ALPHA BY w* DESC GET w* STORE l",
+        "ZUNIONSTORE z 1 s",
+        "ZPOPMIN z 150",
+        "INCR n",
+    ];
+    let (mut node, ..) = replica_with(&lines);
+    assert_eq!(node.run("LLEN l"), ":0");
+    let mut sizes = Vec::new();
+    while node.engine.has_long_command() {
+        sizes.push(node.run("ZCARD z"));
+        assert!(sizes.len() < 100_000);
+    }
+    sizes.push(node.run("ZCARD z"));
+    sizes.dedup();
+    assert_eq!(sizes, [":0", ":200", ":50"]);
+    assert_eq!(node.run("LINDEX l 0"), "$5 seven");
+    assert_eq!(node.run("GET n"), "$1 1");
+    node.engine.invariants();
+}

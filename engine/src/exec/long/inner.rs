@@ -13,11 +13,10 @@ use alloc::collections::VecDeque;
 use super::{Call, KeptRequest, PartOf, abandon, block, enqueue, release, take_begun};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
-use crate::data::long::{Allowed, Views, Work};
+use crate::data::long::{Allowed, Product, Views, Work};
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler, flag};
 use crate::face::ConnId;
-use crate::store::OwnedValue;
 
 /// A command that has left work to do.
 pub(crate) struct Begun {
@@ -47,7 +46,7 @@ impl Begun {
 pub(super) struct Prepared {
     request: KeptRequest,
     views: Views,
-    result: Result<OwnedValue, CommandError>,
+    result: Result<Product, CommandError>,
 }
 
 /// Whether a client is in no state in which its replies or its next command are special.
@@ -164,7 +163,7 @@ pub(super) fn keep_prepared(
     parts: &mut Parts,
     request: KeptRequest,
     views: Views,
-    result: Result<OwnedValue, CommandError>,
+    result: Result<Product, CommandError>,
 ) {
     drop_prepared(parts);
     let prepared = Prepared {

@@ -1,5 +1,6 @@
 //! Long commands give the results that they would give at once, whatever others do between their steps.
 
+mod drafts;
 mod inner;
 mod parts;
 
@@ -34,6 +35,12 @@ fn filled(step: u32, len: usize) -> Engine {
          redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) end"
     );
     assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
+    run(&mut e, "XGROUP CREATE x readers 0");
+    run(
+        &mut e,
+        &format!("XREADGROUP GROUP readers me COUNT {} STREAMS x >", len / 2),
+    );
+    run(&mut e, "SET a 17bytes3some9");
     run(&mut e, "RPUSH q 1");
     run(&mut e, "SETRANGE w 99000 end");
     e
@@ -71,6 +78,9 @@ const READS: &[&str] = &[
     "HVALS h",
     "KEYS *",
     "KEYS k1*",
+    "LCS a b",
+    "LCS b a IDX MINMATCHLEN 2 WITHMATCHLEN",
+    "LCS b b LEN",
     "LPOS l 7 RANK -2 COUNT 0",
     "LPOS l none MAXLEN 190",
     "LRANGE l 1 -2",
@@ -91,6 +101,8 @@ const READS: &[&str] = &[
     "SORT z BY nosort DESC LIMIT 2 90",
     "SUNION s none t",
     "SUNIONCARD 2 s t",
+    "XPENDING x readers - + 70",
+    "XPENDING x readers IDLE 1 3 + 1 me",
     "XRANGE x - +",
     "XREAD COUNT 90 MAXSIZE 5000 STREAMS none x x 0 5 2",
     "XREVRANGE x + 3 COUNT 70",
@@ -117,10 +129,19 @@ const STORES: &[&str] = &[
     "SDIFFSTORE s s n",
     "SINTERSTORE d s t",
     "SORT l STORE d",
+    "SORT n BY k*0 DESC GET k1*7 GET # STORE d",
+    "SORT s BY nosort GET k*0 GET # STORE s",
     "SORT s STORE d",
     "SORT s BY nosort STORE l",
     "SUNIONSTORE s s t",
+    "XADD x MAXLEN 3 * f 1",
+    "XAUTOCLAIM x readers you 0 2 COUNT 999",
+    "XGROUP DELCONSUMER x readers me",
+    "XREADGROUP GROUP readers me STREAMS x 2",
+    "XREADGROUP GROUP readers me COUNT 70 NOACK STREAMS x >",
+    "XREADGROUP GROUP readers you CLAIM 0 STREAMS x >",
     "XTRIM x MAXLEN 3",
+    "XTRIM x MAXLEN ~ 3 LIMIT 120",
     "XTRIM x MINID ~ 190 LIMIT 0",
     "ZDIFFSTORE d 2 y z",
     "ZINTERSTORE y 2 y z",
@@ -173,6 +194,7 @@ const CHANGES: &[&str] = &[
     "EVAL \"redis.call('del', 'l', 't')\" 0",
     "EVAL \"redis.call('setrange', 'b', 9, '!')\" 0",
     "EVAL \"redis.call('append', 'k3', 0) redis.call('zrem', 'g', 'm5')\" 0",
+    "EVAL \"redis.call('xack', 'x', 'readers', '5-1') redis.call('set', 'k20', 999)\" 0",
     "EVAL \"redis.call('lpush', 'l', 7, 100)\" 0",
 ];
 
