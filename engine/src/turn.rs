@@ -473,7 +473,7 @@ impl<'a> Turn<'a> {
     }
 
     /// Finds out what has become of a request, before which so many commands were `processed`.
-    #[inline(always)]
+    #[inline(never)]
     fn end_request(
         &mut self,
         now: Now,

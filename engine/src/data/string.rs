@@ -122,7 +122,7 @@ pub(crate) fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Sets a key to a string.
-#[inline]
+#[inline(always)]
 fn write(d: &mut Data<'_>, key: Key<'_>, value: &[u8], deadline: Deadline) {
     d.notify_if_new(d.db, key);
     let found = access::is_lfu(d.config)

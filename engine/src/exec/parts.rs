@@ -358,7 +358,7 @@ impl Parts {
     }
 
     /// The context for a command on data.
-    #[inline]
+    #[inline(always)]
     pub fn data<'a>(
         &'a mut self,
         session: &'a mut Session,

@@ -154,6 +154,7 @@ fn move_in_index(
 pub struct Store {
     pub(super) databases: Vec<Database>,
     pub(super) hasher: Hasher,
+    hints: table::Hints,
     pub(super) walk: Option<Walk>,
     pub(super) listings: Listings,
     pub(super) garbage: Garbage,
@@ -181,6 +182,7 @@ impl Store {
         Store {
             databases,
             hasher,
+            hints: table::Hints::default(),
             walk: None,
             listings: Listings::default(),
             garbage: Garbage::default(),
@@ -234,7 +236,10 @@ impl Store {
     /// before ([`Table::prefetch_segment`]).
     #[inline]
     pub fn prefetch(&self, lookups: impl Iterator<Item = (usize, u64)> + Clone) {
-        table::fetch(lookups.map(|(db, hash)| (&self.databases[db].table, hash)));
+        table::fetch(
+            lookups.map(|(db, hash)| (&self.databases[db].table, hash)),
+            &self.hints,
+        );
     }
 
     /// Memory of the data. With the buffers, this is compared with `maxmemory`.
@@ -283,7 +288,9 @@ impl Store {
     #[inline]
     pub(crate) fn find_entry(&self, db: usize, key: Key<'_>) -> Option<(Place, EntryRef<'_>)> {
         self.note_lookup(key);
-        self.databases[db].table.find_entry(key.hash, key.bytes)
+        self.databases[db]
+            .table
+            .find_entry(key.hash, key.bytes, &self.hints)
     }
 
     /// [`Store::find`] and [`Store::touch`] in one. Returns the entry, too.
@@ -295,9 +302,10 @@ impl Store {
         access: u32,
     ) -> Option<(Place, EntryRef<'_>)> {
         self.note_lookup(key);
-        let (place, mut entry) = self.databases[db]
-            .table
-            .find_entry_mut(key.hash, key.bytes)?;
+        let (place, mut entry) =
+            self.databases[db]
+                .table
+                .find_entry_mut(key.hash, key.bytes, &self.hints)?;
         entry.touch(access);
         Some((place, *entry))
     }
@@ -387,6 +395,7 @@ impl Store {
     }
 
     /// Sets a key's value, replacing any old one. Returns its new place.
+    #[inline]
     pub fn set(
         &mut self,
         db: usize,
@@ -406,6 +415,7 @@ impl Store {
     }
 
     /// Like [`Store::set`], for an existing key at `place`.
+    #[inline]
     pub fn set_at(
         &mut self,
         db: usize,
@@ -433,7 +443,23 @@ impl Store {
             }
             return place;
         }
-        let marked = entry.marked();
+        self.replace_entry(db, key, place, value, new, access);
+        place
+    }
+
+    /// The rest of [`Store::set_at`], for a value or a `new` deadline that does not fit the old entry.
+    #[inline(never)]
+    fn replace_entry(
+        &mut self,
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        value: Value<'_>,
+        new: Option<u64>,
+        access: u32,
+    ) {
+        let entry = self.entry(db, place);
+        let (marked, old) = (entry.marked(), entry.deadline());
         let mut fresh = self.new_entry(key, value, new, access);
         fresh.view_mut().mark(marked);
         let database = &mut self.databases[db];
@@ -444,7 +470,6 @@ impl Store {
         self.garbage.add_entry(gone);
         self.update_expiry_index(db, key.hash, old, new);
         self.update_field_expiry_index(db, key.hash, old_time, new_time);
-        place
     }
 
     #[inline(always)]

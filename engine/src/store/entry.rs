@@ -261,13 +261,16 @@ struct Header {
 pub struct Entry(NonNull<Header>);
 
 #[inline]
-fn slot_size(kind: u8) -> usize {
-    match kind {
-        KIND_INLINE => 0,
-        KIND_INT => 8,
-        _ => size_of::<Object>(),
-    }
+const fn slot_size(kind: u8) -> usize {
+    // Without a branch.
+    (kind | kind >> 1) as usize * 8
 }
+
+const _: () = assert!(
+    slot_size(KIND_INLINE) == 0
+        && slot_size(KIND_INT) == 8
+        && slot_size(KIND_OBJECT) == size_of::<Object>()
+);
 
 const _: () = assert!(
     size_of::<Header>() == HEADER && size_of::<Object>() == 24 && align_of::<Object>() == 8

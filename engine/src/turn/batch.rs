@@ -76,7 +76,7 @@ pub(super) enum Origin {
 }
 
 impl Origin {
-    #[inline]
+    #[inline(always)]
     pub(super) fn bytes<'a>(&'a self, reads: &'a [(ConnId, &[u8])]) -> &'a [u8] {
         match self {
             Origin::Read(read) => reads[*read as usize].1,

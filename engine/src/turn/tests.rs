@@ -50,14 +50,17 @@ fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
     let replies = bytes
         .chunks(piece)
         .map(|piece| send_raw(&mut e, client, piece));
-    let replies: Vec<String> = replies.filter(|reply| !reply.is_empty()).collect();
+    let replies: Vec<String> = replies.collect();
     e.invariants();
     let counts = [
         "COMMANDLOG LEN large-reply",
         "INFO commandstats errorstats latencystats keyspace",
     ];
     let counts = counts.map(|command| run(&mut e, command));
-    [replies.join(" ")].into_iter().chain(counts).collect()
+    [replies.concat().replace(' ', "")]
+        .into_iter()
+        .chain(counts)
+        .collect()
 }
 
 proptest! {
@@ -94,4 +97,25 @@ fn a_known_head_does_not_lift_the_limits_before_authentication() {
     run(&mut e, "CONFIG SET requirepass secret");
     let stranger = join(&mut e, 1);
     assert!(send_raw(&mut e, stranger, &many).ends_with("unauthenticated multibulk length"));
+}
+
+#[test]
+fn a_key_is_not_found_where_it_was_when_its_batch_began() {
+    for (change, found) in [
+        ("DEL key;SET other new", "$-1"),
+        ("SELECT 1;SET other new", "$-1"),
+        ("FLUSHALL;SET other 0;SET key new", "$3 new"),
+    ] {
+        let mut e = engine();
+        run(&mut e, "SET key old");
+        let bytes: Vec<u8> = change
+            .split(';')
+            .chain(["GET key"])
+            .flat_map(request)
+            .collect();
+        assert!(
+            send_raw(&mut e, conn(), &bytes).ends_with(found),
+            "{change}"
+        );
+    }
 }

@@ -24,6 +24,7 @@
 #![allow(unsafe_code)]
 
 mod directory;
+mod hints;
 mod segment;
 
 use alloc::vec;
@@ -35,6 +36,7 @@ use smallvec::SmallVec;
 use super::entry::{Entry, EntryMut, EntryRef, ValueRef};
 use crate::value::mover::Mover;
 use directory::{DIRECTORY_BITS, Directories};
+pub(super) use hints::Hints;
 use segment::{
     MAX_BUCKETS, SLOTS, Segment, TAG_SHIFT, buckets_for, next_size, prefetch, tag_of, untagged,
     with_tag,
@@ -76,7 +78,7 @@ pub struct Table {
 /// already prefetched ([`Table::prefetch_segment`]). Each step of a lookup depends on the previous one, so all lookups
 /// advance together.
 #[inline]
-pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>) {
+pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>, hints: &Hints) {
     let mut probes: SmallVec<[Probe<'a>; 32]> = SmallVec::new();
     for (table, hash) in lookups {
         let probe = table.probe(hash);
@@ -86,14 +88,14 @@ pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>) {
     // Entries that do not fit their home bucket are usually in the next one.
     let (probes, mut further) = (probes.as_mut_slice(), 0);
     for at in 0..probes.len() {
-        if probes[at].prefetch_entry() {
+        if probes[at].prefetch_entry(hints) {
             probes[further] = probes[at].next();
             probes[further].prefetch_bucket();
             further += 1;
         }
     }
     for probe in &probes[..further] {
-        if probe.prefetch_entry() {
+        if probe.prefetch_entry(hints) {
             probe.next().prefetch_bucket();
         }
     }
@@ -104,7 +106,9 @@ pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>) {
 struct Probe<'a> {
     segment: &'a Segment,
     bucket: &'a segment::Bucket,
-    /// The bucket's index in the segment.
+    hash: u64,
+    /// The segment's index, and the bucket's in it.
+    index: u32,
     b: u16,
     tag: u16,
     fingerprint: u8,
@@ -129,11 +133,18 @@ impl Probe<'_> {
 
     /// Prefetches the entry from the bucket, which should already be cached. True if the search must continue instead.
     #[inline(always)]
-    fn prefetch_entry(&self) -> bool {
+    fn prefetch_entry(&self, hints: &Hints) -> bool {
         let mut matches = self.bucket.matches(self.fingerprint);
         while matches != 0 {
-            let slot = self.bucket.slots[(matches.trailing_zeros() / 8) as usize];
+            let at = (matches.trailing_zeros() / 8) as u8;
+            let slot = self.bucket.slots[usize::from(at)];
             if tag_of(slot) == self.tag {
+                let place = Place {
+                    segment: self.index,
+                    bucket: self.b,
+                    slot: at,
+                };
+                hints.set(self.hash, place);
                 prefetch(untagged(slot));
                 // Key and value often extend beyond the first cache line.
                 prefetch(untagged(slot).wrapping_add(64));
@@ -214,12 +225,15 @@ impl Table {
     /// Begins the search for a hash, at its home bucket.
     #[inline(always)]
     fn probe(&self, hash: u64) -> Probe<'_> {
-        let segment = &self.segments[self.segment_index(hash)];
+        let index = self.segment_index(hash);
+        let segment = &self.segments[index];
         let tag = segment.tag(hash);
         let b = segment.home(tag);
         Probe {
             segment,
             bucket: segment.buckets.at(b),
+            hash,
+            index: index as u32,
             b: b as u16,
             tag,
             fingerprint: segment.fingerprint(hash),
@@ -250,13 +264,18 @@ impl Table {
     /// Finds the entry with this key.
     #[inline]
     pub fn find(&self, hash: u64, key: &[u8]) -> Option<Place> {
-        Some(self.find_entry(hash, key)?.0)
+        Some(self.search_key(hash, key)?.0)
     }
 
     /// Like [`Table::find`], with the entry.
     #[inline]
-    pub(super) fn find_entry(&self, hash: u64, key: &[u8]) -> Option<(Place, EntryRef<'_>)> {
-        let (place, entry) = self.search_key(hash, key)?;
+    pub(super) fn find_entry(
+        &self,
+        hash: u64,
+        key: &[u8],
+        hints: &Hints,
+    ) -> Option<(Place, EntryRef<'_>)> {
+        let (place, entry) = self.search_with_hints(hash, key, hints)?;
         // SAFETY: a search gives a live entry of ours; the borrow is of `self`.
         Some((place, unsafe { EntryRef::from_raw(entry) }))
     }
@@ -267,8 +286,9 @@ impl Table {
         &mut self,
         hash: u64,
         key: &[u8],
+        hints: &Hints,
     ) -> Option<(Place, EntryMut<'_>)> {
-        let (place, entry) = self.search_key(hash, key)?;
+        let (place, entry) = self.search_with_hints(hash, key, hints)?;
         // SAFETY: as above, and the borrow of `self` is unique.
         Some((place, unsafe { EntryMut::from_raw(entry) }))
     }
@@ -277,6 +297,21 @@ impl Table {
     #[inline]
     pub fn find_by(&self, hash: u64, is: impl FnMut(EntryRef<'_>) -> bool) -> Option<Place> {
         Some(self.search(hash, is)?.0)
+    }
+
+    #[inline(never)]
+    fn search_with_hints(&self, hash: u64, key: &[u8], hints: &Hints) -> Option<(Place, *mut u8)> {
+        if let Some(place) = hints.get(hash)
+            && let Some(Segment { buckets, .. }) = self.segments.get(place.segment as usize)
+            && usize::from(place.bucket) < buckets.len()
+            && let Some(&slot) = buckets.at(usize::from(place.bucket)).slots.get(usize::from(place.slot))
+            && !slot.is_null()
+            // SAFETY: the slot is not null, so it is a live entry of ours; `&self`.
+            && same_key(unsafe { EntryRef::from_raw(untagged(slot)) }.key(), key)
+        {
+            return Some((place, untagged(slot)));
+        }
+        self.search_key(hash, key)
     }
 
     #[inline(never)]
@@ -295,8 +330,7 @@ impl Table {
         let segment = &self.segments[index];
         let tag = segment.tag(hash);
         let (fingerprint, mut b) = (segment.fingerprint(hash), segment.home(tag));
-        let mut probes = 0;
-        loop {
+        for _ in 0..segment.probes() {
             let bucket = segment.buckets.at(b);
             let mut matches = bucket.matches(fingerprint);
             while matches != 0 {
@@ -315,12 +349,12 @@ impl Table {
                 }
                 matches &= matches - 1;
             }
-            probes += 1;
-            if !bucket.overflowed() || probes == segment.probes() {
+            if !bucket.overflowed() {
                 return None;
             }
             b = segment.after(b);
         }
+        None
     }
 
     #[inline]
