@@ -43,9 +43,8 @@ pub struct HashTable {
 /// A lookup prepared for prefetching, before its data is in the cache.
 #[derive(Clone, Copy)]
 pub struct Ahead<'a> {
-    /// The slot that refers to the leaf. The nodes above are few and probably cached.
-    leaf: &'a Leaf,
-    tag: u8,
+    root: &'a Node,
+    hash: u64,
 }
 
 /// How many lookups are prefetched together. More would exceed the processor's queue of pending loads.
@@ -57,14 +56,16 @@ pub const TOGETHER: usize = 32;
 pub fn fetch<'a>(lookups: impl IntoIterator<Item = Ahead<'a>>) {
     let mut lookups = lookups.into_iter();
     loop {
-        let some: SmallVec<[Ahead<'a>; TOGETHER]> = lookups
-            .by_ref()
-            .take(TOGETHER)
-            .inspect(|ahead| probe::prefetch_at(ahead.leaf))
+        let some: SmallVec<[Ahead<'a>; TOGETHER]> = lookups.by_ref().take(TOGETHER).collect();
+        // A short loop of its own, so that the processor goes down through the nodes for several at once.
+        let leaves: SmallVec<[&Leaf; TOGETHER]> = some
+            .iter()
+            .map(|ahead| ahead.root.leaf(ahead.hash))
             .collect();
-        some.iter().for_each(|ahead| ahead.leaf.prefetch());
-        some.iter()
-            .for_each(|ahead| ahead.leaf.prefetch_entry(ahead.tag));
+        leaves.iter().for_each(|leaf| leaf.prefetch());
+        for (leaf, ahead) in leaves.iter().zip(&some) {
+            leaf.prefetch_entry(ahead.hash as u8);
+        }
         if some.len() < TOGETHER {
             return;
         }
@@ -198,10 +199,7 @@ impl HashTable {
     pub fn ahead(&self, field: &[u8]) -> Option<Ahead<'_>> {
         let root = self.root.as_ref()?;
         let hash = self.hash(field);
-        Some(Ahead {
-            leaf: root.leaf(hash),
-            tag: hash as u8,
-        })
+        Some(Ahead { root, hash })
     }
 
     /// Whether a field exists.

@@ -219,7 +219,7 @@ impl Leaf {
             start += before;
             if hits != 0 {
                 if group * 16 + first < count && start < self.0.len() {
-                    probe::prefetch(&self.0[start..], 1);
+                    probe::prefetch(&self.0[start..], 1 + usize::from(sizes[first]) / LINE);
                     probe::prefetch(
                         &self.0[(start + sizes[first] as usize).min(self.0.len() - 1)..],
                         1,
