@@ -203,7 +203,7 @@ impl Defrag {
             moves
         };
         let start_us = clock.mono_us();
-        // During a snapshot the loop does not sleep, so that short steps cost no more than long ones.
+        // A snapshot delays clients already, and its steps wake the loop often enough for short ones.
         let until_us = match engine.snapshot_under_way() {
             true => start_us,
             false => start_us + u64::from(engine.config().active_defrag_cycle_us),
