@@ -46,6 +46,8 @@ pub enum Bug {
     ForgetsClusterSync,
     /// DEL is not journalled.
     ForgetsDeletions,
+    /// The first effect of a write that was drafted in steps is not journalled.
+    ForgetsDraftedEffect,
     /// A replica that is elected does not know which slots were moving key by key.
     ForgetsOpenSlots,
     /// The promise to a replication group is never synced.
@@ -110,7 +112,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 49] = [
+    pub const ALL: [Bug; 50] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::AsksAtOnce,
@@ -130,6 +132,7 @@ impl Bug {
         Bug::FailsWithoutMajority,
         Bug::ForgetsClusterSync,
         Bug::ForgetsDeletions,
+        Bug::ForgetsDraftedEffect,
         Bug::ForgetsOpenSlots,
         Bug::ForgetsPromise,
         Bug::ForgetsSync,

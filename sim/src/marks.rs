@@ -149,6 +149,7 @@ const COUNTED: &[&str] = &[
     "script.unkillable",
     "sentinel.failover",
     "stream.compared",
+    "tickets.audited",
     "waitaof.local",
     "waitaof.replicas",
 ];

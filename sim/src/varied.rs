@@ -204,6 +204,7 @@ fn add_variations(plan: &mut Plan) {
         add_damaged_packets,
         add_slow_snapshots,
         add_strangers,
+        add_tickets,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -230,6 +231,15 @@ fn add_waitaof(plan: &mut Plan, rng: &mut Rng) {
         add_app(plan, Job::WaitForDisks, rng.log_range(10 * MS, SEC));
         if rng.chance(500) {
             configure(plan, "appendonly", "yes");
+        }
+    }
+}
+
+/// Two clients that hand out tickets.
+fn add_tickets(plan: &mut Plan, rng: &mut Rng) {
+    if rng.chance(250) && !plan.drops_keys {
+        for _ in 0..2 {
+            add_app(plan, Job::Tickets, rng.log_range(50 * MS, SEC));
         }
     }
 }

@@ -215,7 +215,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 51] = [
+    let bugs: [Case; 52] = [
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -297,6 +297,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             Bug::KeepsCachesAtFlush,
             Kind::VariedReplicated,
             300,
+            unchanged,
+        ),
+        (
+            Bug::ForgetsDraftedEffect,
+            Kind::VariedReplicated,
+            200,
             unchanged,
         ),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),

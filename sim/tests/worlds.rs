@@ -200,6 +200,7 @@ fn applications_keep_their_invariants_while_operators_work() {
         "queue.replicas-awaited",
         "queue.timed-out",
         "queue.unblocked",
+        "tickets.audited",
         "script.busy",
         "script.killed",
         "script.unkillable",

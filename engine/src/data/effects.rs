@@ -93,7 +93,8 @@ impl Effects {
     /// Makes the effects of a draft those of the running command.
     pub(crate) fn adopt(&mut self, draft: Effects) {
         self.replaced |= draft.replaced;
-        for (db, run, _) in draft.commands {
+        let forgotten = usize::from(planted::is(Bug::ForgetsDraftedEffect));
+        for (db, run, _) in draft.commands.into_iter().skip(forgotten) {
             if let Some(log) = &mut self.log {
                 for command in RawReply::all_in(&run) {
                     log.add(db, Cause::Request, &[], Some(command.0));

@@ -1,5 +1,5 @@
-//! Applications with invariants of their own. This file runs the bank, and the queue with its producers and patient
-//! consumers; the others have a file each.
+//! Applications with invariants of their own. This file runs the bank, the tickets, and the queue with its producers
+//! and patient consumers; the others have a file each.
 //!
 //! The invariants hold for every prefix of the writes. So they need no history, and are checked on any node, replicas
 //! too, and after any loss.
@@ -11,6 +11,7 @@ mod connection;
 mod durable;
 mod queue;
 mod slot_mover;
+mod tickets;
 
 pub use application::{Application, start};
 pub use queue::QUEUE;
@@ -50,6 +51,8 @@ pub enum Job {
     SlowBank,
     /// Sends `SCRIPT KILL` to any node.
     KillScripts,
+    /// Hands out tickets in batches, and checks that none is missing or doubled.
+    Tickets,
 }
 
 /// One application of a plan.
@@ -61,7 +64,7 @@ pub struct AppPlan {
     pub pause_us: u64,
 }
 
-/// A client of the bank or the queue, with one request at a time.
+/// A client of the bank, the tickets or the queue, with one request at a time.
 #[derive(Debug)]
 struct App {
     plan: AppPlan,
@@ -92,6 +95,8 @@ struct Session {
 enum Request {
     AuditBank,
     AuditQueue,
+    AuditTickets,
+    HandleTickets,
     Kill,
     /// Blocks for so many seconds; 0 is for ever.
     Pop(u64),
@@ -101,6 +106,16 @@ enum Request {
     PushAndWait(Stamp),
     SlowTransfer,
     Transfer,
+}
+
+impl Request {
+    /// Whether it only reads, and any node may answer it.
+    fn is_audit(self) -> bool {
+        matches!(
+            self,
+            Request::AuditBank | Request::AuditQueue | Request::AuditTickets
+        )
+    }
 }
 
 /// The parts of the world that an application uses.
@@ -174,12 +189,14 @@ impl Application for App {
             (Job::Produce, 0..3) => Request::AuditQueue,
             (Job::Produce, 3) => Request::Probe,
             (Job::Produce, _) => Request::Push,
+            (Job::Tickets, 0..2) => Request::AuditTickets,
+            (Job::Tickets, _) => Request::HandleTickets,
             (_, 0..2) => Request::Pop(0),
             _ => Request::Pop(self.rng.log_range(1, 15)),
         };
-        let node = match request {
-            Request::AuditBank | Request::AuditQueue | Request::Kill => self.any_node(),
-            _ => self.primary,
+        let node = match request.is_audit() || request == Request::Kill {
+            true => self.any_node(),
+            false => self.primary,
         };
         self.session = Some(Session {
             node,
@@ -218,6 +235,8 @@ impl App {
         let mut commands = match request {
             Request::AuditBank => bank::audit(),
             Request::AuditQueue => queue::audit(),
+            Request::AuditTickets => vec![tickets::audit()],
+            Request::HandleTickets => vec![tickets::handle(&mut self.rng)],
             Request::Kill => vec![words("SCRIPT KILL")],
             Request::Pop(seconds) => vec![queue::pop(seconds)],
             Request::Probe => vec![words("PING")],
@@ -229,7 +248,7 @@ impl App {
             Request::SlowTransfer => bank::slow_transfer(&mut self.rng),
             Request::Transfer => bank::transfer(&mut self.rng),
         };
-        if self.in_cluster && matches!(request, Request::AuditBank | Request::AuditQueue) {
+        if self.in_cluster && request.is_audit() {
             commands.insert(0, words("READONLY"));
         }
         let Some(session) = &mut self.session else {
@@ -293,7 +312,6 @@ impl App {
         replies: &[Reply],
         stamp: Stamp,
     ) {
-        let is_audit = matches!(request, Request::AuditBank | Request::AuditQueue);
         if let Some(error) = replies.iter().find(|reply| reply.error_code().is_some()) {
             match error.error_code() {
                 Some(b"BUSY") => env.marks.hit("script.busy"),
@@ -304,7 +322,7 @@ impl App {
             }
             match connection::moved_to(error) {
                 Some(node) => self.primary = node,
-                None if is_audit => {}
+                None if request.is_audit() => {}
                 None => self.primary = self.any_node(),
             }
             return self.end_session(env);
@@ -313,6 +331,7 @@ impl App {
             (Request::Probe, _) => return self.send(env, Request::PushAndWait(stamp)),
             (Request::AuditBank, [.., accounts]) => ("bank.audited", bank::judge(accounts)),
             (Request::AuditQueue, [.., lists]) => ("queue.audited", queue::judge(lists)),
+            (Request::AuditTickets, [.., counts]) => ("tickets.audited", tickets::judge(counts)),
             (Request::PushAndWait(before), [_, Reply::Int(count @ 1..)])
                 if before.term == stamp.term =>
             {

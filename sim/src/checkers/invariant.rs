@@ -95,6 +95,8 @@ invariants! {
     Queue = "A2" "queue" Safety,
     /// A client that tracks a key is told when it changes.
     FreshCache = "A3" "fresh-cache" Safety,
+    /// What is handed out in batches is neither lost nor doubled.
+    Tickets = "A4" "tickets" Safety,
     /// After the faults the rest serves every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.
