@@ -298,7 +298,12 @@ pub(crate) fn xautoclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .groups
         .get(args[2])
         .map_or(0, |group| group.pending().len());
-    let units = pending.min(count as usize) * (delivery_units(&stream.entries) + SEARCH);
+    let examined = if min_idle_ms > 0 {
+        count * ATTEMPTS_PER_ENTRY
+    } else {
+        count
+    };
+    let units = pending.min(examined as usize) * (delivery_units(&stream.entries) + SEARCH);
     let claim_all = async move |entries: &Entries, group: &mut Group, w: &mut Writing<'_>| {
         let (args, db) = (w.args, w.db);
         let (owner, created) = consumer_of(group, args[3], now_ms);

@@ -134,7 +134,8 @@ fn is_long(d: &Data<'_>, r: &Request<'_, '_>, group: &[u8], from: &[From]) -> bo
         let Some((stream, group)) = stream.and_then(|s| Some((s, s.groups.get(group)?))) else {
             return false;
         };
-        let each = delivery_units(&stream.entries);
+        let searches = *from != From::New || r.claim_ms.is_some();
+        let each = delivery_units(&stream.entries) + if searches { SEARCH } else { 0 };
         let most = left / each;
         let count = match from {
             _ if wanted <= most / r.keys.len() => wanted,

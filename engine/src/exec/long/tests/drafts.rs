@@ -162,3 +162,16 @@ fn a_recording_has_the_effects_of_a_draft_one_by_one() {
     assert_eq!(plain.matches("XCLAIM").count(), 100);
     assert_eq!(stepped, plain);
 }
+
+#[test]
+fn the_search_for_pending_entries_counts_as_work() {
+    let mut e = filled(8192, 600);
+    for command in [
+        "XAUTOCLAIM x readers you 9999 0",
+        "XREADGROUP GROUP readers me STREAMS x 0",
+    ] {
+        assert_eq!(send(&mut e, conn(), NOW, command), "", "{command}");
+        assert_ne!(finish(&mut e, conn()), "");
+    }
+    assert_ne!(send(&mut e, conn(), NOW, DELIVERY), "");
+}
