@@ -12,11 +12,12 @@ use super::{
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::list_limits;
-use crate::data::long::{self, Views, Work};
+use crate::data::long::{self, Product, Views, Work};
 use crate::data::lookups::Lookups;
 use crate::data::pace::{LOOKUP, Pace, at_once};
+use crate::data::texts::Texts;
 use crate::store::{Collection, KeyPattern, Object, ValueRef};
-use crate::value::list::List;
+use crate::value::list::{End, List};
 
 /// Calls `emit` with the value that a pattern refers to for an element.
 fn look_up<R>(
@@ -71,38 +72,24 @@ pub(super) fn sort(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outc
         Some(_) => return Err(CommandError::WRONG_TYPE),
     };
     let len = value.map_or(0, Object::len);
-    let needed = if o.keeps_order() && !matches!(value, Some(Object::Set(_))) {
+    let is_set = matches!(value, Some(Object::Set(_)));
+    let needed = if o.keeps_order() && !is_set {
         o.range(len).len()
     } else {
         len
     };
+    // Members with equal weights keep the set's own order, which is another on each server.
+    let is_repeatable = !(is_set && o.alpha && o.by.is_some() && !o.keeps_order());
     match (o.store, &d.keyspace.long.prepared) {
         (None, _) if needed * LOOKUP > d.read_units() => return reply_in_steps(d, args[1], &o),
         (Some(_), None) if needed * LOOKUP > d.write_units() => {
             prepare(d, args[1], &o);
             return Ok(());
         }
-        (Some(at), Some((views, _)))
-            if views.show(&[value])
-                && views
-                    .lookups
-                    .as_ref()
-                    .is_some_and(|others| others.are_current(d)) =>
-        {
-            let prepared = d
-                .keyspace
-                .long
-                .prepared
-                .take()
-                .map(|(_, result)| result)
-                .transpose()?;
-            store(
-                d,
-                args[at],
-                prepared
-                    .and_then(long::Product::into_collection)
-                    .expect("a list was prepared"),
-            );
+        (Some(at), Some((views, _))) if are_current(d, views, value) => {
+            let product = d.keyspace.long.prepared.take().map(|(_, result)| result);
+            let list = product.transpose()?.and_then(Product::into_collection);
+            store_result(d, args[at], list.expect("a list"), is_repeatable);
             return Ok(());
         }
         _ => {}
@@ -135,8 +122,34 @@ pub(super) fn sort(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outc
             list.append(value.unwrap_or_default(), &limits);
         });
     }
-    store(d, args[at], list);
+    store_result(d, args[at], list, is_repeatable);
     Ok(())
+}
+
+/// Whether a SORT would find what the one that was prepared from these views has.
+fn are_current(d: &Data<'_>, views: &Views, value: Option<&Object>) -> bool {
+    views.show(&[value]) && (views.lookups.as_ref()).is_some_and(|others| others.are_current(d))
+}
+
+/// Most elements in one journalled RPUSH.
+const PUSHED: usize = 1024;
+
+/// Stores the result. Unless the command gives the same one everywhere, its elements are journalled instead.
+fn store_result(d: &mut Data<'_>, key: &[u8], list: List, is_repeatable: bool) {
+    let effects = &mut d.keyspace.effects;
+    if !is_repeatable && !list.is_empty() && effects.are_read() {
+        effects.instead(d.db, &[b"DEL", key]);
+        for start in (0..list.len()).step_by(PUSHED) {
+            let mut elements = Texts::default();
+            list.visit(start, PUSHED, End::Front, |element| {
+                elements.push(element);
+                true
+            });
+            let words: Vec<&[u8]> = [b"RPUSH", key].into_iter().chain(elements.iter()).collect();
+            effects.instead(d.db, &words);
+        }
+    }
+    store(d, key, list);
 }
 
 /// A [`Pattern`] of a SORT in steps.

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::{STORES, filled, finish};
 use crate::Engine;
+use crate::config::Config;
 use crate::testing::*;
 
 const DELIVERY: &str = "XREADGROUP GROUP readers you STREAMS x >";
@@ -174,4 +175,24 @@ fn the_search_for_pending_entries_counts_as_work() {
         assert_ne!(finish(&mut e, conn()), "");
     }
     assert_ne!(send(&mut e, conn(), NOW, DELIVERY), "");
+}
+
+#[test]
+fn members_with_equal_weights_are_stored_in_the_same_order_on_a_replica() {
+    for step in [0, 10] {
+        let mut e = filled(step, 1100);
+        let mut replica = engine_with(Config {
+            hash_seed: "other".into(),
+            ..Config::default()
+        });
+        run(
+            &mut replica,
+            "EVAL \"for i = 1, 1100 do redis.call('sadd', 's', 'm' .. i) end\" 0",
+        );
+        run(&mut replica, "RPUSH q 1");
+        for effect in effects_of(&mut e, "SORT s ALPHA BY none* STORE q") {
+            run(&mut replica, &effect);
+        }
+        assert!(run(&mut e, "LRANGE q 0 -1") == run(&mut replica, "LRANGE q 0 -1"));
+    }
 }
