@@ -169,6 +169,13 @@ impl Clients {
         }
     }
 
+    /// Says whether only [`Clients::weight`] is needed, and not [`Clients::heaviest`].
+    pub(crate) fn set_total_only(&mut self, on: bool) {
+        if core::mem::replace(&mut self.weights.is_total_only, on) != on {
+            self.conns().into_iter().for_each(|conn| self.weigh(conn));
+        }
+    }
+
     /// Updates the tracked memory of a session that is not taken out.
     #[inline]
     pub fn weigh(&mut self, conn: ConnId) {

@@ -9,6 +9,8 @@ use alloc::collections::BTreeSet;
 #[derive(Debug, Default)]
 pub(super) struct Weights {
     pub on: bool,
+    /// No client is evicted, so `order` stays empty: it would change with each request.
+    pub is_total_only: bool,
     total: u64,
     /// Memory in bytes and client id.
     order: BTreeSet<(usize, u64)>,
@@ -43,14 +45,14 @@ impl Weights {
     pub fn set(&mut self, id: u64, weight: &mut Weight, bytes: usize, evictable: bool) {
         let new = Weight {
             bytes,
-            ordered: evictable,
+            ordered: evictable && !self.is_total_only,
         };
         if *weight == new {
             return;
         }
         self.remove(id, weight);
         self.total += bytes as u64;
-        if evictable {
+        if new.ordered {
             self.order.insert((bytes, id));
         }
         *weight = new;

@@ -43,6 +43,7 @@ fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now)
         .sessions
         .clients
         .set_weighing(limit.is_some() || counts);
+    parts.sessions.clients.set_total_only(limit.is_none());
     let Some(limit) = limit else {
         return;
     };
@@ -80,5 +81,24 @@ fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now)
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::*;
+
+    #[test]
+    fn clients_are_ordered_by_memory_as_soon_as_they_have_a_limit() {
+        let mut e = engine();
+        run(&mut e, "CONFIG SET maxmemory 1gb");
+        let heavy = join(&mut e, 1);
+        send_raw(&mut e, heavy, b"*2\r\n$3\r\nGET\r\n$900000\r\n");
+        send_raw(&mut e, heavy, &b"x".repeat(500_000));
+        let clients = &e.parts.sessions.clients;
+        assert!(clients.weight() > 500_000 && clients.heaviest().is_none());
+        run(&mut e, "CONFIG SET maxmemory-clients 300kb");
+        assert_eq!(e.parts.sessions.clients.conns(), [conn()]);
+        e.invariants();
     }
 }
