@@ -6,6 +6,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Bound;
 
+use super::databases::Databases;
 use super::entry::{Entry, EntryRef, Object, Parts, Value, ValueRef};
 use super::garbage::Garbage;
 use super::item::ItemMeta;
@@ -48,7 +49,7 @@ pub struct Database {
 }
 
 impl Database {
-    fn new() -> Database {
+    pub(super) fn new() -> Database {
         Database {
             table: Table::default(),
             deadlines: BTreeSet::new(),
@@ -58,6 +59,12 @@ impl Database {
             slots: SlotSizes::default(),
             walk_from: None,
         }
+    }
+
+    /// Its memory, with that of its table.
+    #[inline]
+    pub(super) fn memory(&self) -> usize {
+        self.bytes + self.table.bytes()
     }
 
     /// Accounts for a key whose memory has changed.
@@ -152,7 +159,7 @@ fn move_in_index(
 
 /// All databases. See the module's documentation.
 pub struct Store {
-    pub(super) databases: Vec<Database>,
+    pub(super) databases: Databases,
     pub(super) hasher: Hasher,
     hints: table::Hints,
     pub(super) walk: Option<Walk>,
@@ -166,6 +173,7 @@ pub struct Store {
     flushes: u64,
     /// Function libraries in the format of snapshots. They are stored but not interpreted here.
     functions: BTreeSet<Vec<u8>>,
+    function_bytes: usize,
     /// Incremented whenever the function libraries change.
     functions_version: u64,
     /// The buffer of the current request, see [`Store::lend`].
@@ -178,9 +186,8 @@ pub struct Store {
 impl Store {
     /// `count` empty databases.
     pub fn new(count: usize, hasher: Hasher) -> Store {
-        let databases = (0..count).map(|_| Database::new()).collect();
         Store {
-            databases,
+            databases: Databases::new(count),
             hasher,
             hints: table::Hints::default(),
             walk: None,
@@ -190,6 +197,7 @@ impl Store {
             templates: Templates::default(),
             flushes: 0,
             functions: BTreeSet::new(),
+            function_bytes: 0,
             functions_version: 0,
             lent: None,
             #[cfg(any(test, feature = "fuzz"))]
@@ -243,12 +251,9 @@ impl Store {
     }
 
     /// Memory of the data. With the buffers, this is compared with `maxmemory`.
+    #[inline]
     pub fn bytes(&self) -> usize {
-        self.databases
-            .iter()
-            .map(|d| d.bytes + d.table.bytes())
-            .chain(self.functions.iter().map(Vec::len))
-            .sum()
+        self.databases.memory() + self.function_bytes
     }
 
     /// The function libraries in the format of snapshots. They are stored even by servers that cannot run them.
@@ -258,7 +263,10 @@ impl Store {
 
     /// Stores a function library from a snapshot.
     pub fn keep_function(&mut self, library: Vec<u8>) {
-        self.functions.insert(library);
+        let len = library.len();
+        if self.functions.insert(library) {
+            self.function_bytes += len;
+        }
         self.functions_version += 1;
     }
 
@@ -269,7 +277,9 @@ impl Store {
 
     /// Removes a function library.
     pub fn drop_function(&mut self, library: &[u8]) {
-        self.functions.remove(library);
+        if self.functions.remove(library) {
+            self.function_bytes -= library.len();
+        }
         self.functions_version += 1;
     }
 
@@ -695,6 +705,7 @@ impl Store {
             garbage,
             templates,
             functions,
+            function_bytes,
             ..
         } = other;
         let old = core::mem::replace(&mut self.databases, databases);
@@ -706,7 +717,7 @@ impl Store {
         self.hasher = hasher;
         self.templates = templates;
         self.flushes += 1;
-        self.functions = functions;
+        (self.functions, self.function_bytes) = (functions, function_bytes);
         self.functions_version += 1;
         self.walk = None;
     }
@@ -717,8 +728,8 @@ impl Store {
         self.garbage.append(other.garbage);
     }
 
-    fn discard_tables(&mut self, databases: Vec<Database>) {
-        for database in databases {
+    fn discard_tables(&mut self, databases: Databases) {
+        for database in databases.into_vec() {
             self.garbage.add_table(database.table, database.bytes);
             self.garbage.add_times(database.deadlines);
             self.garbage.add_times(database.field_times);
@@ -777,7 +788,10 @@ impl Store {
     /// # Panics
     /// An invariant does not hold.
     pub fn invariants(&self) {
-        for database in &self.databases {
+        let functions = self.functions.iter().map(Vec::len);
+        let all = self.databases.iter().map(Database::memory).chain(functions);
+        assert_eq!(self.bytes(), all.sum(), "the total is up to date");
+        for database in self.databases.iter() {
             database.table.invariants(|key| self.hasher.hash(key));
             let mut bytes = database.deadlines.len() * DEADLINE_BYTES;
             let (mut expiring, mut timed) = (0, 0);

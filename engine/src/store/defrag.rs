@@ -45,10 +45,11 @@ impl Store {
     /// Goes on with a pass for a bucket of keys, or a part of a large value or of an index. Returns true at its end;
     /// the next step then begins another.
     pub(crate) fn defrag_step(&mut self, pass: &mut Pass, mover: &mut Mover<'_>) -> bool {
-        let Some(database) = self.databases.get_mut(pass.db) else {
+        if pass.db >= self.databases.len() {
             pass.db = 0;
             return true;
-        };
+        }
+        let database = &mut self.databases[pass.db];
         if let Some((key, from)) = pass.large.pop_front() {
             let place = database.table.find(self.hasher.hash(&key), &key);
             let next = place.and_then(|at| database.table.entry_mut(at).defrag_value(from, mover));
@@ -74,7 +75,7 @@ impl Store {
             Stage::FieldTimes(from) => match defrag_times(&mut database.field_times, from, mover) {
                 Some(next) => Stage::FieldTimes(next),
                 None => {
-                    let later = self.databases[pass.db + 1..].iter();
+                    let later = self.databases.iter().skip(pass.db + 1);
                     pass.db += 1 + later.take_while(|database| database.is_empty()).count();
                     Stage::default()
                 }

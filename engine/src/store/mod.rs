@@ -1,6 +1,7 @@
 //! Databases: the hash table, entries, expiry, eviction, memory accounting.
 
 mod database;
+mod databases;
 mod defrag;
 mod due;
 mod entry;

@@ -187,12 +187,11 @@ impl Store {
         }
         let mut sizes = Vec::new();
         let mut targets = VecDeque::new();
-        for (db, database) in self
-            .databases
-            .iter_mut()
-            .enumerate()
-            .filter(|(_, d)| !d.is_empty())
-        {
+        for db in 0..self.databases.len() {
+            if self.databases[db].is_empty() {
+                continue;
+            }
+            let database = &mut self.databases[db];
             database.walk_from = Some(0);
             sizes.push(DatabaseSize {
                 db,
