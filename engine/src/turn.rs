@@ -338,8 +338,8 @@ impl<'a> Turn<'a> {
         (self.exec, self.resumes_exec, self.link_reads) = (None, false, false);
     }
 
-    /// Executes a request as [`Turn::execute_request`] would, if it is of the most common kind: a short command on data that
-    /// no gate concerns. Returns whether it is.
+    /// Executes a request as [`Turn::execute_request`] would, if it is of the most common kind: a short command on data.
+    /// Returns whether it is.
     #[inline(never)]
     fn execute_plain(&mut self, now: Now, at: usize) -> bool {
         let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
@@ -355,7 +355,7 @@ impl<'a> Turn<'a> {
         if !shape.is_plain
             || item.len >= ADOPT_MIN_BYTES
             || parts.config.maxmemory_clients != 0
-            || !execute::is_plain_server(parts)
+            || parts.keyspace.watches.tracking.is_on()
         {
             return false;
         }
@@ -366,7 +366,7 @@ impl<'a> Turn<'a> {
         let bytes = &source.origin.bytes(self.reads)[item.start..][..item.len];
         let ranges = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
         let (processed, reply_from) = (parts.stats.processed, session.out.position());
-        with_words(
+        let has_run = with_words(
             ranges,
             bytes,
             #[inline(always)]
@@ -376,11 +376,12 @@ impl<'a> Turn<'a> {
                     &mut session,
                     now,
                     shape.request(words, Some(bytes), hash),
-                );
+                )
             },
         );
         let replied = session.out.position().wrapping_sub(reply_from);
-        if !session.runs()
+        if !has_run
+            || !session.runs()
             || !limits::is_exempt(&session)
             || is_large(&parts.config, item.len as u64, replied)
         {
@@ -681,7 +682,7 @@ impl<'a> Turn<'a> {
 
 /// Calls `execute` with the words of a request.
 #[inline(always)]
-fn with_words(ranges: &[Arg], bytes: &[u8], execute: impl FnOnce(&[&[u8]])) {
+fn with_words<R>(ranges: &[Arg], bytes: &[u8], execute: impl FnOnce(&[&[u8]]) -> R) -> R {
     let word = |range: Arg| range.of(bytes);
     let (two, three, four);
     let many: SmallVec<[&[u8]; 16]>;
@@ -702,7 +703,7 @@ fn with_words(ranges: &[Arg], bytes: &[u8], execute: impl FnOnce(&[&[u8]])) {
             many = ranges.iter().copied().map(word).collect();
             &many
         }
-    });
+    })
 }
 
 /// Replies to a protocol error, and closes the connection.

@@ -112,10 +112,11 @@ impl Clients {
             .take_if(|s| s.conn == conn)
     }
 
-    /// Like [`Clients::take`], if the session has no [`alert`].
+    /// Like [`Clients::take`], if the session has only [ordinary](alert::ORDINARY) alerts.
     #[inline(always)]
     pub(crate) fn take_plain(&mut self, conn: ConnId) -> Option<Box<Session>> {
-        (self.slots.get_mut(conn.index())?).take_if(|s| s.conn == conn && s.alerts == 0)
+        (self.slots.get_mut(conn.index())?)
+            .take_if(|s| s.conn == conn && s.alerts & !alert::ORDINARY == 0)
     }
 
     /// Puts a session back.

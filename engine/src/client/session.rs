@@ -46,6 +46,8 @@ pub mod alert {
     pub const MEMCACHED: u32 = 1 << 13;
     /// Its user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
+    /// Those that concern only the gates.
+    pub(crate) const ORDINARY: u32 = LIMITED | READONLY;
 }
 
 /// CLIENT REPLY.

@@ -110,6 +110,16 @@ impl Cluster {
         self.nodes.slots.owner(slot).is_some()
     }
 
+    /// Whether [`Cluster::route`] gives [`Route::Local`] for any command on this slot.
+    #[inline]
+    pub(crate) fn serves_everything_on(&self, now: Now, slot: u16) -> bool {
+        self.nodes.slots.owner(slot) == Some(self.nodes.my_key())
+            && !self.promotion_pending()
+            && self.state(now) == State::Ok
+            && self.offer_of(slot) == Offer::Open
+            && !self.is_open(slot)
+    }
+
     /// Decides which node must execute a command.
     pub fn route(&self, now: Now, request: &RouteRequest) -> Route {
         let slot = request.slot;

@@ -114,21 +114,15 @@ pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     }
 }
 
-/// Whether the server's state allows [`process_plain`].
-#[inline(always)]
-pub(crate) fn is_plain_server(parts: &Parts) -> bool {
-    gates::are_open(parts) && !parts.keyspace.watches.tracking.is_on()
-}
-
-/// What is left of [`process`] if the [server is plain](is_plain_server), the session has no alert, and the request is a
-/// command on data that needs no [resolving](resolve) and is not renamed.
+/// What is left of [`process`] if nobody uses tracking, the session has only [ordinary](alert::ORDINARY) alerts, and the
+/// request is a command on data that needs no [resolving](resolve) and is not renamed. Returns whether it has passed the gates.
 #[inline(always)]
 pub(crate) fn process_plain(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
-) {
+) -> bool {
     let Some((
         number,
         command @ Command {
@@ -142,6 +136,12 @@ pub(crate) fn process_plain(
     let start = session.out.position();
     session.active_ms = now.mono_ms();
     session.last_command = Some(number as u16);
+    // (A copy, so that the request itself can stay in registers.)
+    if !gates::are_open(parts, session)
+        && !admit(parts, session, now, (number, command), &{ request })
+    {
+        return false;
+    }
     parts.process.current = Some((session.id, session.conn, command.name));
     with_effects(
         parts,
@@ -159,6 +159,7 @@ pub(crate) fn process_plain(
     );
     after_call(parts, session, now, (number, command), request.args);
     after_command(parts, session, now, start);
+    true
 }
 
 #[cold]
@@ -197,23 +198,9 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
         }
     };
     session.last_command = Some(number as u16);
-    match gates::check(parts, session, now, (number, command), &request) {
-        Verdict::Pass => {}
-        Verdict::Later => return wait_for_pause(parts, session),
-        Verdict::Forward => {
-            if let Err(error) = forward::begin(parts, session, now, command, request.args) {
-                reject(parts, session, start, Some((number, command)), error);
-            }
-            return;
-        }
-        Verdict::Redirect(error) if command.name == "exec" => {
-            parts.stats.commands[number].rejected += 1;
-            discard(parts, session);
-            return reject(parts, session, start, None, error);
-        }
-        Verdict::Redirect(error) | Verdict::Refuse(error) => {
-            return reject(parts, session, start, Some((number, command)), error);
-        }
+    if !gates::are_open(parts, session) && !admit(parts, session, now, (number, command), &request)
+    {
+        return;
     }
     if session.is(alert::MULTI) && !runs_during_multi(command.name) {
         let flags = scripting::effective_flags(parts, command, request.args);
@@ -224,6 +211,36 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
         call(parts, session, now, number, command, &request);
     }
     after_command(parts, session, now, start);
+}
+
+/// Whether a command passes the gates. If not, it is refused or forwarded, or its session waits.
+#[inline(never)]
+fn admit(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    request: &Request<'_>,
+) -> bool {
+    let start = session.out.position();
+    match gates::check(parts, session, now, (number, command), request) {
+        Verdict::Pass => return true,
+        Verdict::Later => wait_for_pause(parts, session),
+        Verdict::Forward => {
+            if let Err(error) = forward::begin(parts, session, now, command, request.args) {
+                reject(parts, session, start, Some((number, command)), error);
+            }
+        }
+        Verdict::Redirect(error) if command.name == "exec" => {
+            parts.stats.commands[number].rejected += 1;
+            discard(parts, session);
+            reject(parts, session, start, None, error);
+        }
+        Verdict::Redirect(error) | Verdict::Refuse(error) => {
+            reject(parts, session, start, Some((number, command)), error);
+        }
+    }
+    false
 }
 
 /// Blocks a session until the server is no longer paused.

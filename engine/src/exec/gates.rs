@@ -47,19 +47,19 @@ pub fn check(
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
-    if session.alerts == 0 && are_open(parts) {
+    if are_open(parts, session) {
         return Pass;
     }
     check_all(parts, session, now, (number, command), request)
 }
 
-/// Whether every command of a session without alerts passes.
+/// Whether every command of the session passes.
 #[inline(always)]
-pub(super) fn are_open(parts: &Parts) -> bool {
-    !parts.is(!condition::HELD_REPLIES)
+pub(super) fn are_open(parts: &Parts, session: &Session) -> bool {
+    session.alerts == 0 && !parts.is(!condition::HELD_REPLIES)
 }
 
-#[cold]
+#[inline(never)]
 fn check_all(
     parts: &mut Parts,
     session: &mut Session,
@@ -120,6 +120,10 @@ fn check_all(
         {
             return refuse("OOM command not allowed when used memory > 'maxmemory'.");
         }
+    }
+    let checked = condition::HELD_REPLIES | condition::CLUSTER | condition::MAXMEMORY;
+    if !parts.is(!checked) && !session.is(!alert::ORDINARY) {
+        return Pass;
     }
     if parts.is(condition::TRACKING_FULL) && !trusted {
         tracking::limit(parts, Some(session), now);

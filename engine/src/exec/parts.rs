@@ -378,7 +378,7 @@ impl Parts {
             waiting: &mut self.running.waiting,
             scripted,
             may_block: session.alerts & (alert::MULTI | alert::TRUSTED) == 0,
-            may_step: session.alerts & !(alert::LIMITED | alert::READONLY) == 0
+            may_step: session.alerts & !alert::ORDINARY == 0
                 && !scripted
                 && session.blocked.is_none(),
             subscribed: session.alerts & alert::SUBSCRIBED != 0,

@@ -13,7 +13,7 @@ use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::face::{Address, Listener, Now};
-use crate::store::Store;
+use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
 use alloc::vec::Vec;
 
@@ -23,6 +23,25 @@ pub(crate) const CROSS_SLOT: CommandError =
 /// What becomes of a command in cluster mode; `None` if that is up to the other gates.
 #[inline]
 pub(crate) fn check(
+    parts: &Parts,
+    session: &Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Verdict> {
+    if let (Some(hash), Some(cluster)) = (request.first_hash, &parts.cluster)
+        && command.has_one_key()
+        && cluster.serves_everything_on(now, (hash >> SLOT_SHIFT) as u16)
+        && !forward::is_on(parts, session)
+    {
+        debug_assert!(redirect(parts, session, now, command, request).is_none());
+        return None;
+    }
+    check_keys(parts, session, now, command, request)
+}
+
+#[inline(never)]
+fn check_keys(
     parts: &Parts,
     session: &Session,
     now: Now,
@@ -217,7 +236,8 @@ impl<'a> KeyScan<'a> {
         match self.slot {
             None => {
                 // In cluster mode a hash begins with the slot.
-                let slot = first_hash.map_or_else(|| slot_of(key), |hash| (hash >> 50) as u16);
+                let slot =
+                    first_hash.map_or_else(|| slot_of(key), |hash| (hash >> SLOT_SHIFT) as u16);
                 debug_assert_eq!(slot, slot_of(key));
                 self.slot = Some((slot, key));
                 self.migrating = self.cluster.is_open(slot);

@@ -348,6 +348,18 @@ impl Command {
         Ok(())
     }
 
+    /// Whether it has no other key than its [first](Command::first_key).
+    #[inline]
+    pub(crate) fn has_one_key(&self) -> bool {
+        let is_single = |spec: &KeySpec| {
+            matches!(
+                (spec.begin, spec.find),
+                (Begin::Index(_), Find::Range { last: 0, .. })
+            )
+        };
+        matches!(self.keys, [spec] if is_single(spec)) && self.key_parser.is_none()
+    }
+
     /// The index of the first key, if it is the same in every call that has keys.
     #[inline]
     pub fn first_key(&self) -> Option<usize> {

@@ -11,9 +11,12 @@ use crate::testing::*;
 
 /// Many have heads that differ only in their number of words, in case, or near their end.
 const COMMANDS: &[&str] = &[
+    "ACL SETUSER default -incr resetkeys ~c*",
     "BLPOP list 0",
     "CLIENT REPLY SKIP",
     "CONFIG SET commandlog-reply-larger-than 20",
+    "CONFIG SET maxmemory 0",
+    "CONFIG SET maxmemory 1",
     "EXEC",
     "GET counter",
     "GET counter other",

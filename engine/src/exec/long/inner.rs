@@ -51,7 +51,7 @@ pub(super) struct Prepared {
 
 /// Whether a client is in no state in which its replies or its next command are special.
 pub(crate) fn is_plain(session: &Session) -> bool {
-    session.alerts & !(alert::LIMITED | alert::READONLY | alert::MULTI) == 0
+    session.alerts & !(alert::ORDINARY | alert::MULTI) == 0
 }
 
 /// Whether a command changes nothing that anybody could see, apart from the selected database.
