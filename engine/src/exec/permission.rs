@@ -4,6 +4,8 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use smallvec::SmallVec;
+
 use super::database_use::databases;
 use super::parts::{Parts, Server};
 use super::table::{Command, flag, key};
@@ -18,8 +20,8 @@ use crate::face::{CertificateNames, ConnId, Now};
 use crate::resp::c_string;
 
 /// The keys that a command uses, and how. Empty if the arguments are contradictory: then the command will fail.
-fn keys(command: &Command, args: &[&[u8]]) -> Vec<KeyUse> {
-    let mut found = Vec::new();
+fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
+    let mut found = SmallVec::new();
     let each = |at: usize, flags: u16| {
         let flags = key_flags(command, args, flags);
         let reads = flags & key::ACCESS != 0;
@@ -31,7 +33,7 @@ fn keys(command: &Command, args: &[&[u8]]) -> Vec<KeyUse> {
     };
     match command.each_key(args.len(), |i| args[i], each) {
         Ok(()) => found,
-        Err(_) => Vec::new(),
+        Err(_) => SmallVec::new(),
     }
 }
 
@@ -96,7 +98,7 @@ fn check_user(
         false => Vec::new(),
     };
     let keys = if user.ignores_keys() {
-        Vec::new()
+        SmallVec::new()
     } else {
         keys(command, args)
     };
@@ -129,11 +131,10 @@ pub(crate) fn verdict(
 }
 
 /// Checks a command against the permissions of its session's user, and logs a denial in ACL LOG, as caused by
-/// `client`. Only necessary if the session is [`alert::LIMITED`].
+/// the session or by whom `client` describes. Only necessary if the session is [`alert::LIMITED`].
 ///
 /// # Errors
 /// What is denied.
-#[cold]
 pub(crate) fn check(
     parts: &mut Parts,
     session: &Session,
@@ -141,7 +142,7 @@ pub(crate) fn check(
     named: (usize, &Command),
     args: &[&[u8]],
     context: Context,
-    client: Option<String>,
+    client: Option<&dyn Fn(&Parts) -> String>,
 ) -> Result<(), Denied> {
     let (verdict, reads_all) = check_user(parts, (session.user, session.db), named, args);
     parts.running.reads_all_keys = reads_all;
@@ -157,7 +158,10 @@ pub(crate) fn check(
         Denied::Channel(at) => (Reason::Channel, word(at)),
     };
     let user = parts.acl.name(session.user).to_vec();
-    let client = client.unwrap_or_else(|| super::describe::describe(parts, session, now));
+    let client = match client {
+        Some(describe) => describe(parts),
+        None => super::describe::describe(parts, session, now),
+    };
     log_denial(parts, now, reason, context, object, &user, client);
     Err(denied)
 }

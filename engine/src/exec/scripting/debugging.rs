@@ -109,6 +109,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
     let text = alloc::format!("Debugging session ({how}) started");
     s.parts.log(LogLevel::Warning, text);
     let (mut running, event) = start(s.parts, s.session, s.now, &call, vm, oom);
+    running.remember_client(s.parts, s.session);
     running.debug = Some(Debug {
         stopped: false,
         rollback: (!sync).then(Box::default),
@@ -177,7 +178,7 @@ fn go_on(
     if let Some(debug) = &mut running.debug {
         debug.stopped = false;
     }
-    match drive(parts, &mut running, event, false) {
+    match drive(parts, &mut running, None, event, false) {
         Driven::Done(finished) => {
             if !running.rolls_back() {
                 parts.set(condition::SCRIPT, false);
@@ -312,7 +313,7 @@ pub fn advance(parts: &mut Parts, now: Now) {
         };
         vm.io.clock_us.set(now.mono_us);
         let event = vm.go_on();
-        match drive(parts, &mut running, event, false) {
+        match drive(parts, &mut running, None, event, false) {
             Driven::Done(finished) => {
                 finish_parked(parts, running, finished, now);
                 continue;

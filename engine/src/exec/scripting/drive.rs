@@ -5,7 +5,7 @@ use alloc::string::String;
 use smallvec::SmallVec;
 
 use super::{Running, acl_check_cmd, check_command, debugging, rollback};
-use crate::client::alert;
+use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::execute::Request;
 use crate::exec::long::inner;
@@ -33,8 +33,15 @@ pub enum Driven {
 }
 
 /// Runs the interpreter until the script ends or stops in the debugger. Unless `through` is set, also until it has
-/// used up a slice, and before and after a command that needs a step of its own.
-pub fn drive(parts: &mut Parts, running: &mut Running, mut event: Event, through: bool) -> Driven {
+/// used up a slice, and before and after a command that needs a step of its own. `caller` is the client's session in
+/// the first step, while that is taken out.
+pub fn drive(
+    parts: &mut Parts,
+    running: &mut Running,
+    caller: Option<&Session>,
+    mut event: Event,
+    through: bool,
+) -> Driven {
     let failed = Driven::Done(Finished::Error {
         counted: false,
         located: false,
@@ -48,7 +55,7 @@ pub fn drive(parts: &mut Parts, running: &mut Running, mut event: Event, through
         }
         match event {
             Event::Command => {
-                if command(parts, running, &vm, through) {
+                if command(parts, running, caller, &vm, through) {
                     break Driven::Slice;
                 }
             }
@@ -79,7 +86,13 @@ pub fn drive(parts: &mut Parts, running: &mut Running, mut event: Event, through
 }
 
 /// Executes the command that a script calls. True if the step must end, before or after the command.
-fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> bool {
+fn command(
+    parts: &mut Parts,
+    running: &mut Running,
+    caller: Option<&Session>,
+    vm: &Vm,
+    through: bool,
+) -> bool {
     let words = core::mem::take(&mut *vm.io.words.borrow_mut());
     let args: SmallVec<[&[u8]; 8]> = words.iter().collect();
     let mut reply = core::mem::take(&mut *vm.io.reply.borrow_mut());
@@ -92,7 +105,7 @@ fn command(parts: &mut Parts, running: &mut Running, vm: &Vm, through: bool) -> 
         Some(found) => Ok(found),
         None => {
             show(&|d| d.show_command(args.iter().copied()));
-            let found = check_command(parts, running, &args);
+            let found = check_command(parts, running, caller, &args);
             found.and_then(|found| debugging::prepare_command(parts, running, found, &args))
         }
     };

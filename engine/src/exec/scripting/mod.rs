@@ -155,7 +155,7 @@ pub struct Running {
     number: Option<usize>,
     /// The client that called it.
     pub(super) caller: ConnId,
-    /// The client's description for ACL LOG, if its permissions are limited.
+    /// The client's description for ACL LOG, once the script is suspended, if its permissions are limited.
     client: String,
     /// The words of the command that started it, for FUNCTION STATS.
     pub words: Vec<Vec<u8>>,
@@ -196,6 +196,13 @@ impl Running {
     /// The session that executes its commands.
     pub fn session(&mut self) -> &mut Session {
         &mut self.session
+    }
+
+    /// To be called if it goes on after its first step: its client may be gone when a command is denied.
+    fn remember_client(&mut self, parts: &Parts, caller: &Session) {
+        if caller.is(alert::LIMITED) {
+            self.client = super::describe::describe(parts, caller, self.start);
+        }
     }
 
     /// Whether it is stopped in the debugger.
@@ -273,10 +280,11 @@ pub fn run(
     // Commands from a file or from our primary are not interrupted.
     let may_park =
         !caller.is(alert::TRUSTED) && (!caller.is(alert::MULTI) || parts.scripts.step_us.is_some());
-    match drive(parts, &mut running, event, !may_park) {
+    match drive(parts, &mut running, Some(caller), event, !may_park) {
         Driven::Done(finished) => end_script(parts, caller, running, finished),
         Driven::Slice | Driven::Stopped => {
             running.words = call.all.iter().map(|word| word.to_vec()).collect();
+            running.remember_client(parts, caller);
             park(parts, caller, Box::new(running));
             Ok(())
         }
@@ -317,11 +325,7 @@ fn start(
             .find_original(call.all[0])
             .map(|(number, _)| number),
         caller: caller.conn,
-        client: if caller.is(alert::LIMITED) {
-            super::describe::describe(parts, caller, now)
-        } else {
-            String::new()
-        },
+        client: String::new(),
         words: Vec::new(),
         read_only: call.read_only || (declared && call.flags & script::flag::NO_WRITES != 0),
         allow_oom: declared && call.flags & script::flag::ALLOW_OOM != 0,

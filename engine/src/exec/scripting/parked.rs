@@ -89,7 +89,7 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
         Some(_) => Event::Command,
         None => vm.go_on(),
     };
-    match drive(parts, &mut running, event, false) {
+    match drive(parts, &mut running, None, event, false) {
         Driven::Done(finished) => {
             let timed = running.debug.is_none();
             finish_parked(parts, *running, finished, now);

@@ -81,10 +81,11 @@ pub(super) fn check_script(
 /// The number of the command that was refused, if it is known, and the error.
 pub(super) type Refusal = (Option<usize>, Vec<u8>);
 
-/// Checks whether a script may call a command.
+/// Checks whether a script may call a command. For `caller` see [`drive`](super::drive::drive).
 pub(super) fn check_command(
     parts: &mut Parts,
     running: &mut Running,
+    caller: Option<&Session>,
     args: &[&[u8]],
 ) -> Result<(usize, &'static Command), Refusal> {
     let Some((number, command)) = execute::find(parts, args) else {
@@ -109,12 +110,13 @@ pub(super) fn check_command(
         return fail("ERR Can not execute the command on a stale replica");
     }
     if running.session.is(alert::LIMITED) {
-        let caller = parts.sessions.clients.get(running.caller);
-        let client = caller.map(|caller| describe(parts, caller, running.start));
-        let client = client.unwrap_or_else(|| running.client.clone());
+        let client = |parts: &Parts| match caller.or(parts.sessions.clients.get(running.caller)) {
+            Some(caller) => describe(parts, caller, running.start),
+            None => running.client.clone(),
+        };
         let (session, start) = (&running.session, running.start);
         let (named, lua) = ((number, command), acl::Context::Lua);
-        let verdict = permission::check(parts, session, start, named, args, lua, Some(client));
+        let verdict = permission::check(parts, session, start, named, args, lua, Some(&client));
         if let Err(denied) = verdict {
             let why = permission::explanation(&parts.acl, session.user, denied, command);
             return Err((
