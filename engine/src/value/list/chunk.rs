@@ -384,7 +384,9 @@ impl Chunk {
     fn remove_bytes(&mut self, from: usize, to: usize, count: usize) {
         let start = self.start as usize;
         if from - start < self.buf.len() - to {
-            self.buf.copy_within(start..from, start + to - from);
+            if from > start {
+                self.buf.copy_within(start..from, start + to - from);
+            }
             self.start += (to - from) as u32;
         } else {
             self.buf.drain(from..to);

@@ -726,7 +726,34 @@ impl Tree {
         backwards: bool,
         mut visit: impl FnMut(Entry<'_>) -> bool,
     ) {
+        // Pops and short ranges need only the node at which they begin.
+        let end = if backwards { End::Back } else { End::Front };
+        if from < to {
+            let slot = self.outermost(end);
+            let first = if backwards {
+                self.totals.len - slot.len
+            } else {
+                0
+            };
+            if first <= from && to <= first + slot.len {
+                slot.child
+                    .visit(from - first, to - first, backwards, &mut visit);
+                return;
+            }
+        }
         self.root.visit(from, to, backwards, &mut visit);
+    }
+
+    /// The node at one end. The tree must not be empty.
+    #[inline]
+    fn outermost(&self, end: End) -> &Slot<Node> {
+        let mut branch = &self.root;
+        loop {
+            match branch {
+                Branch::AdjacentNodes(slots) => return &slots[at_end(slots, end)],
+                Branch::Branches(slots) => branch = &slots[at_end(slots, end)].child,
+            }
+        }
     }
 
     /// The node that contains the element at `index`, which must exist, and the element's index in it.
