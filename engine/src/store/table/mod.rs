@@ -311,7 +311,9 @@ impl Table {
         {
             return Some((place, untagged(slot)));
         }
+        // (A prefetch looks into two buckets only, and a pipeline often has one key.)
         self.search_key(hash, key)
+            .inspect(|(place, _)| hints.set(hash, *place))
     }
 
     #[inline(never)]
