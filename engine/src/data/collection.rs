@@ -81,12 +81,7 @@ pub(crate) fn edit<C: Collection, R>(
         put(d, key, collection);
         return result;
     };
-    let edited =
-        (d.keyspace.store).modify(d.db, key, place, |object| C::of_mut(object).map(change));
-    let Some(result) = edited.flatten() else {
-        unreachable!("`find` has checked the type of the value");
-    };
-    result
+    d.keyspace.store.modify_collection(d.db, key, place, change)
 }
 
 /// Overwrites a key with a collection. If the collection is empty, nothing is done.

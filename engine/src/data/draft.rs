@@ -92,10 +92,9 @@ pub(crate) fn in_place<C: Collection, R>(
         random,
         pace: Pace::endless(),
     };
-    let result = store.modify(d.db, key, place, |value| {
-        at_once(change(typed(value), &mut writing))
-    });
-    result.expect("a collection is an object")
+    store.modify_collection(d.db, key, place, |collection| {
+        at_once(change(collection, &mut writing))
+    })
 }
 
 /// The values of keys that the command has found.

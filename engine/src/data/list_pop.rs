@@ -8,7 +8,7 @@ use super::list::{at_least, cut, len, removal_units, reply, visit};
 use super::long;
 use super::pace::Pace;
 use crate::config::NotifyEvents;
-use crate::store::{Collection, Key, Place};
+use crate::store::{Key, Place};
 use crate::value::list::{End, List};
 use crate::value::number::ItoaBuffer;
 
@@ -31,17 +31,19 @@ fn take(
     }
     begin(d);
     let (limits, out) = (list_limits(d.config), &mut *d.out);
-    let is_empty = d.keyspace.store.modify(d.db, key, place, |value| {
-        let list = List::of_mut(value)?;
-        list.visit(0, count, end, |entry| {
-            reply(out, entry);
-            true
+    let is_empty = d
+        .keyspace
+        .store
+        .modify_collection(d.db, key, place, |list: &mut List| {
+            list.visit(0, count, end, |entry| {
+                reply(out, entry);
+                true
+            });
+            list.pop(end, count, &limits);
+            list.shrink(&limits);
+            list.is_empty()
         });
-        list.pop(end, count, &limits);
-        list.shrink(&limits);
-        Some(list.is_empty())
-    });
-    popped(d, key, place, end, count, is_empty.flatten() == Some(true));
+    popped(d, key, place, end, count, is_empty);
     Ok(())
 }
 

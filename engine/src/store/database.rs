@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use super::databases::Databases;
-use super::entry::{Entry, EntryRef, Object, Parts, Value, ValueRef};
+use super::entry::{Collection, Entry, EntryRef, Object, Parts, Value, ValueRef};
 use super::garbage::Garbage;
 use super::item::ItemMeta;
 use super::key::{Hasher, Key};
@@ -132,6 +132,38 @@ impl Database {
     /// The hash table, read-only.
     pub fn table(&self) -> &Table {
         &self.table
+    }
+}
+
+/// What a database keeps account of for an object.
+struct Measures {
+    len: usize,
+    memory: usize,
+    bin: Bin,
+    next_time: Option<u64>,
+}
+
+impl Measures {
+    #[inline(always)]
+    fn new(object: &Object) -> Measures {
+        Measures {
+            len: object.len(),
+            memory: object.memory(),
+            bin: Bin::of_object(object),
+            next_time: ValueRef::Object(object).next_time(),
+        }
+    }
+
+    #[inline(never)]
+    fn of_any(object: &Object) -> Measures {
+        Measures::new(object)
+    }
+
+    /// For an object of the type `C`: the assertion leaves the compiler one arm of each `match`.
+    #[inline]
+    fn of<C: Collection>(object: &Object) -> Measures {
+        assert!(C::of(object).is_some());
+        Measures::new(object)
     }
 }
 
@@ -603,23 +635,49 @@ impl Store {
         place: Place,
         change: impl FnOnce(&mut Object) -> R,
     ) -> Option<R> {
+        self.modify_measured(db, key, place, Measures::of_any, change)
+    }
+
+    /// Like [`Store::modify`], for a value that has the type `C`.
+    #[inline]
+    pub(crate) fn modify_collection<C: Collection, R>(
+        &mut self,
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        change: impl FnOnce(&mut C) -> R,
+    ) -> R {
+        let change = |object: &mut Object| C::of_mut(object).map(change);
+        let result = self.modify_measured(db, key, place, Measures::of::<C>, change);
+        result.flatten().expect("the caller has checked the type")
+    }
+
+    #[inline]
+    fn modify_measured<R>(
+        &mut self,
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        measure: impl Fn(&Object) -> Measures,
+        change: impl FnOnce(&mut Object) -> R,
+    ) -> Option<R> {
         self.before_write(db, key.hash, place);
         let database = &mut self.databases[db];
         let mut entry = database.table.entry_mut(place);
         let object = entry.object_mut()?;
-        let (before, old_time) = (object.memory(), ValueRef::Object(object).next_time());
-        let len = object.len();
+        let before = measure(object);
         let result = change(object);
         if let Object::Hash(hash) = object
-            && hash.len() != len
+            && hash.len() != before.len
         {
             hash.share_names(&mut self.templates);
         }
-        database.sizes.resized(object, len);
-        let new_time = ValueRef::Object(object).next_time();
-        let after = object.memory();
-        database.resize(key.hash, before, after);
-        self.update_field_expiry_index(db, key.hash, old_time, new_time);
+        let after = measure(object);
+        database.sizes.change(before.bin, after.bin);
+        database.resize(key.hash, before.memory, after.memory);
+        if before.next_time != after.next_time {
+            self.update_field_expiry_index(db, key.hash, before.next_time, after.next_time);
+        }
         Some(result)
     }
 

@@ -116,7 +116,7 @@ collections! {
 
 impl Object {
     /// Length of a string in bytes, or number of elements or stream entries.
-    #[inline]
+    #[inline(always)]
     pub fn len(&self) -> usize {
         match self {
             Object::Str(s) => s.len(),
@@ -135,6 +135,7 @@ impl Object {
     }
 
     /// Heap memory that the object owns.
+    #[inline(always)]
     pub fn memory(&self) -> usize {
         match self {
             Object::Str(s) => s.memory(),

@@ -48,14 +48,9 @@ impl Bin {
     }
 
     /// The bin of an object.
-    #[inline]
+    #[inline(always)]
     pub fn of_object(object: &Object) -> Bin {
-        Bin::of_len(object, object.len())
-    }
-
-    /// The bin of an object, given its length.
-    #[inline]
-    fn of_len(object: &Object, len: usize) -> Bin {
+        let len = object.len();
         match object {
             Object::Str(_) => Bin::new(0, len),
             Object::List(_) => Bin::new(1, len),
@@ -121,15 +116,6 @@ impl Sizes {
         if from != to {
             self.remove(from);
             self.add(to);
-        }
-    }
-
-    /// Updates the counters after an object changed its length from `before`.
-    #[inline]
-    pub(super) fn resized(&mut self, object: &Object, before: usize) {
-        let len = object.len();
-        if len != before {
-            self.change(Bin::of_len(object, before), Bin::of_len(object, len));
         }
     }
 

@@ -224,6 +224,7 @@ impl Hash {
     }
 
     /// Number of fields.
+    #[inline]
     pub fn len(&self) -> usize {
         match self.form() {
             Form::Pack(pack) => pack.len() / 2,

@@ -20,7 +20,7 @@ use super::pace::at_once;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::resp::Output;
-use crate::store::{Collection, Key, Place};
+use crate::store::{Key, Place};
 use crate::value::listpack::Entry;
 use crate::value::stream::{
     Entries, Group, IdText, Item, Limits, Name, Pending, References, Stream, StreamId,
@@ -169,14 +169,7 @@ fn edit<R>(
 ) -> R {
     let Keyspace { store, effects, .. } = &mut *d.keyspace;
     let (out, db) = (&mut *d.out, &d.db);
-    let result = store.modify(*db, key, place, |object| {
-        let stream = Stream::of_mut(object)?;
-        Some(change(stream, out, effects))
-    });
-    let Some(result) = result.flatten() else {
-        unreachable!("the value is a stream");
-    };
-    result
+    store.modify_collection(*db, key, place, |stream| change(stream, out, effects))
 }
 
 /// Units of work of making an entry pending, with its reply and its effect.
