@@ -18,6 +18,9 @@ use core::mem;
 
 /// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy.
 const MAX_BATCH: u64 = 8 << 20;
+/// The checksum of a write is computed in one turn. So unless replies wait, a backlog is written in pieces of this size,
+/// plus twice what the journal has grown by since the last piece.
+const PIECE_BYTES: u64 = 512 << 10;
 /// Milliseconds between syncs under `everysec`, and between checksums.
 const SECOND_MS: u64 = 1000;
 /// Unless replies wait for them, a steady stream of small writes is gathered into one for each so many milliseconds: a
@@ -65,6 +68,9 @@ pub(super) struct Appender {
     /// From this offset on the journal belongs to the next increment.
     pub limit: u64,
     flight: Flight,
+    /// The end of the journal when the last write began, and when the first piece of the current backlog did.
+    last_end: u64,
+    backlog_end: u64,
     /// What the sync in flight will make durable.
     syncing: Option<Syncing>,
     /// Number of successful writes, and how many of them are durable.
@@ -161,6 +167,8 @@ impl Appender {
             synced_len: len,
             limit: u64::MAX,
             flight: Flight::None,
+            last_end: offset,
+            backlog_end: offset,
             syncing: None,
             writes: 0,
             synced_writes: 0,
@@ -221,7 +229,7 @@ impl Appender {
             return;
         }
         let is_small = end.saturating_sub(self.written) < GATHER_BYTES;
-        if is_small && !sync_due && self.must_gather(now, conditions) {
+        if is_small && !sync_due && !self.is_inside_backlog() && self.must_gather(now, conditions) {
             return;
         }
         self.write(now, journal, end, conditions, outbox);
@@ -482,13 +490,36 @@ impl Appender {
         let due = match conditions.fsync {
             _ if conditions.hurry => true,
             Fsync::Always => true,
-            Fsync::EverySec => now.mono_ms() >= self.last_sync_ms + SECOND_MS,
+            Fsync::EverySec => {
+                now.mono_ms() >= self.last_sync_ms + SECOND_MS && !self.is_inside_backlog()
+            }
             Fsync::No => false,
         };
         due && self.syncing.is_none()
             && self.is_dirty()
             && self.sync_error.is_none()
             && !conditions.hold_sync
+    }
+
+    /// Whether more pieces of a backlog are to follow. No sync comes between them: a disk whose syncs take a second would
+    /// get one piece in each, and fall behind for ever.
+    fn is_inside_backlog(&self) -> bool {
+        self.written < self.backlog_end.min(self.limit) && self.write_error.is_none()
+    }
+
+    /// Up to where the next write goes, if the journal ends at `end`.
+    fn cut_batch(&mut self, end: u64, conditions: Conditions) -> u64 {
+        let is_behind = self.written < self.last_end;
+        let grown = end.saturating_sub(mem::replace(&mut self.last_end, end));
+        if !self.is_inside_backlog() {
+            self.backlog_end = end;
+        }
+        let most = match conditions.fsync == Fsync::Always || conditions.hurry {
+            true => MAX_BATCH,
+            false if is_behind => MAX_BATCH.min(PIECE_BYTES + 2 * grown),
+            false => PIECE_BYTES,
+        };
+        end.min(self.written + most)
     }
 
     /// Whether anything in the file is not durable, including notes.
@@ -551,7 +582,7 @@ impl Appender {
         if self.at_boundary && self.prefix.is_empty() && self.written < end {
             self.prefix = self.prefix_due(now, conditions).into();
         }
-        let to = end.min(self.written + MAX_BATCH);
+        let to = self.cut_batch(end, conditions);
         let mut data = Vec::new();
         data.extend((!self.prefix.is_empty()).then(|| self.prefix.clone()));
         data.extend(journal.read_for_file(self.written, to - self.written));

@@ -581,6 +581,59 @@ fn a_slow_sync_delays_the_next_write_by_two_seconds() {
     assert_eq!((info.delayed_fsync, info.pending_fsync), (1, 1));
 }
 
+/// Journals a command of so many bytes that changes nothing.
+fn add_bytes(world: &mut World, bytes: usize) {
+    world
+        .journal
+        .append_command(&[b"PING", &alloc::vec![b'x'; bytes]]);
+    world.journal.seal();
+}
+
+/// The size of the oldest request that the disk has not answered, if that is a write.
+fn held_write(world: &World) -> Option<usize> {
+    match world.held().first()? {
+        crate::DiskRequest::Write { data, .. } => Some(data.iter().map(|piece| piece.len()).sum()),
+        _ => None,
+    }
+}
+
+#[test]
+fn a_slow_sync_covers_all_that_came_during_the_one_before() {
+    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+    world.hold = true;
+    add_bytes(&mut world, 10);
+    world.advance_ms(1100);
+    world.settle();
+    for _ in 0..3 {
+        while held_write(&world).is_some() {
+            world.answer_held(1);
+        }
+        let end = world.journal.end();
+        add_bytes(&mut world, 9 << 20);
+        world.advance_ms(1100);
+        world.answer_held(1);
+        assert_eq!(world.persistence.synced_offset(), Some(end));
+    }
+}
+
+#[test]
+fn a_backlog_is_written_in_pieces_that_keep_up_with_clients() {
+    let pieces = |meanwhile: usize| {
+        let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+        world.hold = true;
+        add_bytes(&mut world, 6 << 20);
+        world.settle();
+        [(); 4].map(|()| {
+            let piece = held_write(&world).unwrap();
+            add_bytes(&mut world, meanwhile);
+            world.answer_held(1);
+            piece >> 10
+        })
+    };
+    assert_eq!(pieces(0), [512; 4]);
+    assert_eq!(pieces(1 << 20), [512, 2560, 2560, 2560]);
+}
+
 /// D2: writes at the start of a rewrite wait no longer for the disk than others.
 #[test]
 fn starting_a_rewrite_does_not_delay_writes() {
