@@ -3,14 +3,13 @@
 use alloc::vec::Vec;
 
 use super::idempotency;
+use super::long_trim::{Progress, remove_many_blocks};
 use super::{edit, journal_forgotten, journal_ids, limits, parse_references, reply_id, strict_id};
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
-use crate::data::long;
-use crate::data::pace::Pace;
 use crate::data::string::integer;
 use crate::store::{Key, Place};
 use crate::value::listpack::SAFE_BYTES;
@@ -50,6 +49,13 @@ struct Options<'a> {
     /// What happens to trimmed entries that groups refer to, and the index of the option.
     references: Option<(References, usize)>,
     message: Option<Message<'a>>,
+}
+
+impl Options<'_> {
+    fn references(&self) -> References {
+        self.references
+            .map_or(References::Keep, |(references, _)| references)
+    }
 }
 
 /// Parses IDMP or IDMPAUTO and the names after it; returns the number of names, too.
@@ -240,19 +246,22 @@ struct Trimming {
 }
 
 impl Trimming {
-    /// Does what is left after [`remove_many_blocks`] has `removed` so many entries.
-    fn run(stream: &mut Stream, o: &Options<'_>, removed: u64) -> Trimming {
+    /// Does what is left after [`remove_many_blocks`].
+    fn run(stream: &mut Stream, o: &Options<'_>, progress: Progress) -> Trimming {
         let Some(mut trim) = o.trim else {
             return Trimming::default();
         };
-        trim.limit = trim.limit.saturating_sub(removed);
+        trim.limit = trim.limit.saturating_sub(progress.removed);
         let references = match o.references {
             Some((references, _)) if !stream.groups.is_empty() => references,
             _ => References::Keep,
         };
-        let trimmed = stream.trim(&trim, references);
+        let trimmed = match references {
+            References::Respect => stream.trim_acknowledged(&trim, progress.next_block),
+            _ => stream.trim(&trim, references),
+        };
         let mut done = Trimming {
-            count: removed + trimmed.count,
+            count: progress.removed + trimmed.count,
             exact: exact_threshold(stream, &trim),
             ..Trimming::default()
         };
@@ -266,7 +275,7 @@ impl Trimming {
 
     /// Journals the removal of single entries. XDEL sets the greatest deleted ID, which trimming does not.
     fn journal_apart(&self, d: &mut Data<'_>, key: &[u8], counters: Counters) {
-        let Some(ids) = self.apart.as_ref().filter(|ids| !ids.is_empty()) else {
+        let Some(ids) = self.apart.as_ref().filter(|_| self.count > 0) else {
             return;
         };
         let effects = &mut d.keyspace.effects;
@@ -416,11 +425,11 @@ pub(crate) fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Elements are too large to be stored",
         ));
     }
-    let removed = match found.zip(o.trim) {
-        Some((place, trim)) => remove_many_blocks(d, key, place, trim, &o)?,
-        None => Some(0),
+    let progress = match found.zip(o.trim) {
+        Some((place, trim)) => remove_many_blocks(d, args, (key, place), (trim, o.references()))?,
+        None => Some(Progress::default()),
     };
-    let Some(removed) = removed else {
+    let Some(progress) = progress else {
         return Ok(());
     };
     let (limits, config, now_ms) = (limits(d.config), d.config, d.now.unix_ms());
@@ -432,7 +441,7 @@ pub(crate) fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             idempotency.added += 1;
         }
         (
-            Trimming::run(stream, &o, removed),
+            Trimming::run(stream, &o, progress),
             Counters::of(&stream.entries),
         )
     });
@@ -470,43 +479,6 @@ fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: Stre
     d.keyspace.effects.instead(d.db, &words);
 }
 
-/// Units of work of removing a block.
-const REMOVED_BLOCK: usize = 40;
-
-/// If trimming takes more than a step, removes the whole blocks of it, and returns the number of their entries; `None` if
-/// that has to be [prepared](long::edit). Trimming with an eye on groups is left to the caller.
-fn remove_many_blocks(
-    d: &mut Data<'_>,
-    key: Key<'_>,
-    place: Place,
-    trim: Trim,
-    o: &Options<'_>,
-) -> Result<Option<u64>, CommandError> {
-    let stream = collection::of::<Stream>(d.value(place))?;
-    let is_plain =
-        matches!(o.references, None | Some((References::Keep, _))) || stream.groups.is_empty();
-    let blocks = d.write_units() / REMOVED_BLOCK;
-    let is_long = || long::is_prepared(d) || stream.entries.trims_more_than(&trim, blocks);
-    if !is_plain || !is_long() {
-        return Ok(Some(0));
-    }
-    let before = stream.entries.len();
-    let remove = async move |stream: &mut Stream, pace: &mut Pace| {
-        while stream
-            .entries
-            .trim_first_block(&trim, before - stream.entries.len())
-        {
-            pace.spend(REMOVED_BLOCK).await;
-        }
-    };
-    if !long::edit(d, key, place, true, remove) {
-        return Ok(None);
-    }
-    Ok(Some(
-        before - collection::of::<Stream>(d.value(place))?.entries.len(),
-    ))
-}
-
 /// `XTRIM key MAXLEN|MINID [=|~] threshold [LIMIT count] [KEEPREF|DELREF|ACKED]`.
 /// <https://redis.io/commands/xtrim/>
 pub(crate) fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -516,12 +488,12 @@ pub(crate) fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
-    let Some(removed) = remove_many_blocks(d, key, place, trim, &o)? else {
+    let Some(progress) = remove_many_blocks(d, args, (key, place), (trim, o.references()))? else {
         return Ok(());
     };
     let (trimming, counters) = edit(d, key, place, |stream, _, _| {
         (
-            Trimming::run(stream, &o, removed),
+            Trimming::run(stream, &o, progress),
             Counters::of(&stream.entries),
         )
     });

@@ -1,10 +1,13 @@
 //! XINFO: the state of a stream, its groups and its consumers.
 
-use super::{no_group_for_key, now_ms, reply_id, reply_item, reply_items};
+use super::range::reply_in_steps;
+use super::{no_group_for_key, now_ms, reply_id, reply_item};
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::data::long;
+use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::resp::Output;
 use crate::value::stream::{Entries, Group, Idempotency, NEVER, Name, Stream, StreamId, UNKNOWN};
@@ -91,7 +94,12 @@ pub(crate) fn stream(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         reply_idempotency(out, &current);
     }
     match full {
-        Some(most) => reply_full(out, stream, most),
+        Some(most) => {
+            let view = long::view(d, args[2]);
+            return long::reply_from_view(d, view, async move |stream: &Stream, out, pace| {
+                reply_full(out, stream, most, pace).await
+            });
+        }
         None => {
             field(out, "groups", stream.groups.len() as i64);
             let last = entries.range_back(StreamId::MIN, StreamId::MAX).next();
@@ -109,16 +117,17 @@ pub(crate) fn stream(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Replies the entries, the groups, and the pending entries and consumers of each group, up to `most` elements of each
 /// list (0: all).
-fn reply_full(out: &mut Output, stream: &Stream, most: u64) {
-    out.bulk(b"entries");
-    reply_items(out, stream.entries.iter(), most);
+async fn reply_full(out: &mut Output, stream: &Stream, most: u64, pace: &mut Pace) {
     let most = match usize::try_from(most) {
         Ok(0) | Err(_) => usize::MAX,
         Ok(most) => most,
     };
+    out.bulk(b"entries");
+    reply_in_steps(out, stream.entries.iter().take(most), pace).await;
     out.bulk(b"groups");
     out.array(stream.groups.len());
     for (name, group) in stream.groups.iter() {
+        pace.spend(2 * LOOKUP).await;
         let released = group.released_len();
         out.map(7 + usize::from(released > 0));
         name_field(out, name);
@@ -135,19 +144,27 @@ fn reply_full(out: &mut Output, stream: &Stream, most: u64) {
             out.bulk(pending.owner_text());
             out.int(pending.delivered_ms());
             out.int(pending.deliveries as i64);
+            pace.spend_on(LOOKUP, pending.owner_text()).await;
         }
         out.bulk(b"consumers");
         out.array(group.consumers().len());
         for (name, _) in group.consumers().iter() {
-            reply_consumer(out, group, name, most);
+            reply_consumer(out, group, name, most, pace).await;
         }
     }
 }
 
-fn reply_consumer(out: &mut Output, group: &Group, name: &Name, most: usize) {
+async fn reply_consumer(
+    out: &mut Output,
+    group: &Group,
+    name: &Name,
+    most: usize,
+    pace: &mut Pace,
+) {
     let Some(consumer) = group.consumers().get(name) else {
         return;
     };
+    pace.spend(2 * LOOKUP).await;
     out.map(5);
     name_field(out, name);
     field(out, "seen-time", consumer.seen_ms);
@@ -161,6 +178,7 @@ fn reply_consumer(out: &mut Output, group: &Group, name: &Name, most: usize) {
         reply_id(out, *id);
         out.int(pending.map_or(0, |p| p.delivered_ms()));
         out.int(pending.map_or(0, |p| p.deliveries as i64));
+        pace.spend(2 * LOOKUP).await;
     }
 }
 

@@ -6,6 +6,7 @@ pub(crate) mod delete;
 pub(crate) mod group;
 pub(crate) mod idempotency;
 pub(crate) mod info;
+mod long_trim;
 pub(crate) mod pending;
 pub(crate) mod range;
 pub(crate) mod read;

@@ -82,7 +82,8 @@ fn range(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
     Ok(())
 }
 
-async fn reply_in_steps<'a>(
+/// Replies an array of entries.
+pub(super) async fn reply_in_steps<'a>(
     out: &mut Output,
     items: impl Iterator<Item = Item<'a>>,
     pace: &mut Pace,

@@ -59,6 +59,21 @@ fn finish(e: &mut Engine, client: ConnId) -> String {
     }
 }
 
+/// Executes commands of a journal, as a replica does.
+fn apply(replica: &mut Engine, effects: &[String]) {
+    let mut session = crate::client::Session::trusted(NOW);
+    for effect in effects {
+        let args: Vec<&[u8]> = effect.split(' ').map(str::as_bytes).collect();
+        let request = super::Request {
+            args: &args,
+            raw: None,
+            command: replica.parts.index.find(args[0]),
+            first_hash: None,
+        };
+        super::execute::process(&mut replica.parts, &mut session, NOW, request);
+    }
+}
+
 const READS: &[&str] = &[
     "BITCOUNT w",
     "BITPOS w 1 9 -7 BIT",

@@ -2,6 +2,7 @@
 
 use crate::value::copy_on_write::make_mut;
 use alloc::rc::Rc;
+use core::ops::RangeInclusive;
 
 use super::block::{Block, Item, Items};
 use super::group::{Group, UNKNOWN};
@@ -25,6 +26,14 @@ pub enum Keep {
     Newest(u64),
     /// `MINID`: those with at least this id.
     From(StreamId),
+}
+
+/// The IDs of the entries of a block that are not deleted.
+fn live_ids(base: StreamId, block: &Block) -> impl Iterator<Item = StreamId> {
+    block
+        .items(base)
+        .filter(|item| !item.is_deleted())
+        .map(|item| item.id)
 }
 
 /// Options for trimming.
@@ -355,9 +364,23 @@ impl Entries {
         trim: &Trim,
         needed: impl Fn(StreamId) -> bool,
     ) -> alloc::vec::Vec<StreamId> {
+        self.trim_blocks_unless(trim, StreamId::MIN..=StreamId::MAX, needed)
+    }
+
+    /// [`Entries::trim_unless`], in the blocks with these IDs.
+    pub(super) fn trim_blocks_unless(
+        &mut self,
+        trim: &Trim,
+        bases: RangeInclusive<StreamId>,
+        needed: impl Fn(StreamId) -> bool,
+    ) -> alloc::vec::Vec<StreamId> {
         let mut deleted = alloc::vec::Vec::new();
-        let mut next = self.blocks.first().map(|(base, _)| *base);
-        while let Some((base, block)) = next.and_then(|base| Some((base, self.blocks.get(&base)?)))
+        let mut next = self
+            .blocks
+            .first()
+            .map(|(base, _)| *base.max(bases.start()));
+        while let Some(base) = next.filter(|base| bases.contains(base))
+            && let Some(block) = self.blocks.get(&base)
         {
             let Some(whole) = self.trims_whole(base, block, trim.keep) else {
                 break;
@@ -370,17 +393,19 @@ impl Entries {
                 Keep::Newest(most) => (self.length.saturating_sub(most), None),
                 Keep::From(first) => (u64::MAX, Some(first)),
             };
-            let live = block.items(base).filter(|item| !item.is_deleted());
-            let ids: alloc::vec::Vec<StreamId> = (live.map(|item| item.id))
+            let ids: alloc::vec::Vec<StreamId> = live_ids(base, block)
                 .take_while(|id| end.is_none_or(|end| *id < end))
                 .filter(|id| !needed(*id))
                 .take(usize::try_from(excess).unwrap_or(usize::MAX))
                 .collect();
             next = self.blocks.iter_after(&base).next().map(|(base, _)| *base);
-            for id in ids {
-                self.delete_one(id);
-                deleted.push(id);
+            if !ids.is_empty() && ids.len() as u64 == block.live() {
+                self.length -= block.live();
+                self.remove_block(base);
+            } else {
+                ids.iter().for_each(|id| _ = self.delete_one(*id));
             }
+            deleted.extend(ids);
             if !whole {
                 break;
             }
@@ -389,6 +414,29 @@ impl Entries {
             self.find_first_id();
         }
         deleted
+    }
+
+    /// The IDs of the entries in the first block.
+    pub(crate) fn ids_of_first_block(&self) -> impl Iterator<Item = StreamId> {
+        self.blocks
+            .first()
+            .into_iter()
+            .flat_map(|(base, block)| live_ids(*base, block))
+    }
+
+    /// The number of entries of a block and the ID of the next, if trimming that has `removed` so many goes beyond it.
+    pub(super) fn trims_beyond(
+        &self,
+        trim: &Trim,
+        base: StreamId,
+        removed: u64,
+    ) -> Option<(u64, StreamId)> {
+        let (block, (next, _)) = (
+            self.blocks.get(&base)?,
+            self.blocks.iter_after(&base).next()?,
+        );
+        let is_allowed = trim.limit == 0 || removed + block.live() < trim.limit;
+        (is_allowed && self.trims_whole(base, block, trim.keep)?).then_some((block.live(), *next))
     }
 
     /// Deletes the oldest entries of the first block, which remains with the others.

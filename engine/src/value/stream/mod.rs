@@ -22,6 +22,7 @@ pub use idempotency::{Idempotency, MessageKey};
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::ops::RangeInclusive;
 
 /// What happens to an entry to which consumer groups still refer, when it is to be deleted.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -33,6 +34,15 @@ pub enum References {
     Delete,
     /// `ACKED`: it is not deleted.
     Respect,
+}
+
+/// What trimming with [`References::Respect`] has done to a block.
+pub(crate) struct TrimmedBlock {
+    /// Its number of entries before, and those that were removed.
+    pub had: u64,
+    pub ids: Vec<StreamId>,
+    /// The next block.
+    pub next: StreamId,
 }
 
 /// What trimming removed.
@@ -101,18 +111,75 @@ impl Stream {
         all
     }
 
+    /// The last ID that all groups have read. They need each entry after it.
+    fn read_by_all(&self) -> StreamId {
+        self.groups
+            .iter()
+            .map(|(_, group)| group.last_id)
+            .min()
+            .unwrap_or(StreamId::MAX)
+    }
+
+    /// An estimate of whether trimming looks at more than `most` entries, which takes a lookup for each of their blocks.
+    pub(crate) fn looks_at_more_than(
+        &self,
+        trim: &Trim,
+        references: References,
+        most: usize,
+    ) -> bool {
+        let respects = references == References::Respect;
+        let last = if respects {
+            self.read_by_all()
+        } else {
+            StreamId::MAX
+        };
+        let (mut seen, mut removed) = (0, 0);
+        for (&base, block) in self.entries.blocks().take_while(|(base, _)| **base <= last) {
+            let goes = match trim.keep {
+                Keep::Newest(kept) => self.entries.len() - removed - block.live() >= kept,
+                Keep::From(first) => base < first,
+            };
+            if seen > most as u64 || !goes || trim.limit > 0 && removed >= trim.limit {
+                break;
+            }
+            seen += block.live();
+            if !(respects && self.groups.iter().any(|(_, group)| group.needs(base))) {
+                removed += block.live();
+            }
+        }
+        seen > most as u64
+    }
+
+    /// Trims with [`References::Respect`], from the first block or another one on.
+    pub(crate) fn trim_acknowledged(&mut self, trim: &Trim, from: Option<StreamId>) -> Trimmed {
+        let ids = self.trim_unneeded(trim, from.unwrap_or(StreamId::MIN)..=self.read_by_all());
+        let count = ids.len() as u64;
+        Trimmed { count, ids }
+    }
+
+    /// A part of [`Stream::trim_acknowledged`] that has `removed` so many entries: one block, unless trimming may end in it.
+    pub(crate) fn trim_acknowledged_block(
+        &mut self,
+        trim: &Trim,
+        at: Option<StreamId>,
+        removed: u64,
+    ) -> Option<TrimmedBlock> {
+        let first = self.entries.blocks().next().map(|(base, _)| *base);
+        let base = at.or(first).filter(|base| *base <= self.read_by_all())?;
+        let (had, next) = self.entries.trims_beyond(trim, base, removed)?;
+        let ids = self.trim_unneeded(trim, base..=base);
+        Some(TrimmedBlock { had, ids, next })
+    }
+
+    fn trim_unneeded(&mut self, trim: &Trim, blocks: RangeInclusive<StreamId>) -> Vec<StreamId> {
+        let needed = |id| self.groups.iter().any(|(_, group)| group.needs(id));
+        self.entries.trim_blocks_unless(trim, blocks, needed)
+    }
+
     /// Removes the oldest entries.
     pub fn trim(&mut self, trim: &Trim, references: References) -> Trimmed {
         match references {
-            References::Respect if !self.groups.is_empty() => {
-                let Stream {
-                    entries, groups, ..
-                } = self;
-                let needed = |id| groups.iter().any(|(_, group)| group.needs(id));
-                let ids = entries.trim_unless(trim, needed);
-                let count = ids.len() as u64;
-                Trimmed { count, ids }
-            }
+            References::Respect if !self.groups.is_empty() => self.trim_acknowledged(trim, None),
             References::Delete if !self.groups.is_empty() => {
                 // (The clone shares the entries, which are removed from the start.)
                 let before = self.entries.clone();

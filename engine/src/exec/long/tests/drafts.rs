@@ -196,3 +196,53 @@ fn members_with_equal_weights_are_stored_in_the_same_order_on_a_replica() {
         assert!(run(&mut e, "LRANGE q 0 -1") == run(&mut replica, "LRANGE q 0 -1"));
     }
 }
+
+#[test]
+fn trimming_with_references_does_in_steps_what_it_does_at_once_and_on_replicas() {
+    let with_gaps = |step| {
+        let mut e = filled(step, 200);
+        let ids = (1..100).filter(|n| !(20..40).contains(n) && n % 17 != 0);
+        let ids: String = ids.map(|n| format!(" {n}-1")).collect();
+        run(&mut e, &format!("XACK x readers{ids}"));
+        run(&mut e, "XGROUP CREATE x others 90");
+        e
+    };
+    for option in ["ACKED", "DELREF"] {
+        for threshold in [
+            "MAXLEN 0",
+            "MAXLEN 150",
+            "MAXLEN ~ 3 LIMIT 48",
+            "MINID 71",
+            "MINID ~ 999",
+        ] {
+            for command in [
+                format!("XTRIM x {threshold} {option}"),
+                format!("XADD x {option} {threshold} * f 1"),
+            ] {
+                let [mut e, mut plain, mut replica] = [10, 0, 0].map(with_gaps);
+                assert_eq!(send(&mut with_gaps(10), conn(), NOW, &command), "");
+                let (reply, effects) = run_and_journal(&mut e, NOW, &command);
+                assert_eq!(
+                    (reply, state(&mut e)),
+                    (run(&mut plain, &command), state(&mut plain)),
+                    "{command}"
+                );
+                super::apply(&mut replica, &effects);
+                assert_eq!(state(&mut replica).0, state(&mut e).0, "{command}");
+                e.invariants();
+            }
+        }
+    }
+}
+
+#[test]
+fn the_full_information_on_a_stream_is_that_of_its_beginning() {
+    let (mut e, all) = (filled(10, 200), "XINFO STREAM x FULL COUNT 0");
+    let client = join(&mut e, 1);
+    let begun = send(&mut e, client, NOW, all);
+    assert_eq!(send(&mut e, conn(), NOW, "XACK x readers 99-1"), ":1");
+    assert_eq!(
+        format!("{begun} {}", finish(&mut e, client)),
+        run(&mut filled(0, 200), all)
+    );
+}
