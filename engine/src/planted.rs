@@ -58,6 +58,8 @@ pub enum Bug {
     ForgetsSyncDir,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
+    /// Other clients use the keys of a transaction or script while its long write is prepared.
+    IgnoresLocks,
     /// Clients stay blocked on keys when their primary becomes a replica.
     KeepsBlockedAtDemotion,
     /// Clients that track a key are not told when it expires or is evicted.
@@ -112,7 +114,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 50] = [
+    pub const ALL: [Bug; 51] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::AsksAtOnce,
@@ -138,6 +140,7 @@ impl Bug {
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,
         Bug::HandsOverEarly,
+        Bug::IgnoresLocks,
         Bug::KeepsBlockedAtDemotion,
         Bug::KeepsCachesAtExpiry,
         Bug::KeepsCachesAtFlush,

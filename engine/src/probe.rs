@@ -165,6 +165,11 @@ impl Engine {
         self.parts.replication.spare_members()
     }
 
+    /// Whether a transaction or script has begun and not ended: the data may have a part of its changes.
+    pub fn is_suspended(&self) -> bool {
+        self.parts.suspended.owns_data()
+    }
+
     /// Whether a script has run for longer than `busy-reply-threshold`, and has not ended yet.
     pub fn is_busy(&self) -> bool {
         self.parts.suspended.busy().is_some()

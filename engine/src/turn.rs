@@ -65,7 +65,7 @@ pub struct Turn<'a> {
     link_reads: bool,
     /// The index of EXEC in the batch, while its transaction is running.
     exec: Option<usize>,
-    /// A transaction from an earlier turn is running: one of its scripts was suspended, or it had to wait.
+    /// A transaction from an earlier batch is running: one of its scripts was suspended, or it had to wait.
     resumes_exec: bool,
     /// The last command, which took until the next step begins.
     running: Option<Running>,
@@ -573,11 +573,14 @@ impl<'a> Turn<'a> {
         let processed = parts.stats.processed;
         if transaction.step(parts, &mut session, now) && !transaction.needs_preparation() {
             let replied = session.out.position().saturating_sub(reply_from);
-            if parts.suspended.delays_transaction() {
-                // Its time is counted when the script ends. Requests after EXEC have to wait.
+            let (conn, write) = (transaction.conn, transaction.take_write());
+            if write.is_some() || parts.suspended.delays_transaction() {
+                // Its time is counted when it ends. Requests after EXEC have to wait.
                 transaction.interrupted = true;
                 session.out.suspend(transaction.start);
-                if let Some(at) = self.exec {
+                // (Other batches may come before it goes on.)
+                self.resumes_exec = true;
+                if let Some(at) = self.exec.take() {
                     let source = self.scratch.batch.requests[at].source;
                     self.scratch.sources[source as usize].halted = true;
                 }
@@ -600,6 +603,9 @@ impl<'a> Turn<'a> {
                 false => parts.sessions.clients.put(session),
             }
             parts.suspended.transaction = Some(transaction);
+            if let Some(write) = write {
+                long::interleaving::begin(parts, now, conn, *write);
+            }
             return;
         }
         let at = self.exec.take();
@@ -725,7 +731,7 @@ impl Drop for Turn<'_> {
         if self.long_since_us.is_some() {
             self.count_long_time(self.engine.time());
         }
-        // (Nobody must see a half-executed transaction, unless a script in it is suspended or it waits for MIGRATE.)
+        // (Nobody must see a half-executed transaction, unless a script in it is suspended or it waits for MIGRATE or a long write.)
         while self.exec_can_step() {
             self.step_exec(self.engine.time());
         }

@@ -47,6 +47,9 @@ const DEFRAG_TURNS: u32 = 8;
 /// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
 const BUSY_STEP_US: Micros = 2_000;
 
+/// The same for a long write in the middle of a transaction or script: so other clients and faults come meanwhile.
+const SUSPENDED_STEP_US: Micros = 1_000;
+
 /// What runs on a node.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Program {
@@ -429,9 +432,13 @@ impl Node {
         drop(slices);
         drop(reads);
         at += stall.unwrap_or(0);
-        if matches!(process, Process::Engine(engine) if engine.is_busy()) {
-            at += BUSY_STEP_US;
-        }
+        at += match process {
+            Process::Engine(engine) if engine.is_busy() => BUSY_STEP_US,
+            Process::Engine(engine) if engine.is_suspended() && engine.has_long_command() => {
+                SUSPENDED_STEP_US
+            }
+            _ => 0,
+        };
         for (end, n) in taken {
             machine.net.consume(end, n);
             (machine.read)(end, n);
@@ -652,10 +659,10 @@ impl Node {
         }
     }
 
-    /// All keys, in order; `None` in the middle of a script.
+    /// All keys, in order; `None` in the middle of a script or transaction.
     pub fn dump(&self) -> Option<Vec<DumpedKey>> {
         match &self.process {
-            Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_busy() => {
+            Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {
                 Some(engine.dump())
             }
             _ => None,

@@ -205,6 +205,7 @@ fn add_variations(plan: &mut Plan) {
         add_slow_snapshots,
         add_strangers,
         add_tickets,
+        add_long_writes,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -240,6 +241,16 @@ fn add_tickets(plan: &mut Plan, rng: &mut Rng) {
     if rng.chance(250) && !plan.drops_keys {
         for _ in 0..2 {
             add_app(plan, Job::Tickets, rng.log_range(50 * MS, SEC));
+        }
+    }
+}
+
+/// Transfers with a long write in their middle, during which other clients are served.
+fn add_long_writes(plan: &mut Plan, rng: &mut Rng) {
+    if rng.chance(200) && !plan.drops_keys {
+        configure(plan, "long-command-step", "1");
+        for _ in 0..2 {
+            add_app(plan, Job::LongBank, rng.log_range(50 * MS, 500 * MS));
         }
     }
 }

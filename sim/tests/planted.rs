@@ -305,6 +305,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             200,
             unchanged,
         ),
+        (Bug::IgnoresLocks, Kind::VariedReplicated, 100, unchanged),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
         (

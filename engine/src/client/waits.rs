@@ -126,13 +126,16 @@ impl Waits {
         }
     }
 
+    /// Whether a client is blocked on a key.
+    pub(crate) fn is_awaited(&self, db: usize, key: &[u8]) -> bool {
+        let from = ((db, key.to_vec()), WaitKind::List);
+        (self.queues.range(&from..).next()).is_some_and(|(k, _)| k.0 == from.0)
+    }
+
     #[cold]
     fn touch_slow(&mut self, db: usize, key: &[u8]) {
-        let key = (db, key.to_vec());
-        let from = (key, WaitKind::List);
-        let waited_for = (self.queues.range(&from..).next()).is_some_and(|(k, _)| k.0 == from.0);
-        if waited_for && self.in_ready.insert(from.0.clone()) {
-            self.ready.push_back(from.0);
+        if self.is_awaited(db, key) && self.in_ready.insert((db, key.to_vec())) {
+            self.ready.push_back((db, key.to_vec()));
         }
     }
 

@@ -38,6 +38,8 @@ pub struct Effects {
     apart: bool,
     /// Whether a transaction or script is running, whose commands share one MULTI and EXEC.
     nested: bool,
+    /// The commands of a transaction or script, while other clients are served in its middle.
+    aside: Option<Vec<(usize, Vec<u8>, Audience)>>,
     /// What `wanted` becomes when the open transaction ends, if it stays as it is until then.
     wanted_after_close: Option<bool>,
 }
@@ -122,7 +124,9 @@ impl Effects {
 
     /// Ends a change in the change log that no client has made.
     pub(crate) fn sign_by_server(&mut self, journal: &Journal) {
-        if let Some(log) = self.log.as_mut().filter(|_| !self.nested) {
+        if !self.is_open()
+            && let Some(log) = &mut self.log
+        {
             log.sign(journal.end(), 0, "");
         }
     }
@@ -162,17 +166,29 @@ impl Effects {
 
     /// Whether a transaction is open.
     pub fn is_open(&self) -> bool {
-        self.nested
+        self.nested || self.aside.is_some()
+    }
+
+    /// Until [`Effects::take_up`], commands are no part of the open transaction, and are journalled before it.
+    pub(crate) fn set_aside(&mut self) {
+        debug_assert!(self.nested);
+        (self.nested, self.aside) = (false, Some(core::mem::take(&mut self.commands)));
+    }
+
+    /// Goes on with the transaction that was set aside.
+    pub(crate) fn take_up(&mut self) {
+        debug_assert!(self.commands.is_empty());
+        (self.nested, self.commands) = (true, self.aside.take().unwrap_or_default());
     }
 
     /// Whether the open transaction has effects that the journal gets when it ends.
     pub(crate) fn has_collected(&self) -> bool {
-        !self.commands.is_empty()
+        !self.aside.as_ref().unwrap_or(&self.commands).is_empty()
     }
 
     /// Journals the rest of the open transaction like its beginning, whatever [`Effects::want`] says meanwhile.
     pub(crate) fn keep_until_close(&mut self) {
-        self.wanted_after_close = self.nested.then_some(self.wanted);
+        self.wanted_after_close = self.is_open().then_some(self.wanted);
     }
 
     /// Says whether the journal has a reader.

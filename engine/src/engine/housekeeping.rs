@@ -27,9 +27,6 @@ impl Engine {
                 .schedule(now, &self.parts, HOUSEKEEPING_PERIOD_US);
             return;
         }
-        if let Some(signal) = self.parts.debug.held_signal.take() {
-            self.obey_signal(now, signal);
-        }
         let round = now.mono_us >= self.next_round_us;
         // (Both at once, so that an idle server wakes up only ten times a second.)
         if round || now.mono_us >= self.upkeep.due_us(&self.parts) {

@@ -349,7 +349,8 @@ impl Engine {
             Input::Tick => {
                 self.last_upkeep = UpkeepWork::default();
                 scripting::advance(&mut self.parts, now);
-                if !self.parts.suspended.transfers.suspends_server() {
+                let suspended = &self.parts.suspended;
+                if !suspended.transfers.suspends_server() && suspended.interleaving.is_none() {
                     scripting::debugging::advance(&mut self.parts, now);
                 }
             }
@@ -444,6 +445,7 @@ impl Engine {
             }
         }
         self.sync_file_step();
+        self.obey_held_signal(now);
         self.shutdown_step(now);
         loop {
             // First, so that a mark reaches the disk with the writes before it.

@@ -58,14 +58,17 @@ impl Engine {
     pub(super) fn on_signal(&mut self, now: Now, signal: &'static str) {
         let text = format!("Received {signal} scheduling shutdown...");
         self.parts.log(LogLevel::Warning, text);
-        match self.parts.debug.pause_housekeeping {
-            true => self.parts.debug.held_signal = Some(signal),
-            false => self.obey_signal(now, signal),
-        }
+        self.parts.debug.held_signal = Some(signal);
+        self.obey_held_signal(now);
     }
 
-    /// Begins the shutdown that is configured for a signal.
-    pub(super) fn obey_signal(&mut self, now: Now, signal: &str) {
+    /// Begins the shutdown that is configured for the last signal, unless that has to wait.
+    pub(super) fn obey_held_signal(&mut self, now: Now) {
+        let must_wait =
+            self.parts.debug.pause_housekeeping || self.parts.suspended.interleaving.is_some();
+        let Some(signal) = self.parts.debug.held_signal.take_if(|_| !must_wait) else {
+            return;
+        };
         let flags = match signal {
             "SIGINT" => self.parts.config.shutdown_on_sigint,
             _ => self.parts.config.shutdown_on_sigterm,

@@ -23,7 +23,7 @@ pub mod condition {
     pub const STRICT: u32 = 1 << 7;
     /// We are a replica whose link to its primary is down.
     pub const STALE: u32 = 1 << 8;
-    /// A script is suspended between two of its steps.
+    /// A script is suspended between two of its steps, or a transaction waits.
     pub const SCRIPT: u32 = 1 << 9;
     /// MIGRATE is in progress: writes to its keys wait.
     pub const MIGRATING: u32 = 1 << 10;

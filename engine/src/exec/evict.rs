@@ -139,8 +139,8 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
     if parts.is(condition::PAUSED) || follows {
         return Room::Enough;
     }
-    // Other clients' requests come here while a script keeps the server busy. It must not see keys vanish.
-    if parts.suspended.busy().is_some() {
+    // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
+    if parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some() {
         return Room::Enough;
     }
     for evicted in 0.. {

@@ -166,6 +166,9 @@ pub(crate) fn process_plain(
 fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     let start = session.out.position();
     if session.is(alert::DEBUGGING) {
+        if parts.suspended.interleaving.is_some() {
+            return wait_for_pause(parts, session);
+        }
         session.active_ms = now.mono_ms();
         scripting::debugging::command(parts, session, now, request.args);
         return after_command(parts, session, now, start);

@@ -67,6 +67,12 @@ fn check_all(
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
+    if let Some(interleaving) = &parts.suspended.interleaving
+        && !interleaving.admits(parts, session, now, command, request.args)
+    {
+        session.waits_for_steps = true;
+        return Later;
+    }
     let own = scripting::effective_flags(parts, command, request.args);
     let is = |flags: u32| own & flags != 0;
     if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !in_subscribed_mode(command.name) {

@@ -9,9 +9,10 @@
 //! journalled as it came. Writes that name one of its sources wait meanwhile ([`super::locks`]), or the result would be
 //! of no use. One write is prepared at a time, so that those who wait have their turn between two.
 //!
-//! [`inner`] does the same for the commands of transactions, scripts and the primary.
+//! [`inner`] and [`interleaving`] do the same for the commands of transactions, scripts and the primary.
 
 pub(crate) mod inner;
+pub(crate) mod interleaving;
 #[cfg(test)]
 mod tests;
 
@@ -98,6 +99,8 @@ enum PartOf {
     Request(KeptRequest),
     /// The primary's stream, which waits.
     Stream,
+    /// The suspended transaction or script, which goes on even if its client leaves.
+    Suspended,
 }
 
 /// A long command, and what it has taken so far.
@@ -131,6 +134,11 @@ impl Call {
             reply_bytes: 0,
             notices: VecDeque::new(),
         }
+    }
+
+    /// The client that is [blocked for it](Blocked::Steps), or the link to the primary.
+    fn waiting(&self) -> Option<ConnId> {
+        (!matches!(self.part_of, PartOf::Suspended)).then_some(self.conn)
     }
 
     fn is_of_primary(&self) -> bool {
@@ -169,7 +177,11 @@ impl LongCommands {
 
     /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
     pub fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
-        match self.queue.iter_mut().find(|(call, _)| call.conn == conn) {
+        match self
+            .queue
+            .iter_mut()
+            .find(|(call, _)| call.waiting() == Some(conn))
+        {
             Some((call, _)) => call.notices.push_back(notice),
             None => return Some(notice),
         }
@@ -186,7 +198,7 @@ pub(crate) fn steps_after(requests: u64) -> u64 {
 #[inline]
 pub(crate) fn can_step(parts: &Parts) -> bool {
     !parts.long.is_empty()
-        && !parts.suspended.owns_data()
+        && (!parts.suspended.owns_data() || parts.suspended.interleaving.is_some())
         && !parts.suspended.transfers.suspends_server()
         && !parts.debug.reloading
 }
@@ -269,9 +281,11 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
         if let Some(mut session) = parts.sessions.clients.take(call.conn) {
             lookups.answer(&mut parts.data(&mut session, now, None), units);
             parts.sessions.clients.put(session);
-        } else if let Some(mut session) = parts.sessions.primary.take() {
-            lookups.answer(&mut parts.data(&mut session, now, None), units);
-            parts.sessions.primary = Some(session);
+        } else {
+            lookups.answer(
+                &mut parts.data(&mut Session::trusted(now), now, None),
+                units,
+            );
         }
     }
     let store = &mut parts.keyspace.store;
@@ -321,7 +335,10 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
     call.micros += micros;
     call.longest_us = call.longest_us.max(micros);
     if let Some(work) = left {
-        let place = parts.long.queue.len().min(AT_A_TIME - 1);
+        let place = match call.part_of {
+            PartOf::Suspended => 0,
+            _ => parts.long.queue.len().min(AT_A_TIME - 1),
+        };
         return parts.long.queue.insert(place, (call, work));
     }
     let stats = &mut parts.stats.commands[call.request.number];
@@ -390,6 +407,11 @@ fn end_write(
     views: Views,
     result: Result<Product, CommandError>,
 ) -> bool {
+    if matches!(call.part_of, PartOf::Suspended) {
+        inner::keep_prepared(parts, call.request.clone(), views, result);
+        interleaving::end(parts, now, call);
+        return true;
+    }
     unlock(parts);
     if !matches!(call.part_of, PartOf::Nothing) {
         inner::keep_prepared(parts, call.request.clone(), views, result);
@@ -490,7 +512,7 @@ fn abandon(store: &mut Store, work: Work) {
 
 /// Gives up the command of a connection that has ended.
 pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
-    let at = (parts.long.queue.iter()).position(|(call, _)| call.conn == conn);
+    let at = (parts.long.queue.iter()).position(|(call, _)| call.waiting() == Some(conn));
     let Some((mut call, work)) = at.and_then(|at| parts.long.queue.remove(at)) else {
         return;
     };
@@ -512,9 +534,15 @@ pub(super) fn invariants(parts: &Parts) {
     let long = &parts.long;
     let is_stepping = |s: &&Session| s.blocked.as_deref() == Some(&Blocked::Steps);
     let stepping = parts.sessions.clients.iter().filter(is_stepping);
-    let of_clients = long.queue.iter().filter(|(call, _)| !call.is_of_primary());
+    let is_first_suspended = long
+        .queue
+        .front()
+        .is_some_and(|(call, _)| call.waiting().is_none());
+    assert_eq!(is_first_suspended, parts.suspended.interleaving.is_some());
+    let others = long.queue.iter().skip(is_first_suspended.into());
+    let of_clients = others.clone().filter(|(call, _)| !call.is_of_primary());
     assert_eq!(stepping.count(), of_clients.count());
-    let writes = (long.queue.iter()).filter(|(_, work)| matches!(work, Work::Build(..)));
+    let writes = others.filter(|(_, work)| matches!(work, Work::Build(..)));
     assert_eq!(writes.count(), usize::from(long.is_preparing()));
     let handover = &parts.keyspace.long;
     assert!(long.stepped.is_none() && handover.begun.is_none() && handover.prepared.is_none());

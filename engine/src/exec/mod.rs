@@ -60,3 +60,4 @@ pub(crate) mod tracking;
 #[cfg(test)]
 mod tracking_tests;
 pub mod transaction;
+mod used_keys;

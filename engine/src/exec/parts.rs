@@ -163,6 +163,7 @@ pub struct Debug {
     /// DEBUG PAUSE-CRON: periodic work is suspended.
     pub pause_housekeeping: bool,
     /// A signal to shut down that came meanwhile. It waits, too: in Redis it is periodic work that obeys signals.
+    /// Also one that came during a long write in the middle of a transaction or script.
     pub held_signal: Option<&'static str>,
     /// DEBUG SET-ACTIVE-EXPIRE.
     pub active_expire: bool,

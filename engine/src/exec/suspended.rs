@@ -2,9 +2,11 @@
 
 use alloc::boxed::Box;
 
+use super::long::interleaving::Interleaving;
 use super::migrate::Transfers;
 use super::scripting::{BUSY_EVAL, BUSY_FUNCTION, Running};
 use super::transaction::Transaction;
+use super::used_keys::UsedKeys;
 use crate::data::error::CommandError;
 use crate::face::ConnId;
 use crate::script::Kind;
@@ -18,10 +20,15 @@ pub struct Suspended {
     pub transaction: Option<Box<Transaction>>,
     /// Keys that are being migrated to other servers.
     pub transfers: Transfers,
+    /// Set while a long write of the script or transaction is prepared.
+    pub(crate) interleaving: Option<Interleaving>,
+    /// What the running script has used; in a transaction, all its scripts so far.
+    pub(crate) used_by_scripts: UsedKeys,
 }
 
 impl Suspended {
-    /// Whether a script or transaction has begun and not ended: nothing else may read or change the data.
+    /// Whether a script or transaction has begun and not ended: nothing else may read or change the data, except for the
+    /// commands that it lets pass during a long write.
     pub fn owns_data(&self) -> bool {
         self.script.is_some() || self.transaction.is_some()
     }
@@ -37,9 +44,9 @@ impl Suspended {
         of_script.or(self.transaction.as_ref().map(|running| running.conn))
     }
 
-    /// Whether the transaction must wait for one of its scripts, or for a MIGRATE.
+    /// Whether the transaction must wait for one of its scripts, a MIGRATE or a long write.
     pub fn delays_transaction(&self) -> bool {
-        self.script.is_some() || self.transfers.suspends_server()
+        self.script.is_some() || self.transfers.suspends_server() || self.interleaving.is_some()
     }
 
     /// Whether the script can continue at once.

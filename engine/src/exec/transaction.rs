@@ -59,11 +59,13 @@ pub struct Transaction {
     next: usize,
     /// The database that was selected when it began.
     db: usize,
-    /// What the next command may do in steps.
-    allowed: Allowed,
+    /// Its commands may go on in steps.
+    is_plain: bool,
+    /// It could be given up and run again, and nobody would see a difference.
+    can_be_repeated: bool,
     /// Its long reads, and where their replies belong in the client's output.
     reads: Vec<(u64, Box<Begun>)>,
-    /// Its first write, if that has to be prepared.
+    /// Its next write, if that has to be prepared.
     write: Option<Box<Begun>>,
 }
 
@@ -80,7 +82,26 @@ impl Transaction {
 
     /// Whether it has to be [postponed](Transaction::postpone).
     pub(crate) fn needs_preparation(&self) -> bool {
-        self.write.is_some()
+        self.write.is_some() && self.can_be_repeated
+    }
+
+    /// The write for which it has to [let others pass](super::long::interleaving), if it need not be postponed.
+    pub(crate) fn take_write(&mut self) -> Option<Box<Begun>> {
+        self.write.take()
+    }
+
+    /// Whether it has only commands on data, scripts and messages. Only then it still has its watches.
+    pub(crate) fn is_plain(&self) -> bool {
+        self.is_plain
+    }
+
+    /// Its commands, and whether each has been executed.
+    pub(crate) fn commands(&self) -> impl ExactSizeIterator<Item = (&Queued, bool)> {
+        self.multi
+            .queue
+            .iter()
+            .enumerate()
+            .map(|(at, queued)| (queued, at < self.next))
     }
 
     /// Executes the next command, unless it has to wait first (see [`migrate::begin_nested`]). False if there is none
@@ -90,7 +111,11 @@ impl Transaction {
             return false;
         };
         parts.scripts.step_us = Some(now.mono_us);
-        match execute_queued(parts, session, self.since, queued, &mut self.allowed) {
+        let allowed = Allowed {
+            reads: self.is_plain,
+            writes: self.is_plain,
+        };
+        match execute_queued(parts, session, self.since, queued, allowed) {
             Executed::Wholly => self.next += 1,
             Executed::NotYet => {}
             Executed::InPart(write) if write.is_write() => self.write = Some(write),
@@ -99,6 +124,7 @@ impl Transaction {
                 self.next += 1;
             }
         }
+        self.can_be_repeated &= self.write.is_some() || can_be_repeated(parts, queued);
         parts.scripts.step_us = None;
         true
     }
@@ -134,15 +160,24 @@ fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: us
     (session.multi, session.db) = (Some(multi), db);
 }
 
-/// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
-fn leaves_connection_alone(command: &Command) -> bool {
-    let script = matches!(
+fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
+    inner::can_be_repeated(parts.index.all()[usize::from(queued.number)])
+        || planted::is(Bug::RepeatsTransactions)
+}
+
+/// Whether a command runs a script or function.
+pub(super) fn is_script(command: &Command) -> bool {
+    matches!(
         command.name,
         "eval" | "eval_ro" | "evalsha" | "evalsha_ro" | "fcall" | "fcall_ro"
-    );
+    )
+}
+
+/// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
+fn leaves_connection_alone(command: &Command) -> bool {
     matches!(command.handler, Handler::Data(_))
         || inner::can_be_repeated(command)
-        || script
+        || is_script(command)
         || matches!(command.name, "publish" | "spublish")
 }
 
@@ -167,6 +202,7 @@ pub(crate) fn begin(
     }
     session.out.array(multi.queue.len());
     parts.keyspace.effects.open();
+    parts.suspended.used_by_scripts.clear();
     parts.suspended.transaction = Some(Box::new(Transaction {
         conn: session.conn,
         since: now,
@@ -178,10 +214,8 @@ pub(crate) fn begin(
         multi,
         next: 0,
         db: session.db,
-        allowed: Allowed {
-            reads: is_plain,
-            writes: is_plain,
-        },
+        is_plain,
+        can_be_repeated: true,
         reads: Vec::new(),
         write: None,
     }));
@@ -234,7 +268,8 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     // (Nothing, unless it comes from the primary.)
     let (mut allowed, db) = (s.parts.keyspace.long.allowed, s.session.db);
     for queued in &multi.queue {
-        let executed = execute_queued(s.parts, s.session, s.now, queued, &mut allowed);
+        let executed = execute_queued(s.parts, s.session, s.now, queued, allowed);
+        allowed.writes &= can_be_repeated(s.parts, queued);
         if let Executed::InPart(write) = executed {
             take_back(s.parts, s.session, multi, db);
             inner::pass_on(s.parts, *write);
@@ -254,14 +289,14 @@ enum Executed {
     InPart(Box<Begun>),
 }
 
-/// Executes a queued command, and updates what the next is `allowed` to do in steps. The session still counts as being
+/// Executes a queued command, in steps as far as `allowed`. The session still counts as being
 /// in MULTI, so nothing blocks.
 fn execute_queued(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
     queued: &Queued,
-    allowed: &mut Allowed,
+    allowed: Allowed,
 ) -> Executed {
     let args: SmallVec<[&[u8]; 8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
     let number = usize::from(queued.number);
@@ -287,10 +322,9 @@ fn execute_queued(
         return Executed::NotYet;
     }
     let own = match command.handler {
-        Handler::Data(_) => *allowed,
+        Handler::Data(_) => allowed,
         _ => Allowed::default(),
     };
-    allowed.writes &= inner::can_be_repeated(command) || planted::is(Bug::RepeatsTransactions);
     inner::before(parts, session.db, &args, own);
     execute::call(parts, session, now, number, command, &request);
     let begun = inner::after(parts, number, &args);

@@ -7,6 +7,9 @@ use crate::rng::Rng;
 
 const ACCOUNTS: [&str; 4] = ["{app}a", "{app}b", "{app}c", "{app}d"];
 
+/// A key that exists only in the middle of a transfer.
+const SCRATCH: &str = "{app}scratch";
+
 const TRANSFER: &str =
     "redis.call('DECRBY', KEYS[1], ARGV[1]) return redis.call('INCRBY', KEYS[2], ARGV[1])";
 
@@ -33,6 +36,30 @@ pub(super) fn slow_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
         true => vec![words("MULTI"), script, words("EXEC")],
         false => vec![script],
     }
+}
+
+/// A transfer with a write of some dozen steps in its middle, as a transaction or as a script.
+pub(super) fn long_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
+    let amount = rng.range(1, 1000);
+    let members: String = (0..rng.range(2, 40)).map(|n| format!(" m{n}")).collect();
+    let commands = [
+        format!("DECRBY {} {amount}", rng.pick(&ACCOUNTS)),
+        format!("SADD {SCRATCH}{members}"),
+        format!("SUNIONSTORE {SCRATCH} {SCRATCH} {SCRATCH}"),
+        format!("DEL {SCRATCH}"),
+        format!("INCRBY {} {amount}", rng.pick(&ACCOUNTS)),
+    ];
+    if rng.chance(500) {
+        let calls =
+            commands.map(|command| format!("redis.call('{}') ", command.replace(' ', "', '")));
+        return vec![
+            ["EVAL", &calls.concat(), "1", SCRATCH]
+                .map(String::from)
+                .into(),
+        ];
+    }
+    let queued = commands.map(|command| words(&command));
+    [&[words("MULTI")], &queued[..], &[words("EXEC")]].concat()
 }
 
 /// A transfer, as a transaction or as a script.

@@ -53,6 +53,8 @@ pub enum Job {
     KillScripts,
     /// Hands out tickets in batches, and checks that none is missing or doubled.
     Tickets,
+    /// As `Bank`, with a long write between debit and credit.
+    LongBank,
 }
 
 /// One application of a plan.
@@ -104,6 +106,7 @@ enum Request {
     /// A ping, whose reply shows the node's offset before a `PushAndWait`.
     Probe,
     PushAndWait(Stamp),
+    LongTransfer,
     SlowTransfer,
     Transfer,
 }
@@ -182,8 +185,9 @@ impl Application for App {
             return;
         }
         let request = match (self.plan.job, self.rng.below(6)) {
-            (Job::Bank | Job::SlowBank, 0..3) => Request::AuditBank,
+            (Job::Bank | Job::LongBank | Job::SlowBank, 0..3) => Request::AuditBank,
             (Job::Bank, _) => Request::Transfer,
+            (Job::LongBank, _) => Request::LongTransfer,
             (Job::SlowBank, _) => Request::SlowTransfer,
             (Job::KillScripts, _) => Request::Kill,
             (Job::Produce, 0..3) => Request::AuditQueue,
@@ -238,6 +242,7 @@ impl App {
             Request::AuditTickets => vec![tickets::audit()],
             Request::HandleTickets => vec![tickets::handle(&mut self.rng)],
             Request::Kill => vec![words("SCRIPT KILL")],
+            Request::LongTransfer => bank::long_transfer(&mut self.rng),
             Request::Pop(seconds) => vec![queue::pop(seconds)],
             Request::Probe => vec![words("PING")],
             Request::Push => vec![queue::push()],

@@ -1,11 +1,12 @@
-//! Long commands inside transactions, scripts and the primary's stream, none of which can be interrupted.
+//! Long commands inside transactions, scripts and the primary's stream.
 //!
 //! A long read of a transaction takes its views in its place. Its reply is written after the transaction has ended,
 //! into the gap that it has left in EXEC's.
 //!
-//! A long write is prepared in steps if nothing has been changed before it. The transaction or script is given up, as if
+//! If nothing has been changed before a long write, the transaction or script is given up, as if
 //! it had not begun, and is executed anew when the result is there. The write gets that if it has the same arguments and
-//! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way.
+//! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way. For the
+//! later writes of clients see [`super::interleaving`].
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -20,8 +21,8 @@ use crate::face::ConnId;
 
 /// A command that has left work to do.
 pub(crate) struct Begun {
-    request: KeptRequest,
-    work: Work,
+    pub(super) request: KeptRequest,
+    pub(super) work: Work,
 }
 
 impl core::fmt::Debug for Begun {

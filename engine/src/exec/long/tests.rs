@@ -2,6 +2,7 @@
 
 mod drafts;
 mod inner;
+mod interleaving;
 mod parts;
 
 use alloc::format;

@@ -143,11 +143,13 @@ fn command(
             if timed {
                 parts.running.nested.note(number);
             }
+            let used = &mut parts.suspended.used_by_scripts;
+            let used_before = used.len();
             let request = Request {
                 args: &args,
                 raw: None,
                 command: Some((number, command)),
-                first_hash: None,
+                first_hash: used.add_command(parts.keyspace.store.hasher(), command, &args),
             };
             inner::before(
                 parts,
@@ -155,8 +157,6 @@ fn command(
                 &args,
                 allowed(running, command, through),
             );
-            running.can_be_repeated &=
-                inner::can_be_repeated(command) || planted::is(Bug::RepeatsScripts);
             let session = &mut running.session;
             session.out.resp3 = vm.io.resp3.get();
             let wanted = parts.keyspace.effects.wanted;
@@ -166,15 +166,19 @@ fn command(
             parts.keyspace.effects.audience = audience.unwrap_or_default();
             execute::call(parts, session, running.start, number, command, &request);
             running.write = inner::after(parts, number, &args);
-            step_ends |= running.write.is_some();
+            if running.write.is_some() {
+                parts.suspended.used_by_scripts.truncate(used_before);
+                running.pending = (!is_worth_repeating(running)).then_some((number, command));
+                step_ends = true;
+            }
+            running.can_be_repeated &=
+                inner::can_be_repeated(command) || planted::is(Bug::RepeatsScripts);
             parts.keyspace.effects.wanted = wanted;
             parts.keyspace.effects.audience = Audience::Everyone;
-            session
-                .out
-                .slices()
+            let out = &mut running.session.out;
+            out.slices()
                 .for_each(|bytes| reply.extend_from_slice(bytes));
-            let written = session.out.pending() as usize;
-            session.out.advance(written);
+            out.advance(out.pending() as usize);
             if !running.rolls_back() {
                 execute::after_nested(parts, running.start);
             }
@@ -208,11 +212,15 @@ fn command(
 fn allowed(running: &Running, command: &Command, through: bool) -> Allowed {
     Allowed {
         reads: false,
-        writes: running.can_be_repeated
+        writes: running.is_plain
             && matches!(command.handler, Handler::Data(_))
-            && !(through || running.busy || running.debug.is_some())
-            && running.step_us.saturating_sub(running.began_us) < REPEATED_US,
+            && !(through || running.busy || running.debug.is_some()),
     }
+}
+
+/// Whether a script is run again for its long write: then nobody waits for it meanwhile.
+fn is_worth_repeating(running: &Running) -> bool {
+    running.can_be_repeated && running.step_us.saturating_sub(running.began_us) < REPEATED_US
 }
 
 /// Where a script's writes are propagated to, by the argument of `redis.set_repl`; `None` for nowhere.

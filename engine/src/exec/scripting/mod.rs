@@ -152,7 +152,7 @@ pub struct Running {
     /// The session that executes its commands.
     session: Box<Session>,
     /// The number of the command that started it (EVAL, FCALL, …).
-    number: Option<usize>,
+    pub(super) number: Option<usize>,
     /// The client that called it.
     pub(super) caller: ConnId,
     /// The client's description for ACL LOG, once the script is suspended, if its permissions are limited.
@@ -174,8 +174,8 @@ pub struct Running {
     /// When the first step and the current one began, in monotonic microseconds.
     began_us: u64,
     step_us: u64,
-    /// A command that was checked and is executed in the next step: to be measured, or after the transfer of its
-    /// MIGRATE.
+    /// A command that was checked and is executed in the next step: to be measured, after the transfer of its
+    /// MIGRATE, or when its long write is prepared.
     pending: Option<(usize, &'static Command)>,
     /// Its writes are journalled as a transaction of their own.
     own_transaction: bool,
@@ -186,7 +186,11 @@ pub struct Running {
     in_transaction: bool,
     /// It could be given up and run again, and nobody would see a difference.
     can_be_repeated: bool,
-    /// Its first write, if that has to be prepared.
+    /// Its writes may be prepared in steps.
+    is_plain: bool,
+    /// For so many microseconds other clients were served in its middle.
+    others_us: u64,
+    /// Its next write, if that has to be prepared. Unless that is `pending`, the script is run again for it.
     write: Option<Box<Begun>>,
     /// The debugging session, if it is debugged.
     debug: Option<Debug>,
@@ -205,6 +209,14 @@ impl Running {
         }
     }
 
+    /// It has waited so long for a write, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
+    /// statistics for the write alone.
+    pub(super) fn has_waited(&mut self, micros: u64, own_us: u64) {
+        self.others_us += micros.saturating_sub(own_us);
+        self.began_us += micros;
+        self.step_us += micros;
+    }
+
     /// Whether it is stopped in the debugger.
     pub fn is_stopped(&self) -> bool {
         self.debug.as_ref().is_some_and(|debug| debug.stopped)
@@ -217,7 +229,10 @@ impl Running {
 
     /// For how long it has run; estimated by its instructions, if the clock has not advanced.
     fn elapsed_ms(&self, now: Now) -> u64 {
-        let elapsed = now.mono_us.saturating_sub(self.start.mono_us) / 1000;
+        let elapsed = now
+            .mono_us
+            .saturating_sub(self.start.mono_us + self.others_us)
+            / 1000;
         elapsed.max(self.slices / SLICES_A_MS)
     }
 }
@@ -274,6 +289,7 @@ pub fn run(
     let opened = !parts.keyspace.effects.is_open();
     if opened {
         parts.keyspace.effects.open();
+        parts.suspended.used_by_scripts.clear();
     }
     let (mut running, event) = start(parts, caller, now, call, vm, oom);
     running.own_transaction = opened;
@@ -348,8 +364,9 @@ fn start(
         slices: 0,
         busy: false,
         in_transaction: caller.is(alert::MULTI),
-        can_be_repeated: inner::is_plain(caller)
-            && !caller.is(alert::MULTI)
+        is_plain: inner::is_plain(caller),
+        others_us: 0,
+        can_be_repeated: !caller.is(alert::MULTI)
             // (CLIENT CACHING holds for one request.)
             && caller.tracking.is_none()
             && call.flags & script::flag::HAS_UPVALUES == 0

@@ -13,8 +13,8 @@ use super::{
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::exec::logs::Ended;
-use crate::exec::long::KeptRequest;
 use crate::exec::long::inner::{self, Begun};
+use crate::exec::long::{KeptRequest, interleaving};
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{blocking, execute, pubsub};
 use crate::face::{ConnId, LogLevel, Now};
@@ -57,13 +57,16 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
     if parts.suspended.transfers.suspends_server() {
         return parts.suspended.busy().is_some();
     }
+    if parts.suspended.interleaving.is_some() {
+        return true;
+    }
     if let Some(ended) = parts.scripts.ended.take() {
         parts.set(condition::SCRIPT, false);
         count_total_time(parts, *ended, now);
         return true;
     }
     let Some(mut running) = parts.suspended.script.take() else {
-        // (It was a transaction that waited for MIGRATE.)
+        // (It was a transaction that waited for MIGRATE or a long write.)
         parts.set(condition::SCRIPT, false);
         return true;
     };
@@ -77,7 +80,13 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
     count_step_time(parts, now.mono_us.saturating_sub(running.step_us));
     running.step_us = now.mono_us;
     if let Some(write) = running.write.take() {
-        postpone(parts, *running, *write);
+        if running.pending.is_none() {
+            postpone(parts, *running, *write);
+        } else {
+            let caller = running.caller;
+            parts.suspended.script = Some(running);
+            interleaving::begin(parts, now, caller, *write);
+        }
         return true;
     }
     if running.pending.is_some() {

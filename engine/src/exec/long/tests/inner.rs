@@ -11,11 +11,11 @@ use crate::Engine;
 use crate::face::{ConnId, Input};
 use crate::testing::*;
 
-fn transaction(commands: &[&str]) -> String {
+pub(super) fn transaction(commands: &[&str]) -> String {
     format!("MULTI\r\n{}\r\nEXEC", commands.join("\r\n"))
 }
 
-fn script(commands: &[&str]) -> String {
+pub(super) fn script(commands: &[&str]) -> String {
     let call = |command: &&str| match command.starts_with("EVAL") {
         true => "0".into(),
         false => format!("redis.pcall('{}')", command.replace(' ', "', '")),
@@ -24,16 +24,16 @@ fn script(commands: &[&str]) -> String {
     format!("EVAL \"return {{{}}}\" 0", calls.join(", "))
 }
 
-fn ask(e: &mut Engine, client: ConnId, request: &str) -> String {
+pub(super) fn ask(e: &mut Engine, client: ConnId, request: &str) -> String {
     send_raw(e, client, format!("{request}\r\n").as_bytes())
 }
 
 /// Adds what a client receives until no long command is left.
-fn completed(e: &mut Engine, client: ConnId, begun: &str) -> String {
+pub(super) fn completed(e: &mut Engine, client: ConnId, begun: &str) -> String {
     format!("{begun} {}", finish(e, client)).trim().into()
 }
 
-fn any_command() -> impl Strategy<Value = &'static str> {
+pub(super) fn any_command() -> impl Strategy<Value = &'static str> {
     let other = prop::sample::select(&["SELECT 1", "SELECT 0", "PING", "GET k1", "INCR k2"][..]);
     let of = |commands| prop::sample::select(commands);
     // (Database 2 has the order of the requests.)
@@ -134,8 +134,14 @@ fn what_has_had_an_effect_is_not_repeated() {
     let store = "SUNIONSTORE d s t";
     for first in ["INCR k1", "PUBLISH news hello", "FLUSHDB"] {
         for request in [transaction, script].map(|of| of(&[first, store, "ECHO end"])) {
-            let reply = ask(&mut filled(10, 200), conn(), &request);
-            assert!(reply.ends_with("end"), "{request}");
+            let mut e = filled(10, 200);
+            let begun = ask(&mut e, conn(), &request);
+            assert!(
+                completed(&mut e, conn(), &begun).ends_with("end"),
+                "{request}"
+            );
+            let name = first.split(' ').next().unwrap().to_lowercase();
+            assert!(run(&mut e, "INFO commandstats").contains(&format!("_{name}:calls=1,")));
         }
     }
     let library = |name: &str, before: &str, count: &str| {
@@ -151,7 +157,7 @@ fn what_has_had_an_effect_is_not_repeated() {
         &library("counts", "local n = 0", "n = n + 1"),
     );
     ask(&mut e, conn(), &library("pure", "", "local n = 7"));
-    assert_eq!(ask(&mut e, conn(), "FCALL counts 0"), ":1");
+    assert_eq!(run(&mut e, "FCALL counts 0"), ":1");
     assert_eq!(ask(&mut e, conn(), "FCALL pure 0"), "");
     assert_eq!(finish(&mut e, conn()), ":7");
 }

@@ -1,0 +1,187 @@
+//! Serves other clients in the middle of a transaction or script, while one of its long writes is prepared.
+//!
+//! This is for requests that have had an effect already, so that [`inner`](super::inner) cannot execute them anew. They
+//! stay atomic by two-phase locking: what they have written cannot be used, and what they have read cannot be written. So
+//! each command that passes could have come before them, and that is its place in the journal.
+//!
+//! Everything else rests, as for any [suspended](crate::exec::suspended) request: other transactions, scripts and long
+//! commands, blocked clients, eviction and expiry in the background.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::inner::Begun;
+use super::{Call, PartOf};
+use crate::client::{Blocked, Session, alert};
+use crate::exec::evict;
+use crate::exec::parts::{Parts, condition};
+use crate::exec::table::{Command, Handler, flag};
+use crate::exec::transaction::is_script;
+use crate::exec::used_keys::{USES_MAX, Use, UsedKeys, each_use, names_all_it_uses};
+use crate::face::{ConnId, Now};
+use crate::planted::{self, Bug};
+use crate::store::Key;
+
+/// The state of a transaction or script that lets other clients pass.
+pub(crate) struct Interleaving {
+    locked: UsedKeys,
+    /// When it began to, in monotonic microseconds.
+    since_us: u64,
+    /// What the ACL has said about its write: those who pass overwrite that.
+    reads_all_keys: bool,
+}
+
+/// Begins to prepare a write of the suspended transaction or script, which executes it again afterwards.
+pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, write: Begun) {
+    parts.suspended.interleaving = Some(Interleaving {
+        locked: keys_to_lock(parts, &write),
+        since_us: now.mono_us,
+        reads_all_keys: parts.running.reads_all_keys,
+    });
+    parts.set(condition::SCRIPT, true);
+    parts.keyspace.effects.set_aside();
+    if let Some(session) = parts.sessions.clients.get_mut(caller) {
+        session.blocked = Some(Box::new(Blocked::Script));
+        session.waits_for_steps = true;
+    }
+    let call = Call::new(caller, write.request, &write.work, PartOf::Suspended);
+    parts.long.queue.push_front((call, write.work));
+}
+
+/// Lets the transaction or script go on: its write is prepared.
+pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
+    let Some(interleaving) = parts.suspended.interleaving.take() else {
+        return;
+    };
+    parts.running.reads_all_keys = interleaving.reads_all_keys;
+    parts.keyspace.effects.take_up();
+    if let Some(script) = &mut parts.suspended.script {
+        script.has_waited(
+            now.mono_us.saturating_sub(interleaving.since_us),
+            call.micros,
+        );
+    } else if let Some(session) = parts.sessions.clients.get_mut(call.conn) {
+        session.blocked = None;
+    }
+    parts.retry_waiting_commands();
+}
+
+fn keys_to_lock(parts: &Parts, write: &Begun) -> UsedKeys {
+    let (suspended, keyspace) = (&parts.suspended, &parts.keyspace);
+    let (mut keys, hasher) = (suspended.used_by_scripts.clone(), keyspace.store.hasher());
+    // Keys that it is yet to use are not written, since its commands see the time at which it began. They can be read,
+    // unless somebody may have been told of its changes so far, and so expects the others.
+    let is_heard = !parts.config.notify_keyspace_events.is_empty()
+        && !parts.sessions.channels.nobody_listens()
+        || keyspace.watches.tracking.is_on();
+    let reserve = |keys: &mut UsedKeys, number: usize, args: &[&[u8]]| {
+        each_use(parts.index.all()[number], args, |at, how| {
+            keys.add(
+                hasher.hash(args[at]),
+                if is_heard { how } else { Use::Read },
+            );
+        });
+    };
+    let words = write.request.words();
+    reserve(&mut keys, write.request.number, &words);
+    // (The change log has the commands so far, and no place for others before them.)
+    if !names_all_it_uses(parts.index.all()[write.request.number], &words)
+        || keyspace.effects.log.is_some()
+    {
+        keys.add_all();
+    }
+    if let Some(script) = &suspended.script
+        && let Some(number) = script.number
+    {
+        let words: Vec<&[u8]> = script.words.iter().map(Vec::as_slice).collect();
+        reserve(&mut keys, number, &words);
+    }
+    if let Some(transaction) = &suspended.transaction {
+        if !transaction.is_plain() || transaction.commands().len() > USES_MAX {
+            keys.add_all();
+            return keys;
+        }
+        for (queued, has_run) in transaction.commands() {
+            let words: Vec<&[u8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
+            let command = parts.index.all()[usize::from(queued.number)];
+            if has_run && !is_script(command) {
+                keys.add_command(hasher, command, &words);
+            } else {
+                reserve(&mut keys, queued.number.into(), &words);
+            }
+        }
+        let session = transaction
+            .gone
+            .as_deref()
+            .or(parts.sessions.clients.get(transaction.conn));
+        for watched in session.iter().flat_map(|session| &session.watched) {
+            keys.add(hasher.hash(&watched.key), Use::Read);
+        }
+    }
+    keys.sort();
+    keys
+}
+
+impl Interleaving {
+    /// Whether another client's command can be executed now.
+    #[cold]
+    pub fn admits(
+        &self,
+        parts: &Parts,
+        session: &Session,
+        now: Now,
+        command: &Command,
+        args: &[&[u8]],
+    ) -> bool {
+        if session.is(!(alert::ORDINARY | alert::UNAUTHENTICATED | alert::SUBSCRIBED)) {
+            return session.is(alert::REPLICA) && command.name == "replconf";
+        }
+        // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
+        let is_open = !self.locked.has_all() && !parts.is(condition::REPLICA);
+        match command.name {
+            // What it takes to connect, and to see that the server is well.
+            "auth" | "client|setinfo" | "client|setname" | "echo" | "hello" | "info" | "ping"
+            | "quit" | "select" | "time" => true,
+            "publish" | "spublish" => is_open,
+            // These use keys of two databases.
+            "copy" | "move" => false,
+            _ => {
+                let needs_room = command.flags & flag::DENYOOM != 0
+                    && parts.is(condition::MAXMEMORY)
+                    && evict::used(parts) > parts.config.maxmemory;
+                let mut admits = is_open
+                    && matches!(command.handler, Handler::Data(_))
+                    && names_all_it_uses(command, args)
+                    && !needs_room;
+                each_use(command, args, |at, how| {
+                    let key = parts.keyspace.store.hasher().key(args[at]);
+                    admits = admits && self.is_free(parts, now, (session.db, key), how);
+                });
+                admits
+            }
+        }
+    }
+
+    fn is_free(&self, parts: &Parts, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
+        match (self.locked.use_of(key.hash), how) {
+            (None, Use::Read) => true,
+            // (Blocked clients are not served now: others would take their elements.)
+            (None, Use::Write) => !parts.keyspace.watches.waits.is_awaited(db, key.bytes),
+            // A read deletes what has expired; and a key that is absent may be so because the suspended request has.
+            (Some(Use::Read), Use::Read) => {
+                parts
+                    .keyspace
+                    .store
+                    .find_entry(db, key)
+                    .is_some_and(|(_, entry)| {
+                        let deadlines = [entry.deadline(), entry.value().next_time()];
+                        deadlines
+                            .into_iter()
+                            .flatten()
+                            .all(|at| at >= now.unix_ms())
+                    })
+            }
+            (Some(_), _) => planted::is(Bug::IgnoresLocks),
+        }
+    }
+}
