@@ -252,7 +252,7 @@ pub struct Session {
     pub forwards: Option<bool>,
     /// It has sent writes that were forwarded, since its last WAIT.
     pub has_forwarded_writes: bool,
-    /// All flags of the commands in the last transaction.
+    /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
     pub transaction_flags: u32,
     /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
     pub skip_bytes: u32,

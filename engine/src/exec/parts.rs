@@ -18,7 +18,7 @@ use super::nested::Nested;
 use super::own_keys::OwnKeys;
 use super::requests::{Pause, Told, Wish};
 use super::scripting::Scripts;
-use super::table::Index;
+use super::table::{Index, flag};
 use crate::acl::Acl;
 use crate::client::{Blocked, Channels, Clients, Session, Waiting, alert};
 use crate::cluster::{Cluster, View};
@@ -351,6 +351,11 @@ impl Parts {
         } else if self.conditions & KEPT != 0 {
             if session.imports && self.is(condition::IMPORT) && !self.is(condition::REPLICA) {
                 return Overdue::Show;
+            }
+            // A transaction or script that writes has begun before the pause. Its replicas must see the keys that it does.
+            let writes = session.is(alert::MULTI) && session.transaction_flags & flag::WRITE != 0;
+            if writes && self.conditions & KEPT == condition::PAUSED {
+                return Overdue::Delete;
             }
             Overdue::Hide
         } else {

@@ -402,6 +402,7 @@ fn session_for(parts: &mut Parts, caller: &Session, now: Now) -> Box<Session> {
     // As in a transaction, commands do not block.
     let kept = alert::TRUSTED | alert::READONLY | alert::ASKING | alert::LIMITED;
     session.alerts = caller.alerts & kept | alert::MULTI;
+    session.transaction_flags = 0;
     session.no_touch = caller.no_touch;
     session.imports = caller.imports;
     session.tracking = tracking::script_mode(caller);

@@ -186,6 +186,7 @@ pub(super) fn check_command(
         }
     }
     running.wrote |= is(flag::WRITE);
+    running.session.transaction_flags |= command.flags;
     Ok((number, command))
 }
 

@@ -213,3 +213,17 @@ fn the_time_of_others_does_not_make_a_script_busy() {
     }
     assert_eq!(wait(&mut e, conn(), after_ms(60_000)), "$1 2");
 }
+
+#[test]
+fn a_write_journals_the_expiry_of_its_key_also_if_a_pause_has_begun_meanwhile() {
+    for write in ["INCR k1".into(), script(&["INCR k1"])] {
+        let mut e = filled(0, 1);
+        ask(
+            &mut e,
+            conn(),
+            &format!("PEXPIRE k1 5\r\nMULTI\r\nCLIENT PAUSE 1000 WRITE\r\n{write}"),
+        );
+        let (_, effects) = run_and_journal(&mut e, after_ms(9), "EXEC");
+        assert_eq!(effects, ["MULTI", "DEL k1", "INCR k1", "EXEC"]);
+    }
+}
