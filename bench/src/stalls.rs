@@ -23,7 +23,7 @@ pub struct Options {
 }
 
 /// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 38] = [
+const COMMANDS: [&str; 41] = [
     "KEYS nothing*",
     "KEYS key:0*",
     "SCAN 0 COUNT 1000000",
@@ -40,6 +40,7 @@ const COMMANDS: [&str; 38] = [
     "ZUNIONSTORE union 2 zset zset2",
     "MULTI; ZUNIONSTORE union 2 zset zset2; EXPIRE union 999; EXEC",
     "EVAL \"return redis.call('zunionstore', 'union', 2, 'zset', 'zset2')\" 0",
+    "MULTI; DEL union; ZUNIONSTORE union 2 zset zset2; EXEC",
     "MULTI; HGETALL hash; EXEC",
     "GEOSEARCH places FROMLONLAT 5 5 BYRADIUS 2000 km COUNT 10",
     "XREAD STREAMS stream 0",
@@ -50,7 +51,9 @@ const COMMANDS: [&str; 38] = [
     "XREADGROUP GROUP group one COUNT 200000 STREAMS stream >",
     "XPENDING stream group - + 200000",
     "XAUTOCLAIM stream group other 0 0 COUNT 200000",
+    "XINFO STREAM stream FULL COUNT 200000",
     "XGROUP DELCONSUMER stream group other",
+    "XTRIM stream MAXLEN 10 ACKED",
     "XTRIM stream MAXLEN 10",
     "SPOP set 200000",
     "ZPOPMIN zset 200000",
