@@ -215,7 +215,7 @@ type Case = (Bug, Kind, u64, Change);
 
 #[test]
 fn planted_bugs_are_found_and_harmless_changes_pass() {
-    let bugs: [Case; 52] = [
+    let bugs: &[Case] = &[
         (Bug::AcknowledgesBeforeSync, Kind::Always, 60, unchanged),
         (
             Bug::AcknowledgesBeforeSync,
@@ -351,7 +351,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
     ];
     // Without a bug, the special plans must cause no violation.
-    let special: [(Kind, Change); 8] = [
+    let special: &[(Kind, Change)] = &[
         (Kind::Always, killed_before_power_failure),
         (Kind::Always, with_bank_alone),
         (Kind::Always, with_expiring_key),
@@ -361,7 +361,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Kind::Synchronous, with_replicas_left_alone),
         (Kind::Synchronous, with_wavering_replicas),
     ];
-    for (kind, tell) in special {
+    for &(kind, tell) in special {
         let report = fleet::run(kind, 1..31, tell);
         assert!(
             report.failures.is_empty(),
@@ -370,7 +370,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         );
     }
     let mut missed = Vec::new();
-    for (bug, kind, worlds, tell) in bugs {
+    for &(bug, kind, worlds, tell) in bugs {
         let report = fleet::run_until(kind, 1..1 + worlds, 1, |plan| {
             tell(plan);
             plan.planted = Some(bug);
