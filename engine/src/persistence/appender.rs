@@ -10,6 +10,7 @@ use super::policy::{Failure, RETRY_MS, Remedy, SLOW_SYNC_MS, remedy};
 use super::{Fsync, aof};
 use crate::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
 use crate::journal::Journal;
+use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -21,6 +22,8 @@ const MAX_BATCH: u64 = 8 << 20;
 /// The checksum of a write is computed in one turn. So unless replies wait, a backlog is written in pieces of this size,
 /// plus twice what the journal has grown by since the last piece.
 const PIECE_BYTES: u64 = 512 << 10;
+/// Of the places where a piece can end, about one in so many bytes is remembered.
+const CUT_BYTES: u64 = 64 << 10;
 /// Milliseconds between syncs under `everysec`, and between checksums.
 const SECOND_MS: u64 = 1000;
 /// Unless replies wait for them, a steady stream of small writes is gathered into one for each so many milliseconds: a
@@ -71,6 +74,9 @@ pub(super) struct Appender {
     /// The end of the journal when the last write began, and when the first piece of the current backlog did.
     last_end: u64,
     backlog_end: u64,
+    /// Offsets between two commands that are not written yet, ascending. A piece ends at one if it can, so that a
+    /// process that is killed leaves no part of a command.
+    cuts: VecDeque<u64>,
     /// What the sync in flight will make durable.
     syncing: Option<Syncing>,
     /// Number of successful writes, and how many of them are durable.
@@ -99,7 +105,7 @@ pub(super) struct Appender {
     /// The offset in the last `#HISTORY` note if nothing follows it; and the value once the write in flight succeeds.
     history_at: Option<u64>,
     next_history_at: Option<u64>,
-    /// Whether the file ends with a complete command.
+    /// Whether the file ends with a complete command, and not inside a backlog.
     at_boundary: bool,
     /// Checksum of the bytes since the last checksum note; `None` if unknown, then a restart note is written first.
     sum: Option<RunningChecksum>,
@@ -131,8 +137,7 @@ struct Syncing {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Flight {
     None,
-    /// A write of `bytes`, after which the file contains the journal up to `to`; `whole`: it ends with a complete
-    /// command.
+    /// A write of `bytes`, after which the file contains the journal up to `to`; `whole`: that was the journal's end.
     Write {
         bytes: u64,
         to: u64,
@@ -169,6 +174,7 @@ impl Appender {
             flight: Flight::None,
             last_end: offset,
             backlog_end: offset,
+            cuts: VecDeque::new(),
             syncing: None,
             writes: 0,
             synced_writes: 0,
@@ -205,14 +211,18 @@ impl Appender {
         outbox: &mut Outbox,
     ) {
         // (After a failed sync the file may have a gap, and nothing after it could be loaded.)
-        if self.flight != Flight::None || self.sync_error.is_some() {
+        if self.sync_error.is_some() {
+            return;
+        }
+        let end = journal.sealed().min(self.limit);
+        self.remember_cut(end);
+        if self.flight != Flight::None {
             return;
         }
         let conditions = Conditions {
             hold_sync: conditions.hold_sync && !conditions.hurry,
             ..conditions
         };
-        let end = journal.sealed().min(self.limit);
         let note_due = self.note_due(now, conditions) || self.history_due();
         // A checksum is written before the sync of the bytes that it covers.
         let note_first = note_due && self.written >= end;
@@ -519,7 +529,27 @@ impl Appender {
             false if is_behind => MAX_BATCH.min(PIECE_BYTES + 2 * grown),
             false => PIECE_BYTES,
         };
-        end.min(self.written + most)
+        let to = self.written + most;
+        if end <= to {
+            return end;
+        }
+        let within = self.cuts.partition_point(|&cut| cut <= to);
+        self.cuts.range(..within).next_back().map_or(to, |&cut| cut)
+    }
+
+    /// Remembers that a piece can end at `end`, in place of the last such offset if those around that one are close.
+    fn remember_cut(&mut self, end: u64) {
+        while self.cuts.front().is_some_and(|&cut| cut <= self.written) {
+            self.cuts.pop_front();
+        }
+        if end <= self.cuts.back().map_or(self.written, |&last| last) {
+            return;
+        }
+        let before_last = self.cuts.iter().nth_back(1);
+        if end - before_last.map_or(self.written, |&cut| cut) < CUT_BYTES {
+            self.cuts.pop_back();
+        }
+        self.cuts.push_back(end);
     }
 
     /// Whether anything in the file is not durable, including notes.

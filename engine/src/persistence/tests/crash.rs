@@ -634,6 +634,27 @@ fn a_backlog_is_written_in_pieces_that_keep_up_with_clients() {
     assert_eq!(pieces(1 << 20), [512, 2560, 2560, 2560]);
 }
 
+#[test]
+fn a_kill_between_the_pieces_of_a_backlog_leaves_whole_commands() {
+    for pieces in 2..6 {
+        let settings = Settings {
+            load_truncated: false,
+            ..settings(Fsync::EverySec)
+        };
+        let mut world = World::start(settings, Disk::default());
+        world.hold = true;
+        world.journal.select(0);
+        for _ in 0..30 {
+            (world.journal).append_command(&[b"SET", &[b'k'; 99_000], b"1"]);
+            world.journal.seal();
+            world.settle();
+        }
+        world.answer_held(pieces);
+        assert!(held_write(&world).is_some_and(|bytes| bytes < 600_000));
+        assert!(world.restart(Loss::Nothing).ready, "{pieces}");
+    }
+}
+
 /// D2: writes at the start of a rewrite wait no longer for the disk than others.
 #[test]
 fn starting_a_rewrite_does_not_delay_writes() {
