@@ -617,8 +617,11 @@ impl Appender {
         data.extend((!self.prefix.is_empty()).then(|| self.prefix.clone()));
         data.extend(journal.read_for_file(self.written, to - self.written));
         self.next_sum.clone_from(&self.sum);
+        // A restart note is not a part of what the next checksum covers.
+        let mut uncovered = 0;
         if self.sum.is_none() && self.prefix.starts_with(RunningChecksum::RESTART) {
             self.next_sum = Some(RunningChecksum::default());
+            uncovered = RunningChecksum::RESTART.len();
         }
         let may_note = to == end;
         let is_time = self.note_time(now, conditions);
@@ -627,11 +630,7 @@ impl Appender {
         self.next_history_at = history.map(|_| to);
         if let Some(sum) = &mut self.next_sum {
             for piece in &data {
-                sum.update(
-                    piece
-                        .strip_prefix(RunningChecksum::RESTART)
-                        .unwrap_or(piece),
-                );
+                sum.update(&piece[mem::take(&mut uncovered)..]);
             }
             sum.update(note.as_bytes());
             if may_note && (sum.bytes() >= NOTE_BYTES || is_time) {

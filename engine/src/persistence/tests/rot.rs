@@ -199,6 +199,22 @@ fn checksums_cover_a_file_before_and_after_a_restart() {
 }
 
 #[test]
+fn a_value_that_looks_like_a_note_counts_for_the_checksum() {
+    const NOTE: &str = "#SUM:0:\r\n";
+    // Wherever the writes and the journal's chunks begin, with one of these shifts a note does there.
+    for shift in 0..NOTE.len() {
+        let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+        let key = "k".repeat(shift) + &NOTE.repeat(70_000);
+        world.journal.select(0);
+        (world.journal).append_command(&[b"SET", key.as_bytes(), b"7"]);
+        world.journal.seal();
+        wait_for_checksums(&mut world);
+        let world = world.restart(Loss::All);
+        assert!(world.ready && world.state.get(&key) == Some(&7), "{shift}");
+    }
+}
+
+#[test]
 fn commands_appended_by_another_server_are_accepted() {
     let mut world = World::start(settings(Fsync::Always), Disk::default());
     operate(&mut world, 4);
