@@ -128,14 +128,21 @@ impl Waits {
 
     /// Whether a client is blocked on a key.
     pub(crate) fn is_awaited(&self, db: usize, key: &[u8]) -> bool {
+        self.awaited(db, key).is_some()
+    }
+
+    fn awaited(&self, db: usize, key: &[u8]) -> Option<DbKey> {
         let from = ((db, key.to_vec()), WaitKind::List);
-        (self.queues.range(&from..).next()).is_some_and(|(k, _)| k.0 == from.0)
+        let ((first, _), _) = self.queues.range(&from..).next()?;
+        (*first == from.0).then_some(from.0)
     }
 
     #[cold]
     fn touch_slow(&mut self, db: usize, key: &[u8]) {
-        if self.is_awaited(db, key) && self.in_ready.insert((db, key.to_vec())) {
-            self.ready.push_back((db, key.to_vec()));
+        if let Some(key) = self.awaited(db, key)
+            && self.in_ready.insert(key.clone())
+        {
+            self.ready.push_back(key);
         }
     }
 
