@@ -162,7 +162,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     if abort {
-        if !s.parts.pauses.shutting_down && s.parts.debug.held_signal.is_none() {
+        if !s.parts.pauses.shutting_down && s.parts.pauses.held_signal.is_none() {
             return Err(CommandError::fixed("ERR No shutdown in progress."));
         }
         s.parts.pending.requests.push_back(Wish::AbortShutdown);

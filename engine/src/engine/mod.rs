@@ -209,6 +209,7 @@ impl Engine {
                 skipped_client: false,
                 shutting_down: false,
                 shutdown_deadline_us: None,
+                held_signal: None,
             },
             pending: PendingWork {
                 outbox: Default::default(),
@@ -236,7 +237,6 @@ impl Engine {
             },
             debug: Debug {
                 pause_housekeeping: false,
-                held_signal: None,
                 active_expire: true,
                 reloading: false,
                 stall_us: 0,

@@ -58,7 +58,7 @@ impl Engine {
     pub(super) fn on_signal(&mut self, now: Now, signal: &'static str) {
         let text = format!("Received {signal} scheduling shutdown...");
         self.parts.log(LogLevel::Warning, text);
-        self.parts.debug.held_signal = Some(signal);
+        self.parts.pauses.held_signal = Some(signal);
         self.obey_held_signal(now);
     }
 
@@ -66,7 +66,7 @@ impl Engine {
     pub(super) fn obey_held_signal(&mut self, now: Now) {
         let must_wait =
             self.parts.debug.pause_housekeeping || self.parts.suspended.interleaving.is_some();
-        let Some(signal) = self.parts.debug.held_signal.take_if(|_| !must_wait) else {
+        let Some(signal) = self.parts.pauses.held_signal.take_if(|_| !must_wait) else {
             return;
         };
         let flags = match signal {
@@ -347,7 +347,7 @@ impl Engine {
     pub(super) fn abort_shutdown(&mut self) {
         self.parts
             .log(LogLevel::Notice, "Shutdown manually aborted.");
-        self.parts.debug.held_signal = None;
+        self.parts.pauses.held_signal = None;
         if self.shutdown.is_some() {
             self.report_status(Status::Resumed);
             self.resume_after_shutdown();

@@ -128,6 +128,9 @@ pub struct Pauses {
     pub shutting_down: bool,
     /// When a shutdown stops waiting for replicas, in monotonic microseconds.
     pub shutdown_deadline_us: Option<u64>,
+    /// A signal to shut down, while a transaction or script lets others pass, or during DEBUG PAUSE-CRON: in Redis it
+    /// is periodic work that obeys signals.
+    pub held_signal: Option<&'static str>,
 }
 
 /// Work to be done after the current command, or by the runtime.
@@ -162,9 +165,6 @@ pub struct Process {
 pub struct Debug {
     /// DEBUG PAUSE-CRON: periodic work is suspended.
     pub pause_housekeeping: bool,
-    /// A signal to shut down that came meanwhile. It waits, too: in Redis it is periodic work that obeys signals.
-    /// Also one that came during a long write in the middle of a transaction or script.
-    pub held_signal: Option<&'static str>,
     /// DEBUG SET-ACTIVE-EXPIRE.
     pub active_expire: bool,
     /// DEBUG RELOAD, or reading the ACL file at start-up: no command is executed.
