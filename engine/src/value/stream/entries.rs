@@ -357,17 +357,8 @@ impl Entries {
         }
     }
 
-    /// Like [`Entries::trim`], but keeps entries for which `needed` is true, and removes later ones instead. Returns
-    /// the ids of the removed entries.
-    pub fn trim_unless(
-        &mut self,
-        trim: &Trim,
-        needed: impl Fn(StreamId) -> bool,
-    ) -> alloc::vec::Vec<StreamId> {
-        self.trim_blocks_unless(trim, StreamId::MIN..=StreamId::MAX, needed)
-    }
-
-    /// [`Entries::trim_unless`], in the blocks with these IDs.
+    /// Like [`Entries::trim`] in the blocks with these IDs, but keeps entries for which `needed` is true, and removes
+    /// later ones instead. Returns the ids of the removed entries.
     pub(super) fn trim_blocks_unless(
         &mut self,
         trim: &Trim,
