@@ -8,7 +8,7 @@ use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 use core::ops::Bound;
 
-use super::database::Store;
+use super::Store;
 use crate::value::mover::Mover;
 
 /// So many neighbours in an index of expiry are moved together: those of a dozen nodes.

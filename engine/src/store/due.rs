@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
-use super::database::Store;
+use super::Store;
 use super::table::Place;
 
 /// How many keys are looked up together: enough to overlap cache misses, few enough to stay in the cache.

@@ -10,7 +10,7 @@ use alloc::rc::{Rc, Weak};
 use alloc::vec::Vec;
 use core::cell::RefCell;
 
-use super::database::Store;
+use super::Store;
 use super::entry::EntryRef;
 use super::key::{Hasher, Key};
 use super::old_values::OldValues;

@@ -10,12 +10,13 @@ mod item;
 mod key;
 mod listing;
 mod old_values;
+mod operations;
 mod sizes;
 mod slots;
 mod snapshot;
 mod table;
 
-pub use database::{DEADLINE_BYTES, Database, Deadline, Store};
+pub use database::{DEADLINE_BYTES, Database};
 pub(crate) use defrag::Pass;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
@@ -24,6 +25,7 @@ pub use item::ItemMeta;
 pub use key::{Hasher, Key};
 pub(crate) use listing::{ListingId, Page};
 pub(crate) use old_values::{Found, KeyPattern, OldValues};
+pub use operations::{Deadline, Store};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::database::Store;
+use super::Store;
 use crate::value::slot::{SLOTS, slot_of};
 
 /// In cluster mode a hash, and so a position in a table, has the slot above so many bits.

@@ -13,7 +13,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::database::Store;
+use super::Store;
 use super::entry::{EntryRef, Object, OwnedValue, ValueRef};
 use super::item::ItemMeta;
 use super::key::Hasher;
@@ -353,7 +353,7 @@ fn step(
 
 #[cfg(test)]
 mod tests {
-    use super::super::database::Deadline;
+    use super::super::Deadline;
     use super::super::entry::Value;
     use super::super::key::Key;
     use super::*;
