@@ -5,12 +5,14 @@ use alloc::vec::Vec;
 use super::{is, reply_text, similarity, wrong_arity};
 use crate::data::collection::{self, Reading, read};
 use crate::data::context::Data;
-use crate::data::draw::repeated_draws;
+use crate::data::draw::{self, Draw, repeated_draws};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 use crate::data::string::integer;
+use crate::random::Random;
 use crate::resp::Output;
-use crate::value::sample;
-use crate::value::vector::{Code, Quantisation, VectorSet};
+use crate::value::vector::{Code, Name, Quantisation, VectorSet};
 
 /// `VCARD key`. <https://redis.io/commands/vcard/>
 pub(crate) fn vcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -174,10 +176,15 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Some(place) => collection::of::<VectorSet>(d.value(place)).map(|_| true)?,
         None => false,
     };
-    let draws = match count {
-        Some(count @ ..0) if exists => repeated_draws(d, count.unsigned_abs())?,
-        _ => 0,
+    let draw = Draw {
+        count: match count {
+            Some(count @ ..0) if exists => repeated_draws(d, count.unsigned_abs())?,
+            count => usize::try_from(count.unwrap_or(0)).unwrap_or(usize::MAX),
+        },
+        repeats: count.is_some_and(|count| count < 0),
+        with_values: false,
     };
+    let units = d.read_units();
     let Reading { value, out, random } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {
         match count {
@@ -186,26 +193,49 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         return Ok(());
     };
-    let reply = |out: &mut Output, number: u64| out.bulk(&set.element(number as u32).name);
-    let len = set.len() as u64;
-    match count {
-        None => reply(out, random.below(len)),
-        Some(..0) => {
-            out.array(draws);
-            (0..draws).for_each(|_| reply(out, random.below(len)));
-        }
-        Some(count) => {
-            let count = usize::try_from(count).unwrap_or(usize::MAX);
-            let mut chosen = sample::distinct(set.len(), count, &mut || random.word());
-            out.array(chosen.len());
-            // In any order: swaps each with one of the rest.
-            while !chosen.is_empty() {
-                let next = chosen.swap_remove(random.below(chosen.len() as u64) as usize);
-                reply(out, next as u64);
-            }
-        }
+    if count.is_none() {
+        out.bulk(&set.element(random.below(set.len() as u64) as u32).name);
+        return Ok(());
     }
-    Ok(())
+    out.array(draw.replied(set.len()));
+    let Some(mut random) = draw.long(units, (set.len(), set.text_bytes()), random) else {
+        at_once(reply_drawn(set, draw, random, out, &mut Pace::endless()));
+        return Ok(());
+    };
+    let view = long::view(d, args[1]);
+    long::reply_from_view(d, view, async move |set, out, pace| {
+        reply_drawn(set, draw, &mut random, out, pace).await;
+    })
+}
+
+/// Replies the names of random elements, in random order.
+async fn reply_drawn(
+    set: &VectorSet,
+    draw: Draw,
+    random: &mut Random,
+    out: &mut Output,
+    pace: &mut Pace,
+) {
+    let (len, count) = (set.len(), draw.replied(set.len()));
+    let mut chosen = Vec::new();
+    if !draw.repeats {
+        chosen.reserve_exact(count);
+        let (all, nth) = ((0..len as u32, len), Some(|at| Some(at as u32)));
+        let choose = |number| {
+            chosen.push(number);
+            0
+        };
+        draw::distinct(count, random, all, nth, pace, choose).await;
+    }
+    for _ in 0..count {
+        let number = match draw.repeats {
+            true => random.below(len as u64) as u32,
+            false => chosen.swap_remove(random.below(chosen.len() as u64) as usize),
+        };
+        let name = &set.element(number).name;
+        out.bulk(name);
+        pace.spend_on(2 * LOOKUP, name).await;
+    }
 }
 
 /// One end of a range of names: the name, and whether it belongs to the range. `None` for `-` and `+`.
@@ -238,19 +268,44 @@ pub(crate) fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         (Err(_), Err(end)) if matches!(args[2], b"-" | b"+") => return Err(end),
         (start, end) => (start?, end?),
     };
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
+    let Some(set) = value else {
+        out.array(0);
+        return Ok(());
+    };
+    let most = units / (LOOKUP + set.text_bytes() / set.len().max(1) / BYTES_PER_UNIT);
+    let names: Vec<_> = (names_between(set, start, end).take(count.min(most + 1))).collect();
+    if names.len() <= most {
+        out.bulks(names);
+        return Ok(());
+    }
+    let [start, end] = [start, end].map(|b| b.map(|(name, belongs)| (name.to_vec(), belongs)));
+    let view = long::view(d, args[1]);
+    long::reply_from_view(d, view, async move |set, out, pace| {
+        let [start, end] = [&start, &end].map(|b| b.as_ref().map(|b| (&b.0[..], b.1)));
+        let (mut names, mut len) = (out.blank(), 0);
+        for name in names_between(set, start, end).take(count) {
+            names.bulk(name);
+            len += 1;
+            pace.spend_on(LOOKUP, name).await;
+        }
+        out.array(len);
+        out.append(names);
+    })
+}
+
+fn names_between<'a>(
+    set: &'a VectorSet,
+    start: Bound<'a>,
+    end: Bound<'a>,
+) -> impl Iterator<Item = &'a Name> {
     let (first, includes_first) = start.unwrap_or((b"", true));
-    let names: Vec<_> = value
-        .into_iter()
-        .flat_map(|set| set.names_from(first))
-        .skip_while(|name| !includes_first && ***name == *first)
-        .take_while(|name| match end {
+    set.names_from(first)
+        .skip_while(move |name| !includes_first && ***name == *first)
+        .take_while(move |name| match end {
             Some((end, true)) => ***name <= *end,
             Some((end, false)) => ***name < *end,
             None => true,
         })
-        .take(count)
-        .collect();
-    out.bulks(names);
-    Ok(())
 }

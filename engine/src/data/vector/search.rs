@@ -6,8 +6,11 @@ use super::{
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long;
+use crate::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
+use crate::resp::Output;
 use crate::value::number::parse_f64;
-use crate::value::vector::{Filter, Search, VectorSet};
+use crate::value::vector::{Filter, Found, Search, Searching, VectorSet};
 use alloc::vec::Vec;
 
 /// How many of the nearest elements a search keeps in mind, unless EF says otherwise.
@@ -83,6 +86,25 @@ impl Options {
         }
         Ok(())
     }
+
+    fn search(&self) -> Search<'_> {
+        Search {
+            count: self.count,
+            effort: self.effort,
+            filter: self.filter.as_ref(),
+            tries: match (&self.filter, self.tries) {
+                (None, _) => usize::MAX,
+                (_, Some(tries)) => tries,
+                (_, None) => self.count.saturating_mul(TRIES_PER_RESULT),
+            },
+            exact: self.exact,
+        }
+    }
+
+    /// The work of comparing an element with the query, and of asking the filter about it.
+    fn units_of_comparison(&self, set: &VectorSet) -> usize {
+        LOOKUP * (1 + usize::from(self.filter.is_some())) + set.vector_bytes() / BYTES_PER_UNIT
+    }
 }
 
 const UNKNOWN_OPTION: CommandError = CommandError::fixed("ERR syntax error in VSIM command");
@@ -114,6 +136,7 @@ fn query<'a, 'b>(
 /// `VSIM key (ELE element | FP32 blob | VALUES num x…) [WITHSCORES] [WITHATTRIBS] [COUNT n] [EPSILON distance]
 /// [EF effort] [FILTER expression] [FILTER-EF effort] [TRUTH] [NOTHREAD]`. <https://redis.io/commands/vsim/>
 pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let units = d.read_units();
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
@@ -121,26 +144,44 @@ pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let (vector, rest) = query(set, &args[2..])?;
     let o = Options::parse(rest)?;
-    let search = Search {
-        count: o.count,
-        effort: o.effort,
-        filter: o.filter.as_ref(),
-        tries: match (&o.filter, o.tries) {
-            (None, _) => usize::MAX,
-            (_, Some(tries)) => tries,
-            (_, None) => o.count.saturating_mul(TRIES_PER_RESULT),
-        },
-        exact: o.exact,
-    };
-    let mut found = set.search(&vector, &search);
-    found.retain(|found| f64::from(found.distance()) / 2.0 <= o.epsilon);
+    // A write between two steps copies the set's lists of pages. That must be little beside the search.
+    let work = o.search().comparisons(set) * o.units_of_comparison(set);
+    if work <= units.saturating_add(set.len() / 4) {
+        at_once(reply_nearest(set, &vector, &o, out, &mut Pace::endless()));
+        return Ok(());
+    }
+    let view = long::view(d, args[1]);
+    long::reply_from_view(d, view, async move |set, out, pace| {
+        reply_nearest(set, &vector, &o, out, pace).await;
+    })
+}
+
+async fn reply_nearest(
+    set: &VectorSet,
+    vector: &[f32],
+    o: &Options,
+    out: &mut Output,
+    pace: &mut Pace,
+) {
+    let (mut searching, each) = (
+        Searching::new(set, vector, o.search()),
+        o.units_of_comparison(set),
+    );
+    while let Some(compared) = searching.advance() {
+        pace.spend(2 + compared * each).await;
+    }
+    let mut found = searching.into_found();
+    let count = o.count.min(found.len());
+    pace.sort(&mut found, 0..count, Ord::cmp).await;
+    let is_near = |found: &Found| f64::from(found.distance()) / 2.0 <= o.epsilon;
+    let found = &found[..found[..count].partition_point(is_near)];
     match (o.with_scores, o.with_attributes) {
         (false, false) => out.array(found.len()),
         (true, true) if !out.resp3 => out.array(found.len() * 3),
         _ => out.map(found.len()),
     }
     for found in found {
-        let element = set.element(found.element());
+        let (element, start) = (set.element(found.element()), out.position());
         out.bulk(&element.name);
         if o.with_scores && o.with_attributes && out.resp3 {
             out.array(2);
@@ -151,6 +192,7 @@ pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if o.with_attributes {
             reply_text(out, element.attributes.as_deref());
         }
+        let bytes = (out.position() - start) as usize;
+        pace.spend(2 * LOOKUP + bytes / BYTES_PER_UNIT).await;
     }
-    Ok(())
 }

@@ -33,7 +33,8 @@ fn filled(step: u32, len: usize) -> Engine {
          redis.call('sadd', 's', 'm' .. i) redis.call('sadd', 't', 'm' .. 2 * i) redis.call('sadd', 'n', i) \
          redis.call('zadd', 'y', i % 9, 'm' .. i) redis.call('zadd', 'z', i / 2, 'm' .. 3 * i) \
          redis.call('xadd', 'x', i .. '-1', 'f', i) redis.call('set', 'k' .. i, i) \
-         redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) end"
+         redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) \
+         redis.call('vadd', 'v', 'values', 2, i % 13, i % 17 - 8, 'm' .. i, 'm', 4, 'ef', 8, 'setattr', cjson.encode{{n = i}}) end"
     );
     assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
     run(&mut e, "XGROUP CREATE x readers 0");
@@ -117,6 +118,10 @@ const READS: &[&str] = &[
     "SORT z BY nosort DESC LIMIT 2 90",
     "SUNION s none t",
     "SUNIONCARD 2 s t",
+    "VRANGE v (m1 [m8 150",
+    "VSIM v ELE m3 COUNT 40 EF 9 WITHSCORES",
+    "VSIM v VALUES 2 1 -3 TRUTH COUNT 150 EPSILON 0.3 WITHATTRIBS",
+    "VSIM v VALUES 2 5 1 EF 30 FILTER .n%3==0 FILTER-EF 90",
     "XPENDING x readers - + 70",
     "XPENDING x readers IDLE 1 3 + 1 me",
     "XRANGE x - +",
@@ -198,6 +203,8 @@ const CHANGES: &[&str] = &[
     "SWAPDB 0 1",
     "SETBIT b 70 1",
     "SETBIT w 700000 1",
+    "VADD v VALUES 2 1 -3 m2new M 4",
+    "VREM v m5",
     "XDEL x 4-1",
     "ZREM g m3",
     "ZADD none 1 a",

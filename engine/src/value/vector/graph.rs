@@ -8,13 +8,13 @@
 //! one takes the number of a removed one. What happens depends only on the links, their order and the distances, never
 //! on chance: a replica that carries out the same commands has the same graph, also if it began with a snapshot.
 
-use alloc::collections::BinaryHeap;
 use alloc::rc::Rc;
 use alloc::vec;
 use alloc::vec::Vec;
-use core::cmp::{Ordering, Reverse};
+use core::cmp::Ordering;
 
 use super::paged::Paged;
+use super::search::{Best, Exploration};
 use crate::value::copy_on_write::make_mut;
 use crate::value::stream::tree::Tree;
 
@@ -27,7 +27,7 @@ pub struct Found(u64);
 
 impl Found {
     #[inline]
-    fn new(distance: f32, element: u32) -> Found {
+    pub(super) fn new(distance: f32, element: u32) -> Found {
         // The bits of numbers that are not negative are in the order of the numbers.
         Found(u64::from(distance.to_bits()) << 32 | u64::from(element))
     }
@@ -131,30 +131,17 @@ pub struct Graph {
     links: usize,
 }
 
-/// The elements that a search has seen.
-struct Seen(Vec<u64>);
-
-impl Seen {
-    fn new(elements: usize) -> Seen {
-        Seen(vec![0; elements.div_ceil(64)])
-    }
-
-    /// Returns whether the element is new.
-    #[inline]
-    fn add(&mut self, element: u32) -> bool {
-        let (word, bit) = (&mut self.0[element as usize / 64], 1 << (element % 64));
-        let new = *word & bit == 0;
-        *word |= bit;
-        new
-    }
-}
-
 /// The most links of an element on a level, for `m` links of a new one.
 fn capacity(level: usize, m: usize) -> usize {
     if level == 0 { 2 * m } else { m }
 }
 
 impl Graph {
+    /// Number of elements.
+    pub(super) fn len(&self) -> usize {
+        self.nodes.len()
+    }
+
     /// The element's highest level.
     pub fn level(&self, element: u32) -> usize {
         self.nodes
@@ -250,23 +237,8 @@ impl Graph {
         Some((earlier, later))
     }
 
-    /// The nearest elements, nearest first: up to `count` of those that `accepts` accepts. It is asked about at most
-    /// `tries` elements.
-    pub fn search(
-        &self,
-        count: usize,
-        to: &impl Fn(u32) -> f32,
-        accepts: impl FnMut(u32) -> bool,
-        tries: usize,
-    ) -> Vec<Found> {
-        match self.approach(0, to) {
-            Some(start) => self.explore(&[start], 0, count, to, accepts, tries),
-            None => Vec::new(),
-        }
-    }
-
     /// Walks from the entry towards the query, down to the level above `level`.
-    fn approach(&self, level: usize, to: &impl Fn(u32) -> f32) -> Option<Found> {
+    pub(super) fn approach(&self, level: usize, to: &impl Fn(u32) -> f32) -> Option<Found> {
         if self.nodes.len() == 0 {
             return None;
         }
@@ -284,48 +256,19 @@ impl Graph {
         Some(nearest)
     }
 
-    /// Looks around on one level; see [`Graph::search`].
+    /// The `count` nearest elements that looking around on one level finds, nearest first.
     fn explore(
         &self,
         starts: &[Found],
         level: usize,
         count: usize,
         to: &impl Fn(u32) -> f32,
-        mut accepts: impl FnMut(u32) -> bool,
-        mut tries: usize,
     ) -> Vec<Found> {
-        let mut seen = Seen::new(self.nodes.len());
-        let (mut open, mut best) = (BinaryHeap::new(), BinaryHeap::new());
-        let mut visit = |found: Found, open: &mut BinaryHeap<_>, best: &mut BinaryHeap<Found>| {
-            let full = best.len() >= count;
-            if full && best.peek().is_none_or(|worst| found > *worst) {
-                return true;
-            }
-            open.push(Reverse(found));
-            if accepts(found.element()) {
-                if full {
-                    best.pop();
-                }
-                best.push(found);
-            }
-            tries = tries.saturating_sub(1);
-            tries > 0
-        };
-        for start in starts {
-            seen.add(start.element());
-            visit(*start, &mut open, &mut best);
-        }
-        'search: while let Some(Reverse(next)) = open.pop() {
-            if best.len() >= count && best.peek().is_none_or(|worst| next > *worst) {
-                break;
-            }
-            for id in self.links(next.element(), level) {
-                if seen.add(*id) && !visit(Found::new(to(*id), *id), &mut open, &mut best) {
-                    break 'search;
-                }
-            }
-        }
-        best.into_sorted_vec()
+        let mut best = Best::new(count);
+        let mut exploration = Exploration::new(self, level, usize::MAX);
+        exploration.start_at(starts, &mut best, &|_| true);
+        while exploration.advance(&mut best, to, &|_| true).is_some() {}
+        best.into_sorted()
     }
 
     /// Adds an element, whose number is that of the elements so far. `m`: how many links it gets on each level;
@@ -342,7 +285,7 @@ impl Graph {
         let mut near: Vec<Found> = self.approach(level, &to).into_iter().collect();
         let mut chosen = Vec::new();
         for level in (0..=level.min(self.top_level())).rev() {
-            near = self.explore(&near, level, effort, &to, |_| true, usize::MAX);
+            near = self.explore(&near, level, effort, &to);
             chosen.push((level, choose(&near, m, between)));
         }
         self.push(Links::default(), vec![Links::default(); level]);
@@ -499,26 +442,4 @@ fn choose(near: &[Found], count: usize, between: &impl Fn(u32, u32) -> f32) -> V
     rest.truncate(count - chosen.len());
     chosen.extend(rest);
     chosen
-}
-
-/// The nearest of the given elements that are accepted, by comparing all.
-pub fn nearest(
-    elements: core::ops::Range<u32>,
-    count: usize,
-    to: impl Fn(u32) -> f32,
-    accepts: impl Fn(u32) -> bool,
-) -> Vec<Found> {
-    let mut best = BinaryHeap::new();
-    for element in elements {
-        let found = Found::new(to(element), element);
-        let full = best.len() >= count;
-        if full && best.peek().is_none_or(|worst| found > *worst) || !accepts(element) {
-            continue;
-        }
-        if full {
-            best.pop();
-        }
-        best.push(found);
-    }
-    best.into_sorted_vec()
 }

@@ -9,6 +9,7 @@ pub mod filter;
 pub mod graph;
 mod paged;
 pub mod projection;
+mod search;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,8 @@ pub use code::{Code, Quantisation};
 pub use filter::Filter;
 pub use graph::{Found, Links};
 pub use projection::Projection;
+pub use search::Search;
+pub(crate) use search::Searching;
 
 use graph::{Graph, MAX_LEVEL};
 use paged::Paged;
@@ -84,21 +87,6 @@ pub enum Change {
     Changed,
     /// It was as it is.
     None,
-}
-
-/// What a search looks for.
-#[derive(Clone, Copy, Debug)]
-pub struct Search<'a> {
-    /// How many elements.
-    pub count: usize,
-    /// How many of the nearest elements the search keeps in mind; more find better ones.
-    pub effort: usize,
-    /// Which elements.
-    pub filter: Option<&'a Filter>,
-    /// The most elements that are looked at for the filter.
-    pub tries: usize,
-    /// Whether all elements are compared.
-    pub exact: bool,
 }
 
 impl VectorSet {
@@ -297,38 +285,34 @@ impl VectorSet {
 
     /// The elements nearest to a vector of `dim` dimensions, nearest first.
     pub fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<Found> {
-        let (query, _) = Code::new(vector, self.shape.quantisation);
-        let to = |number| self.vectors.at(number).distance(&query);
-        let accepts = |number| match search.filter {
-            Some(filter) => {
-                let attributes = &self.element(number).attributes;
-                attributes
-                    .as_ref()
-                    .is_some_and(|attributes| filter.accepts(attributes))
-            }
-            None => true,
-        };
-        let effort = search.effort.max(search.count);
-        // Comparing all is exact, and for few elements not slower.
-        if search.exact || self.len() <= effort.saturating_mul(2) {
-            return graph::nearest(0..self.len() as u32, search.count, to, accepts);
-        }
-        let mut found = self.graph.search(effort, &to, accepts, search.tries);
+        let mut searching = Searching::new(self, vector, *search);
+        while searching.advance().is_some() {}
+        let mut found = searching.into_found();
+        found.sort_unstable();
         found.truncate(search.count);
         found
+    }
+
+    /// The size of all names and attributes.
+    pub(crate) fn text_bytes(&self) -> usize {
+        self.text_bytes
+    }
+
+    /// The size of an element's vector.
+    pub(crate) fn vector_bytes(&self) -> usize {
+        match self.shape.quantisation {
+            Quantisation::None => self.shape.dim * 4,
+            Quantisation::Q8 => self.shape.dim,
+            Quantisation::Binary => self.shape.dim.div_ceil(64) * 8,
+        }
     }
 
     /// Approximate heap memory.
     pub fn memory_bytes(&self) -> usize {
         const COUNTS: usize = 16;
-        let vector = match self.shape.quantisation {
-            Quantisation::None => self.shape.dim * 4,
-            Quantisation::Q8 => self.shape.dim,
-            Quantisation::Binary => self.shape.dim.div_ceil(64) * 8,
-        };
         let texts = self.text_bytes + COUNTS * (self.len() + self.described);
         self.vectors.memory_bytes()
-            + self.len() * (vector + COUNTS).next_multiple_of(8)
+            + self.len() * (self.vector_bytes() + COUNTS).next_multiple_of(8)
             + self.elements.memory_bytes()
             + self.graph.memory_bytes()
             + self.names.memory_bytes()

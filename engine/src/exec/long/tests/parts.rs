@@ -59,6 +59,7 @@ fn random_choices_are_from_the_old_value_and_uniform() {
         ("SRANDMEMBER", "s", "SMEMBERS s"),
         ("SRANDMEMBER", "n", "SMEMBERS n"),
         ("HRANDFIELD", "h", "HKEYS h"),
+        ("VRANDMEMBER", "v", "VRANGE v - +"),
         ("ZRANDMEMBER", "y", "ZRANGE y 0 -1"),
     ] {
         for (len, count) in [
