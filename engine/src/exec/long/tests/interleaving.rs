@@ -9,6 +9,7 @@ use proptest::prelude::*;
 use super::inner::{any_command, ask, completed, script, transaction};
 use super::{STORES, comparable, filled, finish};
 use crate::Engine;
+use crate::exec::used_keys::USES_MAX;
 use crate::face::{ConnId, Input};
 use crate::testing::*;
 
@@ -45,6 +46,10 @@ proptest! {
         let (mut e, mut plain) = (filled(10, 150), filled(0, 150));
         let request = form(&[&["INCR k2"], &before[..], &[long], &after].concat());
         let begun = ask(&mut e, conn(), &request);
+        // Only commands that may use any key keep everybody out.
+        let uses_any = |c: &&str| c.contains('*') || c.contains("SCAN") || c.starts_with(['E', 'F']) || c.starts_with("SWAPDB");
+        let is_open = !before.iter().chain([&long]).chain(&after).any(uses_any);
+        let others = ["INCR free"].into_iter().chain(others);
         for (n, command) in (1..).zip(others) {
             if !e.parts.suspended.owns_data() {
                 break;
@@ -56,6 +61,7 @@ proptest! {
             e.receive(&[(client, line.as_bytes())]).step(NOW);
             e.parts.config.long_command_step = 10;
             let reply = collect(&mut e, client);
+            prop_assert!(!reply.is_empty() || !is_open || command != "INCR free");
             if !reply.is_empty() {
                 let expected = ask(&mut plain, twin, command);
                 prop_assert_eq!(comparable(command, &reply), comparable(command, &expected), "{}", command);
@@ -140,6 +146,36 @@ fn a_command_waits_if_it_could_tell_that_it_has_passed() {
             "{setup} {command}"
         );
         assert_ne!(finish(&mut e, other), "");
+    }
+}
+
+#[test]
+fn a_request_with_very_many_keys_locks_all() {
+    for (keys, reply) in [(USES_MAX - 9, ":10"), (USES_MAX, "")] {
+        let reads = format!("for n = 1, {keys} do redis.call('get', 'other' .. n) end");
+        let writes = "redis.call('incr', 'k1') redis.call('sunionstore', 'd', 's', 't')";
+        let (mut e, _) = suspended("PING", &format!("EVAL \"{reads} {writes}\" 0"));
+        assert_eq!(ask(&mut e, conn(), "INCR k9"), reply);
+    }
+}
+
+#[test]
+fn a_write_keeps_its_permissions_when_a_user_with_fewer_passes() {
+    for form in FORMS {
+        let mut e = filled(10, 200);
+        let (client, other) = (join(&mut e, 1), join(&mut e, 2));
+        for (conn, user, keys) in [(client, "all", "~* -flushall"), (other, "few", "~k9")] {
+            ask(
+                &mut e,
+                conn,
+                &format!("ACL SETUSER {user} on nopass +@all {keys}"),
+            );
+            assert_eq!(ask(&mut e, conn, &format!("AUTH {user} x")), "+OK");
+        }
+        ask(&mut e, client, &form(&["INCR k1", "SORT n GET # STORE d"]));
+        assert!(e.parts.suspended.interleaving.is_some());
+        assert_eq!(ask(&mut e, other, "GET k9"), "$1 9");
+        assert!(finish(&mut e, client).ends_with(":200"));
     }
 }
 
