@@ -58,6 +58,8 @@ pub enum Bug {
     ForgetsSyncDir,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
+    /// While changes are logged, no client passes a suspended transaction or script: a replay differs from its run.
+    HeedsChangeLog,
     /// Other clients use the keys of a transaction or script while its long write is prepared.
     IgnoresLocks,
     /// Clients stay blocked on keys when their primary becomes a replica.
@@ -114,7 +116,7 @@ pub enum Bug {
 
 impl Bug {
     /// All of them, in order.
-    pub const ALL: [Bug; 51] = [
+    pub const ALL: [Bug; 52] = [
         Bug::AcknowledgesBeforeSync,
         Bug::AcknowledgesFromMemory,
         Bug::AsksAtOnce,
@@ -140,6 +142,7 @@ impl Bug {
         Bug::ForgetsSync,
         Bug::ForgetsSyncDir,
         Bug::HandsOverEarly,
+        Bug::HeedsChangeLog,
         Bug::IgnoresLocks,
         Bug::KeepsBlockedAtDemotion,
         Bug::KeepsCachesAtExpiry,

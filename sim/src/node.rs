@@ -112,6 +112,8 @@ pub struct Node {
     pub shutdown_failed: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
+    /// Its engines keep a change log.
+    pub logs_changes: bool,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
@@ -188,6 +190,7 @@ impl Node {
             shutdown_requested: false,
             shutdown_failed: false,
             log: VecDeque::new(),
+            logs_changes: false,
             sentinels: 0..0,
             plain_nodes: Vec::new(),
             plain_links: BTreeMap::new(),
@@ -262,7 +265,9 @@ impl Node {
                     Some(text) => config_of_file(defaults, text),
                     None => config(defaults, directives),
                 };
-                Process::Engine(Box::new(Engine::new(config, seed, local)))
+                let mut engine = Box::new(Engine::new(config, seed, local));
+                engine.log_changes(self.logs_changes);
+                Process::Engine(engine)
             }
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
         });

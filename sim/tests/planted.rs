@@ -207,6 +207,11 @@ fn with_expiring_key(plan: &mut Plan) {
     plan.faults = vec![(1000 * MS, Fault::Command { node: 0, line })];
 }
 
+/// Gives the plan one of the seeds that are run twice.
+fn run_twice(plan: &mut Plan) {
+    plan.seed = plan.seed * 100 + 7;
+}
+
 /// A scenario with a planted bug must break its invariant with its own seed or one of the next.
 const SCENARIO_SEEDS: u64 = 100;
 
@@ -305,6 +310,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             200,
             unchanged,
         ),
+        (Bug::HeedsChangeLog, Kind::VariedReplicated, 100, run_twice),
         (Bug::IgnoresLocks, Kind::VariedReplicated, 100, unchanged),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
@@ -360,6 +366,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Kind::Resharding, with_target_cut_off),
         (Kind::Synchronous, with_replicas_left_alone),
         (Kind::Synchronous, with_wavering_replicas),
+        (Kind::VariedReplicated, run_twice),
     ];
     for &(kind, tell) in special {
         let report = fleet::run(kind, 1..31, tell);

@@ -96,6 +96,17 @@ pub struct ChangeLog {
     /// The data was replaced since the log was drained.
     has_gap: bool,
     encoded: Vec<u8>,
+    /// The unsigned change of a transaction or script, while other clients are served in its middle.
+    aside: Option<Unsigned>,
+    /// The next change has ended after this time, although its commands have the time at which it began.
+    not_before_us: u64,
+}
+
+/// The entries and scripts of a change that has not ended.
+#[derive(Debug)]
+struct Unsigned {
+    bytes: Vec<u8>,
+    scripts: Vec<u8>,
 }
 
 impl ChangeLog {
@@ -111,6 +122,8 @@ impl ChangeLog {
             now_us,
             has_gap: false,
             encoded: Vec::new(),
+            aside: None,
+            not_before_us: 0,
         }
     }
 
@@ -172,7 +185,8 @@ impl ChangeLog {
             return;
         }
         self.bytes.push(SIGNATURE);
-        put_difference(&mut self.bytes, &mut self.last.0, self.now_us);
+        let unix_us = self.now_us.max(core::mem::take(&mut self.not_before_us));
+        put_difference(&mut self.bytes, &mut self.last.0, unix_us);
         put_difference(&mut self.bytes, &mut self.last.1, offset);
         put_number(&mut self.bytes, id);
         put_bytes(&mut self.bytes, command.as_bytes());
@@ -181,8 +195,31 @@ impl ChangeLog {
         self.whole = self.bytes.len();
     }
 
+    /// Until [`ChangeLog::take_up`], changes come before the commands that wait for their signature.
+    pub(crate) fn set_aside(&mut self) {
+        if core::mem::take(&mut self.is_unsigned) {
+            self.aside = Some(Unsigned {
+                bytes: self.bytes.split_off(self.whole),
+                scripts: core::mem::take(&mut self.scripts),
+            });
+            // (Those entries may have introduced anybody.)
+            self.authors.fill(0);
+        }
+    }
+
+    /// Goes on with the change that was set aside.
+    pub(crate) fn take_up(&mut self) {
+        self.not_before_us = self.now_us;
+        if let Some(Unsigned { bytes, scripts }) = self.aside.take() {
+            self.bytes.extend(bytes);
+            (self.is_unsigned, self.scripts) = (true, scripts);
+            self.authors.fill(0);
+        }
+    }
+
     /// Drops the commands that wait for their signature.
     pub(crate) fn discard(&mut self) {
+        self.aside = None;
         if core::mem::take(&mut self.is_unsigned) {
             self.bytes.truncate(self.whole);
             self.scripts.clear();

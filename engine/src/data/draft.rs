@@ -152,7 +152,7 @@ fn commit_any(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Box<dyn Any>> {
     let is_of_use = matches!(&d.keyspace.long.prepared, Some((views, Ok(Product::Draft(draft))))
         if views.show(&values_of(d, keys))
             && draft.out.resp3 == d.out.resp3
-            && (draft.effects.are_read() || !d.keyspace.effects.are_read()));
+            && d.keyspace.effects.can_adopt(&draft.effects));
     let (_, Ok(Product::Draft(draft))) = d.keyspace.long.prepared.take_if(|_| is_of_use)? else {
         return None;
     };

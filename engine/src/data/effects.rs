@@ -31,8 +31,9 @@ pub struct Effects {
     /// Commands in RESP with their databases. Those of a draft are joined in runs, except for its first: so there is more
     /// than one item if there is more than one command.
     commands: Vec<(usize, Vec<u8>, Audience)>,
-    /// These are the effects of a [draft](super::draft).
+    /// These are the effects of a [draft](super::draft); and the journal had a reader when that began.
     is_draft: bool,
+    was_wanted: bool,
     replaced: bool,
     /// The effects are independent of each other: no transaction is needed.
     apart: bool,
@@ -88,12 +89,23 @@ impl Effects {
         Effects {
             wanted: self.are_read(),
             is_draft: true,
+            was_wanted: self.wanted,
             ..Effects::default()
         }
     }
 
+    /// Whether the journal can do with the effects of this draft. The change log has no say: a run must not depend on it.
+    pub(crate) fn can_adopt(&self, draft: &Effects) -> bool {
+        draft.was_wanted || !self.wanted
+    }
+
     /// Makes the effects of a draft those of the running command.
     pub(crate) fn adopt(&mut self, draft: Effects) {
+        if !draft.wanted {
+            // If there is a change log, it has begun after the draft.
+            self.data_replaced();
+            return self.nothing();
+        }
         self.replaced |= draft.replaced;
         let forgotten = usize::from(planted::is(Bug::ForgetsDraftedEffect));
         for (db, run, _) in draft.commands.into_iter().skip(forgotten) {
@@ -124,7 +136,7 @@ impl Effects {
 
     /// Ends a change in the change log that no client has made.
     pub(crate) fn sign_by_server(&mut self, journal: &Journal) {
-        if !self.is_open()
+        if !self.nested
             && let Some(log) = &mut self.log
         {
             log.sign(journal.end(), 0, "");
@@ -169,16 +181,27 @@ impl Effects {
         self.nested || self.aside.is_some()
     }
 
+    /// Whether the running command is a part of an open transaction.
+    pub(crate) fn is_nested(&self) -> bool {
+        self.nested
+    }
+
     /// Until [`Effects::take_up`], commands are no part of the open transaction, and are journalled before it.
     pub(crate) fn set_aside(&mut self) {
         debug_assert!(self.nested);
         (self.nested, self.aside) = (false, Some(core::mem::take(&mut self.commands)));
+        if let Some(log) = &mut self.log {
+            log.set_aside();
+        }
     }
 
     /// Goes on with the transaction that was set aside.
     pub(crate) fn take_up(&mut self) {
         debug_assert!(self.commands.is_empty());
         (self.nested, self.commands) = (true, self.aside.take().unwrap_or_default());
+        if let Some(log) = &mut self.log {
+            log.take_up();
+        }
     }
 
     /// Whether the open transaction has effects that the journal gets when it ends.

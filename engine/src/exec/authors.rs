@@ -18,7 +18,7 @@ pub(super) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
             log.forget(session.id);
         }
         // (The client of a suspended script may be gone when it ends.)
-        if effects.is_open() {
+        if effects.is_nested() {
             introduce(parts, session);
         }
     }
@@ -32,11 +32,11 @@ pub(super) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
 pub(super) fn sign(parts: &mut Parts, session: &Session, command: &str) {
     let is_loading = parts.is(condition::LOADING);
     let effects = &mut parts.keyspace.effects;
-    let is_open = effects.is_open();
+    let is_nested = effects.is_nested();
     let Some(log) = &mut effects.log else {
         return;
     };
-    if is_open || !log.is_unsigned() {
+    if is_nested || !log.is_unsigned() {
         return;
     }
     if is_loading {

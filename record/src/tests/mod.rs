@@ -161,6 +161,52 @@ fn changes_of_one_step_are_told_apart() {
 }
 
 #[test]
+fn what_passes_a_suspended_request_is_played_before_it() {
+    for (request, by) in [
+        ("MULTI ; INCR n ; SUNIONSTORE d s ; EXEC", "exec"),
+        (
+            "EVAL \"redis.call('INCR', 'n') redis.call('SUNIONSTORE', 'd', 's')\" 0",
+            "eval",
+        ),
+    ] {
+        for from_start in [true, false] {
+            let mut server = recorded(from_start);
+            server.run(0, "CONFIG SET long-command-step 1");
+            server.run(0, "SADD s a b c d e f g h i j k l");
+            server.send(0, request);
+            server.send(1, "SET other 1");
+            assert!(server.engine.is_suspended() && server.engine.stores(b"other"));
+            server.pass(0);
+            let recording = end(&mut server);
+            let all = changes(&recording);
+            assert_eq!(all[1], "10.0.0.2:5000//default set: SET other 1");
+            assert!(all[2].starts_with(&format!("10.0.0.1:5000//default {by}")));
+            assert!(all[2].ends_with(": INCR n, SUNIONSTORE d s") && all.len() == 3);
+            let seen = [1, 2, 3].map(|change| {
+                let mut moment = play(&recording, Stop::After(EventId { file: 1, change }));
+                ask(&mut moment, "EXISTS other n d")
+            });
+            assert_eq!(seen, [":0", ":1", ":3"]);
+        }
+    }
+}
+
+#[test]
+fn a_recording_that_begins_during_a_long_write_has_its_result() {
+    let mut server = Server::start(|config| config.long_command_step = 1);
+    let members: Vec<String> = (0..300).map(|n| format!("m{n}")).collect();
+    server.run(0, &format!("SADD s {}", members.join(" ")));
+    server.send(0, "SPOP s 100");
+    server.send(1, "CONFIG SET record yes");
+    server.send(1, "PING");
+    assert!(server.engine.has_long_command());
+    server.pass(0);
+    server.pass(20_000);
+    let expected = server.engine.digest();
+    assert_eq!(digest(&play(&end(&mut server), Stop::End)), expected);
+}
+
+#[test]
 fn changes_name_their_authors() {
     for from_start in [true, false] {
         let mut server = recorded(from_start);

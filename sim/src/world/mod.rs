@@ -54,6 +54,8 @@ pub struct Options {
     pub messages: bool,
     /// Record the nodes' logs, too.
     pub logs: bool,
+    /// The engines keep a change log, as in the player of a recording.
+    pub change_logs: bool,
 }
 
 /// The result of a run.
@@ -200,9 +202,13 @@ pub fn run(plan: &Plan, options: Options) -> Outcome {
     })
 }
 
-/// Runs a plan a second time, which must give the same outcome (X1).
+/// Runs a plan a second time, as a recording would be played. That must give the same outcome (X1).
 pub fn run_again(plan: &Plan, first: &Outcome) -> Option<Violation> {
-    let second = run(plan, Options::default()).trace;
+    let options = Options {
+        change_logs: true,
+        ..Options::default()
+    };
+    let second = run(plan, options).trace;
     (first.trace != second).then(|| {
         let text = format!(
             "two runs differ: traces {:016x} and {second:016x}",
@@ -229,6 +235,7 @@ impl<'p> World<'p> {
             let seeds = Rng::new(seed, Concern::Engine(id));
             let clock = NodeClock::new(skew, drift);
             let mut node = Node::new(id, clock, disk, program.clone(), seeds);
+            node.logs_changes = options.change_logs;
             node.sentinels = servers..count as u16;
             node.plain_nodes.clone_from(&plan.plain_nodes);
             let is_garbled = |(_, fault): &(Micros, Fault)| matches!(fault, Fault::Garble { node, .. } if *node == id);

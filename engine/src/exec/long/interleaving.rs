@@ -84,9 +84,8 @@ fn keys_to_lock(parts: &Parts, write: &Begun) -> UsedKeys {
     };
     let words = write.request.words();
     reserve(&mut keys, write.request.number, &words);
-    // (The change log has the commands so far, and no place for others before them.)
     if !names_all_it_uses(parts.index.all()[write.request.number], &words)
-        || keyspace.effects.log.is_some()
+        || planted::is(Bug::HeedsChangeLog) && keyspace.effects.log.is_some()
     {
         keys.add_all();
     }

@@ -39,6 +39,7 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
         story: is_printed || story.html.is_some(),
         messages: prints_messages || story.html.is_some(),
         logs: story.verbose,
+        ..Options::default()
     };
     let mut outcome = panics::quietly(|| world::run(&plan, options));
     let events = outcome.story.iter().filter(|event| filter.admits(event));

@@ -53,6 +53,25 @@ fn a_reader_of_the_journal_that_comes_during_a_draft_gets_its_effects() {
 }
 
 #[test]
+fn a_change_log_does_not_decide_whether_a_draft_is_taken() {
+    // The log is there from the start, comes during the draft, or never; then the journal may get a reader.
+    for is_wanted in [false, true] {
+        let replies = [[true, true], [false, true], [false, false]].map(|[before, during]| {
+            let mut e = filled(10, 200);
+            e.log_changes(before);
+            assert_eq!(send(&mut e, conn(), NOW, "SPOP s 90"), "");
+            e.log_changes(during);
+            if is_wanted {
+                let other = join(&mut e, 1);
+                send(&mut e, other, NOW, "SYNC");
+            }
+            finish(&mut e, conn())
+        });
+        assert!(replies.iter().all(|reply| *reply == replies[2]));
+    }
+}
+
+#[test]
 fn a_draft_whose_client_is_gone_delivers_nothing() {
     let mut e = filled(10, 200);
     let (client, before) = (join(&mut e, 1), state(&mut e).0);
