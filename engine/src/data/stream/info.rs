@@ -1,16 +1,19 @@
 //! XINFO: the state of a stream, its groups and its consumers.
 
 use super::range::reply_in_steps;
-use super::{no_group_for_key, now_ms, reply_id, reply_item};
+use super::{no_group_for_key, now_ms, reply_from_group, reply_id, reply_item};
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::long;
-use crate::data::pace::{LOOKUP, Pace};
+use crate::data::pace::{LOOKUP, Pace, at_once};
 use crate::data::string::integer;
 use crate::resp::Output;
 use crate::value::stream::{Entries, Group, Idempotency, NEVER, Name, Stream, StreamId, UNKNOWN};
+
+/// Units of work for the fields of one group or consumer.
+const DESCRIPTION: usize = 2 * LOOKUP;
 
 /// Looks up the stream of a subcommand; an error if the key does not exist.
 fn existing<'d>(
@@ -127,7 +130,7 @@ async fn reply_full(out: &mut Output, stream: &Stream, most: u64, pace: &mut Pac
     out.bulk(b"groups");
     out.array(stream.groups.len());
     for (name, group) in stream.groups.iter() {
-        pace.spend(2 * LOOKUP).await;
+        pace.spend(DESCRIPTION).await;
         let released = group.released_len();
         out.map(7 + usize::from(released > 0));
         name_field(out, name);
@@ -164,7 +167,7 @@ async fn reply_consumer(
     let Some(consumer) = group.consumers().get(name) else {
         return;
     };
-    pace.spend(2 * LOOKUP).await;
+    pace.spend(DESCRIPTION).await;
     out.map(5);
     name_field(out, name);
     field(out, "seen-time", consumer.seen_ms);
@@ -184,7 +187,17 @@ async fn reply_consumer(
 
 /// `XINFO GROUPS key`. <https://redis.io/commands/xinfo-groups/>
 pub(crate) fn groups(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let units = d.read_units();
     let (stream, out) = existing(d, args[2])?;
+    if stream.groups.len() * DESCRIPTION > units {
+        let view = long::view(d, args[2]);
+        return long::reply_from_view(d, view, reply_groups);
+    }
+    at_once(reply_groups(stream, out, &mut Pace::endless()));
+    Ok(())
+}
+
+async fn reply_groups(stream: &Stream, out: &mut Output, pace: &mut Pace) {
     out.array(stream.groups.len());
     for (name, group) in stream.groups.iter() {
         out.map(6);
@@ -192,16 +205,26 @@ pub(crate) fn groups(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         field(out, "consumers", group.consumers().len() as i64);
         field(out, "pending", group.pending().len() as i64);
         reply_progress(out, &stream.entries, group);
+        pace.spend_on(DESCRIPTION, name).await;
     }
-    Ok(())
 }
 
 /// `XINFO CONSUMERS key group`. <https://redis.io/commands/xinfo-consumers/>
 pub(crate) fn consumers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let now_ms = now_ms(d);
+    let (now_ms, units) = (now_ms(d), d.read_units());
     let (stream, out) = existing(d, args[2])?;
     let group = stream.groups.get(args[3]);
     let group = group.ok_or_else(|| no_group_for_key(args[2], args[3]))?;
+    if group.consumers().len() * DESCRIPTION > units {
+        return reply_from_group(d, args[2], args[3], async move |group, out, pace| {
+            reply_consumers(out, group, now_ms, pace).await;
+        });
+    }
+    at_once(reply_consumers(out, group, now_ms, &mut Pace::endless()));
+    Ok(())
+}
+
+async fn reply_consumers(out: &mut Output, group: &Group, now_ms: i64, pace: &mut Pace) {
     out.array(group.consumers().len());
     for (name, consumer) in group.consumers().iter() {
         out.map(4);
@@ -213,8 +236,8 @@ pub(crate) fn consumers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             active_ms => now_ms.wrapping_sub(active_ms).max(0),
         };
         field(out, "inactive", inactive);
+        pace.spend_on(DESCRIPTION, name).await;
     }
-    Ok(())
 }
 
 /// `XINFO HELP`. <https://redis.io/commands/xinfo-help/>

@@ -16,8 +16,9 @@ mod tests;
 use super::context::Data;
 use super::draft::Writing;
 use super::effects::Effects;
-use super::error::CommandError;
-use super::pace::at_once;
+use super::error::{CommandError, Outcome};
+use super::long;
+use super::pace::{Pace, at_once};
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::resp::Output;
@@ -133,6 +134,20 @@ fn reply_content(out: &mut Output, item: &Item<'_>) {
         reply_text(out, field);
         reply_text(out, value);
     }
+}
+
+/// Has `write` reply in steps from a view of a group, which exists.
+fn reply_from_group(
+    d: &mut Data<'_>,
+    key: &[u8],
+    group: &[u8],
+    write: impl AsyncFnOnce(&Group, &mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    let (name, view) = (Name::from(group), long::view(d, key));
+    long::reply_from_view(d, view, async move |stream: &Stream, out, pace| {
+        let group = stream.groups.get(&name).expect("the view has it");
+        write(group, out, pace).await;
+    })
 }
 
 /// Replies an array of the elements that `write` replies; it returns their number.

@@ -2,12 +2,13 @@
 
 use alloc::vec::Vec;
 
-use super::{edit, no_group, now_ms, range_end, range_start, reply_counted, reply_id, strict_id};
+use super::{
+    edit, no_group, now_ms, range_end, range_start, reply_from_group, reply_id, strict_id,
+};
 use crate::data::collection;
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
-use crate::data::long;
 use crate::data::pace::{LOOKUP, Pace, at_once};
 use crate::data::string::integer;
 use crate::resp::Output;
@@ -219,11 +220,12 @@ pub(crate) fn xpending(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(no_group(args[1], args[2], ""));
     };
     match wanted {
-        None => reply_summary(out, group),
+        None if group.consumers().len() * LOOKUP > units => {
+            return reply_from_group(d, args[1], args[2], reply_summary);
+        }
+        None => at_once(reply_summary(group, out, &mut Pace::endless())),
         Some(wanted) if wanted.examined(group) * 2 * LOOKUP > units => {
-            let (name, view) = (Name::from(args[2]), long::view(d, args[1]));
-            return long::reply_from_view(d, view, async move |stream: &Stream, out, pace| {
-                let group = stream.groups.get(&name).expect("the view has it");
+            return reply_from_group(d, args[1], args[2], async move |group, out, pace| {
                 reply_pending(out, group, &wanted, now_ms, pace).await;
             });
         }
@@ -238,7 +240,7 @@ pub(crate) fn xpending(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-fn reply_summary(out: &mut Output, group: &Group) {
+async fn reply_summary(group: &Group, out: &mut Output, pace: &mut Pace) {
     let pending = group.pending();
     out.array(4);
     out.int(pending.len() as i64);
@@ -250,18 +252,18 @@ fn reply_summary(out: &mut Output, group: &Group) {
     };
     reply_id(out, *first);
     reply_id(out, *last);
-    reply_counted(out, |body| {
-        let mut busy = 0;
-        for (name, consumer) in group.consumers().iter() {
-            if !consumer.pending().is_empty() {
-                body.array(2);
-                body.bulk(name);
-                body.bulk_int(consumer.pending().len() as i64);
-                busy += 1;
-            }
+    let (mut body, mut busy) = (out.blank(), 0);
+    for (name, consumer) in group.consumers().iter() {
+        if !consumer.pending().is_empty() {
+            body.array(2);
+            body.bulk(name);
+            body.bulk_int(consumer.pending().len() as i64);
+            busy += 1;
         }
-        busy
-    });
+        pace.spend_on(LOOKUP, name).await;
+    }
+    out.array(busy);
+    out.append(body);
 }
 
 async fn reply_pending(

@@ -54,6 +54,23 @@ fn a_blocking_pop_whose_list_is_gone_when_it_is_prepared_waits() {
 }
 
 #[test]
+fn many_groups_and_consumers_are_described_as_they_were() {
+    let crowd = "EVAL \"for i = 1, 50 do redis.call('xgroup', 'create', 'x', 'g' .. i, i) \
+                 redis.call('xreadgroup', 'group', 'readers', 'c' .. i, 'count', 1, 'streams', 'x', '>') end\" 0";
+    for read in [
+        "XINFO CONSUMERS x readers",
+        "XINFO GROUPS x",
+        "XPENDING x readers",
+    ] {
+        let (mut e, mut plain) = (filled(100, 60), filled(0, 60));
+        assert_eq!([run(&mut e, crowd), run(&mut plain, crowd)], ["$-1"; 2]);
+        let client = join(&mut e, 1);
+        let reply = interrupted(&mut e, client, read, "XGROUP DESTROY x readers");
+        assert_eq!(reply, run(&mut plain, read));
+    }
+}
+
+#[test]
 fn random_choices_are_from_the_old_value_and_uniform() {
     for (command, key, all) in [
         ("SRANDMEMBER", "s", "SMEMBERS s"),
