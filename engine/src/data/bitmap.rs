@@ -8,7 +8,7 @@ use super::blocks::Blocks;
 use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::long;
-use super::pace::{BYTES_PER_UNIT, Pace};
+use super::pace::{BYTES_PER_UNIT, Pace, TO_FRESH_MEMORY};
 use super::string::{edit_without_notifying, integer};
 use crate::config::NotifyEvents;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
@@ -65,6 +65,9 @@ pub(crate) fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let byte = (offset / 8) as usize;
     if byte >= len || old != on {
+        if !long::own_string(d, key, found) {
+            return Ok(());
+        }
         edit_without_notifying(d, key, found, byte + 1, byte..byte + 1, |bytes| {
             bitmap::set_bit(bytes, offset, on);
         });
@@ -264,7 +267,7 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let combine = async move |sources: &[&[u8]], pace: &mut Pace| {
         combine_in_steps(operation, sources, pace).await
     };
-    if long::prepare_string(d, names, COMBINING, combine) {
+    if long::prepare_string(d, names, TO_FRESH_MEMORY, combine) {
         return Ok(());
     }
     let prepared = long::prepared_string(d, names);
@@ -301,13 +304,10 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// To combine bytes into fresh memory takes so many times as long as to copy them.
-const COMBINING: usize = 3;
-
 async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
     let mut result = Vec::with_capacity(len);
-    let units = (pace.left() / (COMBINING + sources.len())).clamp(1, 256);
+    let units = (pace.left() / (TO_FRESH_MEMORY + sources.len())).clamp(1, 256);
     for start in (0..len).step_by(units * BYTES_PER_UNIT) {
         let end = start + units * BYTES_PER_UNIT;
         let parts = sources
@@ -315,7 +315,7 @@ async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pa
             .map(|s| &s[start.min(s.len())..end.min(s.len())]);
         let parts: SmallVec<[&[u8]; 8]> = parts.collect();
         result.extend_from_slice(&bitmap::combine(operation, &parts));
-        pace.spend(units * (COMBINING + sources.len())).await;
+        pace.spend(units * (TO_FRESH_MEMORY + sources.len())).await;
     }
     result
 }
@@ -482,6 +482,9 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
         Some(place) => d.string(place)?.len(),
         None => 0,
     };
+    if !long::own_string(d, key, found) {
+        return Ok(());
+    }
     let needed = (last / 8) as usize + 1;
     let (grown, fields) = (needed > len, (first / 8) as usize..needed);
     let (mut replies, mut changes) = (Vec::with_capacity(steps.len()), 0);

@@ -25,7 +25,7 @@ use super::context::{Data, Overdue, Text};
 use super::draft::Draft;
 use super::error::{CommandError, Outcome};
 use super::lookups::Lookups;
-use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once, step};
+use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, TO_FRESH_MEMORY, at_once, step};
 use super::waiting::keep;
 use crate::resp::{Arg, Output};
 use crate::store::{Collection, Key, ListingId, Object, OwnedValue, Place, Store, ValueRef};
@@ -448,6 +448,43 @@ pub(crate) fn prepared_string(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Vec<u8
         (_, Ok(Product::Value(OwnedValue::Bytes(bytes)))) => Some(bytes),
         _ => None,
     }
+}
+
+/// To be called before the string at `found` is changed. If it is long and shared, a copy of it is made in steps, and
+/// takes its place.
+///
+/// False if that has only begun: the handler must then return, as with [`build`].
+#[inline]
+pub(crate) fn own_string(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>) -> bool {
+    match found.map(|place| (place, d.value(place))) {
+        Some((place, ValueRef::Object(Object::Str(text)))) if text.is_shared() => {
+            let units = text.len() / BYTES_PER_UNIT;
+            copy_string(d, key, place, units)
+        }
+        _ => true,
+    }
+}
+
+#[cold]
+fn copy_string(d: &mut Data<'_>, key: Key<'_>, place: Place, units: usize) -> bool {
+    /// A copy of so many steps is made at once: writers would rather not queue up behind other long writes.
+    const STEPS_AT_ONCE: usize = 4;
+    if let Some(copy) = prepared_string(d, &[key.bytes]) {
+        let copy = Object::Str(copy.into());
+        d.keyspace.store.replace_object(d.db, key, place, copy);
+        return true;
+    }
+    let copy = async |sources: &[&[u8]], pace: &mut Pace| {
+        let mut copy = Vec::with_capacity(sources[0].len());
+        let units = (pace.step() / TO_FRESH_MEMORY).clamp(1, 256);
+        for piece in sources[0].chunks(units * BYTES_PER_UNIT) {
+            copy.extend_from_slice(piece);
+            pace.spend(units * TO_FRESH_MEMORY).await;
+        }
+        copy
+    };
+    units / STEPS_AT_ONCE <= d.write_units()
+        || !prepare_string(d, &[key.bytes], TO_FRESH_MEMORY, copy)
 }
 
 /// Whether the running command is executed once more, because its result is prepared.

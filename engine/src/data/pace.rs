@@ -20,6 +20,9 @@ use crate::store::Object;
 /// So many bytes of an element count as a further unit.
 pub(crate) const BYTES_PER_UNIT: usize = 64;
 
+/// To write bytes into fresh memory takes so many times as long as to copy them.
+pub(crate) const TO_FRESH_MEMORY: usize = 3;
+
 /// Units of a lookup or an insertion in a large collection, which waits for memory.
 pub(crate) const LOOKUP: usize = 12;
 

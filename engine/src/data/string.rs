@@ -492,6 +492,9 @@ pub(crate) fn append(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let len = d.string(place)?.len();
     check_length(d, len as u64 + args[2].len() as u64)?;
+    if !long::own_string(d, key, found) {
+        return Ok(());
+    }
     let len = edit(d, key, found, 0, 0..0, |bytes| {
         reserve(bytes, bytes.len() + args[2].len());
         bytes.extend_from_slice(args[2]);
@@ -519,6 +522,9 @@ pub(crate) fn setrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     check_length(d, (offset as u64).saturating_add(patch.len() as u64))?;
+    if !long::own_string(d, key, found) {
+        return Ok(());
+    }
     let offset = offset as usize;
     let patched = offset..offset + patch.len();
     let len = edit(d, key, found, patched.end, patched.clone(), |bytes| {

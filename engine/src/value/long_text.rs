@@ -87,6 +87,11 @@ impl LongText {
         Rc::strong_count(&self.inner) == 1
     }
 
+    /// Whether a copy or a reply shares the bytes, so that [`LongText::edit`] would copy them.
+    pub(crate) fn is_shared(&self) -> bool {
+        Rc::strong_count(&self.inner) > 1 + usize::from(self.is_held())
+    }
+
     /// Changes the string. `change` may modify only the existing bytes in `changed` (which may extend beyond the end)
     /// and append new ones.
     pub fn edit<R>(

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use proptest::prelude::*;
 
+use super::inner::{ask, completed, script, transaction};
 use super::{POPS, filled, finish, payload_of};
 use crate::Engine;
 use crate::face::ConnId;
@@ -51,6 +52,34 @@ fn a_blocking_pop_whose_list_is_gone_when_it_is_prepared_waits() {
     assert_eq!(interrupted(&mut e, client, pop, delete), "");
     send(&mut e, conn(), NOW, "RPUSH l new");
     assert_eq!(texts(&collect(&mut e, client)), ["l", "new"]);
+}
+
+#[test]
+fn a_shared_string_is_copied_in_steps_before_it_is_changed() {
+    let alone = |commands: &[&str]| commands.join("\r\n");
+    for write in [
+        "APPEND w more",
+        "BITFIELD w INCRBY u8 800 3 GET u8 0",
+        "SETBIT w 9 1",
+        "SETRANGE w 98999 longer",
+    ] {
+        for form in [alone, transaction, script] {
+            let (mut e, mut plain) = (filled(10, 1), filled(0, 1));
+            let (client, request) = (join(&mut e, 1), form(&["INCR k1", write, write]));
+            for e in [&mut e, &mut plain] {
+                ask(e, conn(), "PEXPIRE w 900\r\nCOPY w copy");
+            }
+            let begun = ask(&mut e, client, &request);
+            assert!(e.has_long_command(), "{request}");
+            assert_eq!(ask(&mut e, conn(), "GETRANGE w -4 -1"), "$4 \0end");
+            let reply = completed(&mut e, client, &begun);
+            assert_eq!(reply, ask(&mut plain, conn(), &request));
+            assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
+            // Now it is the only owner.
+            assert_eq!(ask(&mut e, client, "SETBIT w 3 1"), ":0");
+            e.invariants();
+        }
+    }
 }
 
 #[test]
