@@ -266,7 +266,7 @@ pub(crate) fn begin_reply(
         Ok(out)
     });
     // (A transaction may have many reads, whose first steps would add up.)
-    let begins_now = d.may_step || units == usize::MAX;
+    let begins_now = d.may_step || d.scripted || units == usize::MAX;
     let Some(out) = begins_now.then(|| step(task.as_mut())).flatten() else {
         d.keyspace.long.begun = Some(Work::Reply(views, task));
         return Ok(());

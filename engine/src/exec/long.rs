@@ -371,19 +371,23 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
 }
 
 fn end_read(parts: &mut Parts, now: Now, call: &mut Call, reply: Result<Output, CommandError>) {
+    let reply = reply.unwrap_or_else(|error| {
+        parts.stats.commands[call.request.number].failed += 1;
+        parts.stats.error(&error.0);
+        let mut reply = Output::default();
+        reply.error(&error.0);
+        reply
+    });
+    if let (PartOf::Suspended, Some(script)) = (&call.part_of, &mut parts.suspended.script) {
+        script.add_to_reply(&reply);
+        return interleaving::end(parts, now, call);
+    }
     let Some(mut session) = parts.sessions.clients.take(call.conn) else {
         return;
     };
     session.blocked = None;
     let start = session.out.position();
-    match reply {
-        Ok(reply) => session.out.append(reply),
-        Err(error) => {
-            parts.stats.commands[call.request.number].failed += 1;
-            parts.stats.error(&error.0);
-            session.out.error(&error.0);
-        }
-    }
+    session.out.append(reply);
     call.reply_bytes = session.out.position() - start;
     if let PartOf::Reply(replies, mut reads) = mem::replace(&mut call.part_of, PartOf::Nothing) {
         session.out.append(replies);

@@ -88,6 +88,15 @@ impl Nested {
         }
     }
 
+    /// Leaves out the last call: it goes on in steps, which are measured.
+    pub fn take_back(&mut self, number: usize) {
+        self.calls.retain(|(called, calls)| {
+            *calls -= u32::from(usize::from(*called) == number);
+            *calls > 0
+        });
+        self.apart = false;
+    }
+
     /// Whether this step consists of a single call.
     #[inline]
     pub fn is_apart(&self) -> bool {

@@ -38,7 +38,7 @@ pub(super) fn slow_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
     }
 }
 
-/// A transfer with a write of some dozen steps in its middle, as a transaction or as a script.
+/// A transfer with a write and a read of some dozen steps in its middle, as a transaction or as a script.
 pub(super) fn long_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
     let amount = rng.range(1, 1000);
     let members: String = (0..rng.range(2, 40)).map(|n| format!(" m{n}")).collect();
@@ -46,6 +46,7 @@ pub(super) fn long_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
         format!("DECRBY {} {amount}", rng.pick(&ACCOUNTS)),
         format!("SADD {SCRATCH}{members}"),
         format!("SUNIONSTORE {SCRATCH} {SCRATCH} {SCRATCH}"),
+        format!("SUNION {SCRATCH} {SCRATCH}"),
         format!("DEL {SCRATCH}"),
         format!("INCRBY {} {amount}", rng.pick(&ACCOUNTS)),
     ];

@@ -189,6 +189,7 @@ struct LongSort {
     options: Options<'static>,
     by: Option<Kept>,
     gets: Vec<Kept>,
+    scripted: bool,
     lookups: Rc<Lookups>,
 }
 
@@ -203,6 +204,7 @@ impl LongSort {
             },
             by: o.by.map(|by| Pattern::parse(by).keep(&mut patterns)),
             gets: o.gets.iter().map(|get| get.keep(&mut patterns)).collect(),
+            scripted: d.scripted,
             lookups: Lookups::begin(d, patterns),
         };
         let mut views = long::view(d, key);
@@ -217,7 +219,7 @@ impl LongSort {
         pace: &mut Pace,
     ) -> Result<(Items, Range<usize>), CommandError> {
         let o = &mut self.options;
-        let (mut items, sorted) = collect_items(value, o, false, pace).await;
+        let (mut items, sorted) = collect_items(value, o, self.scripted, pace).await;
         let range = match self.by {
             Some(Kept::Key(by)) => {
                 ask_for_weights(&mut items, o.alpha, (&self.lookups, by), pace).await?;

@@ -6,7 +6,7 @@
 //! If nothing has been changed before a long write, the transaction or script is given up, as if
 //! it had not begun, and is executed anew when the result is there. The write gets that if it has the same arguments and
 //! its sources are the same; otherwise it runs at once. The primary's stream is held in the same way. For the
-//! later writes of clients see [`super::interleaving`].
+//! later writes of clients, and for the reads of scripts, see [`super::interleaving`].
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;

@@ -1,6 +1,6 @@
-//! Serves other clients in the middle of a transaction or script, while one of its long writes is prepared.
+//! Serves other clients in the middle of a transaction or script, while one of its commands goes on in steps.
 //!
-//! This is for requests that have had an effect already, so that [`inner`](super::inner) cannot execute them anew. They
+//! This is for the reads of scripts, and for writes of requests that [`inner`](super::inner) cannot execute anew. They
 //! stay atomic by two-phase locking: what they have written cannot be used, and what they have read cannot be written. So
 //! each command that passes could have come before them, and that is its place in the journal.
 //!
@@ -31,10 +31,10 @@ pub(crate) struct Interleaving {
     reads_all_keys: bool,
 }
 
-/// Begins to prepare a write of the suspended transaction or script, which executes it again afterwards.
-pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, write: Begun) {
+/// Begins the steps of a command of the suspended transaction or script. That executes a write again afterwards.
+pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
     parts.suspended.interleaving = Some(Interleaving {
-        locked: keys_to_lock(parts, &write),
+        locked: keys_to_lock(parts, &begun),
         since_us: now.mono_us,
         reads_all_keys: parts.running.reads_all_keys,
     });
@@ -44,11 +44,11 @@ pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, write: Begun) {
         session.blocked = Some(Box::new(Blocked::Script));
         session.waits_for_steps = true;
     }
-    let call = Call::new(caller, write.request, &write.work, PartOf::Suspended);
-    parts.long.queue.push_front((call, write.work));
+    let call = Call::new(caller, begun.request, &begun.work, PartOf::Suspended);
+    parts.long.queue.push_front((call, begun.work));
 }
 
-/// Lets the transaction or script go on: its write is prepared.
+/// Lets the transaction or script go on: the steps of its command are over.
 pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
     let Some(interleaving) = parts.suspended.interleaving.take() else {
         return;
@@ -66,7 +66,7 @@ pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
     parts.retry_waiting_commands();
 }
 
-fn keys_to_lock(parts: &Parts, write: &Begun) -> UsedKeys {
+fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
     let (suspended, keyspace) = (&parts.suspended, &parts.keyspace);
     let (mut keys, hasher) = (suspended.used_by_scripts.clone(), keyspace.store.hasher());
     // Keys that it is yet to use are not written, since its commands see the time at which it began. They can be read,
@@ -82,9 +82,9 @@ fn keys_to_lock(parts: &Parts, write: &Begun) -> UsedKeys {
             );
         });
     };
-    let words = write.request.words();
-    reserve(&mut keys, write.request.number, &words);
-    if !names_all_it_uses(parts.index.all()[write.request.number], &words)
+    let words = begun.request.words();
+    reserve(&mut keys, begun.request.number, &words);
+    if !names_all_it_uses(parts.index.all()[begun.request.number], &words)
         || planted::is(Bug::HeedsChangeLog) && keyspace.effects.log.is_some()
     {
         keys.add_all();

@@ -115,6 +115,7 @@ const READS: &[&str] = &[
     "SORT n BY nosort GET k*",
     "SORT s",
     "SORT s ALPHA",
+    "SORT s BY nosort GET k*0 GET #",
     "SORT z BY nosort DESC LIMIT 2 90",
     "SUNION s none t",
     "SUNIONCARD 2 s t",

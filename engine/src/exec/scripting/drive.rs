@@ -165,10 +165,14 @@ fn command(
             parts.keyspace.effects.wanted &= audience.is_some() && !silent;
             parts.keyspace.effects.audience = audience.unwrap_or_default();
             execute::call(parts, session, running.start, number, command, &request);
-            running.write = inner::after(parts, number, &args);
-            if running.write.is_some() {
-                parts.suspended.used_by_scripts.truncate(used_before);
-                running.pending = (!is_worth_repeating(running)).then_some((number, command));
+            running.begun = inner::after(parts, number, &args);
+            if let Some(begun) = &running.begun {
+                if begun.is_write() {
+                    parts.suspended.used_by_scripts.truncate(used_before);
+                    running.pending = (!is_worth_repeating(running)).then_some((number, command));
+                } else {
+                    parts.running.nested.take_back(number);
+                }
                 step_ends = true;
             }
             running.can_be_repeated &=
@@ -210,17 +214,18 @@ fn command(
 /// What a script's command may do in steps.
 #[inline]
 fn allowed(running: &Running, command: &Command, through: bool) -> Allowed {
+    let may_wait = running.is_plain
+        && matches!(command.handler, Handler::Data(_))
+        && !(through || running.busy || running.debug.is_some());
     Allowed {
-        reads: false,
-        writes: running.is_plain
-            && matches!(command.handler, Handler::Data(_))
-            && !(through || running.busy || running.debug.is_some()),
+        reads: may_wait,
+        writes: may_wait,
     }
 }
 
 /// Whether a script is run again for its long write: then nobody waits for it meanwhile.
 fn is_worth_repeating(running: &Running) -> bool {
-    running.can_be_repeated && running.step_us.saturating_sub(running.began_us) < REPEATED_US
+    running.can_be_repeated && running.step_us.saturating_sub(running.start.mono_us) < REPEATED_US
 }
 
 /// Where a script's writes are propagated to, by the argument of `redis.set_repl`; `None` for nowhere.

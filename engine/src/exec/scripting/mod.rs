@@ -45,6 +45,7 @@ use crate::cluster::slots::SlotSet;
 use crate::config;
 use crate::data::error::CommandError;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
+use crate::resp::Output;
 use crate::script::{self, Event, Finished, Job, Kind, Sha, Vm};
 
 /// The error for other clients while EVAL runs for too long.
@@ -186,12 +187,12 @@ pub struct Running {
     in_transaction: bool,
     /// It could be given up and run again, and nobody would see a difference.
     can_be_repeated: bool,
-    /// Its writes may be prepared in steps.
+    /// Its commands may go on in steps.
     is_plain: bool,
     /// For so many microseconds other clients were served in its middle.
     others_us: u64,
-    /// Its next write, if that has to be prepared. Unless that is `pending`, the script is run again for it.
-    write: Option<Box<Begun>>,
+    /// Its last command, if that goes on in steps. For a write that is not `pending`, the script is run again.
+    begun: Option<Box<Begun>>,
     /// The debugging session, if it is debugged.
     debug: Option<Debug>,
 }
@@ -209,8 +210,18 @@ impl Running {
         }
     }
 
-    /// It has waited so long for a write, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
-    /// statistics for the write alone.
+    /// Adds what a long read has written to the reply that it waits for.
+    pub(super) fn add_to_reply(&mut self, rest: &Output) {
+        if let Some(vm) = &self.vm {
+            let mut reply = vm.io.reply.borrow_mut();
+            reply.reserve(rest.pending() as usize);
+            rest.slices()
+                .for_each(|bytes| reply.extend_from_slice(bytes));
+        }
+    }
+
+    /// It has waited so long for a command, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
+    /// statistics for the command alone.
     pub(super) fn has_waited(&mut self, micros: u64, own_us: u64) {
         self.others_us += micros.saturating_sub(own_us);
         self.began_us += micros;
@@ -371,7 +382,7 @@ fn start(
             && caller.tracking.is_none()
             && call.flags & script::flag::HAS_UPVALUES == 0
             && parts.index.keeps_name(call.all[0]),
-        write: None,
+        begun: None,
         debug: None,
     };
     (running, event)

@@ -79,13 +79,13 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
     };
     count_step_time(parts, now.mono_us.saturating_sub(running.step_us));
     running.step_us = now.mono_us;
-    if let Some(write) = running.write.take() {
-        if running.pending.is_none() {
-            postpone(parts, *running, *write);
+    if let Some(begun) = running.begun.take() {
+        if begun.is_write() && running.pending.is_none() {
+            postpone(parts, *running, *begun);
         } else {
             let caller = running.caller;
             parts.suspended.script = Some(running);
-            interleaving::begin(parts, now, caller, *write);
+            interleaving::begin(parts, now, caller, *begun);
         }
         return true;
     }

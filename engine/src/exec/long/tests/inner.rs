@@ -237,7 +237,7 @@ fn all_work_ends_with_the_connection() {
     for request in [
         transaction(&["KEYS *", "HGETALL h", "KEYS k*"]),
         transaction(&store),
-        script(&store),
+        script(&store[1..]),
     ] {
         let mut e = filled(10, 200);
         let conn = join(&mut e, 1);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use proptest::prelude::*;
 
 use super::inner::{any_command, ask, completed, script, transaction};
-use super::{STORES, comparable, filled, finish};
+use super::{POPS, READS, STORES, comparable, filled, finish};
 use crate::Engine;
 use crate::exec::used_keys::USES_MAX;
 use crate::face::{ConnId, Input};
@@ -39,7 +39,7 @@ proptest! {
     fn a_command_that_passes_gives_what_it_would_before_the_request(
         form in prop::sample::select(&FORMS[..]),
         before in prop::collection::vec(any_command(), 0..3),
-        long in prop::sample::select(STORES),
+        long in prop_oneof![3 => prop::sample::select(STORES), 1 => prop::sample::select(READS)],
         after in prop::collection::vec(any_command(), 0..3),
         others in prop::collection::vec(any_command(), 1..12),
     ) {
@@ -73,6 +73,39 @@ proptest! {
         prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
         e.invariants();
     }
+}
+
+#[test]
+fn others_are_served_during_each_long_read_of_a_script() {
+    for read in READS.iter().chain(POPS).filter(|c| !c.ends_with(" x")) {
+        let (mut e, mut plain) = (filled(10, 300), filled(0, 300));
+        let (client, request) = (join(&mut e, 1), script(&["INCR k1", read]));
+        assert_eq!(ask(&mut e, client, &request), "", "{read}");
+        assert_eq!(ask(&mut e, conn(), "PING"), "+PONG", "{read}");
+        let (reply, expected) = (finish(&mut e, client), ask(&mut plain, conn(), &request));
+        assert_eq!(comparable(read, &reply), comparable(read, &expected));
+        e.invariants();
+    }
+}
+
+#[test]
+fn what_a_script_reads_in_steps_is_not_written_before_its_end() {
+    let count = "SINTERCARD 2 s t";
+    let (mut e, client) = suspended("CONFIG RESETSTAT", &script(&[count, count]));
+    assert_eq!(
+        ask(&mut e, conn(), "INCR k9\r\nSCARD s\r\nDEL s"),
+        ":10 :200"
+    );
+    assert_eq!(finish(&mut e, client), "*2 :100 :100");
+    assert_eq!(collect(&mut e, conn()), ":1");
+    assert!(run(&mut e, "LATENCY HISTOGRAM sintercard").contains(" calls :2 "));
+}
+
+#[test]
+fn a_script_gets_the_error_of_a_read_in_steps() {
+    let (mut e, client) = suspended("RPUSH l word", "EVAL \"redis.call('sort', 'l')\" 0");
+    assert!(finish(&mut e, client).starts_with("-ERR One or more scores"));
+    assert!(run(&mut e, "INFO errorstats").contains("ERR:count=1"));
 }
 
 #[test]
@@ -210,7 +243,13 @@ fn a_request_is_completed_without_its_client() {
     for form in FORMS {
         let (mut e, conn) = suspended(
             "PING",
-            &form(&["INCR k1", "SORT n BY k* STORE e", STORE, "INCR k1"]),
+            &form(&[
+                "INCR k1",
+                "SORT n BY k* STORE e",
+                "KEYS *",
+                STORE,
+                "INCR k1",
+            ]),
         );
         e.handle(
             NOW,
