@@ -256,7 +256,12 @@ proptest! {
         let (reader, expected) = (join(&mut e, 1), run(&mut plain, read));
         let mut reply = send(&mut e, reader, NOW, read);
         for change in changes {
-            prop_assert_eq!(send(&mut e, conn(), NOW, change), run(&mut plain, change));
+            let mut answer = send(&mut e, conn(), NOW, change);
+            // (This one may have to copy the string that is being read.)
+            if change.starts_with("SETBIT") && answer.is_empty() {
+                answer = finish(&mut e, conn());
+            }
+            prop_assert_eq!(answer, run(&mut plain, change));
         }
         reply += &finish(&mut e, reader);
         prop_assert_eq!(comparable(read, &reply), comparable(read, &expected));

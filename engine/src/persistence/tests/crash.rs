@@ -621,7 +621,7 @@ fn a_backlog_is_written_in_pieces_that_keep_up_with_clients() {
     let pieces = |meanwhile: usize| {
         let mut world = World::start(settings(Fsync::EverySec), Disk::default());
         world.hold = true;
-        add_bytes(&mut world, 6 << 20);
+        add_bytes(&mut world, 9 << 20);
         world.settle();
         [(); 4].map(|()| {
             let piece = held_write(&world).unwrap();

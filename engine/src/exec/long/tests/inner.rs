@@ -18,7 +18,7 @@ pub(super) fn transaction(commands: &[&str]) -> String {
 pub(super) fn script(commands: &[&str]) -> String {
     let call = |command: &&str| match command.starts_with("EVAL") {
         true => "0".into(),
-        false => format!("redis.pcall('{}')", command.replace(' ', "', '")),
+        false => format!("redis.pcall('{}')", command.trim().replace(' ', "', '")),
     };
     let calls: Vec<String> = commands.iter().map(call).collect();
     format!("EVAL \"return {{{}}}\" 0", calls.join(", "))
