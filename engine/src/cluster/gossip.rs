@@ -343,6 +343,8 @@ impl Cluster {
 
     /// The nodes to mention: a random tenth of all, at least three; and every suspected node, so that a majority of
     /// reports is reached quickly. Redis relies on that tenth; for a Reprise a few are enough.
+    ///
+    /// A failed primary is mentioned, too, until it is replaced: its replica may have missed the one message about it.
     fn choose_gossip(&mut self, to: Option<NodeKey>) -> Vec<NodeKey> {
         let receiver = to.and_then(|key| self.nodes.get(key));
         let wanted = match receiver.is_some_and(|node| node.has_said(MessageFlags::REPRISE)) {
@@ -356,7 +358,7 @@ impl Cluster {
             if node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE)) || Some(key) == to {
                 continue;
             }
-            if node.suspected() {
+            if node.suspected() || node.failed() && !node.slots.is_empty() {
                 suspects.push(key);
             } else if !node.flags.any(Flags::NOADDR)
                 && (node.link.is_some() || !node.slots.is_empty())

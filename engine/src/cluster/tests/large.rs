@@ -45,6 +45,19 @@ fn traffic_grows_slower_than_the_cluster_and_failovers_stay_quick() {
     assert!(replaced <= TIMEOUT + 1200, "{replaced} ms");
 }
 
+#[test]
+fn a_replica_that_has_missed_the_failure_of_its_primary_learns_of_it() {
+    let (mut world, replica) = (started(64, 8), 32);
+    let primary = world.id(0);
+    world.crash(0);
+    world.partition(&[replica]);
+    world.run(3 * TIMEOUT);
+    let has_failed = |host| world.c(host).node_named(primary).unwrap().failed();
+    assert!(has_failed(1) && !has_failed(replica));
+    world.heal();
+    world.until(2 * TIMEOUT, "it is elected", |w| w.is_primary(replica));
+}
+
 /// The figures of `docs/cluster.md`.
 #[test]
 #[ignore = "takes a quarter of an hour and 17 GB"]
