@@ -166,9 +166,20 @@ impl Server {
         self.child.id()
     }
 
-    /// CPU time in seconds, in user mode and in the kernel.
+    /// CPU time in seconds, in user mode and in the kernel. Children count, too: Redis rewrites its files in those.
     pub fn cpu(&self) -> Result<f64> {
-        cpu_of(Path::new(&format!("/proc/{}/stat", self.id())))
+        let of = |process: u32| CpuTime::read(Path::new(&format!("/proc/{process}/stat")));
+        let server = of(self.id())?;
+        // A child may have ended.
+        let running = self.children()?.into_iter().flat_map(of);
+        Ok(server.own + server.ended_children + running.map(|child| child.own).sum::<f64>())
+    }
+
+    fn children(&self) -> Result<Vec<u32>> {
+        let id = self.id();
+        let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children"))?;
+        let children = children.split_whitespace().map(str::parse);
+        Ok(children.collect::<std::result::Result<_, _>>()?)
     }
 
     /// CPU time of each thread. The main thread's id is that of the process.
@@ -179,7 +190,7 @@ impl Server {
             let entry = entry?;
             let id = entry.file_name().to_string_lossy().parse()?;
             // A thread that has ended is left out.
-            if let Ok(seconds) = cpu_of(&entry.path().join("stat")) {
+            if let Ok(CpuTime { own: seconds, .. }) = CpuTime::read(&entry.path().join("stat")) {
                 threads.push(ThreadTime { id, seconds });
             }
         }
@@ -188,14 +199,9 @@ impl Server {
 
     /// Memory in bytes. Pages that it shares with a child that writes a snapshot count once.
     pub fn memory(&self) -> Result<u64> {
-        let id = self.id();
-        let children = fs::read_to_string(format!("/proc/{id}/task/{id}/children"))?;
-        let mut bytes = share_of(id)?;
-        for child in children.split_whitespace() {
-            // A child may have ended.
-            bytes += share_of(child.parse()?).unwrap_or(0);
-        }
-        Ok(bytes)
+        // A child may have ended.
+        let children: u64 = self.children()?.into_iter().flat_map(share_of).sum();
+        Ok(share_of(self.id())? + children)
     }
 
     /// Like [`Server::memory`], once it no longer changes: servers return memory to the system with a delay.
@@ -241,15 +247,30 @@ pub fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String>
     Ok(value.unwrap_or_default().to_owned())
 }
 
-/// CPU time from a `stat` file. Fields are counted from the end, because the name in it may contain any characters.
-fn cpu_of(stat: &Path) -> Result<f64> {
-    let text = fs::read_to_string(stat)?;
-    let (_, fields) = text.rsplit_once(") ").ok_or("no name in stat")?;
-    let ticks = fields.split(' ').skip(11).take(2);
-    let ticks: u64 = ticks
-        .map(str::parse::<u64>)
-        .sum::<std::result::Result<_, _>>()?;
-    Ok(ticks as f64 / TICKS)
+/// The seconds of CPU time in a `stat` file.
+#[derive(Debug, PartialEq)]
+struct CpuTime {
+    own: f64,
+    ended_children: f64,
+}
+
+impl CpuTime {
+    fn read(stat: &Path) -> Result<CpuTime> {
+        CpuTime::parse(&fs::read_to_string(stat)?)
+    }
+
+    /// Fields are counted from the end of the name, which may contain any characters.
+    fn parse(stat: &str) -> Result<CpuTime> {
+        let (_, fields) = stat.rsplit_once(") ").ok_or("no name in stat")?;
+        let mut fields = fields.split(' ').skip(11);
+        let mut seconds = || -> Result<f64> {
+            Ok(fields.next().ok_or("stat is too short")?.parse::<f64>()? / TICKS)
+        };
+        Ok(CpuTime {
+            own: seconds()? + seconds()?,
+            ended_children: seconds()? + seconds()?,
+        })
+    }
 }
 
 /// The proportional set size (PSS) of a process: shared pages count in part.
@@ -279,5 +300,15 @@ mod tests {
         assert_eq!((spec.name.as_str(), spec.words.len()), ("redis-server", 1));
         assert!("name=".parse::<Spec>().is_err());
         assert!("redis-server 'a".parse::<Spec>().is_err());
+    }
+
+    #[test]
+    fn the_time_of_children_is_read_apart() {
+        let time = CpuTime::parse("7 (a) b) S 1 7 7 0 -1 4194560 90 0 0 0 150 50 300 25 20 0 4");
+        let expected = CpuTime {
+            own: 2.0,
+            ended_children: 3.25,
+        };
+        assert_eq!(time.expect("a stat file"), expected);
     }
 }
