@@ -449,6 +449,11 @@ impl Output {
 
     #[cold]
     fn bulk_across_chunks(&mut self, bytes: &[u8]) {
+        // Short strings that have filled one tail tend to fill the next: it need not grow by copying.
+        if bytes.len() < BY_REFERENCE {
+            self.seal();
+            self.tail.reserve_exact(TAIL_MAX);
+        }
         self.header(b'$', bytes.len() as i64);
         self.raw(bytes);
         self.raw(b"\r\n");

@@ -207,7 +207,7 @@ pub(super) fn read_u32(bytes: &[u8], at: usize) -> u32 {
 }
 
 /// Encoded length of the valid element at `at`.
-#[inline]
+#[inline(always)]
 pub(super) fn size_at(bytes: &[u8], at: usize) -> usize {
     let head = bytes[at];
     match head {
@@ -222,28 +222,34 @@ pub(super) fn size_at(bytes: &[u8], at: usize) -> usize {
 }
 
 /// Decodes the valid element at `at`; also returns its encoded length.
-#[inline]
+#[inline(always)]
 pub(super) fn decode(bytes: &[u8], at: usize) -> (Entry<'_>, usize) {
-    let head = bytes[at];
     let size = size_at(bytes, at);
     let data = &bytes[at..at + size];
-    let entry = match head {
+    let entry = match data[0] {
         0x80..=0xBF => Entry::Str(&data[1..]),
-        0x00..=0x7F => Entry::Int(head.into()),
-        0xC0..=0xDF => {
-            let raw = i64::from(head & 0x1F) << 8 | i64::from(data[1]);
-            Entry::Int(if raw < 1 << 12 { raw } else { raw - (1 << 13) })
-        }
         0xE0..=0xEF => Entry::Str(&data[2..]),
         0xF0 => Entry::Str(&data[5..]),
-        _ => {
-            let mut raw = [0; 8];
-            raw[..size - 1].copy_from_slice(&data[1..]);
-            let unused = 64 - 8 * (size as u32 - 1);
-            Entry::Int(i64::from_le_bytes(raw) << unused >> unused)
-        }
+        _ => Entry::Int(decode_int(data)),
     };
     (entry, size)
+}
+
+/// Decodes the whole encoding of an integer.
+fn decode_int(data: &[u8]) -> i64 {
+    match data[0] {
+        head @ 0x00..=0x7F => head.into(),
+        head @ 0xC0..=0xDF => {
+            let raw = i64::from(head & 0x1F) << 8 | i64::from(data[1]);
+            if raw < 1 << 12 { raw } else { raw - (1 << 13) }
+        }
+        _ => {
+            let mut raw = [0; 8];
+            raw[..data.len() - 1].copy_from_slice(&data[1..]);
+            let unused = 64 - 8 * (data.len() as u32 - 1);
+            i64::from_le_bytes(raw) << unused >> unused
+        }
+    }
 }
 
 /// Encoded length of the element at `at` in untrusted bytes, which may exceed them. `None` if the header is invalid or
