@@ -24,6 +24,9 @@ const STATIC_BUFFER: usize = 16 * 1024;
 /// A tail buffer above this capacity is freed once it has been sent.
 const TAIL_KEEP: usize = 16 * 1024;
 
+/// In place of a journal offset: the hold of [`Output::suspend`], which no offset releases.
+const SUSPENDED: u64 = u64::MAX;
+
 /// The line for each small number, little-endian: room for its kind, digits and line end; in the last byte its length.
 static SHORT_HEADERS: [u64; 1000] = {
     let (mut lines, mut n) = ([0; 1000], 0);
@@ -133,21 +136,21 @@ impl Output {
 
     /// Keeps bytes from `position` on back until [`Output::go_on`]. Other holds remain in force.
     pub fn suspend(&mut self, position: u64) {
-        if self.holds.back().is_none_or(|hold| hold.1 != u64::MAX) {
-            self.holds.push_back((position, u64::MAX));
+        if self.holds.back().is_none_or(|hold| hold.1 != SUSPENDED) {
+            self.holds.push_back((position, SUSPENDED));
         }
     }
 
     /// Undoes [`Output::suspend`].
     pub fn go_on(&mut self) {
-        if self.holds.back().is_some_and(|hold| hold.1 == u64::MAX) {
+        if self.holds.back().is_some_and(|hold| hold.1 == SUSPENDED) {
             self.holds.pop_back();
         }
     }
 
     /// The journal is durable up to `offset`: removes holds up to it. Returns whether more bytes can be sent.
     pub fn release(&mut self, offset: u64) -> bool {
-        let before = self.holds.len();
+        let (before, offset) = (self.holds.len(), offset.min(SUSPENDED - 1));
         while self.holds.front().is_some_and(|&(_, need)| need <= offset) {
             self.holds.pop_front();
         }
@@ -666,6 +669,19 @@ mod tests {
         assert!(!out.release(99));
         assert!(out.release(100));
         assert_eq!(sendable(&out), b":7\r\n");
+    }
+
+    #[test]
+    fn a_suspended_reply_stays_when_all_of_the_journal_is_durable() {
+        let mut out = Output::default();
+        out.hold(0, 100);
+        out.ok();
+        out.suspend(out.position());
+        out.array(2);
+        assert!(out.release(u64::MAX));
+        assert_eq!(sendable(&out), b"+OK\r\n");
+        out.go_on();
+        assert_eq!(sendable(&out), b"+OK\r\n*2\r\n");
     }
 
     proptest! {
