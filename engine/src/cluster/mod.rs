@@ -132,8 +132,8 @@ pub struct Cluster {
     actions: VecDeque<Action>,
     view: View,
     data_origin: election::DataOrigin,
-    /// The address that replication was last told to follow; `None`: it was told that we are a primary.
-    replication_target: Option<(String, u16)>,
+    /// The node that replication was last told to follow, with its address; `None`: it was told that we are a primary.
+    replication_target: Option<(NodeId, String, u16)>,
     todo: Todo,
     cron: cron::Cron,
     stats: Stats,
@@ -390,7 +390,9 @@ impl Cluster {
         let paused = view.writes_paused && !self.view.writes_paused;
         let moved = view.offset != self.view.offset;
         self.view = *view;
-        self.data_origin.observe(view);
+        if self.replicates_own_shard() {
+            self.data_origin.observe(view);
+        }
         if paused {
             self.announce_pause(now);
         }
@@ -599,12 +601,21 @@ impl Cluster {
         // In a TLS cluster a node's normal port is the TLS port.
         let plain = self.settings.tls_cluster && !self.settings.tls_replication;
         let port = primary.client_port(plain);
-        let is_known = |known: &(String, u16)| known.0 == primary.ip && known.1 == port;
+        let is_known = |known: &(NodeId, String, u16)| {
+            known.0 == primary.id && known.1 == primary.ip && known.2 == port
+        };
         if !self.replication_target.as_ref().is_some_and(is_known) {
             let host = primary.ip.clone();
-            self.replication_target = Some((host.clone(), port));
+            self.replication_target = Some((primary.id, host.clone(), port));
             self.decide(Decision::Replicate { host, port });
         }
+    }
+
+    /// False while our primary has no address: replication then goes on as before, perhaps with another shard.
+    fn replicates_own_shard(&self) -> bool {
+        let primary = self.nodes.me().primary.and_then(|key| self.nodes.get(key));
+        let followed = self.replication_target.as_ref().map(|target| target.0);
+        !self.is_replica() || primary.is_some_and(|node| Some(node.id) == followed)
     }
 
     /// Marks nodes.conf as outdated; returns the version that will contain the change.

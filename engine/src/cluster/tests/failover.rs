@@ -104,6 +104,22 @@ fn a_replica_without_its_shards_data_is_never_elected() {
 }
 
 #[test]
+fn a_link_to_the_old_primary_does_not_count_for_one_without_an_address() {
+    let mut world = World::with_two_replicas(1);
+    let second = world.id(1);
+    world.crash(1);
+    let order = |c: &mut Cluster, now| {
+        let key = c.nodes.find(&second).unwrap();
+        c.nodes.node_mut(key).lose_address();
+        c.replicate(now, second.as_bytes(), 0)
+    };
+    world.order(4, order).unwrap();
+    assert!(world.hosts[4].following == Some(0) && world.hosts[4].synced);
+    world.run(6 * TIMEOUT);
+    assert!(!world.is_primary(4), "foreign data took over a shard");
+}
+
+#[test]
 fn a_second_failure_before_the_next_sync_is_survived() {
     let mut world = World::with_two_replicas(3);
     world.crash(0);
