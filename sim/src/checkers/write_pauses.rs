@@ -1,5 +1,5 @@
 //! The one exception to D5: a key that a primary has only hidden as expired, while its writes were paused for a
-//! failover, is back on a successor whose clock is behind. See "What is not promised" in `docs/replication.md`.
+//! failover or a shutdown, is back where the clock is behind. See "What is not promised" in `docs/replication.md`.
 
 use super::linear::reads_only;
 use crate::history::{History, Op};
@@ -7,9 +7,10 @@ use crate::time::{MS, Micros};
 use std::collections::BTreeSet;
 
 /// The log line with which a pause begins, and how long it lasts at most, by the orders that worlds give.
-const PAUSES: [(&str, Micros); 2] = [
+const PAUSES: [(&str, Micros); 3] = [
     ("FAILOVER requested to", 1_200 * MS),
     ("Manual failover requested by replica", 5_200 * MS),
+    ("Waiting for replicas before shutting down", 10_200 * MS),
 ];
 
 /// When which primary may have paused its writes: node, start and end.
@@ -21,6 +22,11 @@ impl WritePauses {
     pub fn on_log(&mut self, node: u16, at: Micros, line: &str) {
         if let Some((_, us)) = PAUSES.iter().find(|(start, _)| line.starts_with(start)) {
             self.0.push((node, at, at + us));
+        } else if line.starts_with("Ready to accept connections") {
+            // No pause outlasts its process.
+            for (_, _, end) in self.0.iter_mut().filter(|pause| pause.0 == node) {
+                *end = at.min(*end);
+            }
         }
     }
 
@@ -105,6 +111,23 @@ mod tests {
         assert_eq!(
             Vec::from_iter(kept.iter().map(|op| op.invoke / MS)),
             [1, 50, 201, 202, 203, 2000]
+        );
+    }
+
+    #[test]
+    fn the_pause_of_a_shutdown_ends_with_the_restart() {
+        let ops = [(0, 1, "SET a x PX 5"), (0, 200, "GET a"), (0, 400, "GET a")];
+        let history = History {
+            ops: ops.map(op).into(),
+            ..History::default()
+        };
+        let mut pauses = WritePauses::default();
+        pauses.on_log(0, 100 * MS, "Waiting for replicas before shutting down.");
+        pauses.on_log(0, 300 * MS, "Ready to accept connections tcp");
+        let kept = pauses.without_hidden_keys(&history).expect("a pause").ops;
+        assert_eq!(
+            Vec::from_iter(kept.iter().map(|op| op.invoke / MS)),
+            [1, 400]
         );
     }
 }
