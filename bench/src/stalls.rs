@@ -22,8 +22,8 @@ pub struct Options {
     elements: u64,
 }
 
-/// The order matters: the last commands delete data that the others need.
-const COMMANDS: [&str; 41] = [
+/// Only what Redis 7.0 has, too. The order matters: the last commands delete data that the others need.
+const COMMANDS: &[&str] = &[
     "KEYS nothing*",
     "KEYS key:0*",
     "SCAN 0 COUNT 1000000",
@@ -53,7 +53,6 @@ const COMMANDS: [&str; 41] = [
     "XAUTOCLAIM stream group other 0 0 COUNT 200000",
     "XINFO STREAM stream FULL COUNT 200000",
     "XGROUP DELCONSUMER stream group other",
-    "XTRIM stream MAXLEN 10 ACKED",
     "XTRIM stream MAXLEN 10",
     "SPOP set 200000",
     "ZPOPMIN zset 200000",
@@ -176,7 +175,7 @@ pub fn run(options: &Options) -> Result<()> {
     })?;
     let servers = setup.servers.iter().map(|spec| spec.name.as_str());
     let mut table = Comparison::new("while one client runs", servers);
-    for (at, command) in COMMANDS.into_iter().enumerate() {
+    for (at, &command) in COMMANDS.iter().enumerate() {
         let column = waits.iter().map(|waits| waits.map(|waits| waits[at]));
         table.row(command, &column.collect::<Vec<_>>());
     }
