@@ -172,7 +172,19 @@ impl Server {
         let server = of(self.id())?;
         // A child may have ended.
         let running = self.children()?.into_iter().flat_map(of);
-        Ok(server.own + server.ended_children + running.map(|child| child.own).sum::<f64>())
+        // Ticks are too coarse for short runs. The scheduler counts nanoseconds, but forgets threads that have ended.
+        let own = server.own.max(self.scheduled_seconds().unwrap_or(0.0));
+        Ok(own + server.ended_children + running.map(|child| child.own).sum::<f64>())
+    }
+
+    /// CPU time of the threads that exist. <https://docs.kernel.org/scheduler/sched-stats.html>
+    fn scheduled_seconds(&self) -> Result<f64> {
+        let mut nanos = 0.0;
+        for thread in fs::read_dir(format!("/proc/{}/task", self.id()))? {
+            let text = fs::read_to_string(thread?.path().join("schedstat"))?;
+            nanos += text.split(' ').next().unwrap_or_default().parse::<f64>()?;
+        }
+        Ok(nanos / 1e9)
     }
 
     fn children(&self) -> Result<Vec<u32>> {

@@ -5,9 +5,10 @@ use crate::client::{Load, RANDOM};
 use crate::crowd::Crowd;
 use crate::data::{VALUE, collection, load, scatter, strings};
 use crate::machine::Setup;
-use crate::server::{Server, Spec, connect, new_dir};
+use crate::server::{Server, Spec, connect, info, new_dir};
 use redis::{Connection, cmd};
-use std::fs;
+use std::time::Duration;
+use std::{fs, thread};
 
 /// A command that clients repeat.
 pub struct Workload {
@@ -234,6 +235,18 @@ fn fill_function(conn: &mut Connection, keys: u64, _: u64) -> Result<()> {
     fill_strings(conn, keys, 0)
 }
 
+/// Waits for the rewrites of an append-only file that the filling has caused: they are no cost of the measured requests.
+fn await_rewrites(conn: &mut Connection) -> Result<()> {
+    // Servers decide ten times a second whether to begin one, also right after another.
+    let mut quiet_rounds = 0;
+    while quiet_rounds < 3 && info(conn, "persistence", "aof_enabled")? == "1" {
+        thread::sleep(Duration::from_millis(100));
+        let rewrites = info(conn, "persistence", "aof_rewrite_in_progress")? == "1";
+        quiet_rounds = if rewrites { 0 } else { quiet_rounds + 1 };
+    }
+    Ok(())
+}
+
 /// How to run a workload.
 #[derive(Clone, Copy, Debug)]
 pub struct RunOptions<'a> {
@@ -292,6 +305,7 @@ impl Workload {
         let server = Server::start_on(setup, spec, &options, setup.port, dir)?;
         let mut conn = connect(setup.port)?;
         (self.fill)(&mut conn, manner.keys, requests)?;
+        await_rewrites(&mut conn)?;
         let crowd = self
             .crowd
             .map(|(count, line)| Crowd::open(setup.port, count, line));
