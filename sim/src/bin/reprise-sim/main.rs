@@ -10,10 +10,6 @@ use reprise_sim::checkers::{Invariant, Kind};
 use std::io;
 use std::process::ExitCode;
 
-/// Worlds spend a quarter of their time in the allocator of the C library.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 /// What a shell reports for a program that SIGPIPE has ended. Rust ignores this signal.
 const CLOSED_PIPE: u8 = 128 + 13;
 
