@@ -16,6 +16,9 @@ use std::time::{Duration, Instant};
 /// Interval between two attempts to get a lock.
 const LOCK_RETRY: Duration = Duration::from_millis(20);
 
+/// A file of so many bytes takes milliseconds to free.
+const LARGE_FILE_BYTES: u64 = 4 << 20;
+
 /// The open files.
 #[derive(Default)]
 pub(super) struct Disk {
@@ -44,7 +47,7 @@ impl Disk {
                 Ok(DiskReply::Done)
             }
             DiskRequest::Rename { from, to } => done(self.rename(&from, &to)),
-            DiskRequest::Remove { path } => done(fs::remove_file(path)),
+            DiskRequest::Remove { path } => done(unlinking(&path, || fs::remove_file(&path))),
             DiskRequest::MakeDir { path } => done(make_dir(&path)),
             DiskRequest::List { path } => list(&path).map(DiskReply::Names),
             DiskRequest::Lock {
@@ -108,7 +111,7 @@ impl Disk {
                 fs::set_permissions(from, fs::Permissions::from_mode(mode))?;
             }
         }
-        fs::rename(from, to)
+        unlinking(to, || fs::rename(from, to))
     }
 
     fn read(&self, file: FileId, offset: u64, len: u32) -> io::Result<DiskReply> {
@@ -206,6 +209,25 @@ impl Disk {
         }
         Ok(DiskReply::Done)
     }
+}
+
+/// Removes or replaces the file at `path` by `unlink`. The system frees a file when its last name and descriptor are gone,
+/// which takes a second for some gigabytes. So another thread closes a large one, and the append-only file does not wait.
+fn unlinking(path: &str, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<()> {
+    let large = open_if_large(path);
+    unlink()?;
+    if let Some(file) = large {
+        // If the thread cannot be started, the file is closed here.
+        let _ = thread::Builder::new()
+            .name("close".into())
+            .spawn(move || drop(file));
+    }
+    Ok(())
+}
+
+fn open_if_large(path: &str) -> Option<File> {
+    let found = fs::symlink_metadata(path).ok()?;
+    (found.is_file() && found.len() >= LARGE_FILE_BYTES).then(|| File::open(path).ok())?
 }
 
 /// Whether both are the same file, possibly under different names.
@@ -530,5 +552,26 @@ mod tests {
                 .is_err()
         );
         assert!(f.disk.execute(DiskRequest::Remove { path: b }).is_err());
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn only_a_large_file_is_open_while_it_loses_its_name() {
+        let fixture = Fixture::new();
+        for len in [LARGE_FILE_BYTES - 1, LARGE_FILE_BYTES] {
+            let path = fixture.path(&len.to_string());
+            File::create(&path).unwrap().set_len(len).unwrap();
+            let whole = fs::canonicalize(&path).unwrap();
+            let remove = || {
+                let mut open = fs::read_dir("/proc/self/fd")?
+                    .flatten()
+                    .flat_map(|fd| fs::read_link(fd.path()));
+                assert_eq!(open.any(|file| file == whole), len == LARGE_FILE_BYTES);
+                fs::remove_file(&path)
+            };
+            unlinking(&path, remove).unwrap();
+            let again = unlinking(&path, || fs::remove_file(&path));
+            assert_eq!(again.unwrap_err().kind(), ErrorKind::NotFound);
+        }
     }
 }
