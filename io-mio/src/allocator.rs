@@ -57,6 +57,12 @@ pub fn purge() {
     unsafe { libmimalloc_sys::mi_collect(true) };
 }
 
+/// Gives up the empty pages that this thread keeps for its next blocks, so that [`purge_in_round`] finds them.
+pub fn give_up_empty_pages() {
+    // SAFETY: this only touches memory that is free.
+    unsafe { libmimalloc_sys::mi_collect(false) };
+}
+
 /// A page is worth emptying if at most so many percent of its blocks are used.
 const SPARSE_PERCENT: usize = 90;
 

@@ -236,6 +236,7 @@ impl Defrag {
     }
 
     fn end(&mut self, pass: Pass) {
+        allocator::give_up_empty_pages();
         let Pass { began, latest, .. } = pass;
         if latest.percent() >= 50 && pass.moved >= FEW_BLOCKS.max(pass.blocks / 16) {
             self.holes_until = self.holes_until.max((latest.data + latest.waste) / 3 * 2);
