@@ -189,7 +189,7 @@ impl Defrag {
         }
     }
 
-    /// Does a step, if one is due at `now_us`.
+    /// Does a step, if one is due in the turn that began at `now_us`.
     pub fn step(&mut self, now_us: u64, engine: &mut Recorded, clock: &Clock) {
         let pass = match self.phase {
             Phase::Running(pass) if now_us >= pass.due_us => pass,
@@ -206,7 +206,7 @@ impl Defrag {
         // A snapshot delays clients already, and its steps wake the loop often enough for short ones.
         let until_us = match engine.snapshot_under_way() {
             true => start_us,
-            false => start_us + u64::from(engine.config().active_defrag_cycle_us),
+            false => start_us + step_us(start_us - now_us, pass.share, engine.config()),
         };
         let mut report = DefragReport::default();
         let (is_over, end_us) = loop {
@@ -246,6 +246,13 @@ impl Defrag {
             until_us: pass.last_us + PURGE_US,
         };
     }
+}
+
+/// The time for a step after a turn of `turn_us`: clients wait for both, so it is what the turn has left of
+/// `active-defrag-cycle-us`. If all turns are long, a pass still gets its share.
+fn step_us(turn_us: u64, share: u32, config: &Config) -> u64 {
+    let most = u64::from(config.active_defrag_cycle_us);
+    (turn_us * u64::from(share) / 100).clamp(most.saturating_sub(turn_us), most)
 }
 
 #[cfg(test)]
@@ -340,5 +347,11 @@ mod tests {
             defrag.update(0, megabytes(210, 10), &config);
             assert!(!defrag.has_left_holes());
         }
+    }
+
+    #[test]
+    fn a_step_takes_what_its_turn_has_left_or_its_share() {
+        let steps = [0, 300, 600, 9000].map(|turn_us| step_us(turn_us, 25, &Config::default()));
+        assert_eq!(steps, [500, 200, 150, 500]);
     }
 }
