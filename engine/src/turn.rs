@@ -52,6 +52,14 @@ struct Running {
     goes_on: bool,
 }
 
+/// A part of a long command.
+#[derive(Clone, Copy, Debug)]
+enum LongPart {
+    /// The call of its handler, which may do the first step.
+    Beginning,
+    Step,
+}
+
 /// A turn in progress. When it is dropped, requests that were not executed are kept for later.
 pub struct Turn<'a> {
     engine: &'a mut Engine,
@@ -69,9 +77,10 @@ pub struct Turn<'a> {
     resumes_exec: bool,
     /// The last command, which took until the next step begins.
     running: Option<Running>,
-    /// Steps of long commands in this turn, and when the last of them began, until its time is counted.
+    /// Steps of long commands in this turn.
     long_steps: u64,
-    long_since_us: Option<u64>,
+    /// The last part of a long command and when it began, until its time is counted.
+    long_part: Option<(LongPart, u64)>,
     /// DEBUG SLEEP was called in this turn.
     stalled: bool,
     /// The number of commands executed before this turn.
@@ -96,7 +105,7 @@ impl<'a> Turn<'a> {
             resumes_exec,
             running: None,
             long_steps: 0,
-            long_since_us: None,
+            long_part: None,
             stalled: false,
             processed,
         };
@@ -113,7 +122,8 @@ impl<'a> Turn<'a> {
         }
         if let Some(running) = self.running.take() {
             self.count_time(now, running);
-        } else if self.long_since_us.is_some() {
+        }
+        if self.long_part.is_some() {
             self.count_long_time(now);
         }
         // A running script blocks all clients until `busy-reply-threshold`; then they get BUSY.
@@ -162,19 +172,22 @@ impl<'a> Turn<'a> {
             return false;
         }
         self.long_steps += 1;
-        self.long_since_us = Some(now.mono_us);
+        self.long_part = Some((LongPart::Step, now.mono_us));
         long::step(parts, now);
         // (Its write may have been prepared.)
         self.resumes_exec = parts.suspended.transaction.is_some();
         true
     }
 
-    /// Counts the time of the last step of a long command, which is now over.
+    /// Counts the time of the last part of a long command, which is now over.
     #[cold]
     fn count_long_time(&mut self, now: Now) {
-        if let Some(since_us) = self.long_since_us.take() {
+        if let Some((part, since_us)) = self.long_part.take() {
             let micros = now.mono_us.saturating_sub(since_us);
-            long::count_time(&mut self.engine.parts, now, micros);
+            match part {
+                LongPart::Beginning => long::count_beginning(&mut self.engine.parts, micros),
+                LongPart::Step => long::count_time(&mut self.engine.parts, now, micros),
+            }
         }
     }
 
@@ -494,6 +507,9 @@ impl<'a> Turn<'a> {
         if session.blocked.as_deref() != Some(&Blocked::Paused) {
             source.done = item.start + item.len;
         }
+        if session.blocked.as_deref() == Some(&Blocked::Steps) {
+            self.long_part = Some((LongPart::Beginning, now.mono_us));
+        }
         let waits = || matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
         let ran = (parts.stats.processed != processed || waits()).then_some(session.last_command);
         let since = (now.mono_us, reply_from);
@@ -728,7 +744,7 @@ fn refuse_invalid(parts: &mut Parts, session: &mut Session, now: Now, error: Pro
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        if self.long_since_us.is_some() {
+        if self.long_part.is_some() {
             self.count_long_time(self.engine.time());
         }
         // (Nobody must see a half-executed transaction, unless a script in it is suspended or it waits for MIGRATE or a long write.)

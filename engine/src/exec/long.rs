@@ -141,6 +141,11 @@ impl Call {
         (!matches!(self.part_of, PartOf::Suspended)).then_some(self.conn)
     }
 
+    fn add_time(&mut self, micros: u64) {
+        self.micros += micros;
+        self.longest_us = self.longest_us.max(micros);
+    }
+
     fn is_of_primary(&self) -> bool {
         matches!(self.part_of, PartOf::Stream)
     }
@@ -326,14 +331,22 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
     parts.long.stepped = Some((call, left));
 }
 
+/// Counts the time of the request that has just begun a long command, if it is that command itself.
+pub(crate) fn count_beginning(parts: &mut Parts, micros: u64) {
+    if let Some((call, _)) = parts.long.queue.back_mut()
+        && matches!(call.part_of, PartOf::Nothing)
+    {
+        call.add_time(micros);
+    }
+}
+
 /// Counts the time of the last step, and a command that has ended with it.
 #[cold]
 pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
     let Some((mut call, left)) = parts.long.stepped.take() else {
         return;
     };
-    call.micros += micros;
-    call.longest_us = call.longest_us.max(micros);
+    call.add_time(micros);
     if let Some(work) = left {
         let place = match call.part_of {
             PartOf::Suspended => 0,

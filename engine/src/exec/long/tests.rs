@@ -379,9 +379,28 @@ fn the_longest_wait_is_that_of_a_step_and_the_time_that_of_all() {
         "{info}"
     );
     assert!(
-        info.contains(&format!("keys:calls=1,usec={},", 7 * turns)),
+        info.contains(&format!("keys:calls=1,usec={},", 7 * (1 + turns))),
         "{info}"
     );
+}
+
+#[test]
+fn the_beginning_of_a_long_command_counts_for_the_longest_wait() {
+    for (name, request) in [
+        ("smembers", "SMEMBERS s\r\n"),
+        ("sunionstore", "SUNIONSTORE copy s\r\n"),
+    ] {
+        let mut e = filled(10, 200);
+        let reads = [(conn(), request.as_bytes())];
+        let mut turn = e.receive(&reads);
+        turn.step(NOW);
+        while turn.step(after_ms(3)) {}
+        drop(turn);
+        assert!(e.has_long_command(), "{name}");
+        finish(&mut e, conn());
+        let info = run(&mut e, "INFO waitstats");
+        assert!(info.contains(&format!("usec_{name}:3000 ")), "{info}");
+    }
 }
 
 #[test]
