@@ -228,8 +228,8 @@ pub(super) async fn visit(
         list.visit(indexes.start, indexes.len(), from, |entry| {
             indexes.start += 1;
             spent += match entry {
-                Entry::Int(_) => 2,
-                Entry::Str(text) => 2 + text.len() / BYTES_PER_UNIT,
+                Entry::Int(_) => 4,
+                Entry::Str(text) => 4 + text.len() / BYTES_PER_UNIT,
             };
             visit(entry);
             spent <= units

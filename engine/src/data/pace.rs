@@ -105,7 +105,7 @@ impl Pace {
             let start = out.position();
             write(out, item);
             let bytes = (out.position() - start) as usize;
-            self.spend(2 + bytes / BYTES_PER_UNIT).await;
+            self.spend(4 + bytes / BYTES_PER_UNIT).await;
         }
     }
 

@@ -132,7 +132,8 @@ pub(super) async fn from_sorted<'a>(
     for (member, score) in few.into_iter().chain(members) {
         let text = member.text();
         set.append(&text, score);
-        pace.spend_on(LOOKUP, &text).await;
+        // The member and its place in the index wait for memory, and the set grows into fresh pages.
+        pace.spend_on(5 * LOOKUP, &text).await;
     }
     set
 }

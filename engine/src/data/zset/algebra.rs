@@ -320,17 +320,17 @@ async fn union<'a>(
                 Some(it) => it.2 = aggregate.of(it.2, score),
                 None => {
                     table.insert_unique(hash, (hash, member, score), |it| it.0);
-                    pace.spend(moved).await;
+                    pace.spend(2 * moved).await;
                 }
             }
-            pace.spend_on(LOOKUP, &text).await;
+            pace.spend_on(3 * LOOKUP, &text).await;
         }
     }
     let mut members = Members::with_capacity(tables.iter().map(HashTable::len).sum());
     for table in tables {
         let len = table.len();
         members.extend(table.into_iter().map(|(_, member, score)| (member, score)));
-        pace.spend(len).await;
+        pace.spend(3 * len).await;
     }
     members
 }
