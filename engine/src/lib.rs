@@ -55,6 +55,7 @@ pub mod resp;
 mod saver;
 pub mod script;
 pub mod sentinel;
+mod siphash;
 pub mod snapshot;
 pub mod store;
 #[cfg(test)]

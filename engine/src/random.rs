@@ -4,6 +4,8 @@
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 
+use crate::siphash::siphash;
+
 /// A stream of random words.
 #[derive(Clone, Debug)]
 pub struct Random(ChaCha8Rng);
@@ -12,7 +14,7 @@ impl Random {
     /// The stream for the purpose `part`.
     pub fn new(seed: [u8; 32], part: &str) -> Random {
         let mut rng = ChaCha8Rng::from_seed(seed);
-        rng.set_stream(siphasher::sip::SipHasher13::new().hash(part.as_bytes()));
+        rng.set_stream(siphash((0, 0), part.as_bytes()));
         Random(rng)
     }
 
@@ -20,8 +22,7 @@ impl Random {
     pub fn of_text(text: &str, part: &str) -> Random {
         let mut seed = [0; 32];
         for (n, bytes) in seed.chunks_exact_mut(8).enumerate() {
-            let hasher = siphasher::sip::SipHasher13::new_with_keys(n as u64, 0);
-            bytes.copy_from_slice(&hasher.hash(text.as_bytes()).to_le_bytes());
+            bytes.copy_from_slice(&siphash((n as u64, 0), text.as_bytes()).to_le_bytes());
         }
         Random::new(seed, part)
     }

@@ -31,7 +31,7 @@ const LAYERS: &[&[&str]] = &[
 ];
 
 /// What all may use, and what is there for tests alone.
-const OPEN: &[&str] = &["random", "planted"];
+const OPEN: &[&str] = &["random", "planted", "siphash"];
 const TESTS: &[&str] = &["fuzz", "probe", "testing", "lib"];
 
 fn layer(module: &str) -> Option<usize> {

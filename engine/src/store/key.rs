@@ -1,5 +1,6 @@
 //! Keys with their hashes, which define the order in the tables.
 
+use crate::siphash::siphash;
 use crate::value::slot::slot_of;
 
 /// A key with its hash.
@@ -28,7 +29,7 @@ impl Hasher {
     /// The hash of a key.
     #[inline]
     pub fn hash(&self, key: &[u8]) -> u64 {
-        let hash = siphasher::sip::SipHasher13::new_with_keys(self.keys.0, self.keys.1).hash(key);
+        let hash = siphash(self.keys, key);
         if self.by_slot {
             u64::from(slot_of(key)) << 50 | hash >> 14
         } else {

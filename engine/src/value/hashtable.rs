@@ -17,12 +17,12 @@ pub(in crate::value) mod probe;
 
 pub(crate) use probe::prefetch_lines;
 
+use crate::siphash::siphash;
 use crate::value::copy_on_write::make_mut;
 use crate::value::mover::Mover;
 use alloc::rc::Rc;
 use leaf::{Leaf, LeafIter, Place};
 use node::{Children, Node, Range};
-use siphasher::sip::SipHasher13;
 use smallvec::SmallVec;
 
 /// Scan cursors omit this many low bits of the hash to stay below 2^48, since some clients store them in doubles or
@@ -417,7 +417,7 @@ impl core::fmt::Debug for HashTable {
 /// is spiral storage (Martin 1979), with x + x(1 − x)/3 instead of its logarithm.
 #[inline]
 fn hash_with(key: (u64, u64), field: &[u8]) -> u64 {
-    let even = SipHasher13::new_with_keys(key.0, key.1).hash(field);
+    let even = siphash(key, field);
     let bend = (u128::from(even) * u128::from(!even)) >> 64;
     even + bend as u64 / 3
 }

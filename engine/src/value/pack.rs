@@ -16,8 +16,8 @@ use super::element::{Element, Entry, decode, size_at};
 use super::listpack::{self, BACKLEN_MAX, END, HEADER, Malformed, write_backlen};
 use super::mover::Mover;
 use super::size_class::size_class;
+use crate::siphash::siphash;
 use alloc::vec::Vec;
-use siphasher::sip::SipHasher13;
 use smallvec::SmallVec;
 
 /// A pack of this size gives a listpack of at most [`listpack::SAFE_BYTES`] for any content.
@@ -195,7 +195,7 @@ impl Pack {
         // compared.
         let mut names: Vec<(u64, &[u8])> = names
             .into_iter()
-            .map(|element| (SipHasher13::new().hash(element), element))
+            .map(|element| (siphash((0, 0), element), element))
             .collect();
         names.sort_unstable_by_key(|(hash, _)| *hash);
         let differ =

@@ -3,8 +3,8 @@
 use alloc::format;
 use alloc::vec::Vec;
 
+use crate::siphash::siphash;
 use hashbrown::HashTable;
-use siphasher::sip::SipHasher13;
 
 use super::{Members, from_sorted, journal_result, reply_members_in_steps, sort_members, store};
 use crate::data::context::Data;
@@ -300,14 +300,13 @@ async fn union<'a>(
     hash_key: (u64, u64),
     pace: &mut Pace,
 ) -> Members<Entry<'a>> {
-    let hasher = SipHasher13::new_with_keys(hash_key.0, hash_key.1);
     let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
     let mut tables: Vec<HashTable<(u64, Entry<'a>, f64)>> = Vec::new();
     tables.resize_with(1 + most / MEMBERS_PER_TABLE, HashTable::new);
     for (source, weight) in sources {
         for (member, score) in source.iter() {
             let (text, score) = (member.text(), not_nan(aggregate.share(*weight, score)));
-            let hash = hasher.hash(&text);
+            let hash = siphash(hash_key, &text);
             // (A table looks at the lowest and the highest bits.)
             let number = (hash >> 24) as u32 as usize % tables.len();
             let table = &mut tables[number];

@@ -398,5 +398,5 @@ fn level_of(name: &[u8]) -> usize {
 }
 
 fn hash(bytes: &[u8]) -> u64 {
-    siphasher::sip::SipHasher13::new().hash(bytes)
+    crate::siphash::siphash((0, 0), bytes)
 }

@@ -19,10 +19,10 @@
 use super::chunked::Chunked;
 use super::index::Index;
 use super::leaf::{Leaf, order};
+use crate::siphash::siphash;
 use crate::value::hashtable::prefetch_lines;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use siphasher::sip::SipHasher13;
 
 /// Maximum number of children of a node.
 pub(super) const FANOUT: usize = 64;
@@ -142,7 +142,7 @@ impl Hash {
 /// Computes a member's hash; used everywhere in this module.
 #[inline]
 pub(super) fn hash_with(key: (u64, u64), member: &[u8]) -> Hash {
-    let hash = SipHasher13::new_with_keys(key.0, key.1).hash(member);
+    let hash = siphash(key, member);
     Hash((hash >> 32) as u32)
 }
 
