@@ -65,35 +65,36 @@ impl Engine {
             .as_ref()
             .filter(|incoming| !incoming.is_over() || self.may_replace_data())
             .is_some_and(IncomingSnapshot::has_work);
-        let table = [
-            (Timer::BlockedClient, blocked),
-            (
-                Timer::BlockedOnKeys,
-                parts.keyspace.watches.waits.deadline(),
-            ),
-            (Timer::Pause, parts.pause_ends_us()),
-            (Timer::Transfer, parts.suspended.transfers.deadline()),
-            (Timer::Replication, replication.filter(|_| !self.starting())),
-            (Timer::Persistence, parts.persistence.deadline()),
-            (Timer::Cluster, cluster.filter(|_| self.boot.is_none())),
-            (Timer::Sentinel, sentinel.filter(|_| self.boot.is_none())),
-            (
-                Timer::Snapshot,
-                (self.snapshot_can_continue())
-                    .then(|| delayed(&self.save_delay, config.rdb_key_save_delay)),
-            ),
-            (Timer::Stream, self.stream_can_continue().then_some(0)),
-            (
-                Timer::Load,
-                (self.load_has_more || incoming)
-                    .then(|| delayed(&self.load_delay, config.key_load_delay)),
-            ),
-            (Timer::Housekeeping, Some(self.next_periodic_work_us())),
-        ];
-        let due = table
-            .into_iter()
-            .filter_map(|(timer, at)| Some((timer, at?)));
-        due.min_by_key(|(_, at)| *at)
+        // From the last to the first, so that of two with the same time the earlier in `Timer` wins.
+        let mut next = (Timer::Housekeeping, self.next_periodic_work_us());
+        let mut consider = |timer, due: Option<u64>| {
+            if let Some(at) = due.filter(|at| *at <= next.1) {
+                next = (timer, at);
+            }
+        };
+        let loads = self.load_has_more || incoming;
+        consider(
+            Timer::Load,
+            loads.then(|| delayed(&self.load_delay, config.key_load_delay)),
+        );
+        consider(Timer::Stream, self.stream_can_continue().then_some(0));
+        let saves = self.snapshot_can_continue();
+        consider(
+            Timer::Snapshot,
+            saves.then(|| delayed(&self.save_delay, config.rdb_key_save_delay)),
+        );
+        consider(Timer::Sentinel, sentinel.filter(|_| self.boot.is_none()));
+        consider(Timer::Cluster, cluster.filter(|_| self.boot.is_none()));
+        consider(Timer::Persistence, parts.persistence.deadline());
+        consider(Timer::Replication, replication.filter(|_| !self.starting()));
+        consider(Timer::Transfer, parts.suspended.transfers.deadline());
+        consider(Timer::Pause, parts.pause_ends_us());
+        consider(
+            Timer::BlockedOnKeys,
+            parts.keyspace.watches.waits.deadline(),
+        );
+        consider(Timer::BlockedClient, blocked);
+        Some(next)
     }
 
     /// Whether there is work that can continue at once.

@@ -335,13 +335,12 @@ impl Aof {
     }
 
     pub fn deadline_ms(&self, settings: &Settings, snapshotting: bool) -> Option<u64> {
-        let conditions = self.conditions(settings, snapshotting);
-        let appender = self
-            .appender
-            .as_ref()
-            .and_then(|appender| appender.deadline_ms(conditions));
         let retry = self.retry.as_ref().map(|retry| retry.0);
-        [appender, retry].into_iter().flatten().min()
+        let Some(appender) = &self.appender else {
+            return retry;
+        };
+        let append = appender.deadline_ms(self.conditions(settings, snapshotting));
+        append.into_iter().chain(retry).min()
     }
 
     // ---- every turn

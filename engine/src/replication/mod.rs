@@ -186,8 +186,11 @@ impl Replication {
             || self.group.needs_cron();
         let cron = active.then_some(self.next_cron_us);
         let snapshot = self.serving.snapshot_due(&self.settings);
-        let all = [cron, snapshot, self.acknowledgement_deadline()];
-        all.into_iter().flatten().min()
+        let acknowledgement = self.acknowledgement_deadline();
+        cron.into_iter()
+            .chain(snapshot)
+            .chain(acknowledgement)
+            .min()
     }
 
     /// Does the periodic work that is due, if any.
