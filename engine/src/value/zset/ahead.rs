@@ -14,7 +14,11 @@ impl ZSet {
     #[inline]
     pub(crate) fn ahead(&self, member: &[u8]) -> Option<Ahead<'_>> {
         match &self.0 {
-            Form::Tree(tree) if tree.is_worth_prefetching() => Some(Ahead(tree, tree.hash(member))),
+            Form::Tree(tree) if tree.is_worth_prefetching() => {
+                let hash = tree.hash(member);
+                tree.index.prefetch_segment(hash.0);
+                Some(Ahead(tree, hash))
+            }
             _ => None,
         }
     }

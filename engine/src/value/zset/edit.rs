@@ -80,12 +80,14 @@ impl Tree {
             });
         }
         let mut number = self.leaf_for(score, member);
+        let mut leaf = self.leaf(number);
         if self.is_worth_prefetching() {
-            self.leaf(number).prefetch();
+            leaf.prefetch();
         }
-        let mut at = self.leaf(number).place_of(score, member);
-        while !self.leaf(number).has_room(member.len()) {
+        let mut at = leaf.place_of(score, member);
+        while !leaf.has_room(member.len()) {
             (number, at) = self.make_room(number, at, score);
+            leaf = self.leaf(number);
         }
         self.leaf_edit(number, |leaf| leaf.insert(at, hash.tag(), score, member));
         self.count(number, 1);
@@ -141,23 +143,15 @@ impl Tree {
             let Some(place) = self.select(rank) else {
                 return;
             };
+            if count == 1 {
+                return self.pop(place, rank > 0);
+            }
             let leaf = self.leaf(place.leaf);
             let n = left.min(leaf.count() - place.at);
             let hashes: smallvec::SmallVec<[u32; 64]> = (place.at..place.at + n)
                 .map(|at| self.hash(leaf.member(at)).0)
                 .collect();
             hashes.iter().for_each(|hash| self.index.prefetch(*hash));
-            if count == 1 && self.is_worth_prefetching() {
-                // A queue: the member beside this one is popped next.
-                let next = if rank == 0 {
-                    1
-                } else {
-                    place.at.wrapping_sub(1)
-                };
-                if next < leaf.count() {
-                    self.index.prefetch_removal(self.hash(leaf.member(next)).0);
-                }
-            }
             for hash in hashes {
                 self.index.remove(hash, place.leaf);
             }
@@ -166,14 +160,31 @@ impl Tree {
         }
     }
 
+    /// Removes the member at a place, and prefetches for a queue: the one after it, or before it if `back`, is popped next.
+    fn pop(&mut self, place: Place, back: bool) {
+        let leaf = self.leaf(place.leaf);
+        let hash = self.hash(leaf.member(place.at));
+        let next = if back {
+            place.at.wrapping_sub(1)
+        } else {
+            place.at + 1
+        };
+        let next = (self.is_worth_prefetching() && next < leaf.count())
+            .then(|| self.hash(leaf.member(next)));
+        next.inspect(|next| self.index.prefetch_segment(next.0));
+        self.remove_at(place, hash);
+        next.inspect(|next| self.index.prefetch_removal(next.0));
+    }
+
     /// Removes `n` members from a leaf, but not from the index; then merges or frees small parts.
     fn cut(&mut self, place: Place, n: usize) {
         self.leaf_edit(place.leaf, |leaf| leaf.remove(place.at, n));
         self.count(place.leaf, -(n as i64));
         self.len -= n;
-        if self.leaf(place.leaf).count() == 0 {
+        let leaf = self.leaf(place.leaf);
+        if leaf.count() == 0 {
             self.drop_leaf(place.leaf);
-        } else if self.leaf(place.leaf).is_small() {
+        } else if leaf.is_small() {
             self.join_leaf(place.leaf);
         }
     }

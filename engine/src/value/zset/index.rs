@@ -163,6 +163,14 @@ impl Index {
         self.prefetch_from(hash, 2);
     }
 
+    /// Prefetches the address of a hash's segment, which the other prefetches read.
+    #[inline]
+    pub(super) fn prefetch_segment(&self, hash: u32) {
+        if self.len > 0 {
+            probe::prefetch_at(self.segments.get(self.locate(hash).0));
+        }
+    }
+
     /// Prefetches what the removal of this hash reads and moves.
     #[inline]
     pub(super) fn prefetch_removal(&self, hash: u32) {

@@ -18,7 +18,7 @@ use crate::value::size_class::size_class;
 use alloc::rc::Rc;
 use core::cmp::Ordering;
 
-/// Maximum number of members.
+/// Maximum number of members: one word has a bit for each.
 pub(super) const MAX_ENTRIES: usize = 64;
 /// Maximum size of a leaf's allocation, unless a single member needs more.
 pub(super) const MAX_BYTES: usize = 2048;
@@ -141,8 +141,10 @@ impl Leaf {
     /// The member at index `at`.
     #[inline]
     pub(super) fn member(&self, at: usize) -> &[u8] {
-        let data = HEADER + SLOT * self.slots();
-        &self.bytes()[data + self.start(at)..data + self.end(at)]
+        let slots = self.slots();
+        let (ends, members) = self.bytes()[HEADER + 9 * slots..].split_at(4 * slots);
+        let end = |at: usize| u32::from_ne_bytes(ends.as_chunks().0[at]) as usize;
+        &members[at.checked_sub(1).map_or(0, end)..end(at)]
     }
 
     /// The score and member at index `at`.
@@ -169,17 +171,14 @@ impl Leaf {
         let (bytes, count) = (self.bytes(), self.count());
         // The last group may extend into the scores; matches there are discarded.
         let (groups, _) = bytes[HEADER..].as_chunks::<16>();
-        (groups.iter().take(count.div_ceil(16)).enumerate()).flat_map(move |(group, tags)| {
-            let mut hits = probe::matches(tags, tag);
-            let left = count - group * 16;
-            if left < 16 {
-                hits &= (1 << left) - 1;
-            }
-            core::iter::from_fn(move || {
-                let at = (hits != 0).then(|| group * 16 + hits.trailing_zeros() as usize);
-                hits &= hits.wrapping_sub(1);
-                at
-            })
+        let mut hits = 0;
+        for (group, tags) in groups.iter().take(count.div_ceil(16)).enumerate() {
+            hits |= u64::from(probe::matches(tags, tag)) << (16 * group);
+        }
+        core::iter::from_fn(move || {
+            let at = hits.trailing_zeros() as usize;
+            hits &= hits.wrapping_sub(1);
+            (at < count).then_some(at)
         })
     }
 
@@ -331,7 +330,8 @@ impl Leaf {
     /// Moves to a smaller allocation when half of the current one is unused.
     fn shrink(&mut self) {
         let (count, data) = (self.count(), self.data_len());
-        if size_class(Leaf::needed(count, data)) <= self.memory_bytes() / 2 {
+        let (needed, half) = (Leaf::needed(count, data), self.memory_bytes() / 2);
+        if needed <= half && size_class(needed) <= half {
             let mut smaller = Leaf::with_room(count, data);
             smaller.take(self, 0, count);
             *self = smaller;
