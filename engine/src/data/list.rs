@@ -92,11 +92,11 @@ pub(crate) fn at_least(arg: &[u8], least: i64, text: &'static str) -> Result<usi
         .ok_or(CommandError::fixed(text))
 }
 
-#[inline]
+#[inline(always)]
 pub(super) fn reply(out: &mut Output, entry: Entry<'_>) {
     match entry {
         Entry::Int(n) => out.bulk_int(n),
-        Entry::Str(bytes) => out.bulk(bytes),
+        Entry::Str(bytes) => out.bulk_inlined(bytes),
     }
 }
 
@@ -207,11 +207,18 @@ pub(crate) fn lrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             .await;
         });
     }
+    out.expect(list.content_bytes() / list.len().max(1) * count);
     out.array(count);
-    list.visit(start, count, End::Front, |entry| {
-        reply(out, entry);
-        true
-    });
+    list.visit(
+        start,
+        count,
+        End::Front,
+        #[inline(always)]
+        |entry| {
+            reply(out, entry);
+            true
+        },
+    );
     Ok(())
 }
 

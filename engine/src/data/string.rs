@@ -57,7 +57,7 @@ fn reply_string(d: &mut Data<'_>, place: Option<Place>) -> Outcome {
 #[inline(always)]
 fn reply_value(value: ValueRef<'_>, out: &mut Output) -> Outcome {
     match value {
-        ValueRef::Inline(bytes) => out.bulk(bytes),
+        ValueRef::Inline(bytes) => out.bulk_inlined(bytes),
         ValueRef::Int(n) => out.bulk_int(n),
         ValueRef::Object(Object::Str(text)) => out.bulk_value(text),
         ValueRef::Object(_) => return Err(CommandError::WRONG_TYPE),

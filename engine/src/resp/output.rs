@@ -386,20 +386,28 @@ impl Output {
     fn header_in_tail(&mut self, kind: u8, n: i64) {
         match n {
             0..1000 => {
-                // Eight bytes are one store; those after the line's end are taken back.
                 let line = SHORT_HEADERS[n as usize];
-                let end = self.tail.len() + (line >> 56) as usize;
-                (self.tail).extend_from_slice(&(line | u64::from(kind)).to_le_bytes());
-                self.tail.truncate(end);
+                self.word_in_tail((line | u64::from(kind), (line >> 56) as usize));
             }
             _ => self.long_header(kind, n),
         }
     }
 
+    /// Appends the lowest bytes of a word. All eight are one store; the others are taken back.
+    #[inline(always)]
+    fn word_in_tail(&mut self, (word, len): (u64, usize)) {
+        let end = self.tail.len() + len;
+        self.tail.extend_from_slice(&word.to_le_bytes());
+        self.tail.truncate(end);
+    }
+
     #[inline(never)]
     fn long_header(&mut self, kind: u8, n: i64) {
         self.tail.push(kind);
-        number::write_i64(&mut self.tail, n);
+        match n {
+            1..100_000_000 => self.word_in_tail(number::eight_digits(n as u64)),
+            _ => number::write_i64(&mut self.tail, n),
+        }
         self.tail.extend_from_slice(b"\r\n");
     }
 
@@ -442,6 +450,12 @@ impl Output {
     /// A bulk string.
     #[inline]
     pub fn bulk(&mut self, bytes: &[u8]) {
+        self.bulk_inlined(bytes);
+    }
+
+    /// [`Output::bulk`] for the hottest loops, where the call would cost a third.
+    #[inline(always)]
+    pub(crate) fn bulk_inlined(&mut self, bytes: &[u8]) {
         if self.tail.len() + bytes.len() + 32 > TAIL_MAX {
             return self.bulk_across_chunks(bytes);
         }
@@ -490,9 +504,14 @@ impl Output {
     }
 
     /// An integer as a bulk string.
-    #[inline]
     pub fn bulk_int(&mut self, n: i64) {
-        self.bulk(&number::ItoaBuffer::new(n));
+        if !(1..100_000_000).contains(&n) {
+            return self.bulk(&number::ItoaBuffer::new(n));
+        }
+        let (digits, len) = number::eight_digits(n as u64);
+        self.header(b'$', len as i64);
+        self.word_in_tail((digits, len));
+        self.tail.extend_from_slice(b"\r\n");
     }
 
     /// A null value.
@@ -509,6 +528,21 @@ impl Output {
     /// The header of an array of `n` elements.
     pub fn array(&mut self, n: usize) {
         self.header(b'*', n as i64);
+    }
+
+    /// Makes room for about so many more bytes, as far as one tail goes, so that it does not grow by many copies.
+    #[inline]
+    pub(crate) fn expect(&mut self, bytes: usize) {
+        let wanted = self.tail.len().saturating_add(bytes).min(TAIL_MAX);
+        if wanted > self.tail.capacity() {
+            // A larger one is freed when it has been sent.
+            let room = if wanted > TAIL_KEEP {
+                TAIL_MAX
+            } else {
+                wanted.next_power_of_two()
+            };
+            self.tail.reserve_exact(room - self.tail.len());
+        }
     }
 
     /// An array of bulk strings.
@@ -603,6 +637,32 @@ mod tests {
 
     fn sendable(out: &Output) -> Vec<u8> {
         out.slices().flatten().copied().collect()
+    }
+
+    #[test]
+    fn integers_have_their_digits() {
+        // Each half of eight digits is converted by itself, so these are all cases.
+        let halves = (0..10_000).flat_map(|n| [n, n * 10_000 + 9999 - n]);
+        let edges = (0..19).flat_map(|power| [-1, 0].map(|by| 10i64.pow(power) + by));
+        for n in halves.chain(edges).chain([-1, i64::MIN, i64::MAX]) {
+            let (mut out, len) = (Output::default(), alloc::format!("{n}").len());
+            out.int(n);
+            out.bulk_int(n);
+            assert_eq!(
+                sendable(&out),
+                alloc::format!(":{n}\r\n${len}\r\n{n}\r\n").as_bytes()
+            );
+        }
+    }
+
+    #[test]
+    fn an_expected_reply_reserves_at_most_one_tail() {
+        let mut out = Output::default();
+        let memory = [0, 1000, TAIL_KEEP, TAIL_KEEP + 1, usize::MAX].map(|bytes| {
+            out.expect(bytes);
+            out.memory()
+        });
+        assert_eq!(memory, [0, 1024, TAIL_KEEP, TAIL_MAX, TAIL_MAX]);
     }
 
     #[test]

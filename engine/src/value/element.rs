@@ -224,15 +224,18 @@ pub(super) fn size_at(bytes: &[u8], at: usize) -> usize {
 /// Decodes the valid element at `at`; also returns its encoded length.
 #[inline(always)]
 pub(super) fn decode(bytes: &[u8], at: usize) -> (Entry<'_>, usize) {
-    let size = size_at(bytes, at);
-    let data = &bytes[at..at + size];
-    let entry = match data[0] {
-        0x80..=0xBF => Entry::Str(&data[1..]),
-        0xE0..=0xEF => Entry::Str(&data[2..]),
-        0xF0 => Entry::Str(&data[5..]),
-        _ => Entry::Int(decode_int(data)),
-    };
-    (entry, size)
+    let rest = &bytes[at..];
+    let string =
+        |header: usize, len: usize| (Entry::Str(&rest[header..header + len]), header + len);
+    match rest[0] {
+        head @ 0x80..=0xBF => string(1, usize::from(head & 0x3F)),
+        head @ 0xE0..=0xEF => string(2, usize::from(head & 0x0F) << 8 | usize::from(rest[1])),
+        0xF0 => string(5, read_u32(rest, 1) as usize),
+        _ => {
+            let size = size_at(rest, 0);
+            (Entry::Int(decode_int(&rest[..size])), size)
+        }
+    }
 }
 
 /// Decodes the whole encoding of an integer.

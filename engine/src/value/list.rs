@@ -323,12 +323,12 @@ impl List {
         };
         match (&self.0, from) {
             (Form::Chunk(chunk), End::Front) => {
-                chunk.iter_from(start).take(stop - start).all(visit);
+                chunk.visit(start, stop - start, &mut visit);
             }
             (Form::Chunk(chunk), End::Back) => {
                 chunk.iter_to(stop).rev().take(stop - start).all(visit);
             }
-            (Form::Tree(tree), _) => tree.visit(start, stop, from == End::Back, &mut visit),
+            (Form::Tree(tree), _) => tree.visit(start, stop, from == End::Back, visit),
         }
     }
 

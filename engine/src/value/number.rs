@@ -98,6 +98,23 @@ pub fn write_i64(out: &mut Vec<u8>, value: i64) {
     }
 }
 
+/// The digits of a number from 1 to 99,999,999, first digit in the lowest byte, and how many they are.
+///
+/// Each round divides all lanes of the word at once, by a multiplication that is exact in their range.
+#[inline]
+pub(crate) fn eight_digits(value: u64) -> (u64, usize) {
+    let fours = (value / 10_000) | (value % 10_000) << 32;
+    let hundreds = (fours * 10_486) >> 20 & 0x0000_007F_0000_007F;
+    let twos = hundreds | (fours - hundreds * 100) << 16;
+    let tens = (twos * 103) >> 10 & 0x000F_000F_000F_000F;
+    let digits = tens | (twos - tens * 10) << 8;
+    let zeros = digits.trailing_zeros() / 8;
+    (
+        (digits | 0x3030_3030_3030_3030) >> (8 * zeros),
+        8 - zeros as usize,
+    )
+}
+
 /// Length of the text of `value`.
 pub fn i64_text_len(value: i64) -> usize {
     let digits = value.unsigned_abs().checked_ilog10().unwrap_or(0) as usize + 1;
@@ -190,12 +207,13 @@ fn parse_small(text: &[u8]) -> Option<f64> {
         [b'-', digits @ ..] => (true, digits),
         _ => (false, text),
     };
-    if digits.is_empty() || digits.len() > 15 || !digits.iter().all(u8::is_ascii_digit) {
+    if digits.is_empty() || digits.len() > 15 {
         return None;
     }
-    let value = digits
-        .iter()
-        .fold(0u64, |value, digit| value * 10 + u64::from(digit - b'0')) as f64;
+    let value = digits.iter().try_fold(0i64, |value, byte| {
+        let digit = i64::from(byte.wrapping_sub(b'0'));
+        (digit < 10).then_some(value * 10 + digit)
+    })? as f64;
     Some(if negative { -value } else { value })
 }
 

@@ -172,6 +172,26 @@ impl Chunk {
         Iter::between(&self.buf, self.start as usize, self.offset(index))
     }
 
+    /// Calls `visit` with `count` elements from index `from` on, until it returns false. Returns whether it never did.
+    #[inline(always)]
+    pub(super) fn visit(
+        &self,
+        from: usize,
+        count: usize,
+        visit: &mut impl FnMut(Entry<'_>) -> bool,
+    ) -> bool {
+        // (With `Iterator::all`, each element would cost two calls.)
+        let mut entries = self.iter_from(from);
+        for _ in 0..count {
+            if let Some(entry) = entries.next()
+                && !visit(entry)
+            {
+                return false;
+            }
+        }
+        true
+    }
+
     /// Adds an element at the start.
     pub fn push_front(&mut self, text: &[u8]) {
         let element = Element::of_text(text);
@@ -309,6 +329,7 @@ impl Chunk {
     }
 
     /// Offset of the element at `index`, or the end of the entries.
+    #[inline(always)]
     fn offset(&self, index: usize) -> usize {
         let back = self.len() - index;
         if index <= back {

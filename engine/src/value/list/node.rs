@@ -146,16 +146,24 @@ impl Node {
         if backwards {
             chunk.iter_to(to).rev().take(count).all(visit)
         } else {
-            chunk.iter_from(from).take(count).all(visit)
+            chunk.visit(from, count, visit)
         }
     }
 
-    /// Mutable access to the node's chunk, decompressed if necessary; `None` if it is a plain element.
-    pub fn chunk_mut(&mut self) -> Option<&mut Chunk> {
+    #[cold]
+    fn unpack(&mut self) {
         match self {
             Node::Compressed(c) => *self = Node::Packed(c.decompress()),
             Node::Factored(f) => *self = Node::Packed(f.to_chunk()),
             Node::Packed(_) | Node::Plain(_) => {}
+        }
+    }
+
+    /// Mutable access to the node's chunk, decompressed if necessary; `None` if it is a plain element.
+    #[inline]
+    pub fn chunk_mut(&mut self) -> Option<&mut Chunk> {
+        if !matches!(self, Node::Packed(_)) {
+            self.unpack();
         }
         match self {
             Node::Packed(chunk) => Some(chunk),
