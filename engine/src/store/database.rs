@@ -188,10 +188,11 @@ pub(super) struct Measures {
 impl Measures {
     #[inline(always)]
     fn new(object: &Object) -> Measures {
+        let len = object.len();
         Measures {
-            len: object.len(),
+            len,
             memory: object.memory(),
-            bin: Bin::of_object(object),
+            bin: Bin::with_len(object, len),
             next_time: ValueRef::Object(object).next_time(),
         }
     }
@@ -202,7 +203,7 @@ impl Measures {
     }
 
     /// For an object of the type `C`: the assertion leaves the compiler one arm of each `match`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn of<C: Collection>(object: &Object) -> Measures {
         assert!(C::of(object).is_some());
         Measures::new(object)

@@ -496,7 +496,7 @@ impl<'a> EntryRef<'a> {
     }
 
     /// The key.
-    #[inline]
+    #[inline(always)]
     pub fn key(self) -> &'a [u8] {
         // SAFETY: the invariant: `key_len` bytes at `key_at` are initialised.
         unsafe { core::slice::from_raw_parts(self.at(self.key_at()), self.key_len()) }

@@ -178,7 +178,7 @@ impl Store {
     }
 
     /// [`Store::find`] and [`Store::touch`] in one. Returns the entry, too.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn find_and_touch(
         &mut self,
         db: usize,
@@ -469,7 +469,14 @@ impl Store {
         change: impl FnOnce(&mut C) -> R,
     ) -> R {
         let change = |object: &mut Object| C::of_mut(object).map(change);
-        let result = self.modify_measured(db, key, place, Measures::of::<C>, change);
+        let result = self.modify_measured(
+            db,
+            key,
+            place,
+            #[inline(always)]
+            |object| Measures::of::<C>(object),
+            change,
+        );
         result.flatten().expect("the caller has checked the type")
     }
 

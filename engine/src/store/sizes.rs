@@ -50,7 +50,12 @@ impl Bin {
     /// The bin of an object.
     #[inline(always)]
     pub fn of_object(object: &Object) -> Bin {
-        let len = object.len();
+        Bin::with_len(object, object.len())
+    }
+
+    /// The same if its length is known.
+    #[inline(always)]
+    pub fn with_len(object: &Object, len: usize) -> Bin {
         match object {
             Object::Str(_) => Bin::new(0, len),
             Object::List(_) => Bin::new(1, len),
@@ -62,7 +67,7 @@ impl Bin {
     }
 
     /// The bin of a stored value.
-    #[inline]
+    #[inline(always)]
     pub fn of(value: ValueRef<'_>) -> Bin {
         match value {
             ValueRef::Inline(bytes) => Bin::new(0, bytes.len()),

@@ -42,7 +42,7 @@ pub(super) struct Batch {
     pub args: Vec<Arg>,
     heads: Heads,
     recent: Recent,
-    /// The databases and hashes of the batch's first keys, without repeats in a row.
+    /// The databases and hashes of the batch's first keys.
     lookups: Vec<(usize, u64)>,
     /// The batch has a command that looks up an element of a collection.
     has_elements: bool,
@@ -481,10 +481,8 @@ impl Batch {
 /// Notes a key of the batch, and prefetches its segment.
 #[inline(always)]
 fn add_lookup(lookups: &mut Vec<(usize, u64)>, table: &Table, db: usize, hash: u64) {
-    if lookups.last() != Some(&(db, hash)) {
-        table.prefetch_segment(hash);
-        lookups.push((db, hash));
-    }
+    table.prefetch_segment(hash);
+    lookups.push((db, hash));
 }
 
 /// The result of [`Turn::decode_source`].

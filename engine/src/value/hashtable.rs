@@ -56,7 +56,8 @@ pub const TOGETHER: usize = 32;
 pub fn fetch<'a>(lookups: impl IntoIterator<Item = Ahead<'a>>) {
     let mut lookups = lookups.into_iter();
     loop {
-        let some: SmallVec<[Ahead<'a>; TOGETHER]> = lookups.by_ref().take(TOGETHER).collect();
+        let mut some = SmallVec::<[Ahead<'a>; TOGETHER]>::new();
+        (lookups.by_ref().take(TOGETHER)).for_each(|ahead| some.push(ahead));
         // A short loop of its own, so that the processor goes down through the nodes for several at once.
         let leaves: SmallVec<[&Leaf; TOGETHER]> = some
             .iter()
@@ -454,6 +455,7 @@ impl<'a> Iter<'a> {
             *next += 1;
             match node.children() {
                 Children::Leaves(children) if index < children.len() => {
+                    children.get(index + 1).inspect(|next| next.to.prefetch());
                     self.leaf = Some(children[index].to.iter());
                     return Some(());
                 }

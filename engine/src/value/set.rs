@@ -148,7 +148,7 @@ impl Set {
     }
 
     /// Number of members.
-    #[inline]
+    #[inline(always)]
     pub fn len(&self) -> usize {
         match &self.0 {
             Form::IntSet(integers) => integers.len(),

@@ -281,7 +281,7 @@ impl Table {
     }
 
     /// Like [`Table::find`], with exclusive access to the entry.
-    #[inline]
+    #[inline(always)]
     pub(super) fn find_entry_mut(
         &mut self,
         hash: u64,
@@ -299,7 +299,7 @@ impl Table {
         Some(self.search(hash, is)?.0)
     }
 
-    #[inline(never)]
+    #[inline(always)]
     fn search_with_hints(&self, hash: u64, key: &[u8], hints: &Hints) -> Option<(Place, *mut u8)> {
         if let Some(place) = hints.get(hash)
             && let Some(Segment { buckets, .. }) = self.segments.get(place.segment as usize)
@@ -311,7 +311,12 @@ impl Table {
         {
             return Some((place, untagged(slot)));
         }
-        // (A prefetch looks into two buckets only, and a pipeline often has one key.)
+        self.search_and_hint(hash, key, hints)
+    }
+
+    /// A prefetch looks into two buckets only, and a pipeline often has one key.
+    #[inline(never)]
+    fn search_and_hint(&self, hash: u64, key: &[u8], hints: &Hints) -> Option<(Place, *mut u8)> {
         self.search_key(hash, key)
             .inspect(|(place, _)| hints.set(hash, *place))
     }

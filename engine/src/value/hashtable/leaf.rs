@@ -230,7 +230,7 @@ impl Leaf {
         }
         let used = self.used();
         if used < self.0.len() {
-            probe::prefetch(&self.0[used..], 1);
+            probe::prefetch(&self.0[used..], 2);
         }
     }
 
@@ -260,7 +260,7 @@ impl Leaf {
     }
 
     /// The position of the `index`-th entry.
-    #[inline]
+    #[inline(always)]
     pub(super) fn place(&self, index: usize) -> Place {
         let (groups, _) = self.sizes().as_chunks::<16>();
         let mut start = self.data();
@@ -295,7 +295,7 @@ impl Leaf {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn place_at(&self, index: usize, start: usize) -> Place {
         let size = self.size_at(index, start);
         let mut at = match self.sizes()[index] {
