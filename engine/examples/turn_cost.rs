@@ -179,7 +179,7 @@ fn load_nothing(engine: &mut Engine) {
 /// Carries out a turn. Each connection is to hear nothing but this reply, as often as it asked.
 fn run(engine: &mut Engine, reads: &[(ConnId, &[u8])], reply: &[u8]) {
     let mut turn = engine.receive(reads);
-    while turn.step(Now::default()) {}
+    while turn.steps(&mut |_| Now::default()) {}
     drop(turn);
     while engine.poll_effect().is_some() {}
     while let Some(conn) = engine.poll_output() {

@@ -9,7 +9,7 @@
 //! ```text
 //! engine.handle(now, input)            an event: a connection, a disk reply, a tick
 //! engine.receive(&reads) → turn        all bytes that were readable, from all connections
-//! while turn.step(now) {}              one command per step; then call turn.stall():
+//! while turn.step(now) {}              one command per step (turn.steps is faster); then call turn.stall():
 //!                                      if it returns a pause, sleep that long, then keep stepping
 //! drop(turn)
 //! while let Some(effect) = engine.poll_effect() {…}   first: Disk, Connect, Close, Log, Exit
@@ -71,4 +71,4 @@ pub const VALKEY_VERSION: &str = "9.0.0";
 
 pub use engine::{Engine, Timer};
 pub use face::*;
-pub use turn::Turn;
+pub use turn::{Precision, StepClock, Turn};

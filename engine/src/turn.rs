@@ -6,6 +6,7 @@
 
 mod batch;
 mod heads;
+mod plain;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,18 @@ use batch::{Origin, RequestKind};
 
 /// A request this long that fills its buffer: the store may adopt the buffer instead of copying.
 const ADOPT_MIN_BYTES: usize = 256 << 10;
+
+/// How exact the time of a step has to be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Precision {
+    /// It separates the times of different commands.
+    Exact,
+    /// It lies between two calls of one quick command, so the time of the last step will mostly do.
+    Rough,
+}
+
+/// Gives the time of the step that begins.
+pub type StepClock<'c> = dyn FnMut(Precision) -> Now + 'c;
 
 /// A command that was executed, and whose time is measured.
 #[derive(Clone, Copy, Debug)]
@@ -116,6 +129,18 @@ impl<'a> Turn<'a> {
     /// Executes the next request, or after the last one a step of a long command; false if there is nothing to do.
     #[inline]
     pub fn step(&mut self, now: Now) -> bool {
+        self.step_on(now, None)
+    }
+
+    /// Does one step or more, and asks the clock once for each. The result is that of [`Turn::step`] with those times, but
+    /// pipelines are faster. Only the last of the steps can have begun a long command.
+    #[inline]
+    pub fn steps(&mut self, clock: &mut StepClock<'_>) -> bool {
+        self.step_on(clock(Precision::Exact), Some(clock))
+    }
+
+    /// Does a step; with a clock, maybe more.
+    fn step_on(&mut self, now: Now, clock: Option<&mut StepClock<'_>>) -> bool {
         // (The time of DEBUG SLEEP counts for the command.)
         if self.engine.parts.debug.stall_us > 0 {
             return false;
@@ -153,7 +178,7 @@ impl<'a> Turn<'a> {
             let item = &self.scratch.batch.requests[self.at];
             self.at += 1;
             if !self.scratch.sources[item.source as usize].halted {
-                if !self.execute_plain(now, self.at - 1) {
+                if !self.execute_plain(now, self.at - 1, clock) {
                     self.execute_request(now, self.at - 1);
                 }
                 return true;
@@ -349,71 +374,6 @@ impl<'a> Turn<'a> {
     /// Ends the turn without changing the data any further, for the player of a recording. The engine cannot serve afterwards.
     pub fn abandon(mut self) {
         (self.exec, self.resumes_exec, self.link_reads) = (None, false, false);
-    }
-
-    /// Executes a request as [`Turn::execute_request`] would, if it is of the most common kind: a short command on data.
-    /// Returns whether it is.
-    #[inline(never)]
-    fn execute_plain(&mut self, now: Now, at: usize) -> bool {
-        let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
-        let RequestKind::Command {
-            args,
-            canonical: true,
-            shape,
-            hash,
-        } = item.kind
-        else {
-            return false;
-        };
-        if !shape.is_plain
-            || item.len >= ADOPT_MIN_BYTES
-            || parts.config.maxmemory_clients != 0
-            || parts.keyspace.watches.tracking.is_on()
-        {
-            return false;
-        }
-        let source = &mut self.scratch.sources[item.source as usize];
-        let Some(mut session) = parts.sessions.clients.take_plain(source.conn) else {
-            return false;
-        };
-        let bytes = &source.origin.bytes(self.reads)[item.start..][..item.len];
-        let ranges = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
-        let (processed, reply_from) = (parts.stats.processed, session.out.position());
-        let has_run = with_words(
-            ranges,
-            bytes,
-            #[inline(always)]
-            |words| {
-                execute::process_plain(
-                    parts,
-                    &mut session,
-                    now,
-                    shape.request(words, Some(bytes), hash),
-                )
-            },
-        );
-        let replied = session.out.position().wrapping_sub(reply_from);
-        if !has_run
-            || !session.runs()
-            || !limits::is_exempt(&session)
-            || is_large(&parts.config, item.len as u64, replied)
-        {
-            self.end_request(now, at, session, (processed, reply_from));
-            return true;
-        }
-        source.done = item.start + item.len;
-        session.note_executed(item.len);
-        self.running = Some(Running {
-            number: shape.number,
-            since_us: now.mono_us,
-            at: Some(at),
-            reply_bytes: replied,
-            large: false,
-            waits: false,
-            goes_on: false,
-        });
-        parts.sessions.clients.put_with_output(session);
-        true
     }
 
     #[inline(never)]

@@ -1,12 +1,12 @@
 //! Reads the clocks rarely, and still times commands exactly enough.
 //!
 //! The engine times commands by the difference between the times of two steps. In the first steps of a turn each gets a
-//! new time: turns of unpipelined requests are short and are timed exactly. After those, only one step in eight does,
-//! unless the coarse clock, which costs a quarter, has moved meanwhile: so a slow command is always distinguished from
-//! the fast ones around it.
+//! new time: turns of unpipelined requests are short and are timed exactly. After those, and where a pipeline repeats a
+//! quick command, only one step in eight does, unless the coarse clock, which costs a quarter, has moved meanwhile: so a
+//! slow command is always distinguished from the fast ones around it.
 
 use crate::sys;
-use reprise_engine::Now;
+use reprise_engine::{Now, Precision};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// The steps of a turn that are all timed.
@@ -81,20 +81,18 @@ impl Clock {
     }
 
     /// The time for the next step of the turn.
-    pub fn step(&mut self) -> Now {
+    #[inline]
+    pub fn step(&mut self, precision: Precision) -> Now {
         self.steps = self.steps.wrapping_add(1);
-        let due = self.steps <= EXACT_STEPS || self.steps.is_multiple_of(STRIDE) || {
+        let is_exact = precision == Precision::Exact && self.steps <= EXACT_STEPS;
+        let due = is_exact || self.steps.is_multiple_of(STRIDE) || {
             let coarse = sys::coarse_ns();
             let moved = coarse != self.coarse;
             self.coarse = coarse;
             moved
         };
         if due {
-            let mono_us = self.mono_us();
-            self.last = Now {
-                mono_us,
-                unix_us: self.unix_at_origin + mono_us,
-            };
+            let mono_us = self.fresh().mono_us;
             if self.steps == 1 {
                 self.turn_us = mono_us;
             }
@@ -118,7 +116,7 @@ mod tests {
         let mut last = clock.now();
         clock.turn();
         for _ in 0..1000 {
-            let now = clock.step();
+            let now = clock.step(Precision::Exact);
             assert!(now >= last);
             last = now;
         }

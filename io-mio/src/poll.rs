@@ -443,7 +443,7 @@ impl Server {
         let mut turn = self.engine.receive(&reads);
         self.clock.turn();
         loop {
-            while turn.step(self.clock.step()) {
+            while turn.steps(|precision| self.clock.step(precision)) {
                 if turn.engine().has_long_command() {
                     self.environment.pages.pause(true);
                 }

@@ -5,8 +5,8 @@ use crate::file::Noted;
 use crate::recorder::Recorder;
 use reprise_engine::config::Config;
 use reprise_engine::{
-    Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now, ProgramRequest,
-    RecordingReport, Turn, TurnReport,
+    Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now, Precision,
+    ProgramRequest, RecordingReport, Turn, TurnReport,
 };
 use std::ops::Deref;
 use std::path::Path;
@@ -193,6 +193,19 @@ impl RecordedTurn<'_> {
             calls.step(now);
         }
         self.turn.step(now)
+    }
+
+    /// See [`Turn::steps`]. They are recorded as single ones.
+    #[inline]
+    pub fn steps(&mut self, mut clock: impl FnMut(Precision) -> Now) -> bool {
+        match &mut self.calls {
+            None => self.turn.steps(&mut clock),
+            Some(calls) => self.turn.steps(&mut |precision| {
+                let now = clock(precision);
+                calls.step(now);
+                now
+            }),
+        }
     }
 
     /// See [`Turn::engine`].

@@ -112,8 +112,8 @@ pub struct Node {
     pub shutdown_failed: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
-    /// Its engines keep a change log.
-    pub logs_changes: bool,
+    /// Its engines keep a change log and go in single steps, as in the player of a recording.
+    pub replays: bool,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
@@ -190,7 +190,7 @@ impl Node {
             shutdown_requested: false,
             shutdown_failed: false,
             log: VecDeque::new(),
-            logs_changes: false,
+            replays: false,
             sentinels: 0..0,
             plain_nodes: Vec::new(),
             plain_links: BTreeMap::new(),
@@ -266,7 +266,7 @@ impl Node {
                     None => config(defaults, directives),
                 };
                 let mut engine = Box::new(Engine::new(config, seed, local));
-                engine.log_changes(self.logs_changes);
+                engine.log_changes(self.replays);
                 Process::Engine(engine)
             }
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
@@ -430,7 +430,7 @@ impl Node {
             }
         }
         let slices: SmallVec<[_; 4]> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
-        let stall = process.receive(&slices, || {
+        let stall = process.receive(&slices, self.replays, || {
             at += cost(machine.cpu, self.slowness);
             self.clock.now(at)
         });
@@ -746,12 +746,16 @@ impl Process {
     fn receive(
         &mut self,
         reads: &[(ConnId, &[u8])],
+        single_steps: bool,
         mut clock: impl FnMut() -> Now,
     ) -> Option<u64> {
         match self {
             Process::Engine(engine) => {
                 let mut turn = engine.receive(reads);
-                while turn.step(clock()) {}
+                match single_steps {
+                    true => while turn.step(clock()) {},
+                    false => while turn.steps(&mut |_| clock()) {},
+                }
                 turn.stall()
             }
             Process::Toy(toy) => {

@@ -12,7 +12,7 @@ const EVERYTHING: Options = Options {
     story: true,
     messages: true,
     logs: true,
-    change_logs: true,
+    as_replay: true,
 };
 
 /// A cluster that loses a primary for long enough that its replica is elected.

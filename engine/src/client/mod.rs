@@ -112,11 +112,10 @@ impl Clients {
             .take_if(|s| s.conn == conn)
     }
 
-    /// Like [`Clients::take`], if the session has only [ordinary](alert::ORDINARY) alerts.
+    /// Like [`Clients::take`], if the session [is plain](Session::is_plain).
     #[inline(always)]
     pub(crate) fn take_plain(&mut self, conn: ConnId) -> Option<Box<Session>> {
-        (self.slots.get_mut(conn.index())?)
-            .take_if(|s| s.conn == conn && s.alerts & !alert::ORDINARY == 0)
+        (self.slots.get_mut(conn.index())?).take_if(|s| s.conn == conn && s.is_plain())
     }
 
     /// Puts a session back.
@@ -243,14 +242,20 @@ impl Clients {
     /// [`Clients::put`] and [`Clients::queue_output`] in one.
     #[inline(always)]
     pub(crate) fn put_with_output(&mut self, mut session: Box<Session>) {
+        self.note_output(&mut session);
+        self.put(session);
+    }
+
+    /// [`Clients::queue_output`] for a session that is taken.
+    #[inline(always)]
+    pub(crate) fn note_output(&mut self, session: &mut Session) {
         if self.weights.on {
-            self.weigh_session(&mut session);
+            self.weigh_session(session);
         }
         if !session.queued && session.out.sendable() > 0 {
             session.queued = true;
             self.ready.push_back(session.conn);
         }
-        self.put(session);
     }
 
     /// Allows replies to be sent that wait for the journal up to `offset`.

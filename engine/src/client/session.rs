@@ -387,6 +387,12 @@ impl Session {
         self.conn.is_outgoing() && !self.is_script()
     }
 
+    /// Whether it is not blocked, and has only [ordinary](alert::ORDINARY) alerts.
+    #[inline(always)]
+    pub(crate) fn is_plain(&self) -> bool {
+        self.alerts & !alert::ORDINARY == 0 && self.blocked.is_none()
+    }
+
     /// Whether commands can be executed for it, because it is neither blocked nor closing.
     #[inline]
     pub fn runs(&self) -> bool {

@@ -151,10 +151,15 @@ pub(crate) fn process_plain(
         &request,
         #[inline(always)]
         |parts, session| {
-            handler(
-                &mut parts.data(session, now, request.first_hash),
-                request.args,
-            )
+            // What is known of a plain session need not be worked out.
+            let mut data = Data {
+                may_block: true,
+                may_step: true,
+                scripted: false,
+                subscribed: false,
+                ..parts.data(session, now, request.first_hash)
+            };
+            handler(&mut data, request.args)
         },
     );
     after_call(parts, session, now, (number, command), request.args);

@@ -54,7 +54,19 @@ impl Logs {
     /// [large](is_large).
     #[inline]
     pub fn want(&self, config: &Config, micros: u64) -> bool {
-        is_slow(config, micros) || is_spike(config, micros) || self.counts_keys
+        micros >= self.wanted_from_us(config)
+    }
+
+    /// The shortest time that [`Logs::want`] accepts.
+    #[inline]
+    pub(crate) fn wanted_from_us(&self, config: &Config) -> u64 {
+        // (A negative limit is above any time as an unsigned number.)
+        let slow = config.slowlog_log_slower_than.cast_unsigned();
+        match config.latency_monitor_threshold {
+            _ if self.counts_keys => 0,
+            0 => slow,
+            spike_ms => slow.min(spike_ms.saturating_mul(1000)),
+        }
     }
 
     /// Adds a command to all logs that have to remember it.

@@ -6,7 +6,7 @@
 use alloc::boxed::Box;
 
 use crate::exec::execute::Request;
-use crate::exec::table::{Command, Handler, Index};
+use crate::exec::table::{Command, Handler, Index, flag};
 use crate::resp::Arg;
 
 /// The longest head that is remembered, in words of eight bytes. A shorter request is recognised only if more follows.
@@ -26,6 +26,8 @@ pub(super) struct Shape {
     pub element: u8,
     /// It is a command on data under its own name, without subcommands, and the number of words is right.
     pub is_plain: bool,
+    /// Its time hardly depends on the data.
+    pub is_quick: bool,
 }
 
 impl Shape {
@@ -49,6 +51,7 @@ impl Shape {
                 && command.subcommands.is_empty()
                 && command.arity_ok(words)
                 && !index.is_renamed(command, name),
+            is_quick: command.flags & flag::FAST != 0 || command.name == "set",
         }
     }
 

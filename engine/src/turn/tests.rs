@@ -8,6 +8,7 @@ use proptest::prelude::*;
 
 use crate::resp::write_command;
 use crate::testing::*;
+use crate::{Now, Precision};
 
 /// Many have heads that differ only in their number of words, in case, or near their end.
 const COMMANDS: &[&str] = &[
@@ -66,6 +67,46 @@ fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
         .collect()
 }
 
+/// What three clients get, in which order, and what is logged and counted, if steps take these times one after the other.
+fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -> Vec<String> {
+    let mut e = engine();
+    run(
+        &mut e,
+        "CONFIG SET slowlog-log-slower-than 3000 latency-monitor-threshold 2",
+    );
+    let reads = [0, 1, 2].map(|n| (join(&mut e, n as u32 + 1), &pipelines[n][..]));
+    let (mut now, mut micros) = (NOW, micros.iter().cycle());
+    let mut clock = || -> Now {
+        let took = micros.next().unwrap();
+        (now.mono_us, now.unix_us) = (now.mono_us + took, now.unix_us + took);
+        now
+    };
+    let mut turn = e.receive(&reads);
+    match single_steps {
+        true => while turn.step(clock()) {},
+        false => while turn.steps(&mut |_| clock()) {},
+    }
+    drop(turn);
+    while e.poll_effect().is_some() {}
+    let order: Vec<_> = core::iter::from_fn(|| e.poll_output()).collect();
+    let mut all = Vec::from(reads.map(|(conn, _)| collect(&mut e, conn)));
+    all.push(format!("{order:?} {now:?}"));
+    let counts = [
+        "SLOWLOG GET -1",
+        "LATENCY LATEST",
+        "CLIENT LIST",
+        "INFO commandstats latencystats waitstats",
+        "PEXPIRETIME other",
+    ];
+    all.extend(counts.map(|command| run_at(&mut e, now, command)));
+    all
+}
+
+fn pipeline() -> impl Strategy<Value = Vec<u8>> {
+    let commands = prop::collection::vec(prop::sample::select(COMMANDS), 1..50);
+    commands.prop_map(|commands| commands.into_iter().flat_map(request).collect())
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
@@ -78,6 +119,14 @@ proptest! {
         let bytes: Vec<u8> = commands.iter().flat_map(|command| request(command)).collect();
         let inline = format!("{}\r\n", commands.join("\r\n"));
         prop_assert_eq!(outcome(&bytes, piece), outcome(inline.as_bytes(), 9999));
+    }
+
+    #[test]
+    fn steps_in_one_call_do_what_single_steps_do(
+        pipelines in [pipeline(), pipeline(), pipeline()],
+        micros in prop::collection::vec(prop::sample::select(&[0, 0, 1, 9, 1999, 2000, 3000][..]), 1..20),
+    ) {
+        prop_assert_eq!(timed_outcome(&pipelines, &micros, false), timed_outcome(&pipelines, &micros, true));
     }
 
     #[test]
@@ -121,4 +170,17 @@ fn a_key_is_not_found_where_it_was_when_its_batch_began() {
             "{change}"
         );
     }
+}
+
+#[test]
+fn one_call_does_a_pipeline_with_rough_times_only_between_like_quick_commands() {
+    use Precision::{Exact, Rough};
+    let commands = "GET a;GET b;SET a 1;SET b 2;SUNION c;SUNION d;CLIENT ID";
+    let bytes: Vec<u8> = commands.split(';').flat_map(request).collect();
+    let (mut e, reads, mut asked) = (engine(), [(conn(), &bytes[..])], Vec::new());
+    e.receive(&reads).steps(&mut |precision| {
+        asked.push(precision);
+        NOW
+    });
+    assert_eq!(asked, [Exact, Rough, Exact, Rough, Exact, Exact]);
 }

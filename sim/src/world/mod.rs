@@ -54,8 +54,8 @@ pub struct Options {
     pub messages: bool,
     /// Record the nodes' logs, too.
     pub logs: bool,
-    /// The engines keep a change log, as in the player of a recording.
-    pub change_logs: bool,
+    /// The engines keep a change log and go in single steps, as in the player of a recording.
+    pub as_replay: bool,
 }
 
 /// The result of a run.
@@ -205,7 +205,7 @@ pub fn run(plan: &Plan, options: Options) -> Outcome {
 /// Runs a plan a second time, as a recording would be played. That must give the same outcome (X1).
 pub fn run_again(plan: &Plan, first: &Outcome) -> Option<Violation> {
     let options = Options {
-        change_logs: true,
+        as_replay: true,
         ..Options::default()
     };
     let second = run(plan, options).trace;
@@ -235,7 +235,7 @@ impl<'p> World<'p> {
             let seeds = Rng::new(seed, Concern::Engine(id));
             let clock = NodeClock::new(skew, drift);
             let mut node = Node::new(id, clock, disk, program.clone(), seeds);
-            node.logs_changes = options.change_logs;
+            node.replays = options.as_replay;
             node.sentinels = servers..count as u16;
             node.plain_nodes.clone_from(&plan.plain_nodes);
             let is_garbled = |(_, fault): &(Micros, Fault)| matches!(fault, Fault::Garble { node, .. } if *node == id);
