@@ -17,6 +17,7 @@ mod defrag;
 mod directives;
 mod disk;
 mod gateways;
+mod gather;
 mod limits;
 mod listen;
 mod log;

@@ -20,6 +20,7 @@ use crate::crash;
 use crate::defrag::Defrag;
 use crate::disk::DiskThread;
 use crate::gateways::Gateways;
+use crate::gather::Gather;
 use crate::listen::Open;
 use crate::log::{Logger, words};
 use crate::metrics::Endpoint;
@@ -108,6 +109,7 @@ pub struct Server {
     gateways: Gateways,
     environment: Environment,
     arena: Arena,
+    gather: Gather,
     /// Reads and writes of this thread, for INFO.
     traffic: ThreadReport,
     /// Connections with output in this turn, if there are I/O threads.
@@ -169,6 +171,7 @@ impl Server {
             signals,
             programs: Programs::default(),
             arena: Arena::new(ARENA),
+            gather: Gather::new(),
             traffic: ThreadReport::default(),
             written: Vec::new(),
             unsent: Vec::new(),
@@ -256,7 +259,7 @@ impl Server {
     }
 
     /// How long to wait for events. While all replies wait for a sync, waits a little for more requests first: their
-    /// replies would leave no earlier.
+    /// replies would leave no earlier. Also waits for more pipelines, if that pays.
     fn wait_or_gather(&mut self, now_us: u64) -> Option<Duration> {
         let timeout = self.time_until_next_timer(now_us);
         if timeout != Some(Duration::ZERO) && self.engine.waits_for_disk() {
@@ -264,6 +267,15 @@ impl Server {
                 self.send_synced_replies();
             }
             return Some(Duration::ZERO);
+        }
+        let reads = self.arena.reads().map(|(id, _)| id);
+        let sleep_us = self.engine.config().pipeline_gather_us.into();
+        if let Some(sleep) =
+            (self.gather).after_turn(now_us, reads, self.engine.pipelines(), sleep_us)
+            && timeout.is_none_or(|timeout| timeout > sleep)
+            && !self.threads.in_use()
+        {
+            std::thread::sleep(sleep);
         }
         if self.disk.may_sleep() && self.threads.may_sleep() {
             timeout

@@ -314,6 +314,7 @@ directives! {
     lfu_decay_time: u32 = 1, "lfu-decay-time" => COUNT;
     active_expire_effort: u32 = 1, "active-expire-effort" => Rule::range(1, 10);
     long_command_step: u32 = 8192, "long-command-step" => Rule::range(0, 1 << 30), [UNLISTED];
+    pipeline_gather_us: u32 = 100, "pipeline-gather-us" => Rule::range(0, 1000), [UNLISTED];
     lazyfree_lazy_eviction: bool = false, "lazyfree-lazy-eviction";
     lazyfree_lazy_expire: bool = false, "lazyfree-lazy-expire";
     lazyfree_lazy_server_del: bool = false, "lazyfree-lazy-server-del";

@@ -167,6 +167,8 @@ pub struct Stats {
     pub reads: u64,
     /// Turns of the event loop with such reads.
     pub turns_with_reads: u64,
+    /// See [`crate::Engine::pipelines`].
+    pub pipelines: u64,
     /// Writes to the network.
     pub writes: u64,
     /// Failed authentications.

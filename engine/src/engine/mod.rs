@@ -642,6 +642,12 @@ impl Engine {
         }
     }
 
+    /// How often a client has sent eight requests or more at once, since the start or CONFIG RESETSTAT.
+    #[inline]
+    pub fn pipelines(&self) -> u64 {
+        self.parts.stats.pipelines
+    }
+
     /// Whether the reply to a new request would have to wait for an fsync that is in progress.
     pub fn waits_for_disk(&self) -> bool {
         let parts = &self.parts;

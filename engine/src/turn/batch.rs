@@ -27,6 +27,9 @@ const BATCH: usize = 32;
 /// Sessions are prefetched so many reads ahead, not all at once: a processor fetches only a few dozen lines at a time.
 const AHEAD: usize = 8;
 
+/// So many requests at once count for [`crate::Engine::pipelines`]. Fewer are often one transaction.
+const PIPELINE_MIN: u32 = 8;
+
 /// Buffers that are reused from turn to turn.
 #[derive(Debug, Default)]
 pub(crate) struct Scratch {
@@ -290,6 +293,7 @@ impl Turn<'_> {
                         session.awaited_bytes = source.partial.wanted(0);
                         session.pipelined += u64::from(source.requests);
                         session.pipelines += u64::from(source.requests > 0);
+                        parts.stats.pipelines += u64::from(source.requests >= PIPELINE_MIN);
                         source.requests = 0;
                         return Decode::NextSource;
                     }

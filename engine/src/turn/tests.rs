@@ -184,3 +184,13 @@ fn one_call_does_a_pipeline_with_rough_times_only_between_like_quick_commands() 
     });
     assert_eq!(asked, [Exact, Rough, Exact, Rough, Exact, Exact]);
 }
+
+#[test]
+fn eight_requests_at_once_count_as_a_pipeline() {
+    let mut e = engine();
+    let counts = [1, 7, 8, 32, 100].map(|requests| {
+        send_raw(&mut e, conn(), &request("GET key").repeat(requests));
+        e.pipelines()
+    });
+    assert_eq!(counts, [0, 0, 1, 2, 3]);
+}
