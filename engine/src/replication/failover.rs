@@ -8,11 +8,15 @@
 //!
 //! During a failover nothing is written and no PING is sent, so the end of the stream does not move. The replica has
 //! our whole history, so we can continue from it as its replica. <https://redis.io/commands/failover/>
+//!
+//! The replica may restart with older data after it has acknowledged all. So unless the failover is forced, the request
+//! ends with `SYNCED`, and the replica refuses it if it lacks something. Redis and Valkey ignore that word.
 
 use super::primary::{Link, LinkState};
-use super::{Action, Replication};
+use super::{Action, Replication, SyncRequest};
 use crate::Now;
 use crate::journal::Journal;
+use crate::value::number::parse_i64;
 use alloc::format;
 use alloc::string::{String, ToString};
 
@@ -24,6 +28,15 @@ pub(super) struct Failover {
     target: Option<(String, u16)>,
     until_us: Option<u64>,
     force: bool,
+}
+
+/// Why a replica is asked to take over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Handover {
+    /// The time is over.
+    Forced,
+    /// It has acknowledged the whole stream.
+    Synced,
 }
 
 /// The arguments of FAILOVER.
@@ -149,7 +162,7 @@ impl Replication {
             self.out.notice(format!(
                 "FAILOVER to {host}:{port} time out exceeded, failing over."
             ));
-            return self.hand_over(now, journal, &host, port);
+            return self.hand_over(now, journal, &host, port, Handover::Forced);
         }
         let end = journal.end();
         let (serving, target) = (&self.serving, &failover.target);
@@ -169,16 +182,48 @@ impl Replication {
         self.out.notice(format!(
             "Failover target {host}:{port} is synced, failing over."
         ));
-        self.hand_over(now, journal, &host, port);
+        self.hand_over(now, journal, &host, port, Handover::Synced);
     }
 
-    fn hand_over(&mut self, now: Now, journal: &mut Journal, host: &str, port: u16) {
+    fn hand_over(&mut self, now: Now, journal: &mut Journal, host: &str, port: u16, why: Handover) {
         if let Some(failover) = &mut self.failover {
             failover.in_progress = true;
         }
         self.set_primary(now, journal, host, port);
         if let Some(following) = &mut self.following {
-            following.request_failover();
+            following.request_failover(why);
         }
+    }
+
+    /// The old primary hands over to us (PSYNC … FAILOVER).
+    pub(super) fn promote_on_request(
+        &mut self,
+        now: Now,
+        journal: &mut Journal,
+        request: &SyncRequest<'_>,
+    ) -> Result<(), String> {
+        let replid = String::from_utf8_lossy(request.args[1]);
+        self.out
+            .warning(format!("Failover request received for replid {replid}."));
+        let Some(following) = &self.following else {
+            return Err("ERR PSYNC FAILOVER can't be sent to a master.".into());
+        };
+        if !self.ids.current().matches(request.args[1]) {
+            return Err("ERR PSYNC FAILOVER replid must match my replid.".into());
+        }
+        let says_synced =
+            (request.args.get(4)).is_some_and(|arg| arg.eq_ignore_ascii_case(b"synced"));
+        let is_behind =
+            parse_i64(request.args[2]).is_some_and(|next| next > journal.end() as i64 + 1);
+        // Even FORCE chooses a replica that is online: if we never were, it meant an earlier process.
+        if is_behind && (says_synced || !following.has_synced()) {
+            return Err("ERR PSYNC FAILOVER offset is ahead of my data.".into());
+        }
+        self.unset_primary(now, journal);
+        self.out.notice(format!(
+            "MASTER MODE enabled (failover request from '{}')",
+            request.client_info
+        ));
+        Ok(())
     }
 }

@@ -289,31 +289,6 @@ impl Replication {
         serving.sync(&mut cx, request)
     }
 
-    /// The old primary hands over to us (PSYNC … FAILOVER). It has made sure that we have all its writes.
-    fn promote_on_request(
-        &mut self,
-        now: Now,
-        journal: &mut Journal,
-        request: &SyncRequest<'_>,
-    ) -> Result<(), String> {
-        let replid = String::from_utf8_lossy(request.args[1]);
-        self.out.warning(alloc::format!(
-            "Failover request received for replid {replid}."
-        ));
-        if self.following.is_none() {
-            return Err("ERR PSYNC FAILOVER can't be sent to a master.".into());
-        }
-        if !self.ids.current().matches(request.args[1]) {
-            return Err("ERR PSYNC FAILOVER replid must match my replid.".into());
-        }
-        self.unset_primary(now, journal);
-        self.out.notice(alloc::format!(
-            "MASTER MODE enabled (failover request from '{}')",
-            request.client_info
-        ));
-        Ok(())
-    }
-
     /// Whether a client has announced a port, as a replica does. Those that only fetch a snapshot announce none.
     pub fn is_server(&self, conn: ConnId) -> bool {
         (self.serving.replconf.get(&conn)).is_some_and(|options| options.port != 0)

@@ -34,6 +34,7 @@ mod stream;
 
 pub(super) use probe::{PROBE, Probe};
 
+use super::failover::Handover;
 use super::group::GROUP;
 use super::id::ReplId;
 use super::payload::Payload;
@@ -72,7 +73,7 @@ pub(super) struct Following {
     /// We have synchronised with this primary, so our offset belongs to its history.
     synced: bool,
     /// During a FAILOVER: ask our future primary to take over, before we follow it; and its answer.
-    requests_failover: bool,
+    handover: Option<Handover>,
     pub(super) taken_over: Option<bool>,
     /// The stream's offset that was applied while connected. The journal must end there, too.
     offset: u64,
@@ -164,7 +165,7 @@ impl Following {
             resume: None,
             synced: false,
             owes_ack_of: None,
-            requests_failover: false,
+            handover: None,
             taken_over: None,
             offset: 0,
             data_end_unknown: false,
@@ -275,8 +276,8 @@ impl Following {
     }
 
     /// Asks the new primary to take over our role first (FAILOVER).
-    pub fn request_failover(&mut self) {
-        self.requests_failover = true;
+    pub fn request_failover(&mut self, why: Handover) {
+        self.handover = Some(why);
     }
 
     /// Follows another primary, keeping our history.

@@ -16,7 +16,7 @@ pub struct SyncRequest<'a> {
     pub conn: ConnId,
     /// Its address.
     pub peer: &'a Address,
-    /// The command: `SYNC`, or `PSYNC` id offset [`FAILOVER`]; at least one, and three for PSYNC.
+    /// The command: `SYNC`, or `PSYNC` id offset, maybe with `FAILOVER` and `SYNCED`; at least one, and three for PSYNC.
     pub args: &'a [&'a [u8]],
     /// Whether replies to earlier commands still wait to be sent.
     pub output_pending: bool,

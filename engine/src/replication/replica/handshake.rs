@@ -1,6 +1,7 @@
 //! The handshake with a primary: each line of reply, and our next step.
 
 use super::{Dialect, Following, Probe, State, Step, parse_origin};
+use crate::replication::failover::Handover;
 use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
 use crate::replication::primary::Serving;
@@ -120,11 +121,12 @@ impl Following {
                 "Trying a partial resynchronization (request {replid}:{offset})."
             ));
             let (replid, offset) = (replid.as_str().as_bytes(), offset.as_bytes());
-            if self.requests_failover {
-                self.send(cx, &[b"PSYNC", replid, offset, b"FAILOVER"]);
-            } else {
-                self.send(cx, &[b"PSYNC", replid, offset]);
-            }
+            let words: &[&[u8]] = match self.handover {
+                None => &[b"PSYNC", replid, offset],
+                Some(Handover::Forced) => &[b"PSYNC", replid, offset, b"FAILOVER"],
+                Some(Handover::Synced) => &[b"PSYNC", replid, offset, b"FAILOVER", b"SYNCED"],
+            };
+            self.send(cx, words);
         } else {
             cx.out
                 .notice("Partial resynchronization not possible (no cached master)");
@@ -142,12 +144,12 @@ impl Following {
         let text = String::from_utf8_lossy(line);
         let channel = Dialect::offered(line);
         let full = channel.is_some() || line.starts_with(b"+FULLRESYNC");
-        if full && !self.requests_failover && self.can_ask_earlier(cx) {
+        if full && self.handover.is_none() && self.can_ask_earlier(cx) {
             self.from_data_end = true;
             let line = "The master has not got our last keepalives. Trying to continue from the data before them.";
             return self.retry_now(cx, line.into());
         }
-        if core::mem::take(&mut self.requests_failover) {
+        if self.handover.take().is_some() {
             let accepted = full || line.starts_with(b"+CONTINUE");
             self.taken_over = Some(accepted);
             if !accepted {

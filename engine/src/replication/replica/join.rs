@@ -21,9 +21,9 @@ impl Following {
     /// All options have been answered.
     pub(super) fn join(&mut self, cx: &mut Context<'_>) {
         // The server that is to take over has no term yet: we join on the next link.
-        let next = match self.requests_failover {
-            true => Next::Synchronise,
-            false => cx.group.on_offer(self.joining.offer),
+        let next = match self.handover {
+            Some(_) => Next::Synchronise,
+            None => cx.group.on_offer(self.joining.offer),
         };
         self.go_on(cx, next);
     }

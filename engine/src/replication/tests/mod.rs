@@ -4,6 +4,7 @@ mod continuations;
 mod faulty_peers;
 mod golden;
 mod golden_channels;
+mod handovers;
 mod links;
 mod scenarios;
 mod world;
