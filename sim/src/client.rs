@@ -349,6 +349,7 @@ impl Client {
             },
             Act::Audit | Act::Many(..) => Shape::Transaction,
             Act::Scripted(..) => Shape::Script,
+            Act::Hangup(_) if self.rng.chance(500) => Shape::Transaction,
             Act::Garbage | Act::Hangup(_) | Act::One(_) => Shape::Single,
         };
         let op = env.history.ops.len();
@@ -366,14 +367,13 @@ impl Client {
             stamp: 0,
         });
         self.in_flight += 1;
-        if matches!(planned.act, Act::Guarded(..)) {
-            self.exclusive = true;
-            self.watch(env, op, node);
-        } else {
-            self.send(env, op, node, 0, false);
-        }
-        if matches!(planned.act, Act::Hangup(_)) {
-            self.send_part_and_close(env, node);
+        match planned.act {
+            Act::Guarded(..) => {
+                self.exclusive = true;
+                self.watch(env, op, node);
+            }
+            Act::Hangup(_) => self.hang_up(env, op, node),
+            _ => self.queue(env, op, node, 0, false).flush(env),
         }
     }
 
@@ -398,7 +398,15 @@ impl Client {
         link.flush(env);
     }
 
-    fn send(&mut self, env: &mut Context<'_>, op: usize, node: u16, tries: u32, asking: bool) {
+    /// Adds an operation to the output of the link to a node.
+    fn queue(
+        &mut self,
+        env: &mut Context<'_>,
+        op: usize,
+        node: u16,
+        tries: u32,
+        asking: bool,
+    ) -> &mut Link {
         let entry = &mut env.history.ops[op];
         entry.node = node;
         let mut bytes = Vec::new();
@@ -424,7 +432,7 @@ impl Client {
         link.out.extend(bytes);
         link.expect(Awaited::Operation { op, tries }, want, env.now);
         env.history.ops[op].conn = Some(link.end.conn);
-        link.flush(env);
+        link
     }
 
     fn link(&mut self, env: &mut Context<'_>, node: u16) -> &mut Link {
@@ -449,13 +457,12 @@ impl Client {
         })
     }
 
-    /// Sends a random part of the output and closes: the server may see half a request (CLI-3).
-    fn send_part_and_close(&mut self, env: &mut Context<'_>, node: u16) {
-        if let Some(link) = self.links.get_mut(&node) {
-            let keep = self.rng.below(link.out.len() as u64 + 1) as usize;
-            link.out.truncate(keep);
-            link.flush(env);
-        }
+    /// Sends an operation or, as often, only its beginning, and closes the connection (CLI-3).
+    fn hang_up(&mut self, env: &mut Context<'_>, op: usize, node: u16) {
+        let per_mille = self.rng.below(2000) as usize;
+        let link = self.queue(env, op, node, 0, false);
+        link.out.truncate(link.out.len() * per_mille / 1000);
+        link.flush(env);
         self.on_connection_end(env, node);
     }
 
@@ -555,7 +562,7 @@ impl Client {
             *slot = seen;
         }
         // The outcome counts from here on: what was read must still hold when the transaction runs.
-        self.send(env, op, node, 9, false);
+        self.queue(env, op, node, 9, false).flush(env);
     }
 
     fn on_answer(
@@ -591,7 +598,7 @@ impl Client {
                 // A transaction sent now would run under another operation's WATCH, and end it.
                 let open = single || !(asking || self.exclusive);
                 if let Some(target) = target.filter(|_| tries < 5 && open) {
-                    return self.send(env, op, target, tries + 1, asking);
+                    return self.queue(env, op, target, tries + 1, asking).flush(env);
                 }
                 Outcome::Refused(error_text(&error))
             }

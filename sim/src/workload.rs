@@ -27,7 +27,7 @@ pub enum Act {
     Garbage,
     /// WATCH and GET a string, and write in a transaction.
     Guarded(Verb, Verb),
-    /// Send a command, or a part of it, and close the connection (CLI-3).
+    /// Send a command or a transaction of it, or only a part of that, and close the connection (CLI-3).
     Hangup(Verb),
     /// A transaction.
     Many(Verb, Verb, Verb),
