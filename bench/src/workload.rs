@@ -7,7 +7,7 @@ use crate::data::{VALUE, collection, load, scatter, strings};
 use crate::machine::Setup;
 use crate::server::{Server, Spec, connect, info, new_dir};
 use redis::{Connection, cmd};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 /// A command that clients repeat.
@@ -238,8 +238,11 @@ fn fill_function(conn: &mut Connection, keys: u64, _: u64) -> Result<()> {
 /// Waits for the rewrites of an append-only file that the filling has caused: they are no cost of the measured requests.
 fn await_rewrites(conn: &mut Connection) -> Result<()> {
     // Servers decide ten times a second whether to begin one, also right after another.
-    let mut quiet_rounds = 0;
+    let (mut quiet_rounds, start) = (0, Instant::now());
     while quiet_rounds < 3 && info(conn, "persistence", "aof_enabled")? == "1" {
+        if start.elapsed() > Duration::from_secs(600) {
+            return Err("the append-only file is still being rewritten after ten minutes".into());
+        }
         thread::sleep(Duration::from_millis(100));
         let rewrites = info(conn, "persistence", "aof_rewrite_in_progress")? == "1";
         quiet_rounds = if rewrites { 0 } else { quiet_rounds + 1 };
