@@ -186,15 +186,6 @@ pub struct RecordedTurn<'a> {
 }
 
 impl RecordedTurn<'_> {
-    /// See [`Turn::step`].
-    #[inline]
-    pub fn step(&mut self, now: Now) -> bool {
-        if let Some(calls) = &mut self.calls {
-            calls.step(now);
-        }
-        self.turn.step(now)
-    }
-
     /// See [`Turn::steps`]. They are recorded as single ones.
     #[inline]
     pub fn steps(&mut self, mut clock: impl FnMut(Precision) -> Now) -> bool {

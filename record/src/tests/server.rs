@@ -106,14 +106,15 @@ impl Server {
     }
 
     fn turn(&mut self, reads: &[(ConnId, &[u8])]) {
-        let (mut turn, mut steps) = (self.engine.receive(reads), 1);
+        let (mut turn, mut steps) = (self.engine.receive(reads), 0);
         let at = |steps| Now {
             mono_us: self.now.mono_us + steps,
             unix_us: self.now.unix_us + steps,
         };
-        while turn.step(at(steps)) {
+        while turn.steps(|_| {
             steps += 1;
-        }
+            at(steps)
+        }) {}
         drop(turn);
         self.advance(steps);
         self.log.extend(
