@@ -1,18 +1,36 @@
 //! Planted bugs: known wrong behaviour that the simulator must find, and harmless changes that it must not report.
 //!
 //! They test the simulator itself. The code asks `if planted::is(Bug::…)`; without the feature `planted`, which no
-//! server build has, that is the constant `false`.
+//! server build has, that is the constant `false`. The bugs of the runtime are in the simulator's own: `sim/src/planted.rs`.
 
-/// The bugs and harmless changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u8)]
-pub enum Bug {
+macro_rules! bugs {
+    ($(#[$first_doc:meta])* $first:ident, $($(#[$doc:meta])* $bug:ident,)*) => {
+        /// The bugs and harmless changes.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        #[repr(u8)]
+        pub enum Bug {
+            $(#[$first_doc])* $first = 1,
+            $($(#[$doc])* $bug,)*
+        }
+
+        impl Bug {
+            /// All of them, in order.
+            pub const ALL: [Bug; [Bug::$first, $(Bug::$bug),*].len()] = [Bug::$first, $(Bug::$bug),*];
+        }
+    };
+}
+
+bugs! {
+    /// A replica acknowledges one byte more than it has applied.
+    AcknowledgesAhead,
     /// Replies do not wait for the fsync (`appendfsync always`) or for replicas (`min-replicas-to-ack`).
-    AcknowledgesBeforeSync = 1,
+    AcknowledgesBeforeSync,
     /// A replica with `appendfsync always` acknowledges what it has only in memory.
     AcknowledgesFromMemory,
     /// ASK does not wait until replicas know that the key is not here.
     AsksAtOnce,
+    /// A candidate waits for the trial votes of nodes that know no trials.
+    AwaitsTrialOfRedis,
     /// A member of a replication group follows a primary of an earlier term than it has promised.
     BreaksPromise,
     /// Keys can be written while MIGRATE sends them.
@@ -24,6 +42,8 @@ pub enum Bug {
     ClaimsUnsafeSlots,
     /// Every PSYNC is answered with a partial resynchronisation, whatever the replica's history.
     ContinuesAnything,
+    /// A primary that has been replaced takes its successor's epoch, and keeps its slots.
+    CopiesRivalEpoch,
     /// WAIT counts all replicas that are online, however far behind they are.
     CountsLaggingReplicas,
     /// WAITAOF counts the local append-only file before it is synced.
@@ -32,16 +52,30 @@ pub enum Bug {
     CountsUnsyncedReplicas,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
+    /// The beginning of a request is lost if its rest comes with a later read.
+    DropsHalfRequests,
+    /// Requests that arrive behind a blocked command are lost.
+    DropsRequestsBehindBlocked,
     /// A replica stands for election although it has never synchronised with its primary.
     ElectsForeignData,
     /// The `volatile-` policies also evict keys without a deadline.
     EvictsLastingKeys,
+    /// Eviction begins at twice `maxmemory`.
+    EvictsTooLate,
+    /// A server with save points writes no final snapshot.
+    ExitsWithoutSave,
+    /// The engine panics if a client leaves in the middle of a request.
+    ExpectsWholeRequests,
     /// Expired keys are deleted at a fixed rate, whatever clients do.
     ExpiresAtFixedRate,
     /// The deletion of expired keys is not journalled.
     ExpiresInSilence,
+    /// A replica deletes the keys that have expired by its own clock when its primary's commands use them.
+    ExpiresOnReplica,
     /// A node declares another one failed on its own suspicion alone.
     FailsWithoutMajority,
+    /// Gossip brings a forgotten node back at once.
+    ForgetsBan,
     /// nodes.conf is never synced.
     ForgetsClusterSync,
     /// DEL is not journalled.
@@ -56,12 +90,34 @@ pub enum Bug {
     ForgetsSync,
     /// Directories are never synced.
     ForgetsSyncDir,
+    /// Large values that were deleted are not freed in the background.
+    FreesNothing,
+    /// A replica whose connection is refused does not try again.
+    GivesUpWhenRefused,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
     /// While changes are logged, no client passes a suspended transaction or script: a replay differs from its run.
     HeedsChangeLog,
+    /// The checksums in an append-only file are not compared.
+    IgnoresChecksums,
+    /// A replica does not learn the new owners of slots.
+    IgnoresClaimsAsReplica,
+    /// Two primaries with the same config epoch both keep it.
+    IgnoresCollisions,
+    /// The runtime reports a write to a full disk as done.
+    IgnoresFullDisk,
     /// Other clients use the keys of a transaction or script while its long write is prepared.
     IgnoresLocks,
+    /// The runtime takes the time for which it set its timer for the time at which it woke.
+    IgnoresOversleeping,
+    /// The runtime drops what a client's socket does not take at once.
+    IgnoresShortWritesToClients,
+    /// The same for the links between nodes.
+    IgnoresShortWritesToNodes,
+    /// The runtime reports a failed sync as done.
+    IgnoresSyncErrors,
+    /// The runtime reports a write that fails with EIO as done.
+    IgnoresWriteErrors,
     /// Clients stay blocked on keys when their primary becomes a replica.
     KeepsBlockedAtDemotion,
     /// Clients that track a key are not told when it expires or is evicted.
@@ -70,8 +126,12 @@ pub enum Bug {
     KeepsCachesAtFlush,
     /// Harmless: periodic work runs ten times as often.
     KeepsHouseOften,
+    /// A primary that starts from a snapshot takes its replication ID for the writes that follow.
+    KeepsIdAtRestart,
     /// Subscriptions stay when the user loses permission for the channel.
     KeepsListeners,
+    /// The source of a migration keeps the keys of the slots that it has given away.
+    KeepsMovedKeys,
     /// Changes of a debugged script that should be rolled back stay if a snapshot is in progress.
     KeepsRehearsals,
     /// SCRIPT KILL also ends a script that has written.
@@ -84,92 +144,66 @@ pub enum Bug {
     LeadsWithoutMajority,
     /// A candidate leads its replication group without asking the members.
     LeadsWithoutQuorum,
+    /// `CONFIG SET appendonly yes` does nothing.
+    LeavesLogOff,
     /// A Sentinel does not demote the old primary that returns after a failover.
     LeavesOldPrimary,
+    /// A node at whose address another one has answered is never contacted again.
+    LosesAddressForEver,
     /// A migration does not pass on the writes to keys that it has copied.
     MovesWithoutChanges,
+    /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
+    PausesBriefly,
+    /// A server does not start if its append-only file ends in the middle of a command.
+    RefusesCutLog,
+    /// Commands are refused until eviction has made the data fit.
+    RefusesWhileEvicting,
+    /// A server does not start if its append-only file ends in zeros.
+    RefusesZeros,
     /// A script is given up for a long write, and run again, although it has written before.
     RepeatsScripts,
     /// The same for a transaction.
     RepeatsTransactions,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
+    /// A primary of a cluster serves without a majority.
+    ServesInMinority,
     /// The source of a migration goes on serving slots that the target may have taken.
     ServesOfferedSlots,
+    /// In a pipeline, the request after one for the slow log is not executed.
+    SkipsAfterSlowCommand,
+    /// A partial resynchronisation leaves out what the replica has missed.
+    SkipsBacklog,
     /// A replica goes on with its primary's stream while a long write is prepared.
     SkipsLongWrites,
+    /// A replica beyond its output limit loses the bytes, not the link.
+    SkipsOverflow,
+    /// Background work asks for its next step at once, although nothing is left to do.
+    SpinsWhenIdle,
     /// The writes of a transaction are journalled one by one.
     SplitsTransactions,
+    /// The runtime fires no timer until the wall clock has moved.
+    TicksByWallClock,
+    /// The engine panics at a negative length in a request.
+    TrustsBulkLength,
     /// The number of gossip entries in a packet is not compared with its length.
     TrustsGossipCount,
     /// After a restart, the end of the append-only file counts as durable without an fsync.
     TrustsLoadedTail,
     /// A member that has restarted without `appendfsync always` counts as if it had all that it acknowledged.
     TrustsRestartedMember,
+    /// The engine panics if the wall clock has gone back.
+    TrustsWallClock,
     /// A primary or a Sentinel forgets its vote in a failover election.
     VotesTwice,
+    /// A candidate needs the votes of all primaries, also that of the failed one.
+    WantsAllVotes,
     /// WATCH never sees a change.
     WatchesNothing,
     /// A replica wins an election with a single vote.
     WinsWithoutMajority,
-}
-
-impl Bug {
-    /// All of them, in order.
-    pub const ALL: [Bug; 52] = [
-        Bug::AcknowledgesBeforeSync,
-        Bug::AcknowledgesFromMemory,
-        Bug::AsksAtOnce,
-        Bug::BreaksPromise,
-        Bug::ChangesKeysInTransit,
-        Bug::ChecksQueuedOnly,
-        Bug::ClaimsUnsafeSlots,
-        Bug::ContinuesAnything,
-        Bug::CountsLaggingReplicas,
-        Bug::CountsUnsyncedLog,
-        Bug::CountsUnsyncedReplicas,
-        Bug::DeadlinesAsSpans,
-        Bug::ElectsForeignData,
-        Bug::EvictsLastingKeys,
-        Bug::ExpiresAtFixedRate,
-        Bug::ExpiresInSilence,
-        Bug::FailsWithoutMajority,
-        Bug::ForgetsClusterSync,
-        Bug::ForgetsDeletions,
-        Bug::ForgetsDraftedEffect,
-        Bug::ForgetsOpenSlots,
-        Bug::ForgetsPromise,
-        Bug::ForgetsSync,
-        Bug::ForgetsSyncDir,
-        Bug::HandsOverEarly,
-        Bug::HeedsChangeLog,
-        Bug::IgnoresLocks,
-        Bug::KeepsBlockedAtDemotion,
-        Bug::KeepsCachesAtExpiry,
-        Bug::KeepsCachesAtFlush,
-        Bug::KeepsHouseOften,
-        Bug::KeepsListeners,
-        Bug::KeepsRehearsals,
-        Bug::KillsWritingScripts,
-        Bug::LazyExpiryOnly,
-        Bug::LeadsWithOldData,
-        Bug::LeadsWithoutMajority,
-        Bug::LeadsWithoutQuorum,
-        Bug::LeavesOldPrimary,
-        Bug::MovesWithoutChanges,
-        Bug::RepeatsScripts,
-        Bug::RepeatsTransactions,
-        Bug::ScriptsInSilence,
-        Bug::ServesOfferedSlots,
-        Bug::SkipsLongWrites,
-        Bug::SplitsTransactions,
-        Bug::TrustsGossipCount,
-        Bug::TrustsLoadedTail,
-        Bug::TrustsRestartedMember,
-        Bug::VotesTwice,
-        Bug::WatchesNothing,
-        Bug::WinsWithoutMajority,
-    ];
+    /// Writes go on while the final snapshot is written.
+    WritesDuringShutdown,
 }
 
 #[cfg(feature = "planted")]

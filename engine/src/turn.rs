@@ -28,6 +28,7 @@ use crate::exec::parts::{Parts, condition};
 use crate::exec::scripting;
 use crate::face::{ConnId, Now};
 use crate::memcached::Frame;
+use crate::planted::{self, Bug};
 use crate::resp::{Arg, ProtocolError, split_words};
 
 pub(crate) use batch::Scratch;
@@ -634,6 +635,11 @@ impl<'a> Turn<'a> {
             }
             let bytes = source.origin.bytes(self.reads);
             if source.done.max(source.decoded) >= bytes.len() && source.done == source.decoded {
+                continue;
+            }
+            if planted::is(Bug::DropsHalfRequests) && session.runs()
+                || planted::is(Bug::DropsRequestsBehindBlocked) && !session.runs()
+            {
                 continue;
             }
             if source.done == source.decoded {

@@ -255,7 +255,7 @@ pub enum Fault {
 }
 
 /// Which faults may be drawn, and how often.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Menu {
     /// Number of nodes.
     pub nodes: u16,

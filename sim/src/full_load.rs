@@ -87,6 +87,7 @@ pub fn plan(seed: u64) -> Plan {
         planted: None,
         clock_slack_us: 0,
         plain_nodes: Vec::new(),
+        switches: Default::default(),
     }
 }
 
@@ -224,6 +225,9 @@ pub fn run(plan: &Plan) -> Outcome {
         world.now = at;
         world.events += 1;
         world.handle_event(event);
+        world
+            .violations
+            .retain(|found| plan.checks(found.invariant));
     }
     world.finish()
 }

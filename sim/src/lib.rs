@@ -21,6 +21,7 @@
 //! | [`history`], [`model`], [`checkers`] | what clients saw, a model of the commands, and the invariants |
 //! | [`bus`], [`bus_damage`] | the packets of the cluster bus, as checkers read them and as faults change them |
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
+//! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
@@ -37,6 +38,7 @@ pub mod bus_damage;
 pub mod checkers;
 pub mod client;
 pub mod disk;
+pub mod fault_kind;
 pub mod faults;
 pub mod fleet;
 pub mod full_load;
@@ -50,6 +52,7 @@ pub mod operator;
 pub mod panics;
 pub mod plain_bus;
 pub mod plan;
+mod planted;
 pub mod probe;
 pub mod resharding;
 pub mod resp;
@@ -62,6 +65,7 @@ pub mod shrink;
 mod small_set;
 pub mod story;
 pub mod swarm;
+pub mod switches;
 pub mod time;
 pub mod toy;
 pub mod varied;

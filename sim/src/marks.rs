@@ -127,6 +127,7 @@ const COUNTED: &[&str] = &[
     "disk.restored",
     "disk.rot-found",
     "disk.wiped",
+    "disk.zeros",
     "keys.in-doubt",
     "keys.migrated",
     "keys.slot-moved",

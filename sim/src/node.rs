@@ -7,6 +7,7 @@ use crate::bus_damage::{Damage, DamagedBus};
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
+use crate::planted;
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::rng::Rng;
 use crate::small_set::SmallSet;
@@ -16,7 +17,9 @@ use memchr::memmem::Finder;
 use reprise_engine::command::table::Index;
 use reprise_engine::config::Config;
 use reprise_engine::config::file::Loader;
-use reprise_engine::{Address, ConnId, Effect, Engine, Input, Listener, LogLevel, Now, Status};
+use reprise_engine::{
+    Address, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel, Now, Status, Timer,
+};
 use smallvec::SmallVec;
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
@@ -110,6 +113,8 @@ pub struct Node {
     pub shutdown_requested: bool,
     /// It has given up a shutdown, and the world has not judged that yet.
     pub shutdown_failed: bool,
+    /// An operator has turned the append-only file of its process off or on.
+    pub log_was_switched: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
     /// Its engines keep a change log and go in single steps, as in the player of a recording.
@@ -189,6 +194,7 @@ impl Node {
             dies_after: None,
             shutdown_requested: false,
             shutdown_failed: false,
+            log_was_switched: false,
             log: VecDeque::new(),
             replays: false,
             sentinels: 0..0,
@@ -217,20 +223,21 @@ impl Node {
     /// Whether it has persistence.
     pub fn persists(&self) -> bool {
         match &self.program {
-            Program::Engine(directives) => {
-                let mut saves = false;
-                for (name, value) in directives {
-                    match (*name, value.as_str()) {
-                        ("appendonly", "yes") => return true,
-                        ("save", points) => saves = points != "\"\"",
-                        _ => {}
-                    }
-                }
-                saves
+            program @ Program::Engine(_) => {
+                program.directive("appendonly") == Some("yes")
+                    || program
+                        .directive("save")
+                        .is_some_and(|points| points != "\"\"")
             }
             Program::Sentinel(_) => false,
             Program::Toy(_) => true,
         }
+    }
+
+    /// Whether an operator has turned off the append-only file, which the next process will load.
+    pub fn has_log_off(&self) -> bool {
+        self.log_was_switched
+            && matches!(&self.process, Some(Process::Engine(engine)) if !engine.config().appendonly)
     }
 
     /// Whether it is a Sentinel, which has no data.
@@ -275,6 +282,7 @@ impl Node {
         self.busy_until = now;
         self.ran = ActiveTime::begin(now);
         (self.shutdown_requested, self.shutdown_failed) = (false, false);
+        self.log_was_switched = false;
         net.listen(self.id, &[PORT, BUS_PORT]);
     }
 
@@ -303,6 +311,12 @@ impl Node {
     /// Handles an answer of its disk. Returns when the next one is due.
     pub fn on_disk(&mut self, now: Micros) -> Option<Micros> {
         let (op, result, next) = self.disk.complete(now)?;
+        let result = match result {
+            Err(error) if planted::hides(&error, self.disk.events_seen.last()) => {
+                Ok(DiskReply::Done)
+            }
+            result => result,
+        };
         self.inbox.push(Input::Disk { op, result });
         next
     }
@@ -385,12 +399,15 @@ impl Node {
     fn turn(&mut self, process: &mut Process, machine: &mut NodeContext<'_>) -> TurnResult {
         let cost = |cpu: &mut Rng, slowness: u32| (1 + cpu.exponential(4)) * u64::from(slowness);
         let mut at = machine.now;
-        let now = self.clock.now(at);
+        let asked_for = self.deadline;
+        let now = planted::time(self.clock.now(at), asked_for);
         if !self.inbox.is_empty() {
             (self.inbox.drain(..)).for_each(|input| process.handle(now, input));
             self.deadline = process.deadline();
         }
-        if self.deadline.is_some_and(|due| due <= now.mono_us) {
+        if self.deadline.is_some_and(|due| due <= now.mono_us)
+            && !planted::skips_tick(self.clock.is_frozen())
+        {
             process.handle(now, Input::Tick);
         }
         self.turns += 1;
@@ -432,7 +449,7 @@ impl Node {
         let slices: SmallVec<[_; 4]> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
         let stall = process.receive(&slices, self.replays, || {
             at += cost(machine.cpu, self.slowness);
-            self.clock.now(at)
+            planted::time(self.clock.now(at), asked_for)
         });
         drop(slices);
         drop(reads);
@@ -526,7 +543,10 @@ impl Node {
                     process.write(conn, |bytes| {
                         let n = machine.net.send(at, end, bytes, stamp);
                         (machine.sniff)(end, peer, &bytes[..n]);
-                        n
+                        match planted::ignores_short_write(peer < self.sentinels.end) {
+                            true => bytes.len(),
+                            false => n,
+                        }
                     });
                 }
             }
@@ -583,7 +603,10 @@ impl Node {
                     self.log.pop_front();
                 }
             }
-            Effect::Reconfigured { .. } => self.inbox.push(Input::Reconfigured { refused: None }),
+            Effect::Reconfigured { names } => {
+                self.log_was_switched |= names.contains(&"appendonly");
+                self.inbox.push(Input::Reconfigured { refused: None });
+            }
             Effect::Status(status) => self.shutdown_failed |= status == Status::Failed,
             Effect::Role(_) | Effect::Delay { .. } | Effect::Purge | Effect::Crash(_) => {}
             Effect::Exit { code } => return Some(code),
@@ -621,6 +644,15 @@ impl Node {
             None => return None,
         };
         Some(self.ready_at(due.max(now + u64::from(!at_once))))
+    }
+
+    /// A timer of its engine that is due at once after the last turn.
+    pub fn due_timer(&self) -> Option<Timer> {
+        let is_due = self.deadline? <= self.clock.now(self.busy_until).mono_us + 1;
+        match &self.process {
+            Some(Process::Engine(engine)) if is_due => Some(engine.next_timer()?.0),
+            _ => None,
+        }
     }
 
     /// Its state, for a failure report.

@@ -1,12 +1,14 @@
 //! A plan: everything that defines a world, as plain data. It is drawn from a seed; the shrinker reduces it.
 
 use crate::apps::AppPlan;
+use crate::checkers::Invariant;
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
 use crate::faults::Fault;
 use crate::layout::Layout;
 use crate::network::NetSettings;
 use crate::node::{self, Program};
+use crate::switches::Switches;
 use crate::time::Micros;
 use crate::workload::{Act, Planned};
 use reprise_engine::planted::Bug;
@@ -206,6 +208,8 @@ pub struct Plan {
     pub clock_slack_us: u64,
     /// The nodes that speak the [plain](crate::plain_bus) cluster bus.
     pub plain_nodes: Vec<u16>,
+    /// What was left out of the world that its seed draws.
+    pub switches: Switches,
 }
 
 impl Plan {
@@ -213,6 +217,20 @@ impl Plan {
     pub fn servers(&self) -> u16 {
         let sentinel = |program: &&Program| matches!(program, Program::Sentinel(_));
         (self.programs.len() - self.programs.iter().filter(sentinel).count()) as u16
+    }
+
+    /// Whether the world must keep this invariant.
+    pub fn checks(&self, invariant: Invariant) -> bool {
+        !self.switches.unchecked.contains(&invariant)
+    }
+
+    /// Gives all servers a directive.
+    pub fn configure(&mut self, name: &'static str, value: &str) {
+        for program in &mut self.programs {
+            if let Program::Engine(directives) = program {
+                directives.push((name, value.into()));
+            }
+        }
     }
 
     /// The operations of all clients, in the order of their times.
@@ -292,9 +310,10 @@ impl Plan {
             None => ("", String::new()),
         };
         format!(
-            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant} --verbose",
+            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant}{} --verbose",
             self.kind.name(),
-            self.seed
+            self.seed,
+            self.switches
         )
     }
 

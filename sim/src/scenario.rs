@@ -40,13 +40,37 @@ const CLUSTER_ORDERS: &[&str] = &[
 /// Draws the plan of a seed.
 pub fn plan(seed: u64, kind: Kind) -> Plan {
     match kind {
-        Kind::FullLoad => return full_load::plan(seed),
-        Kind::Resharding => return resharding::plan(seed),
-        Kind::KeyByKey => return resharding::key_by_key(seed),
-        Kind::VariedReplicated => return varied::replicated(seed),
-        Kind::VariedCluster => return varied::cluster(seed),
-        _ => {}
+        Kind::FullLoad => full_load::plan(seed),
+        Kind::Resharding => with_extras(resharding::plan(seed)),
+        Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
+        Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
+        Kind::VariedReplicated => varied::replicated(seed),
+        Kind::VariedCluster => varied::cluster(seed),
+        _ => basic_plan(seed, kind),
     }
+}
+
+/// Adds two of the variations: disks of any node fill up or fail, in a quarter of the worlds; and rare settings.
+fn with_extras(mut plan: Plan) -> Plan {
+    let rng = &mut Rng::new(plan.seed, Concern::Variety);
+    if rng.chance(250) {
+        let menu = Menu {
+            nodes: plan.programs.len() as u16,
+            // (One draw in twenty is a fault of this group.)
+            every_us: rng.log_range(15 * MS, 300 * MS),
+            disk_errors: true,
+            ..Menu::default()
+        };
+        plan.faults
+            .extend(menu.schedule(rng, 2 * SEC, plan.chaos_until));
+    }
+    varied::add_rare_settings(&mut plan, rng);
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+/// Draws a world of a kind that builds on no other.
+fn basic_plan(seed: u64, kind: Kind) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Settings);
     let servers: u16 = match kind {
         Kind::Replicated => rng.range(2, 4) as u16,
@@ -122,6 +146,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         sync_us: rng.log_range(50, 20_000),
         sector: *rng.pick(&[64, 512, 4096]),
         holes: rng.chance(400),
+        keeps_names: false,
     };
     let programs: Vec<Program> = (0..nodes)
         .map(|node| match node < servers {
@@ -205,6 +230,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         planted: None,
         clock_slack_us,
         plain_nodes,
+        switches: Default::default(),
     }
 }
 

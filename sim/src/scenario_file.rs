@@ -11,6 +11,7 @@ use crate::layout::Layout;
 use crate::network::NetSettings;
 use crate::node::Program;
 use crate::plan::{self, ClientPlan, Durability, Kind, Plan, TimedOperation};
+use crate::switches::Switches;
 use crate::time::Micros;
 use crate::toy::ToyBug;
 use crate::workload;
@@ -59,6 +60,8 @@ struct File {
     apps: Vec<AppPlan>,
     #[serde(default)]
     drops_keys: bool,
+    #[serde(default)]
+    unchecked: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -103,10 +106,10 @@ pub fn read(path: &Path) -> io::Result<Scenario> {
 pub fn parse(text: &str) -> Result<Scenario, String> {
     let mut file: File = ron::from_str(text).map_err(|error| error.to_string())?;
     file.check()?;
-    let breaks = Invariant::ALL
-        .iter()
-        .find(|invariant| invariant.name() == file.breaks);
-    let breaks = *breaks.ok_or_else(|| format!("there is no invariant {}", file.breaks))?;
+    let invariant = |name: &String| {
+        Invariant::of_name(name).ok_or_else(|| format!("there is no invariant {name}"))
+    };
+    let breaks = invariant(&file.breaks)?;
     let bug =
         |name: String| plan::bug_of_name(&name).ok_or_else(|| format!("there is no bug {name}"));
     let client = |settings| ClientPlan {
@@ -138,6 +141,14 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         planted: file.planted.map(bug).transpose()?,
         clock_slack_us: file.clock_slack_us,
         plain_nodes: file.plain_nodes,
+        switches: Switches {
+            unchecked: file
+                .unchecked
+                .iter()
+                .map(invariant)
+                .collect::<Result<_, _>>()?,
+            ..Switches::default()
+        },
     };
     file.operations.sort_by_key(|op| op.at_us);
     plan.set_operations(&file.operations);
@@ -202,6 +213,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
             runs: program.into(),
         })
     });
+    let unchecked = plan.switches.unchecked.iter().map(|one| one.name());
     let fields = [
         ("breaks", one_line(&violation.invariant.name())),
         (
@@ -230,6 +242,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
         ("plain_nodes", one_line(&plan.plain_nodes)),
         ("acl_client", one_line(&plan.acl_client)),
         ("script_debug_client", one_line(&plan.script_debug_client)),
+        ("unchecked", one_line(&Vec::from_iter(unchecked))),
     ];
     let fields = fields
         .into_iter()

@@ -3,6 +3,7 @@
 use crate::fleet::{Report, Trial};
 use crate::marks::Marks;
 use crate::plan::Kind;
+use crate::switches::Switches;
 use crate::{panics, scenario};
 use reprise_engine::planted::Bug;
 use std::collections::BTreeMap;
@@ -25,6 +26,8 @@ pub struct Swarm {
     pub jobs: usize,
     /// A bug to plant in the engines.
     pub planted: Option<Bug>,
+    /// What is left out of each world.
+    pub switches: Switches,
 }
 
 /// The results so far, by kind.
@@ -67,6 +70,7 @@ impl Swarm {
         let seed = self.first_seed.wrapping_add(number / kinds);
         let mut plan = scenario::plan(seed, self.kinds[(number % kinds) as usize]);
         plan.planted = self.planted;
+        self.switches.apply(&mut plan);
         panics::quietly(|| Trial::run(plan))
     }
 }
@@ -160,6 +164,7 @@ mod tests {
             worlds,
             jobs,
             planted: None,
+            switches: Switches::default(),
         }
     }
 

@@ -126,6 +126,11 @@ impl NodeClock {
         (mono_us / rate).saturating_mul(SEC).saturating_add(rest)
     }
 
+    /// Whether the wall clock stands still.
+    pub fn is_frozen(&self) -> bool {
+        self.frozen_wall_us.is_some()
+    }
+
     /// Sets the wall clock forward or back.
     pub fn jump(&mut self, by_us: i64) {
         self.wall_offset_us = self.wall_offset_us.saturating_add(by_us);

@@ -8,8 +8,7 @@ use crate::apps::{AppPlan, Job};
 use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault, Line, Menu};
 use crate::layout::Layout;
-use crate::node::Program;
-use crate::plan::{Kind, Plan};
+use crate::plan::{Durability, Kind, Plan};
 use crate::rng::{Concern, Rng};
 use crate::scenario;
 use crate::time::{MS, SEC};
@@ -30,6 +29,32 @@ const HARMLESS: &[Line] = &[
     "CONFIG SET repl-diskless-load swapdb",
     "CONFIG SET repl-diskless-sync no",
     "SCRIPT FLUSH",
+];
+/// Further orders that change no promise.
+const RARE: &[Line] = &[
+    "BGSAVE SCHEDULE",
+    "CLIENT PAUSE 100 ALL",
+    "CLIENT UNPAUSE",
+    "CONFIG RESETSTAT",
+    "CONFIG SET dual-channel-replication-enabled yes repl-rdb-channel no",
+    "CONFIG SET repl-diskless-load on-empty-db",
+    "CONFIG SET repl-diskless-sync yes",
+    "CONFIG SET repl-rdb-channel yes",
+    "SAVE",
+];
+/// Directives that change how servers work, but not what they promise.
+const SETTINGS: &[(&str, &str)] = &[
+    ("aof-timestamp-enabled", "yes"),
+    ("auto-aof-rewrite-min-size", "1kb"),
+    ("key-load-delay", "5000"),
+    ("latency-monitor-threshold", "1"),
+    ("notify-keyspace-events", "AKE"),
+    ("rdb-del-sync-files", "yes"),
+    ("rdbcompression", "no"),
+    ("repl-backlog-ttl", "1"),
+    ("repl-diskless-load", "swapdb"),
+    ("repl-diskless-sync-max-replicas", "1"),
+    ("slowlog-log-slower-than", "10"),
 ];
 const DESTRUCTIVE: &[Line] = &["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB", "SWAPDB 0 1"];
 const POLICIES: &[&str] = &["allkeys-lfu", "allkeys-lru", "allkeys-random"];
@@ -52,8 +77,8 @@ pub fn replicated(seed: u64) -> Plan {
             format!("{}kb", rng.log_range(100, 400)),
             *rng.pick(POLICIES),
         );
-        configure(&mut plan, "maxmemory", &limit);
-        configure(&mut plan, "maxmemory-policy", policy);
+        plan.configure("maxmemory", &limit);
+        plan.configure("maxmemory-policy", policy);
         for client in &mut plan.clients {
             client.settings.large = client.settings.large.max(20_000);
         }
@@ -61,8 +86,8 @@ pub fn replicated(seed: u64) -> Plan {
         plan.apps.clear();
     }
     if rng.chance(200) {
-        configure(&mut plan, "repl-backlog-size", "16kb");
-        configure(&mut plan, "client-output-buffer-limit", "replica 16kb 0 0");
+        plan.configure("repl-backlog-size", "16kb");
+        plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
     }
     add_variations(&mut plan);
     plan
@@ -123,7 +148,7 @@ pub fn cluster(seed: u64) -> Plan {
         }]
     });
     if forgets {
-        configure(&mut plan, "cluster-blacklist-ttl", "2");
+        plan.configure("cluster-blacklist-ttl", "2");
     }
     add_variations(&mut plan);
     plan
@@ -206,6 +231,8 @@ fn add_variations(plan: &mut Plan) {
         add_strangers,
         add_tickets,
         add_long_writes,
+        add_log_switching,
+        add_rare_settings,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -222,7 +249,7 @@ fn add_caches(plan: &mut Plan, rng: &mut Rng) {
         add_app(plan, Job::Cache, rng.log_range(30 * MS, SEC));
     }
     if rng.chance(200) {
-        configure(plan, "tracking-table-max-keys", "4");
+        plan.configure("tracking-table-max-keys", "4");
     }
 }
 
@@ -231,7 +258,7 @@ fn add_waitaof(plan: &mut Plan, rng: &mut Rng) {
     if rng.chance(400) && !plan.drops_keys {
         add_app(plan, Job::WaitForDisks, rng.log_range(10 * MS, SEC));
         if rng.chance(500) {
-            configure(plan, "appendonly", "yes");
+            plan.configure("appendonly", "yes");
         }
     }
 }
@@ -248,7 +275,7 @@ fn add_tickets(plan: &mut Plan, rng: &mut Rng) {
 /// Transfers with a long write in their middle, during which other clients are served.
 fn add_long_writes(plan: &mut Plan, rng: &mut Rng) {
     if rng.chance(200) && !plan.drops_keys {
-        configure(plan, "long-command-step", "1");
+        plan.configure("long-command-step", "1");
         for _ in 0..2 {
             add_app(plan, Job::LongBank, rng.log_range(50 * MS, 500 * MS));
         }
@@ -260,7 +287,7 @@ fn add_long_scripts(plan: &mut Plan, rng: &mut Rng) {
     if !rng.chance(200) || plan.drops_keys {
         return;
     }
-    configure(plan, "busy-reply-threshold", "1");
+    plan.configure("busy-reply-threshold", "1");
     add_app(plan, Job::SlowBank, rng.log_range(100 * MS, SEC));
     if rng.chance(700) {
         add_app(plan, Job::KillScripts, rng.log_range(30 * MS, 300 * MS));
@@ -279,13 +306,46 @@ fn add_memory_limit(plan: &mut Plan, rng: &mut Rng) {
     } else {
         *rng.pick(VOLATILE_POLICIES)
     };
-    configure(plan, "maxmemory", &format!("{}kb", rng.log_range(100, 400)));
-    configure(plan, "maxmemory-policy", policy);
+    plan.configure("maxmemory", &format!("{}kb", rng.log_range(100, 400)));
+    plan.configure("maxmemory-policy", policy);
     for client in &mut plan.clients {
         client.settings.large = client.settings.large.max(20_000);
     }
     plan.drops_keys |= policy != "noeviction";
     (plan.acl_client, plan.script_debug_client) = (false, false);
+}
+
+/// An operator turns the append-only file off, and on again. (`WAITAOF` would promise nothing.)
+fn add_log_switching(plan: &mut Plan, rng: &mut Rng) {
+    const OFF: Line = "CONFIG SET appendonly no";
+    const ON: Line = "CONFIG SET appendonly yes";
+    if !rng.chance(300) || plan.apps.iter().any(|app| app.job == Job::WaitForDisks) {
+        return;
+    }
+    plan.configure("appendonly", "yes");
+    for _ in 0..rng.log_range(1, 30) {
+        let (node, off) = (any(rng, plan.servers()), rng.range(SEC, plan.chaos_until));
+        let orders = [(off, OFF), (off + rng.log_range(100, 2 * SEC), ON)];
+        plan.faults
+            .extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
+    }
+}
+
+/// A part of the [`SETTINGS`], and orders that few operators give.
+pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(500) {
+        return;
+    }
+    for (name, value) in SETTINGS.iter().filter(|_| rng.chance(300)) {
+        plan.configure(name, value);
+    }
+    // These change what a crash may lose.
+    for (name, value) in [("no-appendfsync-on-rewrite", "yes"), ("save", "1 5")] {
+        if rng.chance(300) && plan.durability == Durability::Nothing {
+            plan.configure(name, value);
+        }
+    }
+    add_orders(plan, rng, 500, RARE);
 }
 
 fn add_damaged_packets(plan: &mut Plan, rng: &mut Rng) {
@@ -315,8 +375,7 @@ fn add_slow_snapshots(plan: &mut Plan, rng: &mut Rng) {
     if !rng.chance(150) {
         return;
     }
-    configure(
-        plan,
+    plan.configure(
         "rdb-key-save-delay",
         &rng.log_range(2 * MS, 30 * MS).to_string(),
     );
@@ -383,14 +442,6 @@ fn add_orders(plan: &mut Plan, rng: &mut Rng, per_mille: u64, lines: &[Line]) ->
             line: rng.pick::<Line>(lines),
         }]
     })
-}
-
-fn configure(plan: &mut Plan, name: &'static str, value: &str) {
-    for program in &mut plan.programs {
-        if let Program::Engine(directives) = program {
-            directives.push((name, value.into()));
-        }
-    }
 }
 
 fn any(rng: &mut Rng, nodes: u16) -> u16 {

@@ -197,6 +197,7 @@ impl Cluster {
     fn votes_needed(&self) -> usize {
         match self.shard_quorum().filter(|_| self.election.by_shard) {
             Some(quorum) => quorum - 1,
+            None if planted::is(Bug::WantsAllVotes) => self.health.size,
             None => self.quorum(),
         }
     }
@@ -214,8 +215,10 @@ impl Cluster {
     fn passes_trial(&mut self, now: Now) -> bool {
         let (mut supporters, mut others) = (0, Vec::new());
         for (key, node) in self.nodes.iter().filter(|(key, _)| self.is_voter(*key)) {
-            let is_assumed =
-                !node.has_said(MessageFlags::REPRISE) && !node.failed() && !node.suspected();
+            let is_assumed = !node.has_said(MessageFlags::REPRISE)
+                && !node.failed()
+                && !node.suspected()
+                && !planted::is(Bug::AwaitsTrialOfRedis);
             match self.election.supporters.contains(&key) || is_assumed {
                 true => supporters += 1,
                 false => others.extend(

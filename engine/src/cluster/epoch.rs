@@ -10,6 +10,7 @@ use super::slots::{Bitmap, SlotSet};
 use super::state::State;
 use super::{Cluster, Decision};
 use crate::LogLevel;
+use crate::planted::{self, Bug};
 use alloc::format;
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -73,7 +74,7 @@ impl Cluster {
             (true, true, false) => false,
             _ => me.id < node.id,
         };
-        if !i_move {
+        if !i_move || planted::is(Bug::IgnoresCollisions) {
             return;
         }
         let id = node.id;
@@ -103,13 +104,22 @@ impl Cluster {
         let (mut ours, mut lost) = (Vec::new(), Vec::new());
         let mut keep_imported_slot = None;
         let mut new = SlotSet::from_bitmap(claim.slots);
+        if planted::is(Bug::CopiesRivalEpoch)
+            && self.nodes.me().slots.overlaps(&new)
+            && self.nodes.me().config_epoch < claim.epoch
+        {
+            self.nodes.me_mut().config_epoch = claim.epoch;
+            self.touch(true);
+            return;
+        }
         let claimed = usize::from(new.len());
         self.note_unclaimed(claim.node, &new);
         new.subtract(&self.nodes.node(claim.node).slots);
         for run in self.like_runs(&new) {
             let slot = run.start;
             let owner = self.nodes.slots.owner(slot);
-            if !self.claim_wins(slot, claim) {
+            let ignores = planted::is(Bug::IgnoresClaimsAsReplica) && self.is_replica();
+            if !self.claim_wins(slot, claim) || ignores {
                 continue;
             }
             if owner == Some(me) && self.has_just_imported(slot, claim.node) {

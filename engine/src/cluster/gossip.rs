@@ -5,6 +5,7 @@ use super::node::{Flags, Node, NodeId, NodeKey};
 use super::slots::SlotSet;
 use super::state::State;
 use super::{ClientAddress, Cluster, node::Stamp};
+use crate::planted::{self, Bug};
 use crate::{ConnId, LogLevel, Now};
 use alloc::borrow::Cow;
 use alloc::collections::BTreeMap;
@@ -50,6 +51,9 @@ pub struct Forgotten {
 impl Forgotten {
     /// Bans a node until `until_ms`.
     pub fn add(&mut self, id: NodeId, until_ms: u64) {
+        if planted::is(Bug::ForgetsBan) {
+            return;
+        }
         if self.until.len() >= MAX_FORGOTTEN {
             let oldest = self
                 .until

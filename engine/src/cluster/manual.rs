@@ -83,8 +83,9 @@ impl Cluster {
         let (at, limit_ms) = (now.mono_ms(), self.settings.manual_failover_timeout_ms);
         self.manual.end = Some(at + limit_ms);
         (self.manual.pauses, self.manual.replica) = (true, Some(replica));
+        let is_brief = planted::is(Bug::PausesBriefly);
         self.decide(Decision::PauseWrites {
-            until_ms: at + 2 * limit_ms,
+            until_ms: at + if is_brief { 1 } else { 2 * limit_ms },
         });
         let id = self.nodes.node(replica).id;
         self.log(

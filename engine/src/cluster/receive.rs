@@ -6,6 +6,7 @@ use super::node::{Flags, Node, NodeKey};
 use super::slots::{Bitmap, SlotSet};
 use super::state::State;
 use super::{Cluster, Decision};
+use crate::planted::{self, Bug};
 use crate::{ConnId, LogLevel, Now};
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -337,6 +338,9 @@ impl Cluster {
         let node = self.nodes.node_mut(sender);
         let (port, plain, bus) = (header.port, header.plain_port, header.bus_port);
         if (node.port, node.plain_port, node.bus_port) == (port, plain, bus) && node.ip == ip {
+            return;
+        }
+        if planted::is(Bug::LosesAddressForEver) && node.flags.any(Flags::NOADDR) {
             return;
         }
         node.ip = ip;

@@ -9,6 +9,7 @@
 
 use super::node::{Flags, Node};
 use super::{Cluster, Decision};
+use crate::planted::{self, Bug};
 use crate::value::slot::SLOTS;
 use crate::{LogLevel, Now};
 use alloc::vec::Vec;
@@ -172,6 +173,10 @@ impl Cluster {
         let quorum = self.quorum();
         if !primary {
             return reachable().count() >= quorum;
+        }
+        if planted::is(Bug::ServesInMinority) {
+            self.health.lease_until = u64::MAX;
+            return true;
         }
         let mut leases: Vec<u64> = reachable()
             .map(|(_, node)| {

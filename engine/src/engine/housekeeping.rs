@@ -55,6 +55,9 @@ impl Engine {
         let used = self.parts.process.startup_bytes
             + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;
         let stats = &mut self.parts.stats;
+        if planted::is(Bug::TrustsWallClock) {
+            assert!(now.unix_us / 1_000_000 >= stats.peak_s);
+        }
         if used > stats.peak_bytes {
             (stats.peak_bytes, stats.peak_s) = (used, now.unix_us / 1_000_000);
         }

@@ -9,6 +9,7 @@ use crate::exec::parts::condition;
 use crate::exec::requests::ShutdownWish;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::persistence::FlushState;
+use crate::planted::{self, Bug};
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
 
@@ -102,7 +103,7 @@ impl Engine {
         }
         let wait = !wish.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
         // Writes wait from here on: replicas and files must contain the last one.
-        self.parts.pauses.shutting_down = true;
+        self.parts.pauses.shutting_down = !planted::is(Bug::WritesDuringShutdown);
         self.update_pause();
         let aborted_jobs = AbortedJobs::default();
         let begin = |stage| {
@@ -171,7 +172,7 @@ impl Engine {
 
     /// Whether such a shutdown writes a final snapshot.
     fn saves_at(&self, wish: ShutdownWish) -> bool {
-        let points = !self.parts.config.save.0.is_empty();
+        let points = !self.parts.config.save.0.is_empty() && !planted::is(Bug::ExitsWithoutSave);
         !wish.nosave && (wish.save || points) && !self.parts.is(condition::LOADING)
     }
 

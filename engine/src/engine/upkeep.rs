@@ -85,7 +85,7 @@ impl Upkeep {
     /// Ends a step. `left_over`: there is more to do now; `next_ms`: time until the next key or field expires.
     fn end(&mut self, now: Now, parts: &Parts, left_over: bool, next_ms: Option<u64>) {
         self.brought = parts.keyspace.capped_changes;
-        if left_over {
+        if left_over || planted::is(Bug::SpinsWhenIdle) {
             self.behind_since_us.get_or_insert(now.mono_us);
             // (Not at once: several inputs of one turn shall cause only one step.)
             self.schedule(now, parts, 1);
@@ -121,7 +121,7 @@ impl Engine {
             | crate::exec::moves::trim_step(&mut self.parts, now)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | tracking::upkeep(&mut self.parts, now, items)
-            | !self.parts.keyspace.store.free_some(items);
+            | !(planted::is(Bug::FreesNothing) || self.parts.keyspace.store.free_some(items));
         let stats = &mut self.parts.stats;
         let (keys, fields) = (stats.expired - before.0, stats.expired_fields - before.1);
         stats.expired_in_background += keys;

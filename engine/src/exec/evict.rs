@@ -114,7 +114,7 @@ pub fn make_room(parts: &mut Parts, now: Now) -> bool {
     let most = keys_to_evict(parts.config.maxmemory_eviction_tenacity);
     let room = evict(parts, now, most, owed as u64);
     parts.pool.used = used(parts);
-    room != Room::Exhausted
+    room == Room::Enough || room == Room::Evicting && !planted::is(Bug::RefusesWhileEvicting)
 }
 
 /// How many keys a command evicts at least: a few by default, 15 % more for each step of
@@ -129,7 +129,7 @@ fn keys_to_evict(tenacity: u32) -> usize {
 
 /// Evicts until the data fits into `maxmemory`, or until `most` keys (at least one) and `owed` bytes were evicted.
 pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room {
-    let limit = parts.config.maxmemory;
+    let limit = parts.config.maxmemory << u32::from(planted::is(Bug::EvictsTooLate));
     let begun_at = used(parts);
     if limit == 0 || begun_at <= limit {
         return Room::Enough;

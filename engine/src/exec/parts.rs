@@ -4,6 +4,7 @@ pub use super::conditions::condition;
 pub use super::logs::Logs;
 pub use super::suspended::Suspended;
 use crate::data::keyspace::Keyspace;
+use crate::planted::{self, Bug};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -346,7 +347,12 @@ impl Parts {
     pub fn overdue(&self, session: &Session) -> Overdue {
         const KEPT: u32 =
             condition::REPLICA | condition::PAUSED | condition::IMPORT | condition::REHEARSAL;
-        if session.is(alert::TRUSTED) {
+        if planted::is(Bug::ExpiresOnReplica)
+            && session.is(alert::TRUSTED)
+            && !self.is(condition::LOADING)
+        {
+            Overdue::Delete
+        } else if session.is(alert::TRUSTED) {
             Overdue::Keep
         } else if self.conditions & KEPT != 0 {
             if session.imports && self.is(condition::IMPORT) && !self.is(condition::REPLICA) {

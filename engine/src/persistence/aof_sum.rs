@@ -13,6 +13,7 @@
 //! between which offsets it lies. Bytes after the last note are not covered: less than [`NOTE_BYTES`], or what
 //! arrived within the last second before a crash.
 
+use crate::planted::{self, Bug};
 use crate::rdb::LoadedReplication;
 use alloc::boxed::Box;
 use alloc::format;
@@ -133,7 +134,7 @@ impl RunningChecksum {
             return Verdict::Other;
         };
         let expected = format!("{}:{:016x}", self.bytes, self.hash.digest());
-        if said != expected.as_bytes() && said != b"0:" {
+        if said != expected.as_bytes() && said != b"0:" && !planted::is(Bug::IgnoresChecksums) {
             return Verdict::Mismatch;
         }
         self.reset();

@@ -168,6 +168,9 @@ impl Ids {
 
     /// Makes `id` the previous ID, up to `offset`, and keeps the current one: a primary restarted from a file.
     pub fn descend_from(&mut self, id: ReplId, offset: u64) {
+        if planted::is(Bug::KeepsIdAtRestart) {
+            return self.adopt(id);
+        }
         self.previous = [Previous { id, until: offset }].into();
     }
 

@@ -414,6 +414,9 @@ impl Following {
                 cx.out
                     .warning(format!("Error condition on socket for SYNC: {reason}"));
                 self.cut(cx);
+                if planted::is(Bug::GivesUpWhenRefused) {
+                    (self.state, self.last_io_us) = (State::Connecting, u64::MAX);
+                }
             }
             State::Handshake(_) => {
                 cx.out
@@ -518,6 +521,7 @@ impl Following {
     fn acknowledged(&mut self, cx: &Context<'_>) -> u64 {
         let end = cx.journal.end();
         match cx.synced {
+            _ if planted::is(Bug::AcknowledgesAhead) => end + 1,
             _ if !cx.settings.acks_when_durable => end,
             _ if planted::is(Bug::AcknowledgesFromMemory) => end,
             Some(synced) if synced >= cx.journal.data_end() => end,

@@ -11,6 +11,7 @@ use crate::exec::execute;
 use crate::exec::logs::is_large;
 use crate::exec::parts::condition;
 use crate::face::Now;
+use crate::planted::{self, Bug};
 
 impl BatchedRequest {
     /// The range of its words, its shape and its key's hash, if it is a short command on data.
@@ -112,6 +113,7 @@ impl Turn<'_> {
         });
         // The clock was asked, so this step has begun.
         if let Some(now) = next_step {
+            self.at += usize::from(planted::is(Bug::SkipsAfterSlowCommand));
             self.step_on(now, None);
         }
         true

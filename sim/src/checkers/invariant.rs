@@ -79,6 +79,8 @@ invariants! {
     MinorityStops = "C6" "minority-stops" Safety,
     /// An elected replica has the data of the shard whose slots it takes.
     Descent = "C7" "descent" Safety,
+    /// Gossip does not bring a forgotten node back while it is banned.
+    StaysForgotten = "C9" "stays-forgotten" Safety,
     /// A node that a majority could reach all the time is not declared failed.
     Suspicion = "C10" "suspicion" Safety,
     /// Who becomes a primary in an epoch has a majority of that epoch's votes.
@@ -132,6 +134,11 @@ impl Invariant {
     /// Its name, such as `durability`.
     pub fn name(self) -> &'static str {
         self.row().1
+    }
+
+    /// The invariant with this name.
+    pub fn of_name(name: &str) -> Option<Invariant> {
+        Self::ALL.iter().copied().find(|known| known.name() == name)
     }
 
     /// Its kind.

@@ -3,6 +3,7 @@
 //! A checker reads what the world records (histories, probes of nodes, bytes on the network, disk answers) and never
 //! changes an engine. It returns violations, and the world collects them.
 
+pub mod bans;
 pub mod cache;
 pub mod cluster;
 pub mod descent;
@@ -13,6 +14,7 @@ pub mod linear;
 pub mod mandates;
 pub mod minority;
 pub mod primary_terms;
+pub mod progress;
 pub mod replication;
 pub mod round_trip;
 pub mod sentinel;

@@ -31,6 +31,10 @@ impl Replication {
         if standing.loading {
             return None;
         }
+        if standing.primary && !standing.journalling {
+            // Its writes are not counted now, so it takes a new id before a replica gets its data.
+            self.data.remove(&(standing.replid, standing.offset));
+        }
         let last = self.last.insert(node, *standing)?;
         let copied = last.full_syncs != standing.full_syncs;
         if last.replid == standing.replid {
@@ -160,6 +164,23 @@ mod tests {
                 .sample(2, 3, &standing(false, 1, 10), &dump(2))
                 .is_some()
         );
+    }
+
+    #[test]
+    fn an_offset_stands_for_no_data_while_writes_are_not_counted() {
+        let (mut checker, counted) = (Replication::default(), standing(true, 1, 10));
+        checker.sample(0, 1, &counted, &dump(1));
+        checker.observe(0, 2, &counted);
+        assert!(checker.sample(0, 3, &counted, &dump(2)).is_some());
+        checker.observe(
+            0,
+            4,
+            &Standing {
+                journalling: false,
+                ..counted
+            },
+        );
+        assert_eq!(checker.sample(0, 5, &counted, &dump(2)), None);
     }
 
     #[test]

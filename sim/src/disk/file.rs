@@ -335,6 +335,12 @@ impl Files {
         now.into_iter().for_each(|op| self.make_durable(op));
     }
 
+    pub(super) fn sync_dirs(&mut self) {
+        for op in std::mem::take(&mut self.pending) {
+            self.make_durable(op);
+        }
+    }
+
     pub(super) fn evict_clean(&mut self) -> Vec<(String, u64)> {
         let mut damaged = Vec::new();
         for (path, &inode) in &self.names {

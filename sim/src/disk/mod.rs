@@ -32,6 +32,9 @@ pub struct DiskSettings {
     pub sector: usize,
     /// Whether data that was not synced may survive out of order (DISK-2, DISK-3, DISK-10), or only as a prefix.
     pub holes: bool,
+    /// Whether changes of a directory are durable without a sync: no DISK-9.
+    #[serde(default)]
+    pub keeps_names: bool,
 }
 
 impl Default for DiskSettings {
@@ -41,6 +44,7 @@ impl Default for DiskSettings {
             sync_us: 500,
             sector: 512,
             holes: true,
+            keeps_names: false,
         }
     }
 }
@@ -305,6 +309,9 @@ impl Disk {
         self.open.clear();
         self.locks.clear();
         let settings = self.settings;
+        if settings.keeps_names {
+            self.files.sync_dirs();
+        }
         self.files
             .power_failed(&mut self.rng, settings.sector, settings.holes)
     }
@@ -370,6 +377,15 @@ impl Disk {
         };
         self.files.overwrite(&path, &bytes);
         true
+    }
+
+    /// Whether a file has only zeros from this offset on.
+    pub fn ends_in_zeros(&self, path: &str, from: u64) -> bool {
+        let end = self
+            .files
+            .visible(path)
+            .and_then(|bytes| bytes.get(from as usize..));
+        end.is_some_and(|end| end.iter().all(|byte| *byte == 0))
     }
 
     /// Truncates a file durably, as an operator's repair does.
@@ -514,9 +530,8 @@ impl Disk {
     }
 }
 
-/// Whether a checksum covers this byte of an increment. The last bytes before a crash have none, because the next
-/// process starts a new checksum.
-/// Whether the checksum that covers a byte is still there after the corruption.
+/// Whether a checksum covers this byte of an increment, and is still there after the corruption. The last bytes before a
+/// crash have none, because the next process starts a new checksum.
 fn keeps_checksum(bytes: &[u8], corrupted: &[u8], at: usize) -> bool {
     let next = bytes[at..].windows(5).position(|part| part == b"#SUM:");
     next.is_some_and(|next| {

@@ -3,6 +3,7 @@
 use super::World;
 use super::nodes::node_timeout;
 use crate::bus::{self, Packet};
+use crate::checkers::bans::Bans;
 use crate::checkers::cluster::Cluster;
 use crate::checkers::descent::Descent;
 use crate::checkers::elections::{Elections, Electorate};
@@ -19,6 +20,7 @@ const PAUSE_US: Micros = 4_990 * MS;
 
 /// The checkers of a cluster.
 pub(super) struct ClusterCheckers {
+    pub bans: Bans,
     pub bus: bus::Reader,
     pub mandates: Mandates,
     pub suspicion: Suspicion,
@@ -48,6 +50,13 @@ impl View {
             .collect()
     }
 
+    fn known(&self) -> BTreeSet<u16> {
+        self.members
+            .iter()
+            .filter_map(|member| number(&member.id))
+            .collect()
+    }
+
     fn own_slots(&self) -> Vec<(u16, u16)> {
         let own = self
             .probe
@@ -73,6 +82,7 @@ impl View {
 impl ClusterCheckers {
     pub fn new(plan: &Plan) -> ClusterCheckers {
         ClusterCheckers {
+            bans: Bans::default(),
             bus: bus::Reader::default(),
             mandates: Mandates::default(),
             suspicion: Suspicion::new(plan.servers(), node_timeout(&plan.programs[0])),
@@ -86,6 +96,7 @@ impl ClusterCheckers {
 
     /// The node's process ended.
     pub fn gone(&mut self, node: u16) {
+        self.bans.gone(node);
         self.mandates.gone(node);
         self.suspicion.on_absence(node);
         self.epochs.gone(node);
@@ -142,6 +153,11 @@ impl World<'_> {
             members,
         };
         if let Some(before) = self.cluster.views.remove(&id) {
+            let returned = self
+                .cluster
+                .bans
+                .observe(id, self.now, &before.known(), &view.known());
+            self.violations.extend(returned);
             if !before.probe.primary && view.probe.primary {
                 self.check_promotion(id, &standing, &before, &view);
             }

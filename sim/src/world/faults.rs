@@ -338,6 +338,7 @@ impl World<'_> {
                         .any(|member| number(&member.id) == Some(other))
                 {
                     self.marks.hit("cluster.forgotten");
+                    self.cluster.bans.on_meet(other);
                     self.operate(
                         node,
                         format!(
@@ -347,6 +348,25 @@ impl World<'_> {
                         ),
                     );
                 }
+            }
+        }
+    }
+
+    /// A node with an outdated view obeys an order to follow a replica. If that has closed a circle, the operator sends the
+    /// node to a primary.
+    pub(super) fn undo_ordered_circles(&mut self) {
+        for (_, fault) in &self.plan.faults {
+            let Fault::Replicate { node, primary } = *fault else {
+                continue;
+            };
+            let follows = |id: &u16| self.nodes[usize::from(*id)].follows();
+            let mut chain = std::iter::successors(Some(primary), follows).take(self.nodes.len());
+            if self.phase == Phase::Converge
+                && follows(&node) == Some(primary)
+                && chain.any(|id| id == node)
+                && let Some(&owner) = self.owners[usize::from(node)].first()
+            {
+                self.operate(node, format!("CLUSTER REPLICATE {}", name(owner)));
             }
         }
     }

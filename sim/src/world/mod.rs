@@ -8,6 +8,7 @@ use crate::acl_client::{self, AclClient};
 use crate::apps::Application;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
+use crate::checkers::progress::Progress;
 use crate::checkers::replication::Replication;
 use crate::checkers::sentinel::Sentinels;
 use crate::checkers::stream::Stream;
@@ -146,6 +147,7 @@ struct World<'p> {
     write_errors: WriteErrorChecker,
     write_pauses: WritePauses,
     minority: Minority,
+    progress: Vec<Progress>,
     /// For each node: what the checkers have last seen of it.
     observed: Vec<Option<nodes::Observed>>,
     /// For each node: the owners of slots in its last view.
@@ -193,13 +195,17 @@ pub fn run(plan: &Plan, options: Options) -> Outcome {
         world.judge()
     });
     // A world reports the panics of its nodes' turns itself, with their time. No other may end a swarm, either.
-    catch_unwind(run).unwrap_or_else(|panic| {
+    let mut outcome = catch_unwind(run).unwrap_or_else(|panic| {
         let text = format!("the world panicked: {}", panics::describe(panic.as_ref()));
         Outcome {
             violations: vec![Violation::new(Invariant::NoPanic, 0, text)],
             ..Outcome::default()
         }
-    })
+    });
+    outcome
+        .violations
+        .retain(|found| plan.checks(found.invariant));
+    outcome
 }
 
 /// Runs a plan a second time, as a recording would be played. That must give the same outcome (X1).
@@ -209,7 +215,7 @@ pub fn run_again(plan: &Plan, first: &Outcome) -> Option<Violation> {
         ..Options::default()
     };
     let second = run(plan, options).trace;
-    (first.trace != second).then(|| {
+    (first.trace != second && plan.checks(Invariant::Determinism)).then(|| {
         let text = format!(
             "two runs differ: traces {:016x} and {second:016x}",
             first.trace
@@ -331,6 +337,7 @@ impl<'p> World<'p> {
             write_errors: WriteErrorChecker::default(),
             write_pauses: WritePauses::default(),
             minority: Minority::default(),
+            progress: vec![Progress::default(); count],
             observed: vec![None; count],
             owners: vec![BTreeSet::new(); count],
             marks: Marks::default(),
@@ -372,12 +379,13 @@ impl<'p> World<'p> {
                 let text = "twenty million events: something spins".into();
                 self.violations
                     .push(Violation::new(Invariant::Progress, self.now, text));
+                return;
             }
             self.handle_event(event);
-            if self.has_false_packets {
-                self.violations
-                    .retain(|violation| violation.invariant == Invariant::NoPanic);
-            }
+            self.violations.retain(|found| {
+                self.plan.checks(found.invariant)
+                    && (found.invariant == Invariant::NoPanic || !self.has_false_packets)
+            });
         }
     }
 
@@ -591,10 +599,14 @@ impl<'p> World<'p> {
         if self.write_errors.windows() > 0 {
             self.marks.hit("disk.error");
         }
-        violations.extend(self.write_errors.judge(&self.history, self.now));
+        // (A node whose disk fails may forward writes, too.)
+        if !forwards {
+            violations.extend(self.write_errors.judge(&self.history, self.now));
+        }
         if self.stream.compared > 0 {
             self.marks.hit("stream.compared");
         }
+        violations.retain(|found| self.plan.checks(found.invariant));
         violations.sort_by_key(|violation| violation.invariant.kind() != Breach::Crash);
         let is_out_of_memory =
             |fate: &Fate| matches!(fate, Fate::Refused(why) if why.starts_with(b"OOM"));

@@ -168,6 +168,13 @@ impl World<'_> {
         self.add_to_trace(1, u64::from(id));
         match turned {
             Ok(TurnResult::Alive) => {
+                let node = &self.nodes[usize::from(id)];
+                let spins = self.progress[usize::from(id)].on_turn(id, now, node.due_timer());
+                self.violations.extend(spins);
+                // (Until a new file has its base, writes are accepted whatever the disk does.)
+                if node.log_was_switched {
+                    self.write_errors.gone(id, now);
+                }
                 self.check_shutdown(id);
                 self.check_view(id);
                 self.sample(id);
@@ -187,10 +194,14 @@ impl World<'_> {
         }
     }
 
-    /// A supervisor sends SIGTERM once, and then kills. So only a failing disk is a reason to go on.
+    /// A supervisor sends SIGTERM once, and then kills. So only a failing disk is a reason to go on or, as in Redis, an
+    /// append-only file that an operator has just turned on.
     fn check_shutdown(&mut self, id: u16) {
         let node = &mut self.nodes[usize::from(id)];
-        if std::mem::take(&mut node.shutdown_failed) && node.disk.failures == 0 {
+        if std::mem::take(&mut node.shutdown_failed)
+            && node.disk.failures == 0
+            && !node.log_was_switched
+        {
             let why = node.log.iter().rfind(|line| line.contains("can't exit"));
             let why = why.map_or("", String::as_str);
             let text = format!("node {id} goes on after SIGTERM though its disk works: {why}");
@@ -240,6 +251,7 @@ impl World<'_> {
         let text = format!("node {id} panicked: {}", crate::panics::describe(panic));
         self.violations
             .push(Violation::new(Invariant::NoPanic, self.now, text));
+        self.phase = Phase::Over;
     }
 
     pub(super) fn boot(&mut self, id: u16) {
@@ -293,10 +305,11 @@ impl World<'_> {
         } else {
             node.disk.process_died()
         };
-        for (path, len) in damaged {
-            // A hole in the unsynced part of a log looks like data: the operator truncates the log there.
-            if path.ends_with(".aof") {
-                node.disk.repair(&path, len);
+        for (path, len) in damaged.iter().filter(|(path, _)| path.ends_with(".aof")) {
+            match node.disk.ends_in_zeros(path, *len) {
+                true => self.marks.hit("disk.zeros"),
+                // A hole in the unsynced part of a log may look like data: the operator truncates the log there.
+                false => node.disk.repair(path, *len),
             }
         }
         if power {
@@ -346,7 +359,8 @@ impl World<'_> {
             .unwrap_or_default();
         self.tell(|| What::Note(id, format!("exits with {code}: {last}")));
         let orderly = self.nodes[usize::from(id)].shutdown_requested && code == 0;
-        let persists = self.nodes[usize::from(id)].persists();
+        let node = &self.nodes[usize::from(id)];
+        let persists = node.persists() && !node.has_log_off();
         let fork = if orderly && persists {
             Fork::Nothing
         } else {

@@ -78,6 +78,7 @@ impl World<'_> {
             .filter(|&id| !self.nodes[usize::from(id)].running())
             .collect();
         match self.plan.kind {
+            _ if !self.plan.checks(Invariant::CoreServes) => BTreeSet::new(),
             Kind::Replicated | Kind::VariedReplicated => down
                 .into_iter()
                 .filter(|&id| id != self.intended_primary)
@@ -234,6 +235,7 @@ impl World<'_> {
         }
         if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
             self.introduce_forgotten();
+            self.undo_ordered_circles();
         }
         // (A synchronous primary answers nobody without its replicas.)
         let needs_replicas =
@@ -286,6 +288,7 @@ impl World<'_> {
                 _ => Invariant::Convergence,
             };
             self.violations.push(Violation::new(invariant, now, text));
+            self.phase = Phase::Over;
         }
         self.queue.push(now + 100 * MS, Event::CheckPhase);
     }

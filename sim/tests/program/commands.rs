@@ -83,3 +83,16 @@ fn a_missing_scenario_is_named() {
     let (code, text) = run("--story", &[("--scenario", Path::new("no-such.ron"))]);
     assert!(code == 1 && text.contains("no-such.ron"), "{text}");
 }
+
+#[test]
+fn switches_take_faults_out_and_unknown_names_are_refused() {
+    let has_faults = |switches| {
+        !run(&format!("--kind always --seed 2{switches}"), &[])
+            .1
+            .contains(" 0 faults,")
+    };
+    assert!(has_faults("") && has_faults(" --without latency"));
+    assert!(!has_faults(" --only latency,pipelining"));
+    let (code, text) = run("swarm --without crashes", &[]);
+    assert!(code == 2 && text.contains("power-failure"), "{text}");
+}

@@ -6,6 +6,7 @@ use super::{is_primary, leads, must_rest};
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
 use crate::face::Now;
+use crate::planted::{self, Bug};
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
 const STEP_KEYS: usize = 128;
@@ -51,7 +52,8 @@ pub(crate) fn trim_step(parts: &mut Parts, now: Now) -> bool {
         let cluster = parts.in_cluster();
         let is_wanted = cluster.shard_slots().contains(slot)
             || cluster.ledger().has_taken(slot)
-            || cluster.is_open(slot);
+            || cluster.is_open(slot)
+            || planted::is(Bug::KeepsMovedKeys);
         if !is_wanted {
             left -= delete_keys(parts, slot, left);
         }

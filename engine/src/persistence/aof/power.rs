@@ -115,6 +115,7 @@ impl Aof {
         match self.state {
             State::On | State::Starting | State::Waiting => {}
             State::Closing => self.scheduled = true,
+            State::Off if planted::is(Bug::LeavesLogOff) => {}
             State::Off => {
                 if snapshotting {
                     outbox.warn(

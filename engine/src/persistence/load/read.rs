@@ -9,6 +9,7 @@ use super::{
     Wait,
 };
 use crate::face::{DiskError, DiskReply, DiskRequest, Now};
+use crate::planted::{self, Bug};
 use crate::rdb::{Decoder, Event, PLAIN_KEYS, Plain};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -285,7 +286,7 @@ impl Load {
         };
         if let Form::Commands(reader) = form {
             let tail = &reader.rest()[(at - reader.offset()) as usize..];
-            if last && tail.iter().all(|&byte| byte == 0) {
+            if last && tail.iter().all(|&byte| byte == 0) && !planted::is(Bug::RefusesZeros) {
                 *form = Form::Zeros(at);
                 return Found::NeedMore;
             }
@@ -395,7 +396,7 @@ impl Load {
         let Some(reading) = &self.reading else { return };
         let (this, valid) = (&self.files[self.current], reading.valid);
         let name = &this.name;
-        if !settings.load_truncated {
+        if !settings.load_truncated || planted::is(Bug::RefusesCutLog) {
             let text = format!(
                 "Unexpected end of file reading the append only file {name}. You can: 1) Make a backup of your AOF \
                  file, then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the \

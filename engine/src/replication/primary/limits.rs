@@ -5,6 +5,7 @@
 use super::{Link, LinkState, Serving};
 use crate::ConnId;
 use crate::journal::Journal;
+use crate::planted::{self, Bug};
 use crate::replication::{Action, Context, seconds};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -91,6 +92,12 @@ impl Serving {
     }
 
     fn overrun(&mut self, cx: &mut Context<'_>, conn: ConnId) {
+        if planted::is(Bug::SkipsOverflow)
+            && let Some(link) = self.link_mut(conn)
+        {
+            link.position = cx.journal.end();
+            return;
+        }
         if let Some(link) = self.link_mut(conn)
             && !link.caught_up
         {

@@ -2,6 +2,7 @@
 
 use super::channel::common_way;
 use super::{Filter, Link, LinkState, Serving, parse_i64};
+use crate::planted::{self, Bug};
 use crate::replication::id::ReplId;
 use crate::replication::{Context, Ids, MAX_OFFSET};
 use crate::{Address, ConnId};
@@ -238,6 +239,9 @@ impl Serving {
         taken_back: bool,
     ) {
         link.position = position;
+        if planted::is(Bug::SkipsBacklog) {
+            link.position = cx.journal.end();
+        }
         if self.take_reservation(&link) {
             link.state = LinkState::Background;
         } else {

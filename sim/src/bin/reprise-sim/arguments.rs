@@ -3,8 +3,11 @@
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use reprise_engine::planted::Bug;
+use reprise_sim::checkers::Invariant;
+use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::network::ConnRef;
 use reprise_sim::plan::Kind;
+use reprise_sim::switches::Switches;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
@@ -56,6 +59,8 @@ pub struct WorldArguments {
     /// Where --shrink saves the file [default: in sim/scenarios/].
     #[arg(long, value_name = "FILE", requires = "shrink")]
     pub save: Option<PathBuf>,
+    #[command(flatten)]
+    pub switches: SwitchArguments,
     #[command(flatten)]
     pub story: StoryArguments,
 }
@@ -110,6 +115,46 @@ pub struct SwarmArguments {
     /// Plant this bug in the engines (a build with the feature `planted` only).
     #[arg(long, value_name = "BUG", value_parser = bug)]
     pub plant: Option<Bug>,
+    #[command(flatten)]
+    pub switches: SwitchArguments,
+}
+
+#[derive(Args)]
+#[command(next_help_heading = "Switches (names are separated by commas)")]
+pub struct SwitchArguments {
+    /// Leave out these kinds of faults.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = fault_kind())]
+    without: Vec<FaultKind>,
+    /// Leave out all other kinds of faults.
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = fault_kind(), hide_possible_values = true)]
+    only: Vec<FaultKind>,
+    /// Do not check these invariants.
+    #[arg(long, value_name = "INVARIANTS", value_delimiter = ',', value_parser = invariant())]
+    unchecked: Vec<Invariant>,
+}
+
+impl SwitchArguments {
+    pub fn chosen(&self) -> Switches {
+        Switches {
+            only: self.only.clone(),
+            without: self.without.clone(),
+            unchecked: self.unchecked.clone(),
+        }
+    }
+}
+
+fn fault_kind() -> impl TypedValueParser<Value = FaultKind> {
+    let all = || FaultKind::ALL.iter().copied();
+    PossibleValuesParser::new(all().map(FaultKind::name)).try_map(move |name| {
+        all()
+            .find(|kind| kind.name() == name)
+            .ok_or("no such fault")
+    })
+}
+
+fn invariant() -> impl TypedValueParser<Value = Invariant> {
+    PossibleValuesParser::new(Invariant::ALL.iter().map(|invariant| invariant.name()))
+        .try_map(|name| Invariant::of_name(&name).ok_or("no such invariant"))
 }
 
 fn kind() -> impl TypedValueParser<Value = Kind> {

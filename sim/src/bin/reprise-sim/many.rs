@@ -19,7 +19,8 @@ pub fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<Exit
     let seeds = first..first.saturating_add(arguments.runs);
     let failures = if arguments.all { usize::MAX } else { 3 };
     let report = fleet::run_until(arguments.kind, seeds, failures, |plan| {
-        plan.planted = arguments.plant
+        plan.planted = arguments.plant;
+        arguments.switches.chosen().apply(plan);
     });
     writeln!(out, "{}: {}", arguments.kind.name(), report.figures())?;
     writeln!(out, "    {}", report.marks.describe())?;
@@ -83,6 +84,7 @@ fn run_swarm(
             .or_else(processors)
             .map_or(1, NonZeroUsize::get),
         planted: arguments.plant,
+        switches: arguments.switches.chosen(),
     };
     writeln!(out, "seeds from {}, jobs {}", swarm.first_seed, swarm.jobs)?;
     let (start, limit) = (Instant::now(), Duration::from_secs(arguments.seconds));

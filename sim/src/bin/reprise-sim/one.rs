@@ -22,6 +22,7 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
     };
     plan.seed = arguments.seed.unwrap_or(plan.seed);
     plan.planted = arguments.plant;
+    arguments.switches.chosen().apply(&mut plan);
     let story = &arguments.story;
     match story.verbose {
         true => writeln!(out, "{}", plan.describe())?,

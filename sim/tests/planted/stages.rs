@@ -1,0 +1,379 @@
+//! Changes of a plan after which a rare bug shows in few worlds.
+
+use reprise_sim::apps::{AppPlan, Job};
+use reprise_sim::fault_kind::FaultKind;
+use reprise_sim::faults::{Fault, Line};
+use reprise_sim::plan::Plan;
+use reprise_sim::resharding::shard_of;
+use reprise_sim::time::{MS, SEC};
+use reprise_sim::workload::{Act, Verb};
+
+pub type Stage = fn(&mut Plan);
+
+/// A process is killed while it writes its log; the next one reads the log and serves clients; then power fails. Syncs
+/// are slow and only one client writes: a sync after any write covers all earlier writes.
+pub fn killed_before_power_failure(plan: &mut Plan) {
+    plan.disk.sync_us = 100 * MS;
+    let readers = plan.clients.len() - 1;
+    for client in &mut plan.clients[..readers] {
+        client.ops.iter_mut().for_each(|op| op.act = Act::Audit);
+    }
+    let rounds = (1100..plan.chaos_until / MS).step_by(400);
+    let pair = |at: u64| {
+        let (node, after) = (0, (at % 7) as u32);
+        let crash = |power, for_us| Fault::Crash {
+            node,
+            power,
+            after,
+            for_us,
+        };
+        [
+            (at * MS, crash(false, 10 * MS)),
+            ((at + 90 + at % 120) * MS, crash(true, 10 * MS)),
+        ]
+    };
+    plan.faults = rounds.flat_map(pair).collect();
+}
+
+pub fn unchanged(_: &mut Plan) {}
+
+/// A client debugs scripts while slow snapshots are made all the time.
+pub fn with_script_debugger(plan: &mut Plan) {
+    plan.script_debug_client = true;
+    plan.configure("rdb-key-save-delay", "5000");
+    plan.configure("auto-aof-rewrite-percentage", "0");
+    let rounds = (1000..plan.chaos_until / MS).step_by(400);
+    let line = "BGREWRITEAOF";
+    plan.faults = rounds
+        .map(|at| (at * MS, Fault::Command { node: 0, line }))
+        .collect();
+}
+
+/// Two servers take turns as the primary. The others follow the new one just long enough to vote for it, return to the
+/// old one, and follow the new one again.
+pub fn with_wavering_replicas(plan: &mut Plan) {
+    const FOLLOW: [&str; 2] = ["REPLICAOF 10.0.0.1 6379", "REPLICAOF 10.0.0.2 6379"];
+    plan.faults.clear();
+    for (round, at) in (1500..plan.chaos_until / MS).step_by(1500).enumerate() {
+        let (old, new) = (round % 2, 1 - round % 2);
+        let moment = (plan.net.link.latency_mean_us + plan.disk.sync_us) * (2 + round as u64 * 3);
+        let mut order = |after_us, node: usize, line| {
+            let node = node as u16;
+            plan.faults
+                .push((at * MS + after_us, Fault::Command { node, line }));
+        };
+        order(0, new, "REPLICAOF NO ONE");
+        for node in 2..plan.programs.len() {
+            order(0, node, FOLLOW[new]);
+            order(moment.min(500 * MS), node, FOLLOW[old]);
+            order(900 * MS, node, FOLLOW[new]);
+        }
+        order(900 * MS, old, FOLLOW[new]);
+    }
+}
+
+/// The replicas' disks are slow. Then power fails everywhere, and the replicas go on without the primary.
+pub fn with_replicas_left_alone(plan: &mut Plan) {
+    let crash = |node, for_us| Fault::Crash {
+        node,
+        power: true,
+        after: 0,
+        for_us,
+    };
+    plan.faults = vec![(2000 * MS, crash(0, plan.chaos_until))];
+    for node in 1..plan.programs.len() as u16 {
+        let slow = Fault::SlowSync {
+            node,
+            mean_us: 2000 * MS,
+            for_us: 500 * MS,
+        };
+        plan.faults
+            .extend([(1500 * MS, slow), (2000 * MS, crash(node, 10 * MS))]);
+    }
+    plan.faults.push((2100 * MS, Fault::Promote { node: 1 }));
+}
+
+/// Slots move to the first shard from one whose disk is slow. While they wait for that disk, the target is cut off from
+/// its replicas. It is told to take the slots, and then loses power.
+pub fn with_target_cut_off(plan: &mut Plan) {
+    let (order, cut, end) = (3000 * MS, 3200 * MS, 5000 * MS);
+    let slow = Fault::SlowSync {
+        node: 2,
+        mean_us: 800 * MS,
+        for_us: 500 * MS,
+    };
+    plan.faults = vec![(order, slow)];
+    for group in 0..plan.groups {
+        let reshard = Fault::Reshard {
+            group,
+            step: 1,
+            around: 0,
+            pulls: false,
+        };
+        plan.faults.push((order, reshard));
+    }
+    for to in (1..plan.programs.len() as u16).filter(|node| shard_of(*node) == 0) {
+        let (from, for_us) = (0, plan.chaos_until - cut);
+        plan.faults.push((cut, Fault::Clog { from, to, for_us }));
+    }
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: plan.chaos_until - end,
+    };
+    plan.faults.push((end, crash));
+}
+
+/// The first primary is cut off from its replicas while operators begin to move its slots key by key, and then loses
+/// power.
+pub fn with_source_cut_off(plan: &mut Plan) {
+    let (cut, end) = (2100 * MS, 3900 * MS);
+    plan.apps.iter_mut().for_each(|app| app.pause_us = MS);
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: plan.chaos_until - end,
+    };
+    plan.faults = vec![(end, crash)];
+    for to in (1..plan.programs.len() as u16).filter(|node| shard_of(*node) == 0) {
+        let (from, for_us) = (0, plan.chaos_until - cut);
+        plan.faults.push((cut, Fault::Clog { from, to, for_us }));
+    }
+}
+
+/// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
+/// take over.
+pub fn with_lagging_replicas(plan: &mut Plan) {
+    plan.faults.clear();
+    for primary in 0..3 {
+        let (node, order) = (primary + 3, |node, line| Fault::Command { node, line });
+        plan.faults.extend([
+            (
+                4000 * MS,
+                Fault::Refuse {
+                    node: primary,
+                    for_us: 3000 * MS,
+                },
+            ),
+            (4000 * MS, order(node, "CLIENT KILL TYPE master")),
+            (5000 * MS, order(node, "CLUSTER FAILOVER")),
+        ]);
+    }
+}
+
+/// The bank works as fast as it can, and nobody else does, while power fails again and again.
+pub fn with_bank_alone(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    plan.apps = vec![AppPlan {
+        job: Job::Bank,
+        pause_us: MS,
+    }];
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    let crash = Fault::Crash {
+        node: 0,
+        power: true,
+        after: 0,
+        for_us: MS,
+    };
+    plan.chaos_until = 4000 * MS;
+    plan.faults = (1000..4000)
+        .step_by(200)
+        .map(|at| (at * MS, crash))
+        .collect();
+}
+
+/// A client caches a key that nobody touches until it expires.
+pub fn with_expiring_key(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    plan.groups = 1;
+    plan.apps = vec![AppPlan {
+        job: Job::Cache,
+        pause_us: 20 * MS,
+    }];
+    let line = "SET {g0}s0 x PX 300";
+    plan.faults = vec![(1000 * MS, Fault::Command { node: 0, line })];
+}
+
+/// Gives the plan one of the seeds that are run twice.
+pub fn run_twice(plan: &mut Plan) {
+    plan.seed = plan.seed * 100 + 7;
+}
+
+/// Clients send their operations in groups, each as one pipeline.
+pub fn in_bursts(plan: &mut Plan) {
+    let mut operations = plan.operations();
+    for op in &mut operations {
+        op.at_us = op.at_us.next_multiple_of(500 * MS);
+    }
+    plan.set_operations(&operations);
+}
+
+/// A command counts as slow if it takes fifty times as long as usual.
+pub fn with_slow_log(plan: &mut Plan) {
+    in_bursts(plan);
+    plan.configure("slowlog-log-slower-than", "250");
+}
+
+/// Clients do nothing else than these things, in turns.
+fn repeat(plan: &mut Plan, acts: &[Act]) {
+    with_small_values(plan);
+    plan.script_debug_client = false;
+    let ops = plan.clients.iter_mut().flat_map(|client| &mut client.ops);
+    ops.zip(acts.iter().cycle())
+        .for_each(|(op, act)| op.act = *act);
+}
+
+/// All clients together write more than a link carries.
+pub fn with_narrow_links(plan: &mut Plan) {
+    repeat(plan, &[Act::One(Verb::Set)]);
+    (plan.net.window, plan.net.link.bandwidth) = (1500, 3000);
+}
+
+/// A client asks for more than it reads.
+pub fn with_slow_reader(plan: &mut Plan) {
+    repeat(plan, &[Act::Audit]);
+    plan.net.window = 1000;
+    let client = &mut plan.clients[0].settings;
+    (client.slow, client.depth, client.timeout_us) = (Some((100, 100 * MS)), 12, 5 * SEC);
+}
+
+/// Clients watch keys expire, and the clocks are right.
+pub fn with_short_lives(plan: &mut Plan) {
+    repeat(
+        plan,
+        &[Verb::SetPx, Verb::Get, Verb::Get, Verb::Get].map(Act::One),
+    );
+    for fault in [
+        FaultKind::ClockSkew,
+        FaultKind::ClockJump,
+        FaultKind::FrozenClock,
+    ] {
+        fault.remove_from(plan);
+    }
+    plan.clock_slack_us = 10 * MS;
+}
+
+/// Most of the append-only file is values, which stay.
+pub fn with_long_lists(plan: &mut Plan) {
+    repeat(plan, &[Act::One(Verb::RPush)]);
+    plan.configure("auto-aof-rewrite-percentage", "0");
+    plan.clients.truncate(1);
+    plan.clients[0].settings.large = 5000;
+}
+
+/// The clients' values fill the memory, while the queue's keys must stay.
+pub fn with_tight_memory(plan: &mut Plan) {
+    repeat(plan, &[Act::One(Verb::RPush)]);
+    plan.clients[0].settings.large = 60_000;
+    plan.configure("maxmemory", "300kb");
+    plan.configure("maxmemory-policy", "volatile-random");
+    (plan.drops_keys, plan.acl_client) = (true, false);
+    plan.apps = vec![AppPlan {
+        job: Job::Produce,
+        pause_us: 20 * MS,
+    }];
+}
+
+/// A client caches a key that nobody touches until all keys are deleted.
+pub fn with_flushed_key(plan: &mut Plan) {
+    with_expiring_key(plan);
+    plan.drops_keys = true;
+    order(plan, 1200 * MS, [0], "FLUSHALL");
+}
+
+/// The nodes write no other file than `nodes.conf`, unless they are told to.
+pub fn without_logs(plan: &mut Plan) {
+    if !plan.programs.iter().any(|node| node.is_synchronous()) {
+        plan.configure("appendonly", "no");
+    }
+}
+
+/// No request is longer than one read.
+pub fn with_small_values(plan: &mut Plan) {
+    plan.net.window = 100_000;
+    for client in &mut plan.clients {
+        client.settings.large = 0;
+    }
+}
+
+/// Disks take no time.
+pub fn with_fast_disks(plan: &mut Plan) {
+    (plan.disk.op_us, plan.disk.sync_us) = (0, 0);
+}
+
+/// Most of the time a write is under way.
+pub fn with_slow_disks(plan: &mut Plan) {
+    plan.disk.op_us = 20 * MS;
+}
+
+/// Servers have snapshots, and no append-only file.
+pub fn with_save_points(plan: &mut Plan) {
+    plan.configure("appendonly", "no");
+    plan.configure("save", "1 1");
+}
+
+fn order(plan: &mut Plan, at: u64, nodes: impl IntoIterator<Item = u16>, line: Line) {
+    plan.faults.extend(
+        nodes
+            .into_iter()
+            .map(|node| (at, Fault::Command { node, line })),
+    );
+}
+
+/// The replicas lose their links twice a second.
+pub fn with_killed_links(plan: &mut Plan) {
+    for at in (SEC..plan.chaos_until).step_by(500_000) {
+        order(plan, at, [0], "CLIENT KILL TYPE replica");
+    }
+}
+
+/// The replicas of a cluster are told to take over, while some connections stand still.
+pub fn with_stalled_handovers(plan: &mut Plan) {
+    with_fast_disks(plan);
+    let (at, for_us) = (4 * SEC, 900 * MS);
+    let picks = (plan.seed as u32 % 6..48).step_by(6);
+    plan.faults = picks
+        .map(|pick| (at, Fault::Stall { pick, for_us }))
+        .collect();
+    order(plan, at + 500 * MS, 3..6, "CLUSTER FAILOVER");
+}
+
+/// All replicas of a cluster take over at once, without an election.
+pub fn with_takeovers(plan: &mut Plan) {
+    plan.faults.clear();
+    order(plan, 4 * SEC, 3..6, "CLUSTER FAILOVER TAKEOVER");
+}
+
+/// The first primary has the clients on its side of a long partition.
+pub fn with_primary_in_minority(plan: &mut Plan) {
+    let split = Fault::Split {
+        mask: 1 | 1 << 15,
+        one_way: false,
+        for_us: 6 * SEC,
+    };
+    plan.faults = vec![(3 * SEC, split)];
+}
+
+/// As [`with_replicas_left_alone`], by one fault for all machines.
+pub fn with_blackout(plan: &mut Plan) {
+    with_replicas_left_alone(plan);
+    plan.faults
+        .retain(|(_, fault)| !matches!(fault, Fault::Crash { .. }));
+    let (node, for_us) = (0, plan.chaos_until);
+    let faults = [
+        Fault::CrashAll { for_us: 10 * MS },
+        Fault::Pause { node, for_us },
+    ];
+    plan.faults.extend(faults.map(|fault| (2000 * MS, fault)));
+}
+
+/// As [`with_bank_alone`], for tickets.
+pub fn with_tickets_alone(plan: &mut Plan) {
+    with_bank_alone(plan);
+    plan.apps[0] = AppPlan {
+        job: Job::Tickets,
+        pause_us: 20 * MS,
+    };
+}
