@@ -360,6 +360,16 @@ impl Following {
             LinkPhase::Asked if line.starts_with(b"+CONTINUE") => {
                 cx.out.notice("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization, RDB load in background.");
                 channel.link = LinkPhase::Streams;
+                // After a promotion the stream has another ID than the snapshot, which is a part of both histories.
+                if let Some(id) = line
+                    .split(|byte| *byte == b' ')
+                    .nth(1)
+                    .and_then(ReplId::parse)
+                    && let State::AwaitPayload(Some(origin)) | State::Transfer(Some(origin), _) =
+                        &mut self.state
+                {
+                    origin.0 = id;
+                }
                 if core::mem::take(&mut channel.complete) {
                     self.finish_transfer(cx);
                 }

@@ -101,6 +101,30 @@ fn a_cut_at_any_point_ends_with_equal_data() {
     }
 }
 
+/// With the old ID and the new primary's writes, the replica could later continue from the old primary.
+#[test]
+fn a_promotion_at_any_point_gives_the_replica_the_new_id() {
+    for settings in ways() {
+        for pieces in 0..60 {
+            let mut world = World::new(3, settings.clone());
+            world.write(0, 1, "before");
+            world.follow(1, 0);
+            world.run(3, usize::MAX);
+            world.follow(2, 1);
+            for _ in 0..pieces {
+                for pipe in 0..world.pipes() {
+                    world.deliver(pipe, 40);
+                }
+                world.produce();
+            }
+            world.promote(1);
+            world.write(1, 1, "after");
+            world.run(4, 40);
+            world.assert_same(&[1, 2]);
+        }
+    }
+}
+
 #[test]
 fn a_primary_that_refuses_the_second_connection_gets_none() {
     for settings in ways() {
