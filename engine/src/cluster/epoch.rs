@@ -52,8 +52,8 @@ impl Cluster {
     }
 
     /// Another primary has the same epoch. The one with the smaller name takes a new epoch. Exception: if both claim
-    /// the same slots and only one serves them, that one does. So a returning primary cannot win its slots back with
-    /// old data by its name alone (KB-03).
+    /// the same slots or are of one shard, and only one serves slots, that one does. So a returning primary cannot win its
+    /// slots back with old data by its name alone (KB-03), nor those that its successor has given away.
     pub(super) fn resolve_collision(
         &mut self,
         other: NodeKey,
@@ -67,11 +67,16 @@ impl Cluster {
         if !me.is_primary() || !node.is_primary() || node.config_epoch != me.config_epoch {
             return;
         }
-        let contested = me.slots.overlaps(&SlotSet::from_bitmap(other_slots));
-        let mine_down = self.health.state() == State::Fail;
-        let i_move = match (contested, mine_down, other_down) {
-            (true, false, true) => true,
-            (true, true, false) => false,
+        let other_slots = SlotSet::from_bitmap(other_slots);
+        // (Redis goes by the names alone.)
+        let is_sibling = node.has_said(MessageFlags::REPRISE)
+            && self.are_of_one_shard(self.nodes.my_key(), other);
+        let contested = me.slots.overlaps(&other_slots) || is_sibling;
+        let i_serve = self.health.state() == State::Ok && !me.slots.is_empty();
+        let other_serves = !other_down && !other_slots.is_empty();
+        let i_move = match (contested, i_serve, other_serves) {
+            (true, true, false) => true,
+            (true, false, true) => false,
             _ => me.id < node.id,
         };
         if !i_move || planted::is(Bug::IgnoresCollisions) {
