@@ -528,11 +528,7 @@ impl Persistence {
 
     /// Why write commands must be refused, if so.
     pub fn write_gate(&self) -> Option<WriteGate> {
-        let settings = &self.settings;
-        if settings.stop_writes_on_save_error
-            && !settings.save_points.is_empty()
-            && self.save.figures.last_failed
-        {
+        if self.save.stops_writes(&self.settings) {
             return Some(WriteGate::SaveFailed);
         }
         self.aof.error().map(|why| WriteGate::Aof(why.into()))

@@ -113,8 +113,8 @@ impl Save {
             .is_some_and(Stream::wants_more)
     }
 
-    /// Whether a save should start now, for a save point or because one was scheduled. Call only while no snapshot is
-    /// being written.
+    /// Whether a save should start now, for a save point, because one was scheduled, or to let writes through again.
+    /// Call only while no snapshot is being written.
     pub fn due(&self, now: Now, changes: u64, settings: &Settings, outbox: &mut Outbox) -> bool {
         let ms = now.mono_ms();
         let may_try = !self.figures.last_failed
@@ -134,7 +134,15 @@ impl Save {
                 point.changes, point.seconds
             ));
         }
-        point.is_some() || self.scheduled
+        // (Without writes, no save point would ever be reached.)
+        point.is_some() || self.scheduled || self.stops_writes(settings)
+    }
+
+    /// Whether writes are refused until a save succeeds.
+    pub fn stops_writes(&self, settings: &Settings) -> bool {
+        self.figures.last_failed
+            && settings.stop_writes_on_save_error
+            && !settings.save_points.is_empty()
     }
 
     /// Opens the file. `changes`: the number of changes that the snapshot contains.

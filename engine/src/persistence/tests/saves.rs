@@ -122,6 +122,28 @@ fn a_failed_save_is_reported_and_retried_after_five_seconds() {
 }
 
 #[test]
+fn a_failed_save_that_stops_writes_is_retried_before_any_save_point() {
+    for stop_writes_on_save_error in [true, false] {
+        let settings = Settings {
+            stop_writes_on_save_error,
+            ..settings_with_save_point()
+        };
+        let mut world = World::start(settings, Disk::default());
+        world.disk.faults = (1..3)
+            .map(|n| (world.disk.operations + n, Fault::Io))
+            .collect();
+        world.begin_save();
+        for _ in 0..200 {
+            world.turn();
+            world.advance_ms(100);
+        }
+        assert_eq!(world.saves_aborted, 1);
+        assert_eq!(world.saves_done, u64::from(stop_writes_on_save_error));
+        assert_eq!(world.persistence.write_gate(), None);
+    }
+}
+
+#[test]
 fn a_rewrite_starts_when_the_file_has_grown() {
     let growing = Settings {
         aof_rewrite_min_size: 1000,
