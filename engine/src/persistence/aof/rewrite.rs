@@ -32,7 +32,8 @@ impl Aof {
         let clears_error = self.clears_error();
         self.scheduled |= clears_error;
         if self.scheduled {
-            return !self.is_backed_off(now, clears_error, outbox);
+            let is_urgent = clears_error || self.state == State::Waiting;
+            return !self.is_backed_off(now, is_urgent, outbox);
         }
         let size = self.current_size();
         let automatic = self.state == State::On && settings.aof_rewrite_percentage > 0;
@@ -57,14 +58,14 @@ impl Aof {
             || present.is_some_and(|file| file.sync_error.is_some())
     }
 
-    /// Whether the next rewrite must wait because several failed in a row: seconds while writes are refused, else
-    /// minutes. A wait of minutes becomes one of seconds when a sync fails. It grows only with actual attempts.
-    fn is_backed_off(&mut self, now: Now, clears_error: bool, outbox: &mut Outbox) -> bool {
+    /// Whether the next rewrite must wait because several failed in a row: seconds while writes are refused or go to
+    /// no file, else minutes. A wait of minutes becomes one of seconds when a sync fails. It grows only with actual attempts.
+    fn is_backed_off(&mut self, now: Now, is_urgent: bool, outbox: &mut Outbox) -> bool {
         if self.figures.consecutive_failures < FAILURES_BEFORE_BACKOFF {
             (self.backoff_steps, self.backoff_since_ms) = (0, None);
             return false;
         }
-        let (step_ms, unit) = match clears_error {
+        let (step_ms, unit) = match is_urgent {
             true => (1000, "seconds"),
             false => (60_000, "minutes"),
         };
