@@ -223,6 +223,7 @@ impl Appender {
             hold_sync: conditions.hold_sync && !conditions.hurry,
             ..conditions
         };
+        self.retry_ms.take_if(|at| now.mono_ms() >= *at);
         let note_due = self.note_due(now, conditions) || self.history_due();
         // A checksum is written before the sync of the bytes that it covers.
         let note_first = note_due && self.written >= end;
@@ -233,7 +234,7 @@ impl Appender {
         let nothing = self.written >= end && !self.is_inside_line() && !note_due;
         self.gathers_until_ms = None;
         if nothing {
-            return self.forget_failed_note(now, outbox);
+            return self.forget_failed_note(outbox);
         }
         if !self.may_write(now, conditions, outbox) {
             return;
@@ -258,8 +259,7 @@ impl Appender {
 
     /// With nothing to write: what has failed was a note that is not wanted now. If no write is to come, none could show
     /// that the error is over.
-    fn forget_failed_note(&mut self, now: Now, outbox: &mut Outbox) {
-        self.retry_ms.take_if(|at| now.mono_ms() >= *at);
+    fn forget_failed_note(&mut self, outbox: &mut Outbox) {
         if self.retry_ms.is_none() && self.syncing.is_none() && !self.may_note() {
             self.clear_write_error(outbox);
         }
@@ -581,7 +581,7 @@ impl Appender {
     /// for a sync in flight (it would wait in the disk's queue, and only make the next batch smaller).
     fn may_write(&mut self, now: Now, conditions: Conditions, outbox: &mut Outbox) -> bool {
         let ms = now.mono_ms();
-        if self.retry_ms.is_some_and(|at| ms < at) {
+        if self.retry_ms.is_some() {
             return false;
         }
         if self.syncing.is_some() && !conditions.hurry && conditions.fsync == Fsync::EverySec {
