@@ -87,7 +87,7 @@ pub struct Stamp {
     pub node: u16,
     /// Its term, or [`NO_TERM`](crate::checkers::primary_terms::NO_TERM) if it was no primary.
     pub term: u32,
-    /// Its replication offset.
+    /// Its replication offset; one more while there may be writes that have not moved it.
     pub offset: u64,
 }
 

@@ -61,7 +61,8 @@ pub(super) fn judge(reply: &Reply) -> Breach {
 pub(super) fn judge_wait(terms: &PrimaryTerms, before: Stamp, count: i64) -> Breach {
     let offset = before.offset + PUSH_BYTES;
     let replicas = terms.replicas_at(before.term, offset);
-    (offset >= FAKED_OFFSET && count > replicas as i64).then(|| {
+    let is_known = offset >= FAKED_OFFSET && terms.has_counted_writes(before.term, before.offset);
+    (is_known && count > replicas as i64).then(|| {
         let text = format!(
             "WAIT counts {count} replicas, but only {replicas} have reached offset {offset}"
         );
@@ -106,6 +107,7 @@ mod tests {
             let standing = Standing {
                 loading: false,
                 primary: node == 0,
+                journalling: true,
                 offset,
                 ..Standing::default()
             };

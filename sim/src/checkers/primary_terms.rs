@@ -15,10 +15,21 @@ pub struct PrimaryTerms {
     nodes: Vec<NodeState>,
     /// The newest term for each replication id.
     by_replid: BTreeMap<[u8; 40], u32>,
+    /// For each term: what its offsets mean.
+    streams: Vec<Stream>,
     /// For each term and replica: the highest offset that it has applied.
     reached: BTreeMap<(u32, u16), u64>,
     /// The newest term of a synchronous node.
     last_synchronous: Option<u32>,
+}
+
+/// The replication stream of a term.
+#[derive(Clone, Copy, Debug)]
+struct Stream {
+    /// Up to this offset it is the stream of that earlier term.
+    continues: Option<(u32, u64)>,
+    /// The last offset at which writes did not move it, since neither a replica nor a file read them.
+    stood_at: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -46,6 +57,7 @@ impl PrimaryTerms {
         PrimaryTerms {
             nodes: synchronous.into_iter().map(node).collect(),
             by_replid: BTreeMap::new(),
+            streams: Vec::new(),
             reached: BTreeMap::new(),
             last_synchronous: None,
         }
@@ -68,8 +80,9 @@ impl PrimaryTerms {
                 history.terms[term as usize].end = Some(now);
             }
             if let Some(&term) = self.by_replid.get(&standing.replid) {
-                state.data = Some((term, Fork::Offset(standing.offset)));
-                state.held.insert(term);
+                let author = author(&self.streams, term, standing.offset);
+                state.data = Some((author, Fork::Offset(standing.offset)));
+                state.held.insert(author);
                 let reached = self.reached.entry((term, node)).or_default();
                 *reached = standing.offset.max(*reached);
             }
@@ -80,9 +93,17 @@ impl PrimaryTerms {
             None => {
                 let term = history.terms.len() as u32;
                 // It may have followed another primary within this turn: its secondary replication id shows which.
-                let followed = standing
-                    .previous
-                    .and_then(|(id, until)| Some((*self.by_replid.get(&id)?, Fork::Offset(until))));
+                let continues = standing.previous.and_then(|(id, until)| {
+                    Some((
+                        author(&self.streams, *self.by_replid.get(&id)?, until),
+                        until,
+                    ))
+                });
+                self.streams.push(Stream {
+                    continues,
+                    stood_at: None,
+                });
+                let followed = continues.map(|(term, until)| (term, Fork::Offset(until)));
                 state.held.extend(followed.map(|(term, _)| term));
                 let parent = match state.synchronous {
                     true => (self.last_synchronous.replace(term)).map(|last| (last, Fork::Nothing)),
@@ -119,7 +140,22 @@ impl PrimaryTerms {
             }
         };
         self.by_replid.insert(standing.replid, term);
+        if !standing.journalling {
+            self.streams[term as usize].stood_at = Some(standing.offset);
+        }
         term
+    }
+
+    /// The offset that a copy of a term's data must have, to contain for certain all that the term did until `offset`.
+    pub fn certain_offset(&self, term: u32, offset: u64) -> u64 {
+        let stream = self.streams.get(term as usize);
+        offset + u64::from(stream.is_some_and(|stream| stream.stood_at == Some(offset)))
+    }
+
+    /// Whether all writes of a term have moved its offset, since the [certain offset](Self::certain_offset) was `since`.
+    pub fn has_counted_writes(&self, term: u32, since: u64) -> bool {
+        let stood_at = self.streams.get(term as usize).and_then(|s| s.stood_at);
+        stood_at.is_none_or(|offset| offset + 1 < since)
     }
 
     /// The node is about to be promoted. `pause`: the failover is coordinated, was ordered at the start of this time,
@@ -165,6 +201,17 @@ impl PrimaryTerms {
     }
 }
 
+/// The term that wrote the stream of `term` at an offset. A replica takes the id of a new primary at once, also if it is
+/// still behind the promotion.
+fn author(streams: &[Stream], mut term: u32, offset: u64) -> u32 {
+    while let Some((earlier, until)) = streams[term as usize].continues
+        && offset < until
+    {
+        term = earlier;
+    }
+    term
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -201,6 +248,41 @@ mod tests {
             NO_TERM
         );
         assert_eq!(history.terms[0].end, Some(4));
+    }
+
+    #[test]
+    fn replica_behind_a_promotion_has_the_data_of_the_term_before() {
+        for (offset, parent) in [(7, 0), (9, 1)] {
+            let (mut terms, mut history) = (PrimaryTerms::new([false; 3]), History::default());
+            terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+            let promoted = Standing {
+                previous: Some(([b'a'; 40], 9)),
+                ..standing(true, b'b', 9)
+            };
+            terms.observe(&mut history, 1, 2, &promoted);
+            terms.observe(&mut history, 2, 3, &standing(false, b'b', offset));
+            terms.observe(&mut history, 2, 4, &standing(true, b'c', offset));
+            let fork = Fork::Offset(offset);
+            assert_eq!(history.terms[2].parent, Some((parent, fork)));
+        }
+    }
+
+    #[test]
+    fn writes_that_move_no_offset_may_be_missing_at_that_offset() {
+        let (mut terms, mut history) = (PrimaryTerms::new([false]), History::default());
+        let mut observe = |journalling, offset| {
+            let standing = Standing {
+                journalling,
+                ..standing(true, b'a', offset)
+            };
+            terms.observe(&mut history, 0, 1, &standing);
+            let certain = terms.certain_offset(0, offset);
+            (certain, terms.has_counted_writes(0, certain))
+        };
+        assert_eq!(observe(true, 10), (10, true));
+        assert_eq!(observe(false, 10), (11, false));
+        assert_eq!(observe(true, 10), (11, false));
+        assert_eq!(observe(true, 24), (24, true));
     }
 
     #[test]

@@ -78,7 +78,7 @@ impl World<'_> {
             let stamp = history.stamp(Stamp {
                 node: id,
                 term,
-                offset: standing.offset,
+                offset: terms.borrow().certain_offset(term, standing.offset),
             });
             *observed = Some(Observed {
                 standing,
