@@ -311,6 +311,7 @@ impl<'p> World<'p> {
             apps.push(new);
         }
         queue.push(plan.chaos_until, Event::Heal);
+        let value_bytes = plan.clients.iter().map(|client| client.settings.large);
         World {
             plan,
             options,
@@ -337,7 +338,7 @@ impl<'p> World<'p> {
             write_errors: WriteErrorChecker::default(),
             write_pauses: WritePauses::default(),
             minority: Minority::default(),
-            progress: vec![Progress::default(); count],
+            progress: vec![Progress::new(value_bytes.max().unwrap_or(0)); count],
             observed: vec![None; count],
             owners: vec![BTreeSet::new(); count],
             marks: Marks::default(),

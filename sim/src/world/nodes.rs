@@ -289,6 +289,7 @@ impl World<'_> {
         let node = &mut self.nodes[usize::from(id)];
         self.terms.gone(&mut self.history, id, now, fork);
         self.observed[usize::from(id)] = None;
+        self.progress[usize::from(id)].on_rest();
         self.replication.gone(id);
         self.cluster.gone(id);
         self.sentinels.gone(id);
