@@ -596,6 +596,7 @@ impl Appender {
                     .into(),
             );
         }
+        self.postponed_ms = None;
         // Under `always` the sync in flight belongs to the last write: wait for both.
         self.syncing.is_none() || conditions.fsync != Fsync::Always
     }
@@ -608,7 +609,6 @@ impl Appender {
         conditions: Conditions,
         outbox: &mut Outbox,
     ) {
-        self.postponed_ms = None;
         if self.at_boundary && self.prefix.is_empty() && self.written < end {
             self.prefix = self.prefix_due(now, conditions).into();
         }

@@ -581,6 +581,23 @@ fn a_slow_sync_delays_the_next_write_by_two_seconds() {
     assert_eq!((info.delayed_fsync, info.pending_fsync), (1, 1));
 }
 
+#[test]
+fn no_timer_is_left_of_a_delayed_write_when_the_policy_changes() {
+    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
+    world.advance_ms(1500);
+    world.operate();
+    world.hold = true;
+    world.turn();
+    world.answer_held(1);
+    world.operate();
+    world.turn();
+    world.persistence.configure(settings(Fsync::Always));
+    world.advance_ms(2100);
+    world.turn();
+    assert_eq!(world.held().len(), 1, "the sync");
+    assert_eq!(world.persistence.deadline(), None);
+}
+
 /// Journals a command of so many bytes that changes nothing.
 fn add_bytes(world: &mut World, bytes: usize) {
     world
