@@ -224,7 +224,7 @@ impl Appender {
             ..conditions
         };
         self.retry_ms.take_if(|at| now.mono_ms() >= *at);
-        let note_due = self.note_due(now, conditions) || self.history_due();
+        let note_due = self.note_due(now, conditions) || self.history_due() || self.probe_due();
         // A checksum is written before the sync of the bytes that it covers.
         let note_first = note_due && self.written >= end;
         let sync_due = self.sync_due(now, conditions);
@@ -233,10 +233,7 @@ impl Appender {
         }
         let nothing = self.written >= end && !self.is_inside_line() && !note_due;
         self.gathers_until_ms = None;
-        if nothing {
-            return self.forget_failed_note(outbox);
-        }
-        if !self.may_write(now, conditions, outbox) {
+        if nothing || !self.may_write(now, conditions, outbox) {
             return;
         }
         let is_small = end.saturating_sub(self.written) < GATHER_BYTES;
@@ -257,18 +254,13 @@ impl Appender {
         }
     }
 
-    /// With nothing to write: what has failed was a note that is not wanted now. If no write is to come, none could show
-    /// that the error is over.
-    fn forget_failed_note(&mut self, outbox: &mut Outbox) {
-        if self.retry_ms.is_none() && self.syncing.is_none() && !self.may_note() {
-            self.clear_write_error(outbox);
-        }
-    }
-
-    fn clear_write_error(&mut self, outbox: &mut Outbox) {
-        if self.write_error.take().is_some() {
-            outbox.warn("AOF write error looks solved, Redis can write again.".into());
-        }
+    /// Whether a write must show that an error is over, even if there is nothing to write: what has failed may have been
+    /// a note that is no longer wanted, and clients' writes are refused.
+    fn probe_due(&self) -> bool {
+        self.write_error.is_some()
+            && self.retry_ms.is_none()
+            && self.syncing.is_none()
+            && !self.may_note()
     }
 
     /// Whether a small write has to wait for more; otherwise it is counted.
@@ -390,7 +382,9 @@ impl Appender {
             self.history_at = self.next_history_at;
             mem::swap(&mut self.sum, &mut self.next_sum);
             self.retry_ms = None;
-            self.clear_write_error(outbox);
+            if self.write_error.take().is_some() {
+                outbox.warn("AOF write error looks solved, Redis can write again.".into());
+            }
             return Verdict::Fine;
         };
         let written = error.written.min(bytes);
@@ -628,7 +622,11 @@ impl Appender {
         let history = self.history.as_ref().filter(|_| may_note);
         let mut note = history.map_or_else(String::new, |history| format!("{history}{to}\r\n"));
         self.next_history_at = history.map(|_| to);
-        if let Some(sum) = &mut self.next_sum {
+        if data.is_empty() && note.is_empty() && !self.may_note() {
+            // A probe. No checksum is under way, so its restart says nothing.
+            note += RunningChecksum::RESTART_TEXT;
+            self.next_sum = Some(RunningChecksum::default());
+        } else if let Some(sum) = &mut self.next_sum {
             for piece in &data {
                 sum.update(&piece[mem::take(&mut uncovered)..]);
             }

@@ -95,7 +95,18 @@ fn a_base_that_cannot_be_written_ends_the_shutdown() {
 }
 
 #[test]
-fn writes_go_on_after_a_shutdown_whose_last_note_could_not_be_written() {
+fn a_save_point_does_not_keep_a_shutdown_from_its_base() {
+    let mut node = without_base("save 1 1");
+    node.run("CONFIG SET replica-read-only no");
+    node.run("SET local 1");
+    // (The time passes without a turn, in which the save would begin.)
+    node.now = later(node.now, 3000);
+    terminate(&mut node);
+    wait_for_exit(&mut node);
+}
+
+#[test]
+fn writes_wait_for_the_disk_after_a_shutdown_whose_last_note_could_not_be_written() {
     let mut node = Node::start(config("appendonly yes"), Disk::default());
     // The note is for a primary that has had a replica.
     node.join(1);
@@ -112,6 +123,14 @@ fn writes_go_on_after_a_shutdown_whose_last_note_could_not_be_written() {
         "{:?}",
         node.log
     );
+    // Each write fails, and is undone.
+    let writes = (node.disk.operations + 1..).step_by(2).take(100);
+    node.disk.faults = writes.map(|n| (n, Fault::Full)).collect();
     node.advance(3000);
+    assert!(node.run("SET k w").starts_with("-MISCONF"));
+    node.disk.faults.clear();
+    node.advance(1100);
     assert_eq!(node.run("SET k w"), "+OK");
+    node.advance(3000);
+    assert_eq!(node.restart(Loss::All, 0).run("GET k"), "$1 w");
 }
