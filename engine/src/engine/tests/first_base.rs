@@ -21,12 +21,18 @@ pub(super) fn work(node: &mut Node, answers: usize) {
 
 /// A replica that has just got its primary's data, and whose disk does not answer by itself.
 pub(super) fn without_base(settings: &str) -> Node {
-    let payload = &payloads(&snapshot(&["SET k 1"]))[0];
     let settings = format!("appendonly yes\n{settings}");
     let mut node = Node::start(config(&settings), Disk::default());
     node.join(1);
+    synchronise(&mut node);
+    node
+}
+
+/// Has the server get a primary's data, in which `k` is 1. From then on its disk does not answer by itself.
+pub(super) fn synchronise(node: &mut Node) {
+    let payload = &payloads(&snapshot(&["SET k 1"]))[0];
     node.run("REPLICAOF 10.0.0.9 7000");
-    let (conn, _) = asked(&mut node);
+    let (conn, _) = asked(node);
     let answer = format!("+FULLRESYNC {} 7\r\n", "a".repeat(40));
     node.receive(conn, answer.as_bytes());
     node.hold = true;
@@ -34,7 +40,6 @@ pub(super) fn without_base(settings: &str) -> Node {
     node.turn();
     node.settle();
     assert!(node.engine.parts.persistence.writes_first_base());
-    node
 }
 
 #[test]
@@ -84,4 +89,19 @@ fn writes_do_not_wait_with_everysec() {
     let mut node = without_base("appendfsync everysec");
     node.run("REPLICAOF NO ONE");
     assert_eq!(node.send(1, "INCR k"), ":2");
+}
+
+#[test]
+fn an_error_of_the_old_file_lasts_until_the_base_is_complete() {
+    let mut node = Node::start(config("appendonly yes"), Disk::default());
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    node.run("SET k 0");
+    assert!(node.run("SET k 0").starts_with("-MISCONF"));
+    synchronise(&mut node);
+    node.run("REPLICAOF NO ONE");
+    assert!(node.run("INCR k").starts_with("-MISCONF"));
+    node.disk.faults.clear();
+    work(&mut node, 200);
+    assert_eq!(node.run("INCR k"), ":2");
 }

@@ -6,6 +6,7 @@ use super::steps::{Purpose, Step, create_increment, empty_snapshot, manifest_ste
 use super::{Aof, PreparedIncrement, Sizes, State};
 use crate::face::{DiskRequest, Now, OpenMode};
 use crate::planted::{self, Bug};
+use alloc::string::String;
 use alloc::{format, vec};
 use bytes::Bytes;
 use core::mem;
@@ -196,6 +197,7 @@ impl Aof {
     /// The journal restarts at `offset` with another history, after a full synchronisation: the existing files are
     /// obsolete. If on, the append-only file restarts with a rewrite.
     pub fn rebase(&mut self, offset: u64, outbox: &mut Outbox) {
+        let error = self.error().map(String::from);
         self.cancel_rewrite(outbox);
         (self.sealed, self.durable) = (offset, offset);
         self.close_prepared(outbox);
@@ -210,6 +212,8 @@ impl Aof {
             _ => State::Waiting,
         };
         self.scheduled = self.state == State::Waiting;
+        // Only the new base can show that the disk works again.
+        self.first_base_error = error.filter(|_| self.state == State::Waiting);
         self.was_rebased = true;
     }
 
