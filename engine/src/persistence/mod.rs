@@ -515,9 +515,13 @@ impl Persistence {
             return;
         }
         let (settings, outbox) = (&self.settings, &mut self.outbox);
-        let wish = if self.save.due(now, changes, settings, outbox) {
+        // Until its first base is written the append-only file restores nothing, and a shutdown may wait for that.
+        let needs_base = self.aof.state == State::Waiting;
+        let wish = if needs_base && self.aof.due(now, settings, outbox) {
+            Action::WantRewrite
+        } else if self.save.due(now, changes, settings, outbox) {
             Action::WantSave
-        } else if self.aof.due(now, settings, outbox) {
+        } else if !needs_base && self.aof.due(now, settings, outbox) {
             Action::WantRewrite
         } else {
             return;

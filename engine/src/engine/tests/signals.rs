@@ -3,7 +3,7 @@
 use alloc::format;
 
 use super::first_base::{without_base, work};
-use super::node::{Node, client, config};
+use super::node::{Node, client, config, later};
 use super::replica::{asked, payloads, snapshot};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Fault, Loss};
