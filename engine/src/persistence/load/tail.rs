@@ -7,7 +7,7 @@ use super::super::aof_sum;
 use alloc::vec::Vec;
 use memchr::memmem;
 
-/// Longer than any checksum note with the line end before it.
+/// Longer than any checksum note.
 const NOTE_MAX: usize = 64;
 /// Most beginnings of ranges that are remembered.
 const STARTS_MAX: usize = 2000;
@@ -37,8 +37,9 @@ impl Tail {
         self.window.extend_from_slice(bytes);
         let mut done = self.window.len().saturating_sub(NOTE_MAX);
         let mut found = None;
-        for line_end in memmem::find_iter(&self.window, b"\r\n#SUM:") {
-            let note = &self.window[line_end + 2..];
+        // (The damage may include the line end before a note.)
+        for start in memmem::find_iter(&self.window, b"#SUM:") {
+            let note = &self.window[start..];
             let Some(length) = memchr::memchr(b'\r', note) else {
                 continue;
             };
@@ -46,7 +47,7 @@ impl Tail {
                 continue;
             };
             // Users' data may contain such lines, too, but does not know its own place in the file.
-            let at = self.at + (line_end + 2) as u64;
+            let at = self.at + start as u64;
             let from = at.checked_sub(covered);
             found = found.or(from
                 .filter(|from| self.starts.contains(from))
@@ -55,7 +56,7 @@ impl Tail {
             if self.starts.len() < STARTS_MAX {
                 self.starts.push(at + length as u64 + 2);
             }
-            done = done.max(line_end + 2);
+            done = done.max(start + 1);
         }
         self.window.drain(..done);
         self.at += done as u64;
@@ -79,6 +80,9 @@ mod tests {
             assert_eq!(find(&[71, 73], &text[..40], step), None, "{step}");
             // The second continues the first, whose beginning is not known.
             assert_eq!(find(&[71], text, step), Some((138, 142)), "{step}");
+            // The damage reaches up to the note.
+            let text = b"lost bytes..#SUM:40:0123456789abcdef\r\n";
+            assert_eq!(find(&[72], text, step), Some((72, 112)), "{step}");
         }
     }
 }
