@@ -7,7 +7,6 @@
 use super::bus::MessageFlags;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, SlotSet};
-use super::state::State;
 use super::{Cluster, Decision};
 use crate::LogLevel;
 use crate::planted::{self, Bug};
@@ -53,7 +52,8 @@ impl Cluster {
 
     /// Another primary has the same epoch. The one with the smaller name takes a new epoch. Exception: if both claim
     /// the same slots or are of one shard, and only one serves slots, that one does. So a returning primary cannot win its
-    /// slots back with old data by its name alone (KB-03), nor those that its successor has given away.
+    /// slots back with old data by its name alone (KB-03), nor those that its successor has given away. Any other collision
+    /// waits until we know that we have not been replaced: the new epoch would be higher than our successor's.
     pub(super) fn resolve_collision(
         &mut self,
         other: NodeKey,
@@ -72,11 +72,12 @@ impl Cluster {
         let is_sibling = node.has_said(MessageFlags::REPRISE)
             && self.are_of_one_shard(self.nodes.my_key(), other);
         let contested = me.slots.overlaps(&other_slots) || is_sibling;
-        let i_serve = self.health.state() == State::Ok && !me.slots.is_empty();
+        let i_serve = self.serves() && !me.slots.is_empty();
         let other_serves = !other_down && !other_slots.is_empty();
         let i_move = match (contested, i_serve, other_serves) {
             (true, true, false) => true,
             (true, false, true) => false,
+            (false, ..) if self.health.size > 0 && !self.is_up_to_date() => false,
             _ => me.id < node.id,
         };
         if !i_move || planted::is(Bug::IgnoresCollisions) {
@@ -219,7 +220,7 @@ impl Cluster {
             && owner.id < self.nodes.node(claim.node).id
             && owner.config_epoch == claim.epoch
             && claim.serving
-            && self.health.state() == State::Fail;
+            && !self.serves();
         owner.config_epoch < claim.epoch
             || yields
             || self.has_handed_over(slot, claim.node, claim.epoch)

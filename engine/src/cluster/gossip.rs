@@ -3,7 +3,6 @@
 use super::bus::{self, Body, Extension, Gossip, Header, Kind, MessageFlags, Packet};
 use super::node::{Flags, Node, NodeId, NodeKey};
 use super::slots::SlotSet;
-use super::state::State;
 use super::{ClientAddress, Cluster, node::Stamp};
 use crate::planted::{self, Bug};
 use crate::{ConnId, LogLevel, Now};
@@ -138,7 +137,7 @@ impl Cluster {
             primary: claims.primary,
             ip: &self.settings.announce_ip,
             flags,
-            down: self.health.state() == State::Fail,
+            down: !self.serves(),
             message,
         };
         bus::encode(&Packet { header, body }).into()

@@ -5,6 +5,7 @@ use super::deferred::Deferred;
 use super::ledger::{Ledger, Stage};
 use super::node::{Node, NodeId, NodeKey};
 use super::slots::{Bitmap, SlotSet};
+use super::state::State;
 use crate::Now;
 use alloc::collections::{BTreeMap, BTreeSet};
 
@@ -176,6 +177,11 @@ impl Cluster {
     /// Whether a majority has told us what has happened in our absence, and our data is the shard's newest.
     pub(super) fn is_up_to_date(&self) -> bool {
         self.health.is_settled && self.moves.data == DataState::Current
+    }
+
+    /// Whether the cluster is up, and our data may be shown. Packets say so, for collisions of epochs.
+    pub(super) fn serves(&self) -> bool {
+        self.health.state() == State::Ok && self.moves.data == DataState::Current
     }
 
     /// Whether our data may give us slots that we do not own yet.

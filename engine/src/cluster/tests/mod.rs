@@ -1,3 +1,4 @@
+mod collisions;
 mod disk;
 mod durability;
 mod elections;
