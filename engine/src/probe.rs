@@ -165,6 +165,16 @@ impl Engine {
         self.parts.replication.spare_members()
     }
 
+    /// Whether it is a primary that serves no data, because too few members of its replication group follow it.
+    pub fn lacks_quorum(&self) -> bool {
+        !self.parts.replication.following() && !crate::exec::moves::leads(&self.parts, self.now)
+    }
+
+    /// Whether the append-only file is on, has its base, and has had no failed sync in an older increment.
+    pub fn has_whole_log(&self) -> bool {
+        self.parts.persistence.synced_offset().is_some()
+    }
+
     /// Whether a transaction or script has begun and not ended: the data may have a part of its changes.
     pub fn is_suspended(&self) -> bool {
         self.parts.suspended.owns_data()

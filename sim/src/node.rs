@@ -719,6 +719,11 @@ impl Node {
         }
     }
 
+    /// Whether it is a primary that too few members of its replication group follow.
+    pub fn lacks_quorum(&self) -> bool {
+        matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
+    }
+
     /// The node that it follows, if it is a replica.
     pub fn follows(&self) -> Option<Host> {
         match &self.process {

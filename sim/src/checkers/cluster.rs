@@ -115,8 +115,8 @@ impl Cluster {
             && views.windows(2).all(|pair| pair[0].slots == pair[1].slots)
     }
 
-    /// After convergence: the slot owners' epochs differ (C2).
-    pub fn audit(at: Micros, views: &[ClusterProbe]) -> Option<Violation> {
+    /// Names two owners of slots that have the same epoch (C2).
+    pub fn collision(views: &[ClusterProbe]) -> Option<String> {
         let owners: BTreeSet<&str> = views
             .iter()
             .flat_map(|view| view.slots.iter().map(|(.., owner)| owner.as_str()))
@@ -127,11 +127,8 @@ impl Cluster {
             .filter(|view| view.primary && owners.contains(view.my_id.as_str()))
         {
             if let Some(other) = epochs.insert(view.config_epoch, &view.my_id) {
-                let text = format!(
-                    "{other} and {} share epoch {}",
-                    view.my_id, view.config_epoch
-                );
-                return Some(Violation::new(Invariant::DistinctEpochs, at, text));
+                let (id, epoch) = (&view.my_id, view.config_epoch);
+                return Some(format!("{other} and {id} share epoch {epoch}"));
             }
         }
         None
@@ -219,9 +216,9 @@ mod tests {
             view("b", 2, &slots[..1])
         ]));
         assert_eq!(
-            Cluster::audit(1, &[view("a", 1, &slots), view("b", 2, &slots)]),
+            Cluster::collision(&[view("a", 1, &slots), view("b", 2, &slots)]),
             None
         );
-        assert!(Cluster::audit(1, &[view("a", 2, &slots), view("b", 2, &slots)]).is_some());
+        assert!(Cluster::collision(&[view("a", 2, &slots), view("b", 2, &slots)]).is_some());
     }
 }

@@ -174,6 +174,8 @@ struct World<'p> {
     shutting_down: BTreeMap<u16, Option<Vec<DumpedKey>>>,
     /// Nodes that were restarted after a graceful shutdown, with the data that they must have after loading.
     restarted: BTreeMap<u16, Vec<DumpedKey>>,
+    /// Slots whose keys a node has found in its files, though another one owns them, and has left to the operator.
+    reported_slots: BTreeSet<u16>,
     /// Nodes whose next process is of the new version.
     upgraded: BTreeSet<u16>,
     /// For each node: the files of its last backup.
@@ -357,6 +359,7 @@ impl<'p> World<'p> {
             intended_primary: 0,
             shutting_down: BTreeMap::new(),
             restarted: BTreeMap::new(),
+            reported_slots: BTreeSet::new(),
             upgraded: BTreeSet::new(),
             backups: BTreeMap::new(),
             story: Recorder::default(),

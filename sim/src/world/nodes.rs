@@ -109,7 +109,7 @@ impl World<'_> {
             }
         };
         let (marks, mandates) = (&mut self.marks, &mut self.cluster.mandates);
-        let write_pauses = &mut self.write_pauses;
+        let (write_pauses, reported_slots) = (&mut self.write_pauses, &mut self.reported_slots);
         let mut failed_command = None;
         // (Commands that a corrupted file makes up fail before its checksum does.)
         let commands_are_real = !node.disk.is_corrupted();
@@ -117,6 +117,7 @@ impl World<'_> {
             marks.log(text);
             mandates.on_log(id, now, text);
             write_pauses.on_log(id, now, text);
+            reported_slots.extend(super::resharding::reported_slot(text));
             if text.starts_with("MASTER MODE enabled (failover request") {
                 // The old primary has become a replica already.
                 terms.borrow_mut().on_promotion(id, Some(0..Micros::MAX));

@@ -316,8 +316,17 @@ impl World<'_> {
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
             return false;
         }
-        if self.plan.kind.moves_slots()
-            && (Cluster::audit(self.now, &views).is_some() || !self.keys_are_in_place())
+        // (The clients have read only the slots of their keys.)
+        let is_stuck = |node: &Node| {
+            node.lacks_quorum() && self.owners[usize::from(node.id)].contains(&node.id)
+        };
+        if self.nodes.iter().any(is_stuck) {
+            return false;
+        }
+        // (Nodes that end a collision of epochs at the same moment collide once more.)
+        let checks = |invariant| self.plan.checks(invariant);
+        if checks(Invariant::DistinctEpochs) && Cluster::collision(&views).is_some()
+            || checks(Invariant::KeysInPlace) && !self.unfinished_moves().is_empty()
         {
             return false;
         }
@@ -328,7 +337,6 @@ impl World<'_> {
                     .extend(self.replication.sample(id, self.now, &standing, &dump));
             }
         }
-        self.violations.extend(Cluster::audit(self.now, &views));
         true
     }
 
@@ -346,9 +354,9 @@ impl World<'_> {
         let views: Vec<_> = self.nodes.iter().filter_map(Node::cluster).collect();
         if views.windows(2).any(|pair| pair[0].slots != pair[1].slots) {
             Invariant::SlotAgreement
-        } else if Cluster::audit(self.now, &views).is_some() {
+        } else if Cluster::collision(&views).is_some() {
             Invariant::DistinctEpochs
-        } else if self.plan.kind.moves_slots() && !self.keys_are_in_place() {
+        } else if !self.unfinished_moves().is_empty() {
             Invariant::KeysInPlace
         } else if !self.apps_are_served() {
             Invariant::RequestsEnd

@@ -2,6 +2,7 @@
 
 use super::World;
 use super::slot_table::{self, Column};
+use crate::checkers::cluster::Cluster;
 use crate::history::Outcome as Fate;
 use crate::node::Node;
 use crate::story::{Role, State, What};
@@ -34,6 +35,9 @@ impl World<'_> {
         let busy = self.clients.iter().filter(|client| !client.idle());
         lines.extend(busy.map(|client| client.describe()));
         lines.extend(self.apps.iter().filter_map(|app| app.describe()));
+        lines.extend(self.unfinished_moves());
+        let views: Vec<_> = self.nodes.iter().filter_map(Node::cluster).collect();
+        lines.extend(Cluster::collision(&views));
         let column = |node: &Node| {
             Some(Column {
                 node: node.id,
@@ -48,6 +52,9 @@ impl World<'_> {
             if let Some(standing) = node.standing() {
                 let id = standing.replid[..8].escape_ascii();
                 let _ = write!(line, ", at offset {} of {id}…", standing.offset);
+            }
+            if node.lacks_quorum() {
+                line += ", without a quorum";
             }
             lines.push(line);
             lines.extend(

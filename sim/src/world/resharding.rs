@@ -1,7 +1,7 @@
 //! What a world of the kind `resharding` does besides: its operator's orders, and what must hold in the end.
 
 use super::World;
-use crate::node::Node;
+use crate::plan::Durability;
 use crate::probe::ClusterProbe;
 use crate::resharding::{SHARDS, shard_of};
 use crate::scenario::{name, number};
@@ -49,20 +49,42 @@ impl World<'_> {
         }
     }
 
-    /// Whether no migration runs, and every primary has only the keys of its own slots (M2).
-    pub(super) fn keys_are_in_place(&self) -> bool {
-        let is_in_place = |node: &Node| {
+    /// The migrations that still run, and the keys that primaries have in slots of other shards (M2). Where a crash
+    /// may undo deletions, it is enough that a node has reported them.
+    pub(super) fn unfinished_moves(&self) -> Vec<String> {
+        let is_excused =
+            |slot| self.plan.durability != Durability::All && self.reported_slots.contains(&slot);
+        let mut lines = Vec::new();
+        for node in self.nodes.iter().filter(|_| self.plan.kind.moves_slots()) {
+            let id = node.id;
             let (Some(view), Some(keys)) = (node.cluster(), node.dump()) else {
-                return false;
+                lines.push(format!("the keys of n{id} cannot be seen"));
+                continue;
             };
+            if view.migrations > 0 {
+                lines.push(format!("n{id} runs {} migration(s)", view.migrations));
+            }
             let owns = |slot| {
                 view.slots
                     .iter()
                     .any(|(first, last, id)| (*first..=*last).contains(&slot) && *id == view.my_id)
             };
-            view.migrations == 0
-                && (!view.primary || keys.iter().all(|key| owns(slot_of(&key.key))))
-        };
-        self.nodes.iter().all(is_in_place)
+            let slots = keys.iter().map(|key| (key, slot_of(&key.key)));
+            for (key, slot) in
+                slots.filter(|(_, slot)| view.primary && !owns(*slot) && !is_excused(*slot))
+            {
+                let key = key.key.escape_ascii();
+                lines.push(format!("n{id} has {key}, but not its slot {slot}"));
+            }
+        }
+        lines
     }
+}
+
+/// The slot that a line of a log names, if it says that the files had keys of another node.
+pub(super) fn reported_slot(line: &str) -> Option<u16> {
+    let (slot, _) = line
+        .strip_prefix("I have keys for slot ")?
+        .split_once(',')?;
+    slot.parse().ok()
 }
