@@ -113,8 +113,8 @@ pub struct Node {
     pub shutdown_requested: bool,
     /// It has given up a shutdown, and the world has not judged that yet.
     pub shutdown_failed: bool,
-    /// An operator has turned the append-only file of its process off or on.
-    pub log_was_switched: bool,
+    /// An operator has turned the append-only file of its process off, or on and it has no base yet.
+    pub log_is_switched: bool,
     /// The last lines of its log.
     pub log: VecDeque<String>,
     /// Its engines keep a change log and go in single steps, as in the player of a recording.
@@ -194,7 +194,7 @@ impl Node {
             dies_after: None,
             shutdown_requested: false,
             shutdown_failed: false,
-            log_was_switched: false,
+            log_is_switched: false,
             log: VecDeque::new(),
             replays: false,
             sentinels: 0..0,
@@ -236,7 +236,7 @@ impl Node {
 
     /// Whether an operator has turned off the append-only file, which the next process will load.
     pub fn has_log_off(&self) -> bool {
-        self.log_was_switched
+        self.log_is_switched
             && matches!(&self.process, Some(Process::Engine(engine)) if !engine.config().appendonly)
     }
 
@@ -282,7 +282,7 @@ impl Node {
         self.busy_until = now;
         self.ran = ActiveTime::begin(now);
         (self.shutdown_requested, self.shutdown_failed) = (false, false);
-        self.log_was_switched = false;
+        self.log_is_switched = false;
         net.listen(self.id, &[PORT, BUS_PORT]);
     }
 
@@ -392,6 +392,11 @@ impl Node {
         };
         let turned = self.turn(&mut process, machine);
         self.deadline = process.deadline();
+        if self.log_is_switched
+            && matches!(&process, Process::Engine(engine) if engine.has_whole_log())
+        {
+            self.log_is_switched = false;
+        }
         self.process = Some(process);
         turned
     }
@@ -604,7 +609,7 @@ impl Node {
                 }
             }
             Effect::Reconfigured { names } => {
-                self.log_was_switched |= names.contains(&"appendonly");
+                self.log_is_switched |= names.contains(&"appendonly");
                 self.inbox.push(Input::Reconfigured { refused: None });
             }
             Effect::Status(status) => self.shutdown_failed |= status == Status::Failed,

@@ -173,7 +173,7 @@ impl World<'_> {
                 let spins = self.progress[usize::from(id)].on_turn(id, now, node.due_timer());
                 self.violations.extend(spins);
                 // (Until a new file has its base, writes are accepted whatever the disk does.)
-                if node.log_was_switched {
+                if node.log_is_switched {
                     self.write_errors.gone(id, now);
                 }
                 self.check_shutdown(id);
@@ -201,7 +201,7 @@ impl World<'_> {
         let node = &mut self.nodes[usize::from(id)];
         if std::mem::take(&mut node.shutdown_failed)
             && node.disk.failures == 0
-            && !node.log_was_switched
+            && !node.log_is_switched
         {
             let why = node.log.iter().rfind(|line| line.contains("can't exit"));
             let why = why.map_or("", String::as_str);
