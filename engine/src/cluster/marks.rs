@@ -126,7 +126,11 @@ impl Cluster {
     /// Forgets the marks of moves that have ended. An import that could not be completed is an operator's business again.
     pub fn forget_old_marks(&mut self) {
         for Mark { step, peer, slots } in self.moves.ledger.marks().to_vec() {
+            let may_be_claimed = step == Step::Imported && !self.hears_shard_of(peer);
             for slot in slots.iter() {
+                if may_be_claimed && self.nodes.me().slots.contains(slot) {
+                    continue;
+                }
                 if !self.is_open(slot) {
                     self.moves.ledger.unmark(slot);
                 } else if step == Step::Imported {

@@ -116,6 +116,23 @@ impl Cluster {
         Some(heir.filter(|_| node.slots.is_empty()).unwrap_or(node))
     }
 
+    /// Whether all nodes answer that may have a former primary's data. One that is away may have been elected, and come back
+    /// with a claim to all slots that the shard had.
+    pub(crate) fn hears_shard_of(&self, id: NodeId) -> bool {
+        let Some(primary) = self.successor_of(id) else {
+            return true;
+        };
+        let is_member = |node: &Node| {
+            let follows = node.primary.and_then(|key| self.nodes.get(key));
+            let shard_of = follows.unwrap_or(node).id;
+            shard_of == primary.id
+                || shard_of == id
+                || node.shard.is_some() && node.shard == primary.shard
+        };
+        let mut nodes = self.nodes.iter().map(|(_, node)| node);
+        !nodes.any(|node| (node.failed() || node.suspected()) && is_member(node))
+    }
+
     /// Claims slots that this shard has taken, under the highest epoch.
     pub fn take_slots(&mut self, now: Now, slots: &SlotSet) {
         let me = self.nodes.my_key();

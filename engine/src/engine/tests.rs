@@ -14,6 +14,7 @@ mod saves;
 mod signals;
 mod slow_scripts;
 mod snapshots;
+mod split_shards;
 
 use alloc::format;
 use alloc::vec;

@@ -124,9 +124,7 @@ impl Watch {
             }
             return !self.is_over(parts, now, false);
         }
-        // A source that is away may come back with a higher epoch.
-        let source = cluster.successor_of(record.peer);
-        let is_calm = source.is_none_or(|node| !node.failed() && !node.suspected());
+        let is_calm = cluster.hears_shard_of(record.peer);
         if self.is_over(parts, now, is_calm && !is_offered) {
             trim(parts, lacking.iter());
             return false;
