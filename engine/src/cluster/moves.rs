@@ -133,6 +133,14 @@ impl Cluster {
         !nodes.any(|node| (node.failed() || node.suspected()) && is_member(node))
     }
 
+    /// The slots of other primaries of our shard. There are some after two elections with different maps.
+    pub(crate) fn slots_of_siblings(&self) -> impl Iterator<Item = u16> {
+        let (me, shard) = (self.nodes.my_key(), Some(self.my_shard()));
+        (self.nodes.iter())
+            .filter(move |(key, node)| *key != me && node.votes() && node.shard == shard)
+            .flat_map(|(_, node)| node.slots.iter())
+    }
+
     /// Claims slots that this shard has taken, under the highest epoch.
     pub fn take_slots(&mut self, now: Now, slots: &SlotSet) {
         let me = self.nodes.my_key();

@@ -117,3 +117,19 @@ fn keys_that_came_one_by_one_outlast_such_a_claim() {
     pair.hear(&claim(REPLICA, "8000-16383", 9, OTHER));
     assert!(pair.node.engine.stores(b"{a}new"));
 }
+
+#[test]
+fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
+    for (replicas_to_ack, is_kept) in [(0, false), (1, true)] {
+        let mut pair = Pair::new("");
+        assert_eq!(pair.node.run("SET {b}old 1"), "+OK");
+        // In a replication group the other one may have to fetch them.
+        let group = format!("min-replicas-to-ack {replicas_to_ack} min-replicas-ack-timeout 1");
+        assert_eq!(pair.node.run(&format!("CONFIG SET {group}")), "+OK");
+        let shard = pair.node.run("CLUSTER MYSHARDID");
+        let shard = &shard[shard.len() - 40..];
+        pair.answer_for(500, &claim(OTHER, "8000-16383", 1, shard));
+        pair.answer_for(500, &claim(OTHER, "3000-16383", 3, shard));
+        assert_eq!(pair.node.engine.stores(b"{b}old"), is_kept);
+    }
+}

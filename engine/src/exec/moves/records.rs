@@ -302,6 +302,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
             (parts.moves.watches).extend(watch.map(|watch| (record.id, watch)));
         }
         advance_marks(parts, now);
+        trim::trim_split_shard(parts, now);
         journal_ledger(parts);
     } else {
         parts.moves.trimming = SlotSet::new();

@@ -22,6 +22,22 @@ pub(crate) fn trim(parts: &mut Parts, slots: impl Iterator<Item = u16>) {
     hide(parts);
 }
 
+/// Has our copy of the keys deleted that another primary of our shard serves. In a replication group they stay: that one
+/// may yet have to fetch them.
+pub(super) fn trim_split_shard(parts: &mut Parts, now: Now) {
+    let cluster = parts.in_cluster();
+    if parts.config.min_replicas_to_ack > 0 || !cluster.is_settled(now) {
+        return;
+    }
+    let is_left_over = |slot: &u16| {
+        parts.keyspace.store.slot_size(*slot) > 0
+            && cluster.ledger().of_slot(*slot).is_none()
+            && !cluster.is_open(*slot)
+    };
+    let slots: Vec<u16> = cluster.slots_of_siblings().filter(is_left_over).collect();
+    trim(parts, slots.into_iter());
+}
+
 /// Tells the store which keys to hide.
 pub(super) fn hide(parts: &mut Parts) {
     let cluster = parts.in_cluster();
