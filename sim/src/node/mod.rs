@@ -1,24 +1,29 @@
 //! A server of the world: an engine with a clock, a disk, a processor and sockets, driven as `io-mio` drives it.
 //!
-//! This is the only file that calls the engine. Each turn passes in what has happened, lets the engine execute the
+//! Only this module calls the engine. Each turn passes in what has happened, lets the engine execute the
 //! requests that were read, applies its effects in order, and then sends as much output as the window takes.
+
+mod inspect;
+mod process;
+mod program;
+
+pub use program::{CONFIG_FILE, Program, config_text};
 
 use crate::bus_damage::{Damage, DamagedBus};
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
 use crate::planted;
-use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
+use crate::probe::Standing;
 use crate::rng::Rng;
 use crate::small_set::SmallSet;
 use crate::time::{ActiveTime, MS, Micros, NodeClock};
-use crate::toy::{Toy, ToyBug};
+use crate::toy::Toy;
 use memchr::memmem::Finder;
+use process::Process;
 use reprise_engine::command::table::Index;
-use reprise_engine::config::Config;
-use reprise_engine::config::file::Loader;
 use reprise_engine::{
-    Address, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel, Now, Status, Timer,
+    Address, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
 };
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -31,9 +36,6 @@ use std::sync::{LazyLock, OnceLock};
 pub const PORT: u16 = crate::client::CLIENT_PORT;
 /// The port of the cluster bus.
 pub const BUS_PORT: u16 = PORT + 10_000;
-
-/// The configuration file, in worlds in which servers rewrite it.
-pub const CONFIG_FILE: &str = "reprise.conf";
 
 /// Finds the command that changes a server's role.
 static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("REPLICAOF"));
@@ -52,38 +54,6 @@ const BUSY_STEP_US: Micros = 2_000;
 
 /// The same for a long write in the middle of a transaction or script: so other clients and faults come meanwhile.
 const SUSPENDED_STEP_US: Micros = 1_000;
-
-/// What runs on a node.
-#[derive(Clone, Debug, PartialEq)]
-pub enum Program {
-    /// Reprise, with these configuration directives.
-    Engine(Vec<(&'static str, String)>),
-    /// Reprise in Sentinel mode, with these directives.
-    Sentinel(Vec<(&'static str, String)>),
-    /// The toy server, possibly with a bug.
-    Toy(Option<ToyBug>),
-}
-
-impl Program {
-    /// The value that its configuration gives a directive.
-    pub fn directive(&self, name: &str) -> Option<&str> {
-        let (Program::Engine(directives) | Program::Sentinel(directives)) = self else {
-            return None;
-        };
-        let found = directives.iter().rfind(|(known, _)| *known == name);
-        found.map(|(_, value)| value.as_str())
-    }
-
-    /// Whether it is a server whose replies wait for replicas.
-    pub fn is_synchronous(&self) -> bool {
-        self.directive("min-replicas-to-ack").is_some()
-    }
-}
-
-enum Process {
-    Engine(Box<Engine>),
-    Toy(Box<Toy>),
-}
 
 /// A server.
 pub struct Node {
@@ -261,22 +231,14 @@ impl Node {
         let seed = self.seeds.seed32();
         self.boots += 1;
         self.process = Some(match &self.program {
-            Program::Engine(directives) | Program::Sentinel(directives) => {
-                let defaults = Config {
-                    sentinel_mode: self.is_sentinel(),
-                    // The values of a world are small: in some processes, commands on them go on in steps all the same.
-                    long_command_step: [8192, 8192, 1, 12][usize::from(seed[0] % 4)],
-                    ..Config::default()
-                };
-                let config = match self.disk.visible_image().get(CONFIG_FILE) {
-                    Some(text) => config_of_file(defaults, text),
-                    None => config(defaults, directives),
-                };
+            Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
+            program => {
+                let files = self.disk.visible_image();
+                let config = program.config(files.get(CONFIG_FILE).map(|text| &text[..]), seed[0]);
                 let mut engine = Box::new(Engine::new(config, seed, local));
                 engine.log_changes(self.replays);
                 Process::Engine(engine)
             }
-            Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
         });
         self.deadline = self.process.as_ref().and_then(Process::deadline);
         self.busy_until = now;
@@ -659,238 +621,6 @@ impl Node {
             _ => None,
         }
     }
-
-    /// Its state, for a failure report.
-    pub fn describe(&self) -> String {
-        format!(
-            "n{} wakes at {:?}, busy until {}, paused until {}, {} inputs, {} readable, {} disk requests, deadline {:?}",
-            self.id,
-            self.wake_at,
-            self.busy_until,
-            self.paused_until,
-            self.inbox.len(),
-            self.readable.len(),
-            self.disk.backlog(),
-            self.deadline,
-        )
-    }
-
-    /// See [`Standing`]; `None` for a Sentinel.
-    pub fn standing(&self) -> Option<Standing> {
-        let process = self
-            .process
-            .as_ref()
-            .filter(|_| !self.is_sentinel() && !self.is_stranger());
-        process.map(Process::standing)
-    }
-
-    /// The node that this Sentinel gives as the primary.
-    pub fn named_primary(&self) -> Option<Host> {
-        let Some(Process::Engine(engine)) = &self.process else {
-            return None;
-        };
-        let (host, _) = engine.sentinel_primary(crate::client::PRIMARY_NAME.as_bytes())?;
-        host_of(&host)
-    }
-
-    /// Overdue work of the engine at a time of the world: expired keys, memory to free.
-    pub fn backlog(&self, now: Micros) -> Option<Backlog> {
-        match &self.process {
-            Some(Process::Engine(engine)) => Some(engine.backlog(self.clock.now(now))),
-            Some(Process::Toy(_)) | None => None,
-        }
-    }
-
-    /// All keys, in order; `None` in the middle of a script or transaction.
-    pub fn dump(&self) -> Option<Vec<DumpedKey>> {
-        match &self.process {
-            Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {
-                Some(engine.dump())
-            }
-            _ => None,
-        }
-    }
-
-    /// Whether it has this key, be it expired or not.
-    pub fn stores(&self, key: &[u8]) -> bool {
-        matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
-    }
-
-    /// How many other members of its replication group may fail.
-    pub fn spare_members(&self) -> usize {
-        match &self.process {
-            Some(Process::Engine(engine)) => engine.spare_members(),
-            Some(Process::Toy(_)) | None => 0,
-        }
-    }
-
-    /// Whether it is a primary that too few members of its replication group follow.
-    pub fn lacks_quorum(&self) -> bool {
-        matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
-    }
-
-    /// The node that it follows, if it is a replica.
-    pub fn follows(&self) -> Option<Host> {
-        match &self.process {
-            Some(Process::Engine(engine)) => host_of(engine.followed_server()?.0),
-            Some(Process::Toy(_)) | None => None,
-        }
-    }
-
-    /// Its view of the cluster, if it is in one.
-    pub fn cluster(&self) -> Option<ClusterProbe> {
-        match &self.process {
-            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_probe(),
-            _ => None,
-        }
-    }
-
-    /// A number that grows with each change of its view of the cluster, if it is in one.
-    pub fn cluster_version(&self) -> Option<u64> {
-        match &self.process {
-            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_version(),
-            _ => None,
-        }
-    }
-
-    /// The members of its cluster, as it knows them.
-    pub fn members(&self) -> Vec<MemberProbe> {
-        match &self.process {
-            Some(Process::Engine(engine)) => engine.cluster_members(),
-            Some(Process::Toy(_)) | None => Vec::new(),
-        }
-    }
-
-    /// Checks those of the engine's internal invariants that take little time.
-    pub fn quick_invariants(&self) {
-        if let Some(Process::Engine(engine)) = &self.process {
-            engine.quick_invariants();
-        }
-    }
-
-    /// Checks the engine's internal invariants.
-    pub fn invariants(&self) {
-        if let Some(Process::Engine(engine)) = &self.process {
-            engine.invariants();
-        }
-    }
-}
-
-impl Process {
-    fn handle(&mut self, now: Now, input: Input) {
-        match self {
-            Process::Engine(engine) => engine.handle(now, input),
-            Process::Toy(toy) => toy.handle(now, input),
-        }
-    }
-
-    /// Returns for how many microseconds the node must pause, if at all.
-    fn receive(
-        &mut self,
-        reads: &[(ConnId, &[u8])],
-        single_steps: bool,
-        mut clock: impl FnMut() -> Now,
-    ) -> Option<u64> {
-        match self {
-            Process::Engine(engine) => {
-                let mut turn = engine.receive(reads);
-                match single_steps {
-                    true => while turn.step(clock()) {},
-                    false => while turn.steps(&mut |_| clock()) {},
-                }
-                turn.stall()
-            }
-            Process::Toy(toy) => {
-                toy.receive(clock(), reads);
-                None
-            }
-        }
-    }
-
-    fn poll_effect(&mut self) -> Option<Effect> {
-        match self {
-            Process::Engine(engine) => engine.poll_effect(),
-            Process::Toy(toy) => toy.poll_effect(),
-        }
-    }
-
-    fn add_outputs(&mut self, conns: &mut impl Extend<ConnId>) {
-        match self {
-            Process::Engine(engine) => conns.extend(std::iter::from_fn(|| engine.poll_output())),
-            Process::Toy(toy) => conns.extend(toy.outputs()),
-        }
-    }
-
-    fn write(&mut self, conn: ConnId, mut send: impl FnMut(&[u8]) -> usize) {
-        let mut total = 0;
-        match self {
-            Process::Engine(engine) => {
-                for slice in engine.output(conn) {
-                    let n = send(slice);
-                    total += n;
-                    if n < slice.len() {
-                        break;
-                    }
-                }
-                engine.sent(conn, total);
-            }
-            Process::Toy(toy) => {
-                total = send(toy.output(conn));
-                toy.sent(conn, total);
-            }
-        }
-    }
-
-    fn deadline(&self) -> Option<u64> {
-        match self {
-            Process::Engine(engine) => engine.deadline(),
-            Process::Toy(_) => None,
-        }
-    }
-
-    fn standing(&self) -> Standing {
-        match self {
-            Process::Engine(engine) => engine.standing(),
-            Process::Toy(toy) => toy.standing(),
-        }
-    }
-}
-
-/// The directives as the text of a configuration file.
-pub fn config_text(directives: &[(&'static str, String)]) -> String {
-    let lines = directives.iter();
-    lines
-        .map(|(name, value)| format!("{name} {value}\n"))
-        .collect()
-}
-
-fn config(defaults: Config, directives: &[(&'static str, String)]) -> Config {
-    load(Loader::new(defaults), config_text(directives).as_bytes())
-}
-
-/// The configuration in a file that the server may rewrite.
-fn config_of_file(defaults: Config, text: &[u8]) -> Config {
-    let catalogue = match defaults.sentinel_mode {
-        true => reprise_engine::command::sentinel_catalogue(),
-        false => reprise_engine::command::catalogue(),
-    };
-    let defaults = Config {
-        config_file: CONFIG_FILE.into(),
-        ..defaults
-    };
-    // (A rewritten file has `user` lines, which name commands.)
-    load(Loader::new(defaults).with_commands(catalogue), text)
-}
-
-fn load(mut loader: Loader, text: &[u8]) -> Config {
-    for (number, line) in text.split(|&byte| byte == b'\n').enumerate() {
-        if let Err(error) = loader.line(number + 1, line) {
-            panic!("the plan's configuration is refused: {error:?}");
-        }
-    }
-    loader
-        .finish()
-        .unwrap_or_else(|error| panic!("the plan's configuration is refused: {error:?}"))
 }
 
 /// The host of an address; hosts are numbered from 10.0.0.1.

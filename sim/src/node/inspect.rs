@@ -1,0 +1,124 @@
+//! What checkers and reports can see of a node. Nothing here changes it.
+
+use super::process::Process;
+use super::{Node, host_of};
+use crate::network::Host;
+use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
+use crate::time::Micros;
+
+impl Node {
+    /// Its state, for a failure report.
+    pub fn describe(&self) -> String {
+        format!(
+            "n{} wakes at {:?}, busy until {}, paused until {}, {} inputs, {} readable, {} disk requests, deadline {:?}",
+            self.id,
+            self.wake_at,
+            self.busy_until,
+            self.paused_until,
+            self.inbox.len(),
+            self.readable.len(),
+            self.disk.backlog(),
+            self.deadline,
+        )
+    }
+
+    /// See [`Standing`]; `None` for a Sentinel.
+    pub fn standing(&self) -> Option<Standing> {
+        let process = self
+            .process
+            .as_ref()
+            .filter(|_| !self.is_sentinel() && !self.is_stranger());
+        process.map(Process::standing)
+    }
+
+    /// The node that this Sentinel gives as the primary.
+    pub fn named_primary(&self) -> Option<Host> {
+        let Some(Process::Engine(engine)) = &self.process else {
+            return None;
+        };
+        let (host, _) = engine.sentinel_primary(crate::client::PRIMARY_NAME.as_bytes())?;
+        host_of(&host)
+    }
+
+    /// Overdue work of the engine at a time of the world: expired keys, memory to free.
+    pub fn backlog(&self, now: Micros) -> Option<Backlog> {
+        match &self.process {
+            Some(Process::Engine(engine)) => Some(engine.backlog(self.clock.now(now))),
+            Some(Process::Toy(_)) | None => None,
+        }
+    }
+
+    /// All keys, in order; `None` in the middle of a script or transaction.
+    pub fn dump(&self) -> Option<Vec<DumpedKey>> {
+        match &self.process {
+            Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {
+                Some(engine.dump())
+            }
+            _ => None,
+        }
+    }
+
+    /// Whether it has this key, be it expired or not.
+    pub fn stores(&self, key: &[u8]) -> bool {
+        matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
+    }
+
+    /// How many other members of its replication group may fail.
+    pub fn spare_members(&self) -> usize {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.spare_members(),
+            Some(Process::Toy(_)) | None => 0,
+        }
+    }
+
+    /// Whether it is a primary that too few members of its replication group follow.
+    pub fn lacks_quorum(&self) -> bool {
+        matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
+    }
+
+    /// The node that it follows, if it is a replica.
+    pub fn follows(&self) -> Option<Host> {
+        match &self.process {
+            Some(Process::Engine(engine)) => host_of(engine.followed_server()?.0),
+            Some(Process::Toy(_)) | None => None,
+        }
+    }
+
+    /// Its view of the cluster, if it is in one.
+    pub fn cluster(&self) -> Option<ClusterProbe> {
+        match &self.process {
+            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_probe(),
+            _ => None,
+        }
+    }
+
+    /// A number that grows with each change of its view of the cluster, if it is in one.
+    pub fn cluster_version(&self) -> Option<u64> {
+        match &self.process {
+            Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_version(),
+            _ => None,
+        }
+    }
+
+    /// The members of its cluster, as it knows them.
+    pub fn members(&self) -> Vec<MemberProbe> {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.cluster_members(),
+            Some(Process::Toy(_)) | None => Vec::new(),
+        }
+    }
+
+    /// Checks those of the engine's internal invariants that take little time.
+    pub fn quick_invariants(&self) {
+        if let Some(Process::Engine(engine)) = &self.process {
+            engine.quick_invariants();
+        }
+    }
+
+    /// Checks the engine's internal invariants.
+    pub fn invariants(&self) {
+        if let Some(Process::Engine(engine)) = &self.process {
+            engine.invariants();
+        }
+    }
+}
