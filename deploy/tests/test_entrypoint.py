@@ -6,6 +6,7 @@ import signal
 import resp
 from containers import Case, Container, Host, certificates, directory, eventually, names, publish_names, volume
 from deployments import PASSWORD
+from image import PATH
 
 numbers = itertools.count()
 TLS = {"ENABLED": "yes", "CERT_FILE": "/tls/tls.crt", "KEY_FILE": "/tls/tls.key", "CA_FILE": "/tls/ca.crt"}
@@ -251,3 +252,30 @@ class Restarts(Case):
         names["alias"] = host.address
         publish_names()
         self.assertEqual(serve(host=host, REDIS_SENTINEL_HOST=sentinel.host.name).client().info()["role"], "master")
+
+
+class RoleOfAnEmptyPrimary(Case):
+    """A script takes the client's place, and plays a sentinel and the replicas `empty` and `full`."""
+
+    CLIENT = """#!/bin/sh
+    if [ -e /tmp/promoted ]; then primary=full epoch=1; else primary=old epoch=0; fi
+    case $* in
+        *REPLICAS*) %s ;;
+        *'-h sentinel'*) printf '%%s\\n' config-epoch $epoch num-slaves 2 down-after-milliseconds 9 failover-timeout 9 $primary 6379 ;;
+        *'-h empty'*) echo role:slave ;;
+        *'-h full'*) %s ;;
+        *) echo 'Could not connect to Redis: Connection refused' ;;
+    esac
+    """
+
+    def check(self, replicas, full):
+        programs = directory({"reprise-cli": self.CLIENT % (replicas, full)})
+        (programs / "reprise-cli").chmod(0o755)
+        server = start(mounts={"/played:ro": programs}, PATH=f"/played:{PATH}", REDIS_SENTINEL_HOST="sentinel", REDIS_REPLICA_IP="old")
+        self.assertEqual(eventually("it answers", lambda: server.client().info()).get("master_host"), "full")
+
+    def test_failover_between_two_questions(self):
+        self.check(r"touch /tmp/promoted && printf 'name\n%s:6379\n' empty old", "echo role:master")
+
+    def test_replica_with_data_answers_late(self):
+        self.check(r"printf 'name\n%s:6379\n' empty full", "touch /tmp/promoted && echo 'Error: timed out'")
