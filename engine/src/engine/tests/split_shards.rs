@@ -48,6 +48,11 @@ impl Pair {
         }
     }
 
+    /// Whether the node has keys in a slot, hidden or not.
+    fn has_keys_in(&self, slot: u16) -> bool {
+        self.node.engine.parts.keyspace.store.slot_size(slot) > 0
+    }
+
     /// A packet arrives on a new connection.
     fn hear(&mut self, packet: &[u8]) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
@@ -99,7 +104,7 @@ fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {
     assert_eq!(pair.node.run("SET {a}new 1"), "+OK");
     pair.answer_for(60_000, &claim(OTHER, "8000-14999", 1, OTHER));
     pair.hear(&claim(REPLICA, "8000-16383", 9, OTHER));
-    assert!(pair.node.engine.stores(b"{a}new"));
+    assert!(pair.has_keys_in(15495));
 }
 
 #[test]
@@ -115,7 +120,7 @@ fn keys_that_came_one_by_one_outlast_such_a_claim() {
     }
     pair.answer_for(60_000, &claim(OTHER, "8000-15494 15496-16383", 1, OTHER));
     pair.hear(&claim(REPLICA, "8000-16383", 9, OTHER));
-    assert!(pair.node.engine.stores(b"{a}new"));
+    assert!(pair.has_keys_in(15495));
 }
 
 #[test]
@@ -130,6 +135,6 @@ fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
         let shard = &shard[shard.len() - 40..];
         pair.answer_for(500, &claim(OTHER, "8000-16383", 1, shard));
         pair.answer_for(500, &claim(OTHER, "3000-16383", 3, shard));
-        assert_eq!(pair.node.engine.stores(b"{b}old"), is_kept);
+        assert_eq!(pair.has_keys_in(3300), is_kept);
     }
 }
