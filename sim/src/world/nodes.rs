@@ -242,7 +242,10 @@ impl World<'_> {
         self.violations
             .extend(self.replication.sample(id, self.now, &standing, &dump));
         if waited_for && let Some(before) = self.restarted.remove(&id) {
-            let unix_ms = node.clock.now(self.now).unix_ms();
+            // While a replica shuts down, its primary may delete keys that have expired by another clock.
+            let deciders = (self.nodes.iter()).filter(|other| other.id == id || !standing.primary);
+            let times = deciders.map(|node| node.clock.now(self.now).unix_ms());
+            let unix_ms = times.max().unwrap_or(0);
             self.violations
                 .extend(round_trip::compare(id, self.now, unix_ms, &before, &dump));
         }
