@@ -12,6 +12,8 @@
 //! length separately. Format: Marc Lehmann's liblzf.
 
 use alloc::vec::Vec;
+use core::mem;
+use core::ops::Range;
 
 const MAX_LITERAL: usize = 32;
 const MAX_DISTANCE: usize = 1 << 13;
@@ -24,7 +26,7 @@ pub const MAX_RATIO: usize = MAX_MATCH / 3;
 /// A compressor. Its table of recent positions is reused to avoid allocations; the output depends only on the input.
 #[derive(Debug, Default)]
 pub struct Compressor {
-    /// For each hash of three bytes: one more than the last position with that hash; 0 if none.
+    /// For each hash of three bytes: the last position with that hash; 0 if none.
     recent: Vec<u32>,
     cursor: Cursor,
 }
@@ -92,7 +94,11 @@ impl Compressor {
         let slots = input.len().next_power_of_two().clamp(64, 1 << 14);
         self.recent.clear();
         self.recent.resize(slots, 0);
-        self.cursor = Cursor::default();
+        // (Position 0 is in the table already.)
+        self.cursor = Cursor {
+            at: 1,
+            literal_from: 0,
+        };
     }
 
     /// Compresses up to `until`, or slightly beyond. At the end, returns whether the output from `start` on is within
@@ -108,28 +114,21 @@ impl Compressor {
         if !compressible(input) {
             return Some(false);
         }
-        let mask = self.recent.len() - 1;
         let Cursor {
             mut at,
             mut literal_from,
         } = self.cursor;
-        while at + MIN_MATCH <= input.len() {
+        let end = input.len() - MIN_MATCH + 1;
+        while at < end {
             if at >= until {
                 self.cursor = Cursor { at, literal_from };
                 return None;
             }
-            let here = [input[at], input[at + 1], input[at + 2]];
-            let slot = &mut self.recent[hash(here) & mask];
-            let candidate = *slot as usize;
-            // Always fits, since `compressible` excludes longer strings.
-            *slot = (at as u32).wrapping_add(1);
-            let usable = candidate > 0
-                && at - (candidate - 1) <= MAX_DISTANCE
-                && input[candidate - 1..candidate + 2] == here;
-            if !usable {
-                at += 1;
+            let to = end.min(literal_from + MAX_LITERAL);
+            let Some((found, from)) = find_match(&mut self.recent, input, at..to) else {
+                at = to;
                 // Incompressible data must be cheap: stop as soon as the literals alone exceed the limit.
-                if at - literal_from >= MAX_LITERAL {
+                if at - literal_from == MAX_LITERAL {
                     literals(&input[literal_from..at], out);
                     literal_from = at;
                     if out.len() - start > limit {
@@ -137,8 +136,8 @@ impl Compressor {
                     }
                 }
                 continue;
-            }
-            let from = candidate - 1;
+            };
+            at = found;
             let room = (input.len() - at).min(MAX_MATCH);
             let length = MIN_MATCH
                 + input[at + MIN_MATCH..at + room]
@@ -251,9 +250,25 @@ fn repeat(out: &mut Vec<u8>, distance: usize, mut count: usize) {
     }
 }
 
-fn hash(bytes: [u8; 3]) -> usize {
-    let word = u32::from(bytes[0]) | u32::from(bytes[1]) << 8 | u32::from(bytes[2]) << 16;
-    (word.wrapping_mul(0x9E37_79B1) >> 16) as usize
+/// The first of these positions whose three bytes were seen recently, and where. Enters those up to it in the table.
+///
+/// An empty slot is no case of its own: that branch could not be predicted, and would take most of the time.
+#[inline(always)]
+fn find_match(recent: &mut [u32], input: &[u8], positions: Range<usize>) -> Option<(usize, usize)> {
+    let word = |bytes: &[u8]| {
+        u32::from(u16::from_le_bytes([bytes[0], bytes[1]])) | u32::from(bytes[2]) << 16
+    };
+    let mask = recent.len().checked_sub(1)?;
+    let triples = input[positions.start..positions.end + MIN_MATCH - 1].windows(MIN_MATCH);
+    for (at, here) in (positions.start..).zip(triples.map(word)) {
+        let hash = (here.wrapping_mul(0x9E37_79B1) >> 16) as usize;
+        // Always fits, since `compressible` excludes longer strings.
+        let from = mem::replace(&mut recent[hash & mask], at as u32) as usize;
+        if word(&input[from..from + MIN_MATCH]) == here && at - from <= MAX_DISTANCE {
+            return Some((at, from));
+        }
+    }
+    None
 }
 
 fn literals(run: &[u8], out: &mut Vec<u8>) {
