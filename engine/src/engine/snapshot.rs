@@ -22,8 +22,11 @@ const ABANDONED_STEPS: usize = 256;
 
 /// A step visits so many buckets, or parts of large values: some microseconds' worth while clients are active, since a
 /// request that comes during a step waits for it; more if they are not, or if their own commands take long anyway.
-const FEWEST_PIECES: usize = 3;
+const FEWEST_PIECES: usize = 2;
 const MOST_PIECES: usize = 64;
+
+/// The replies to so few commands leave before the next step, which would take longer than they did.
+const FEW_COMMANDS: u64 = 8;
 
 /// Clients count as active for so long after a command, in microseconds.
 const ACTIVE_US: u64 = 20_000;
@@ -38,6 +41,8 @@ struct StepSize {
     commands: u64,
     /// Until when clients count as active, in monotonic microseconds.
     active_until_us: u64,
+    /// The last step was left to the next turn.
+    has_given_way: bool,
 }
 
 impl StepSize {
@@ -45,12 +50,18 @@ impl StepSize {
         StepSize {
             commands,
             active_until_us: 0,
+            has_given_way: false,
         }
     }
 
-    /// The number of pieces for the step that begins, after so many commands in all.
+    /// The number of pieces for the step that begins, after so many commands in all. It is never 0 twice in a row.
     fn next(&mut self, now: Now, commands: u64) -> usize {
-        let since_last = commands.saturating_sub(core::mem::replace(&mut self.commands, commands));
+        let since_last = commands.saturating_sub(self.commands);
+        self.has_given_way = !self.has_given_way && (1..=FEW_COMMANDS).contains(&since_last);
+        if self.has_given_way {
+            return 0;
+        }
+        self.commands = commands;
         if since_last > 0 {
             self.active_until_us = now.mono_us + ACTIVE_US;
         }
@@ -394,16 +405,15 @@ mod tests {
     #[test]
     fn steps_are_small_while_clients_are_active_and_grow_with_their_load() {
         let mut size = StepSize::new(7);
-        let steps = [
-            (0, 7),
-            (1, 8),
-            (2, 8),
-            (3, 40),
-            (4, 5000),
-            (23, 5000),
-            (24, 5000),
-        ];
+        let steps = [(0, 7), (3, 40), (4, 5000), (23, 5000), (24, 5000)];
         let pieces = steps.map(|(ms, commands)| size.next(after_ms(ms), commands));
-        assert_eq!(pieces, [64, 3, 3, 32, 64, 3, 64]);
+        assert_eq!(pieces, [64, 33, 64, 2, 64]);
+    }
+
+    #[test]
+    fn a_step_gives_way_to_a_few_replies_but_only_once() {
+        let mut size = StepSize::new(0);
+        let pieces = [1, 1, 1, 3, 5, 6, 7].map(|commands| size.next(after_ms(0), commands));
+        assert_eq!(pieces, [0, 2, 2, 0, 4, 0, 2]);
     }
 }
