@@ -203,8 +203,8 @@ impl Defrag {
             moves
         };
         let start_us = clock.mono_us();
-        // A snapshot delays clients already, and its steps wake the loop often enough for short ones.
-        let until_us = match engine.snapshot_under_way() {
+        // A snapshot or a long command delays clients already, and its steps wake the loop often enough for short ones.
+        let until_us = match engine.snapshot_under_way() || engine.has_long_command() {
             true => start_us,
             false => start_us + step_us(start_us - now_us, pass.share, engine.config()),
         };

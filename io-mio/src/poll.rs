@@ -56,11 +56,11 @@ const MOST_LISTENERS: usize = 61;
 /// Bytes read in a turn. Such a turn still takes only milliseconds, and the arguments stay in the CPU cache until they
 /// are executed.
 const ARENA: usize = 256 * 1024;
-/// Maximum number of bytes written to one connection in a turn: the kernel takes some 0.2 ms to copy them.
-const WRITE: usize = 256 * 1024;
+/// Maximum number of bytes written to one connection in a turn: the kernel takes some 0.1 ms to copy them.
+const WRITE: usize = 128 * 1024;
 /// As many again are written if it has got new output meanwhile, such as the replies after a long one. For each further
 /// turn with new output, so many more: a replica or a subscriber must not fall behind because of the limit.
-const WRITE_TO_CATCH_UP: usize = 16 * WRITE;
+const WRITE_TO_CATCH_UP: usize = 32 * WRITE;
 /// Maximum number of slices in one write.
 const SLICES: usize = 64;
 /// How long to wait for more requests while all replies wait for a sync anyway.

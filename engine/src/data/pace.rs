@@ -35,6 +35,16 @@ const SAMPLES: usize = 15;
 /// Units of freeing a chunk of a collection.
 const FREED_CHUNK: usize = 8;
 
+/// The units of a step, for commands that may do `at_once` units without any: a quarter of those, so that a step is short
+/// even when the machine is slow for a moment. But not so few that the turns between them cost as much as they do.
+pub(crate) fn step_units(at_once: usize) -> usize {
+    const WORTH_A_TURN: usize = 1024;
+    match at_once {
+        ..=WORTH_A_TURN | usize::MAX => at_once,
+        _ => (at_once / 4).max(WORTH_A_TURN),
+    }
+}
+
 /// Counts the work of a step.
 pub(crate) struct Pace {
     step: usize,
@@ -42,9 +52,12 @@ pub(crate) struct Pace {
 }
 
 impl Pace {
-    /// For steps of so many units.
-    pub fn new(step: usize) -> Pace {
-        Pace { step, left: step }
+    /// For work that is interrupted after so many units, and then after each [step](step_units).
+    pub fn new(at_once: usize) -> Pace {
+        Pace {
+            step: step_units(at_once),
+            left: at_once,
+        }
     }
 
     /// For work that is not interrupted.
@@ -254,6 +267,28 @@ mod tests {
             }
             drop(work);
             prop_assert_eq!(&items[wanted.clone()], &expected[wanted]);
+        }
+    }
+
+    #[test]
+    fn steps_after_the_first_are_shorter_unless_they_are_short() {
+        for (at_once, expected) in [
+            (8192, [8193, 2049, 2049]),
+            (2000, [2001, 1025, 1025]),
+            (9, [10; 3]),
+        ] {
+            let (done, mut pace) = (Cell::new(0), Pace::new(at_once));
+            let mut work = pin!(async {
+                for _ in 0..usize::MAX {
+                    done.set(done.get() + 1);
+                    pace.spend(1).await;
+                }
+            });
+            let steps = [(); 3].map(|()| {
+                step(work.as_mut());
+                done.take()
+            });
+            assert_eq!(steps, expected);
         }
     }
 

@@ -43,8 +43,8 @@ use crate::store::Store;
 const AT_A_TIME: usize = 4;
 
 /// A turn has one step, and one more for each so many requests that it has executed, up to [`MOST_STEPS`].
-const REQUESTS_PER_STEP: u64 = 128;
-const MOST_STEPS: u64 = 3;
+const REQUESTS_PER_STEP: u64 = 32;
+const MOST_STEPS: u64 = 8;
 
 /// The commands that go on in steps.
 #[derive(Default)]
@@ -279,7 +279,8 @@ pub(crate) fn step(parts: &mut Parts, now: Now) {
         return;
     };
     // (The directive may have been changed to 0 meanwhile.)
-    let units = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
+    let at_once = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
+    let units = pace::step_units(at_once);
     if let Work::Reply(views, _) | Work::Build(views, _) = &work
         && let Some(lookups) = &views.lookups
     {
