@@ -126,25 +126,29 @@ fn split_blank() -> io::Result<()> {
     for range in anonymous_memory() {
         let starts = range.start.div_ceil(HUGE_PAGE_BYTES)..range.end / HUGE_PAGE_BYTES;
         for start in starts.map(|number| number * HUGE_PAGE_BYTES) {
-            if blank_samples(&pagemap, &memory, start).is_ok_and(|count| count >= SAMPLES / 8) {
-                sys::split_huge_page(start);
+            let blank = blank_samples(&pagemap, &memory, start).unwrap_or_default();
+            if blank.len() >= SAMPLES / 8 {
+                sys::split_huge_page(blank[0]);
             }
         }
     }
     Ok(())
 }
 
-/// How many samples of the huge page at `start` are zeros; none if it is not wholly in memory.
-fn blank_samples(pagemap: &File, memory: &File, start: usize) -> io::Result<usize> {
-    if !prefault::pages_in_memory(pagemap, start)?.all(|is_there| is_there) {
-        return Ok(0);
-    }
-    let (mut sample, mut count) = ([0; SAMPLE_BYTES], 0);
-    for at in (start..start + HUGE_PAGE_BYTES).step_by(HUGE_PAGE_BYTES / SAMPLES) {
+/// The addresses of the samples of the huge page at `start` that are in memory, and are zeros. The allocator may have returned
+/// other parts of that page.
+fn blank_samples(pagemap: &File, memory: &File, start: usize) -> io::Result<Vec<usize>> {
+    const APART: usize = HUGE_PAGE_BYTES / SAMPLES;
+    let pages = prefault::pages_in_memory(pagemap, start)?;
+    let samples = (start..)
+        .step_by(APART)
+        .zip(pages.step_by(APART / sys::page_bytes() as usize));
+    let (mut sample, mut blank) = ([0; SAMPLE_BYTES], Vec::new());
+    for (at, _) in samples.filter(|(_, is_there)| *is_there) {
         memory.read_exact_at(&mut sample, at as u64)?;
-        count += usize::from(sample == [0; SAMPLE_BYTES]);
+        blank.extend((sample == [0; SAMPLE_BYTES]).then_some(at));
     }
-    Ok(count)
+    Ok(blank)
 }
 
 /// The addresses of the heap and the stacks. <https://man7.org/linux/man-pages/man5/proc_pid_maps.5.html>
@@ -190,21 +194,18 @@ mod tests {
     }
 
     #[test]
-    fn blank_parts_of_pages_are_found() {
-        let mut bytes = vec![1u8; 3 * HUGE_PAGE_BYTES];
-        let first = bytes.as_ptr().align_offset(HUGE_PAGE_BYTES);
-        bytes[first..][..HUGE_PAGE_BYTES / 4].fill(0);
+    fn blank_parts_of_pages_are_found_beside_those_that_are_not_in_memory() {
+        const QUARTER: usize = HUGE_PAGE_BYTES / 4;
+        // (A large block of zeros is a new mapping, which begins with a huge page's place.)
+        let mut bytes = vec![0u8; 2 * HUGE_PAGE_BYTES];
+        bytes[QUARTER..].fill(1);
+        std::hint::black_box(&mut bytes)[QUARTER..2 * QUARTER].fill(0);
+        let start = std::hint::black_box(&bytes).as_ptr().expose_provenance();
         let [pagemap, memory] =
             ["pagemap", "mem"].map(|name| File::open(format!("/proc/self/{name}")).unwrap());
-        let blank = |at: usize| {
-            let start = std::hint::black_box(&bytes[at..])
-                .as_ptr()
-                .expose_provenance();
-            blank_samples(&pagemap, &memory, start).unwrap()
-        };
-        assert_eq!(
-            [first, first + HUGE_PAGE_BYTES].map(blank),
-            [SAMPLES / 4, 0]
-        );
+        let blank = |at: usize| blank_samples(&pagemap, &memory, start + at).unwrap();
+        assert!(blank(0).contains(&(start + QUARTER)));
+        assert!(blank(0).iter().all(|at| *at < start + 2 * QUARTER));
+        assert!(blank(HUGE_PAGE_BYTES).is_empty());
     }
 }

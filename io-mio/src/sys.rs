@@ -136,7 +136,7 @@ pub fn collapse(range: std::ops::Range<usize>) {
 #[cfg(not(target_os = "linux"))]
 pub fn collapse(_range: std::ops::Range<usize>) {}
 
-/// Converts the huge page at `start` to small pages. Their content does not change.
+/// Converts the huge page to small pages of which the small page at `start` is a part. Their content does not change.
 #[cfg(target_os = "linux")]
 pub fn split_huge_page(start: usize) {
     let start = std::ptr::without_provenance_mut(start);
