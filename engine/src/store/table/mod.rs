@@ -536,7 +536,7 @@ impl Table {
                     index = high;
                 }
             }
-            if self.segments.len() * 4 < self.segments.capacity() {
+            if self.segments.len() * 4 <= self.segments.capacity() {
                 self.segments.shrink_to(self.segments.len() * 2);
             }
         }
