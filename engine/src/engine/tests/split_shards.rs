@@ -136,5 +136,9 @@ fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
         pair.answer_for(500, &claim(OTHER, "8000-16383", 1, shard));
         pair.answer_for(500, &claim(OTHER, "3000-16383", 3, shard));
         assert_eq!(pair.has_keys_in(3300), is_kept);
+        let lines = pair
+            .node
+            .logged("Deleting 1 keys in 1 slots that another primary");
+        assert_eq!(lines, usize::from(!is_kept));
     }
 }

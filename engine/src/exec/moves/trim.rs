@@ -1,11 +1,13 @@
 //! Keys in slots of other shards: they are hidden, and deleted in steps unless they are on their way here.
 
+use alloc::format;
 use alloc::vec::Vec;
 
 use super::{is_primary, leads, must_rest};
+use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
-use crate::face::Now;
+use crate::face::{LogLevel, Now};
 use crate::planted::{self, Bug};
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
@@ -33,9 +35,21 @@ pub(super) fn trim_split_shard(parts: &mut Parts, now: Now) {
         parts.keyspace.store.slot_size(*slot) > 0
             && cluster.ledger().of_slot(*slot).is_none()
             && !cluster.is_open(*slot)
+            && !parts.moves.trimming.contains(*slot)
+            && !cluster.shard_slots().contains(*slot)
     };
-    let slots: Vec<u16> = cluster.slots_of_siblings().filter(is_left_over).collect();
-    trim(parts, slots.into_iter());
+    let mut slots = SlotSet::new();
+    slots.extend(cluster.slots_of_siblings().filter(is_left_over));
+    if slots.is_empty() {
+        return;
+    }
+    let size = |slot| parts.keyspace.store.slot_size(slot);
+    let (keys, count): (usize, _) = (slots.iter().map(size).sum(), slots.len());
+    parts.log(
+        LogLevel::Warning,
+        format!("Deleting {keys} keys in {count} slots that another primary of this shard serves"),
+    );
+    trim(parts, slots.iter());
 }
 
 /// Tells the store which keys to hide.
