@@ -7,6 +7,7 @@
 mod batch;
 mod heads;
 mod plain;
+mod repeats;
 #[cfg(test)]
 mod tests;
 

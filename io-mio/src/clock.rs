@@ -92,12 +92,17 @@ impl Clock {
             moved
         };
         if due {
-            let mono_us = self.fresh().mono_us;
-            if self.steps == 1 {
-                self.turn_us = mono_us;
-            }
+            self.time_step();
         }
         self.last
+    }
+
+    #[inline(never)]
+    fn time_step(&mut self) {
+        let mono_us = self.fresh().mono_us;
+        if self.steps == 1 {
+            self.turn_us = mono_us;
+        }
     }
 
     /// The time of the last turn's first step, in microseconds.

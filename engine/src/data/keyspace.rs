@@ -94,6 +94,22 @@ impl Keyspace {
         }
     }
 
+    /// Counts the changes of the command that has run, and journals them: see [`Effects::end`].
+    #[inline(always)]
+    pub(crate) fn end_command(
+        &mut self,
+        db: usize,
+        write: bool,
+        args: &[&[u8]],
+        raw: Option<&[u8]>,
+    ) {
+        if self.effects.dirty > 0 {
+            self.changes += self.effects.dirty;
+            self.capped_changes += self.effects.dirty.min(args.len() as u64);
+        }
+        self.effects.end(&mut self.journal, db, write, args, raw);
+    }
+
     /// Deletes a key while a command runs; the deletion is journalled before the command's own effects.
     pub fn remove(
         &mut self,

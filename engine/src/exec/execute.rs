@@ -5,7 +5,7 @@ use alloc::format;
 
 use super::gates::Verdict;
 use super::parts::{Parts, Server, condition};
-use super::table::{Command, Handler, flag};
+use super::table::{Command, DataHandler, Handler, flag};
 use super::transaction::Transaction;
 use super::{
     authors, blocking, forward, gates, long, monitor, own_keys, propagated, pubsub, scripting,
@@ -13,7 +13,7 @@ use super::{
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
 use crate::data::context::Data;
-use crate::data::error::CommandError;
+use crate::data::error::{CommandError, Outcome};
 use crate::data::waiting::keep;
 use crate::face::{LogLevel, Now};
 use crate::planted::{self, Bug};
@@ -31,6 +31,23 @@ pub struct Request<'a> {
     pub command: Option<(usize, &'static Command)>,
     /// The hash of the first key, if it was already computed.
     pub first_hash: Option<u64>,
+}
+
+impl Request<'_> {
+    /// The number, command and handler of a [plain](process_plain) request.
+    #[inline(always)]
+    pub(crate) fn plain_command(&self) -> (usize, &'static Command, DataHandler) {
+        match self.command {
+            Some((
+                number,
+                command @ Command {
+                    handler: Handler::Data(handler),
+                    ..
+                },
+            )) => (number, command, *handler),
+            _ => unreachable!("a plain request is a command on data"),
+        }
+    }
 }
 
 /// Resolves a command, or its subcommand.
@@ -123,16 +140,7 @@ pub(crate) fn process_plain(
     now: Now,
     request: Request<'_>,
 ) -> bool {
-    let Some((
-        number,
-        command @ Command {
-            handler: Handler::Data(handler),
-            ..
-        },
-    )) = request.command
-    else {
-        unreachable!("a plain request is a command on data");
-    };
+    let (number, command, handler) = request.plain_command();
     let start = session.out.position();
     session.active_ms = now.mono_ms();
     session.last_command = Some(number as u16);
@@ -143,28 +151,46 @@ pub(crate) fn process_plain(
         return false;
     }
     parts.process.current = Some((session.id, session.conn, command.name));
-    with_effects(
-        parts,
-        session,
-        now,
-        (number, command),
-        &request,
-        #[inline(always)]
-        |parts, session| {
-            // What is known of a plain session need not be worked out.
-            let mut data = Data {
-                may_block: true,
-                may_step: true,
-                scripted: false,
-                subscribed: false,
-                ..parts.data(session, now, request.first_hash)
-            };
-            handler(&mut data, request.args)
-        },
-    );
-    after_call(parts, session, now, (number, command), request.args);
-    after_command(parts, session, now, start);
+    parts.keyspace.effects.begin();
+    let mut data = plain_data(parts, session, now, request.first_hash);
+    let outcome = handler(&mut data, request.args);
+    end_plain(parts, session, now, request, start, outcome);
     true
+}
+
+/// The context for the handler of a [plain](process_plain) request.
+#[inline(always)]
+pub(crate) fn plain_data<'a>(
+    parts: &'a mut Parts,
+    session: &'a mut Session,
+    now: Now,
+    first_hash: Option<u64>,
+) -> Data<'a> {
+    // What is known of a plain session need not be worked out.
+    Data {
+        may_block: true,
+        may_step: true,
+        scripted: false,
+        subscribed: false,
+        ..parts.data(session, now, first_hash)
+    }
+}
+
+/// All that follows the handler of a [plain](process_plain) request, whose reply begins at `start`.
+#[inline(always)]
+pub(crate) fn end_plain(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+    start: u64,
+    outcome: Outcome,
+) {
+    let (number, command, _) = request.plain_command();
+    let (called, before) = ((number, command), (start, session.db));
+    after_handler(parts, session, now, called, &request, before, outcome);
+    after_call(parts, session, now, called, request.args);
+    after_command(parts, session, now, start);
 }
 
 #[cold]
@@ -317,7 +343,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     }
     let command = parts.index.all()[number];
     let word = ended.end(parts, session);
-    count(parts, session, number);
+    count(parts, session, number, 1);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, since, command, &[&word]);
     }
@@ -451,7 +477,7 @@ fn after_call(
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
         Some(_) => blocking::begin(parts, session, number, args),
-        None => count(parts, session, number),
+        None => count(parts, session, number, 1),
     }
     if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
         monitor::show(parts, session, now, command, args);
@@ -483,18 +509,18 @@ pub(super) fn call_in_place(
             Ok(())
         },
     );
-    count(parts, session, number);
+    count(parts, session, number, 1);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, now, command, request.args);
     }
 }
 
-/// Counts an executed command: afterwards, since INFO does not count itself.
+/// Counts calls of a command: afterwards, since INFO does not count itself.
 #[inline]
-fn count(parts: &mut Parts, session: &mut Session, number: usize) {
-    session.commands += 1;
-    parts.stats.commands[number].calls += 1;
-    parts.stats.processed += 1;
+pub(crate) fn count(parts: &mut Parts, session: &mut Session, number: usize, calls: u64) {
+    session.commands += calls;
+    parts.stats.commands[number].calls += calls;
+    parts.stats.processed += calls;
 }
 
 /// Like [`call`], but does not count the command, nor block the session if it has to wait.
@@ -554,6 +580,25 @@ fn with_effects(
         false => 0,
     };
     let outcome = handler(parts, session);
+    let called = (number, command);
+    after_handler(parts, session, now, called, request, (start, db), outcome);
+    if tracks {
+        parts.keyspace.watches.tracking.set_current(before);
+        tracking::remember(parts, session, command, request.args);
+    }
+}
+
+/// Replies with a handler's error, and journals what it did. Its reply begins at `start`, and it began in the database `db`.
+#[inline(always)]
+fn after_handler(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (number, command): (usize, &'static Command),
+    request: &Request<'_>,
+    (start, db): (u64, usize),
+    outcome: Outcome,
+) {
     if let Err(error) = outcome {
         parts.stats.commands[number].failed += 1;
         session.out.truncate(start);
@@ -561,37 +606,19 @@ fn with_effects(
         parts.stats.error(&error.0);
         session.out.error(&error.0);
     }
-    if parts.keyspace.effects.dirty > 0 {
-        parts.keyspace.changes += parts.keyspace.effects.dirty;
-        parts.keyspace.capped_changes +=
-            parts.keyspace.effects.dirty.min(request.args.len() as u64);
-    }
-    let write = command.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0;
-    parts.keyspace.effects.end(
-        &mut parts.keyspace.journal,
-        db,
-        write,
-        request.args,
-        request.raw,
-    );
+    (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = parts.keyspace.journal.end();
     if parts.keyspace.effects.log.is_some() {
         authors::after_command(parts, session, now, command);
     }
-    if write {
-        // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
-        if parts.is(condition::REPLICA)
-            && command.flags & flag::WRITE != 0
-            && parts.keyspace.effects.dirty > 0
-        {
-            // (A copy, so that the request itself can stay in registers.)
-            own_keys::note(parts, session, command, &{ *request });
-        }
-    }
-    if tracks {
-        parts.keyspace.watches.tracking.set_current(before);
-        tracking::remember(parts, session, command, request.args);
+    // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
+    if command.flags & flag::WRITE != 0
+        && parts.is(condition::REPLICA)
+        && parts.keyspace.effects.dirty > 0
+    {
+        // (A copy, so that the request itself can stay in registers.)
+        own_keys::note(parts, session, command, &{ *request });
     }
 }
 

@@ -13,11 +13,14 @@ use crate::data::context::Data;
 pub use crate::data::error::Outcome;
 pub use crate::data::keys::ParsedKeys;
 
+/// The function of a command on data.
+pub type DataHandler = fn(&mut Data<'_>, &[&[u8]]) -> Outcome;
+
 /// How a command is executed.
 #[derive(Clone, Copy, Debug)]
 pub enum Handler {
     /// A command on data: only gets the data and its reply.
-    Data(fn(&mut Data<'_>, &[&[u8]]) -> Outcome),
+    Data(DataHandler),
     /// A command on the server or on its connection.
     Server(fn(&mut Server<'_>, &[&[u8]]) -> Outcome),
     /// A container: only its subcommands can be called.
@@ -358,6 +361,12 @@ impl Command {
             )
         };
         matches!(self.keys, [spec] if is_single(spec)) && self.key_parser.is_none()
+    }
+
+    /// Whether a call may have to be journalled.
+    #[inline(always)]
+    pub(crate) fn may_write(&self) -> bool {
+        self.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
     }
 
     /// The index of the first key, if it is the same in every call that has keys.

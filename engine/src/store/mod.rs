@@ -29,5 +29,5 @@ pub use operations::{Deadline, Store};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
-pub(crate) use table::same_key;
+pub(crate) use table::{Located, same_key};
 pub use table::{POSITION_ZEROS, Place, Table};

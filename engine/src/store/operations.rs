@@ -118,8 +118,16 @@ impl Store {
     /// before ([`super::Table::prefetch_segment`]).
     #[inline]
     pub fn prefetch(&self, lookups: impl Iterator<Item = (usize, u64)> + Clone) {
+        self.prefetch_located(
+            lookups.map(|(db, hash)| (db, self.databases[db].table.locate(hash))),
+        );
+    }
+
+    /// The same for hashes whose segments have been found.
+    #[inline]
+    pub(crate) fn prefetch_located(&self, lookups: impl Iterator<Item = (usize, table::Located)>) {
         table::fetch(
-            lookups.map(|(db, hash)| (&self.databases[db].table, hash)),
+            lookups.map(|(db, located)| (&self.databases[db].table, located)),
             &self.hints,
         );
     }

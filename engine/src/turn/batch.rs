@@ -6,17 +6,18 @@
 
 use alloc::vec::Vec;
 use core::mem;
+use core::ops::Range;
 
 use smallvec::SmallVec;
 
-use super::heads::{Heads, Shape};
+use super::heads::{Head, Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
 use crate::exec::table::Recent;
 use crate::face::ConnId;
 use crate::memcached::{self, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode, decode_after_name};
-use crate::store::{Hasher, Key, Object, Table, same_key};
+use crate::store::{Key, Located, Object, Store, Table, same_key};
 use crate::value::hashtable::{fetch, prefetch_lines};
 use crate::value::long_text::LongText;
 use crate::value::zset;
@@ -46,7 +47,7 @@ pub(super) struct Batch {
     heads: Heads,
     recent: Recent,
     /// The databases and hashes of the batch's first keys.
-    lookups: Vec<(usize, u64)>,
+    lookups: Vec<(usize, Located)>,
     /// The batch has a command that looks up an element of a collection.
     has_elements: bool,
 }
@@ -98,6 +99,8 @@ pub(super) struct BatchedRequest {
     pub(super) start: usize,
     pub(super) len: usize,
     pub(super) kind: RequestKind,
+    /// It has the head of the request before it, and both can be [repeats](super::repeats).
+    pub(super) repeats: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -118,6 +121,19 @@ pub(super) enum RequestKind {
         frame: Frame,
         hash: Option<u64>,
     },
+}
+
+impl RequestKind {
+    /// A command with these of the batch's words, whose key is not hashed yet.
+    #[inline(always)]
+    fn command(args: Range<usize>, canonical: bool, shape: Shape) -> RequestKind {
+        RequestKind::Command {
+            args: (args.start as u32, args.end as u32),
+            canonical,
+            shape,
+            hash: 0,
+        }
+    }
 }
 
 impl Turn<'_> {
@@ -208,7 +224,7 @@ impl Turn<'_> {
         }
         // (Their segments were prefetched while decoding.)
         let lookups = self.scratch.batch.lookups.iter().copied();
-        self.engine.parts.keyspace.store.prefetch(lookups);
+        self.engine.parts.keyspace.store.prefetch_located(lookups);
         // With a single request there is nothing to overlap.
         if self.scratch.batch.has_elements && self.scratch.batch.requests.len() > 1 {
             self.prefetch_elements();
@@ -238,23 +254,16 @@ impl Turn<'_> {
             return self.decode_memcached();
         }
         session.out.prefetch();
-        let (db, store) = (session.db, &parts.keyspace.store);
-        let table = store.database(db).table();
+        let (db, earlier) = (session.db, scratch.batch.requests.len());
         let all = source.origin.bytes(self.reads);
-        let mut keys = FirstKeys {
-            db,
-            table,
-            hasher: store.hasher(),
-            last: None,
-        };
-        loop {
+        let next = loop {
             if source.partial.is_at_start() {
                 let before = scratch.batch.requests.len();
                 let from = (self.source as u32, source.decoded);
-                source.decoded = scratch.batch.decode_known(all, from, limits, &mut keys);
+                source.decoded = scratch.batch.decode_known(all, from, db, limits);
                 source.requests += (scratch.batch.requests.len() - before) as u32;
                 if scratch.batch.requests.len() == BATCH {
-                    return Decode::More;
+                    break Decode::More;
                 }
             }
             let first = scratch.batch.args.len();
@@ -272,17 +281,13 @@ impl Turn<'_> {
                         if canonical {
                             scratch.batch.heads.remember(bytes, args, shape);
                         }
-                        (
-                            len,
-                            scratch
-                                .batch
-                                .command(bytes, first, canonical, shape, &mut keys),
-                        )
+                        let args = first..scratch.batch.args.len();
+                        (len, RequestKind::command(args, canonical, shape))
                     }
                     Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
                     Ok(Decoded::Empty { len }) => {
                         source.decoded += len;
-                        return Decode::More;
+                        break Decode::More;
                     }
                     Ok(Decoded::Incomplete) => {
                         if scratch.batch.args.len() > first {
@@ -295,7 +300,7 @@ impl Turn<'_> {
                         session.pipelines += u64::from(source.requests > 0);
                         parts.stats.pipelines += u64::from(source.requests >= PIPELINE_MIN);
                         source.requests = 0;
-                        return Decode::NextSource;
+                        break Decode::NextSource;
                     }
                     Err(error) => (bytes.len(), RequestKind::Broken(error)),
                 };
@@ -307,11 +312,14 @@ impl Turn<'_> {
                 start,
                 len,
                 kind,
+                repeats: false,
             });
             if scratch.batch.requests.len() == BATCH || limits.unauthenticated {
-                return Decode::More;
+                break Decode::More;
             }
-        }
+        };
+        (scratch.batch).hash_keys(earlier, all, &parts.keyspace.store, db);
+        next
     }
 
     /// Decodes one request of the current source in memcached's protocol.
@@ -357,6 +365,7 @@ impl Turn<'_> {
             start,
             len,
             kind: RequestKind::Memcached { frame, hash },
+            repeats: false,
         });
         match frame {
             Frame::Oversized { .. } => Decode::EndBatch,
@@ -404,15 +413,6 @@ impl Turn<'_> {
     }
 }
 
-/// What it takes to hash and prefetch the first keys of one source's requests.
-struct FirstKeys<'a> {
-    db: usize,
-    table: &'a Table,
-    hasher: &'a Hasher,
-    /// That of the request before: a pipeline often works on one collection.
-    last: Option<Key<'a>>,
-}
-
 impl Batch {
     pub fn clear(&mut self) {
         self.requests.clear();
@@ -424,69 +424,75 @@ impl Batch {
     /// Adds requests from `start` on to the batch, as long as they are short and complete, and have known heads. Returns
     /// where the next one begins.
     #[inline(never)]
-    fn decode_known<'a>(
+    fn decode_known(
         &mut self,
-        all: &'a [u8],
+        all: &[u8],
         (source, mut start): (u32, usize),
+        db: usize,
         limits: Limits,
-        keys: &mut FirstKeys<'a>,
     ) -> usize {
+        let mut last: Option<&Head> = None;
         while self.requests.len() < BATCH
             && let (bytes, first) = (&all[start..], self.args.len())
-            && let Some(head) = self.heads.find(bytes)
+            && let again = last.filter(|head| head.begins(bytes))
+            && let Some(head) = again.or_else(|| self.heads.find(bytes))
             && let Some(len) =
                 decode_after_name(bytes, (head.words, head.name), &mut self.args, &limits)
         {
-            let kind = self.command(bytes, first, true, head.shape, keys);
             self.requests.push(BatchedRequest {
                 source,
-                db: keys.db,
+                db,
                 start,
                 len,
-                kind,
+                kind: RequestKind::command(first..self.args.len(), true, head.shape),
+                repeats: again.is_some() & head.may_repeat,
             });
-            start += len;
+            (start, last) = (start + len, Some(head));
         }
         start
     }
 
-    /// The request at the start of `bytes`, whose words are those from `first` on. Begins to prefetch its first key.
-    #[inline(always)]
-    fn command<'a>(
-        &mut self,
-        bytes: &'a [u8],
-        first: usize,
-        canonical: bool,
-        shape: Shape,
-        keys: &mut FirstKeys<'a>,
-    ) -> RequestKind {
-        let mut hash = 0;
-        if shape.key != 0 {
-            let key = self.args[first + usize::from(shape.key)].of(bytes);
-            hash = match keys.last {
-                Some(last) if same_key(last.bytes, key) => last.hash,
+    /// Hashes the first keys of the requests from the index `from` on, whose bytes are in `all`, and begins to prefetch them.
+    #[inline(never)]
+    fn hash_keys(&mut self, from: usize, all: &[u8], store: &Store, db: usize) {
+        let (table, hasher) = (store.database(db).table(), store.hasher());
+        // (A pipeline often works on one collection. Other keys mostly differ at their ends.)
+        let mut last: Option<Key<'_>> = None;
+        for item in &mut self.requests[from..] {
+            let RequestKind::Command {
+                args, shape, hash, ..
+            } = &mut item.kind
+            else {
+                continue;
+            };
+            if shape.key == 0 {
+                continue;
+            }
+            self.has_elements |= shape.element != 0;
+            let key = self.args[args.0 as usize + usize::from(shape.key)].of(&all[item.start..]);
+            *hash = match last {
+                Some(last)
+                    if last.bytes.last_chunk::<4>() == key.last_chunk()
+                        && same_key(last.bytes, key) =>
+                {
+                    last.hash
+                }
                 _ => {
-                    let hash = keys.last.insert(keys.hasher.key(key)).hash;
-                    add_lookup(&mut self.lookups, keys.table, keys.db, hash);
+                    let hash = last.insert(hasher.key(key)).hash;
+                    add_lookup(&mut self.lookups, table, db, hash);
                     hash
                 }
             };
-            self.has_elements |= shape.element != 0;
-        }
-        RequestKind::Command {
-            args: (first as u32, self.args.len() as u32),
-            canonical,
-            shape,
-            hash,
         }
     }
 }
 
 /// Notes a key of the batch, and prefetches its segment.
 #[inline(always)]
-fn add_lookup(lookups: &mut Vec<(usize, u64)>, table: &Table, db: usize, hash: u64) {
-    table.prefetch_segment(hash);
-    lookups.push((db, hash));
+fn add_lookup(lookups: &mut Vec<(usize, Located)>, table: &Table, db: usize, hash: u64) {
+    let located = table.locate(hash);
+    table.prefetch_located(located);
+    lookups.push((db, located));
 }
 
 /// The result of [`Turn::decode_source`].

@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 
+use super::{Precision, repeats};
 use crate::exec::execute::Request;
 use crate::exec::table::{Command, Handler, Index, flag};
 use crate::resp::Arg;
@@ -55,6 +56,15 @@ impl Shape {
         }
     }
 
+    /// How exact the time between a request of this shape and the next has to be.
+    #[inline(always)]
+    pub fn precision_before(&self, next: &Shape) -> Precision {
+        match self.is_quick && next.number == self.number {
+            true => Precision::Rough,
+            false => Precision::Exact,
+        }
+    }
+
     /// A request of this shape; `hash` is that of its first key, if it has one.
     #[inline(always)]
     pub fn request<'a>(
@@ -84,6 +94,19 @@ pub(super) struct Head {
     /// The request's number of words.
     pub words: usize,
     pub shape: Shape,
+    /// Requests with this head can be [`repeats`].
+    pub may_repeat: bool,
+}
+
+impl Head {
+    /// Whether these bytes are known to begin with it.
+    #[inline(always)]
+    pub fn begins(&self, bytes: &[u8]) -> bool {
+        bytes.first_chunk().map(words_of).is_some_and(|text| {
+            let differs = |at: usize| (text[at] ^ self.text[at]) & self.mask[at];
+            differs(0) == 0 && differs(1) | differs(2) == 0
+        })
+    }
 }
 
 /// The heads of recent requests.
@@ -96,8 +119,7 @@ impl Heads {
     pub fn find(&self, bytes: &[u8]) -> Option<&Head> {
         let text = words_of(bytes.first_chunk()?);
         let head = self.0.as_ref()?[place_of(text)].as_ref()?;
-        let differs = |at: usize| (text[at] ^ head.text[at]) & head.mask[at];
-        (differs(0) | differs(1) | differs(2) == 0).then_some(head)
+        head.begins(bytes).then_some(head)
     }
 
     /// Remembers the head of the request with which these bytes begin. It must be canonical RESP.
@@ -117,6 +139,7 @@ impl Heads {
             name,
             words: args.len(),
             shape,
+            may_repeat: shape.is_plain && args.len() <= repeats::MOST_WORDS,
         });
     }
 }

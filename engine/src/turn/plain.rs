@@ -5,7 +5,7 @@
 
 use super::batch::{BatchedRequest, RequestKind};
 use super::heads::Shape;
-use super::{ADOPT_MIN_BYTES, Precision, Running, StepClock, Turn, with_words};
+use super::{ADOPT_MIN_BYTES, Running, StepClock, Turn, repeats, with_words};
 use crate::client::limits;
 use crate::exec::execute;
 use crate::exec::logs::is_large;
@@ -56,17 +56,29 @@ impl Turn<'_> {
         let logged_from_us = parts.logs.wanted_from_us(&parts.config);
         let (reply_bytes, next_step) = loop {
             let (args, shape, hash) = plain;
-            let bytes = &all[item.start..][..item.len];
-            let (processed, reply_from) = (parts.stats.processed, session.out.position());
-            let has_run = with_words(
-                &batch.args[args.0 as usize..args.1 as usize],
-                bytes,
-                #[inline(always)]
-                |words| {
-                    let request = shape.request(words, Some(bytes), *hash);
-                    execute::process_plain(parts, &mut session, now, request)
-                },
-            );
+            let (mut processed, mut reply_from) = (parts.stats.processed, session.out.position());
+            let mut asked = None;
+            let has_run = if batch.requests.get(at + 1).is_some_and(|next| next.repeats)
+                && let Some(clock) = &mut clock
+                && repeats::are_possible(parts, &session)
+            {
+                let last = repeats::execute(parts, &mut session, (batch, all), (at, now), *clock);
+                (at, now, (processed, reply_from), asked) =
+                    (last.at, last.now, last.before, last.then);
+                item = &batch.requests[at];
+                true
+            } else {
+                let bytes = &all[item.start..][..item.len];
+                with_words(
+                    &batch.args[args.0 as usize..args.1 as usize],
+                    bytes,
+                    #[inline(always)]
+                    |words| {
+                        let request = shape.request(words, Some(bytes), *hash);
+                        execute::process_plain(parts, &mut session, now, request)
+                    },
+                )
+            };
             let replied = session.out.position().wrapping_sub(reply_from);
             if !has_run
                 || !session.is_plain()
@@ -86,12 +98,7 @@ impl Turn<'_> {
             let (Some(clock), Some((next, next_plain))) = (&mut clock, next) else {
                 break (replied, None);
             };
-            let then = clock(
-                match shape.is_quick && next_plain.1.number == shape.number {
-                    true => Precision::Rough,
-                    false => Precision::Exact,
-                },
-            );
+            let then = asked.unwrap_or_else(|| clock(shape.precision_before(next_plain.1)));
             let micros = then.mono_us.saturating_sub(now.mono_us);
             if micros >= logged_from_us {
                 break (replied, Some(then));

@@ -40,8 +40,25 @@ const COMMANDS: &[&str] = &[
     "ZREMRANGEBYRANX zset 0 0",
 ];
 
+/// These give the commands after them more to do than to reply.
+const SIDE_EFFECTS: &[&str] = &[
+    "CONFIG SET client-output-buffer-limit normal|1|0|0",
+    "CONFIG SET long-command-step 1",
+    "CONFIG SET notify-keyspace-events EA",
+    "GET brief",
+    "GET wide",
+    "LRANGE list 0 -1",
+    "MONITOR",
+    "PSETEX brief 1 value",
+    "PSUBSCRIBE *",
+    "SETRANGE wide 9000 x",
+    "WATCH counter",
+];
+
+/// A `|` is a space within a word.
 fn request(command: &str) -> Vec<u8> {
-    let words: Vec<&[u8]> = command.split(' ').map(str::as_bytes).collect();
+    let words: Vec<String> = command.split(' ').map(|w| w.replace('|', " ")).collect();
+    let words: Vec<&[u8]> = words.iter().map(String::as_bytes).collect();
     let mut bytes = Vec::new();
     write_command(&mut bytes, &words);
     bytes
@@ -81,21 +98,25 @@ fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -
         (now.mono_us, now.unix_us) = (now.mono_us + took, now.unix_us + took);
         now
     };
+    e.parts.keyspace.effects.wanted = true;
+    let from = e.parts.keyspace.journal.end();
     let mut turn = e.receive(&reads);
     match single_steps {
         true => while turn.step(clock()) {},
         false => while turn.steps(&mut |_| clock()) {},
     }
     drop(turn);
+    let journal = journalled(&mut e, from);
     while e.poll_effect().is_some() {}
     let order: Vec<_> = core::iter::from_fn(|| e.poll_output()).collect();
     let mut all = Vec::from(reads.map(|(conn, _)| collect(&mut e, conn)));
-    all.push(format!("{order:?} {now:?}"));
+    all.push(format!("{order:?} {now:?} {journal:?}"));
     let counts = [
         "SLOWLOG GET -1",
         "LATENCY LATEST",
         "CLIENT LIST",
-        "INFO commandstats latencystats waitstats",
+        "COMMANDLOG LEN large-reply",
+        "INFO commandstats latencystats waitstats persistence stats",
         "PEXPIRETIME other",
     ];
     all.extend(counts.map(|command| run_at(&mut e, now, command)));
@@ -103,8 +124,10 @@ fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -
 }
 
 fn pipeline() -> impl Strategy<Value = Vec<u8>> {
-    let commands = prop::collection::vec(prop::sample::select(COMMANDS), 1..50);
-    commands.prop_map(|commands| commands.into_iter().flat_map(request).collect())
+    let command = prop::sample::select([COMMANDS, SIDE_EFFECTS].concat());
+    let runs = prop::collection::vec((command, prop_oneof![Just(1), 2usize..6]), 1..30);
+    let bytes = |(command, count): (&str, usize)| request(command).repeat(count);
+    runs.prop_map(move |runs| runs.into_iter().flat_map(bytes).collect())
 }
 
 proptest! {
@@ -139,6 +162,42 @@ proptest! {
         *at.get_mut(&mut damaged) = byte;
         let bytes = [&whole[..], &damaged, &whole].concat();
         prop_assert_eq!(outcome(&bytes, 9999), outcome(&bytes, 1));
+    }
+}
+
+/// In each case one call among the repeats leaves something to do.
+#[test]
+fn repeats_end_where_a_call_concerns_others() {
+    for (first, second) in [
+        ("BLPOP list 0", "RPUSH list a;LLEN list"),
+        ("PING", "RPUSH list a;BLPOP list 0;BLPOP list 0"),
+        (
+            "CONFIG SET notify-keyspace-events EA;PSUBSCRIBE *",
+            "INCR counter;PUBLISH done 1",
+        ),
+        (
+            "CONFIG SET long-command-step 1",
+            "RPUSH list a b c;LRANGE list 0 -1",
+        ),
+        (
+            "CONFIG SET commandlog-reply-larger-than 20",
+            "SETRANGE wide 30 x;GET wide",
+        ),
+        (
+            "CONFIG SET client-output-buffer-limit normal|1|0|0",
+            "SETRANGE wide 9000 x;GET wide",
+        ),
+        ("MONITOR", "INCR counter"),
+        ("RPUSH list a", "INCR list"),
+    ] {
+        let repeated = |command| request(command).repeat(6);
+        let pipelines = [
+            first.split(';').flat_map(request).collect(),
+            second.split(';').flat_map(repeated).collect(),
+            request("PING"),
+        ];
+        let [repeats, single] = [false, true].map(|one| timed_outcome(&pipelines, &[0, 0, 9], one));
+        assert_eq!(repeats, single, "{first}");
     }
 }
 

@@ -8,7 +8,7 @@ use core::cell::Cell;
 use super::Place;
 
 /// Enough that few hashes of a batch take each other's room.
-const HINTS: usize = 256;
+const HINTS: usize = 512;
 
 /// See the module's documentation.
 pub(in crate::store) struct Hints(Box<[Cell<(u64, Place)>; HINTS]>);

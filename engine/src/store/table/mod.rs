@@ -74,14 +74,21 @@ pub struct Table {
     bytes: usize,
 }
 
-/// Prefetches what several lookups (table and hash) will read. Call it before the first lookup, with the segments
+/// A hash, and the index of its segment. Valid until the table changes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Located {
+    hash: u64,
+    segment: usize,
+}
+
+/// Prefetches what several lookups will read. Call it before the first lookup, with the segments
 /// already prefetched ([`Table::prefetch_segment`]). Each step of a lookup depends on the previous one, so all lookups
 /// advance together.
 #[inline]
-pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, u64)>, hints: &Hints) {
+pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, Located)>, hints: &Hints) {
     let mut probes: SmallVec<[Probe<'a>; 32]> = SmallVec::new();
-    for (table, hash) in lookups {
-        let probe = table.probe(hash);
+    for (table, located) in lookups {
+        let probe = table.probe(located);
         probe.prefetch_bucket();
         probes.push(probe);
     }
@@ -211,7 +218,20 @@ impl Table {
     /// Prefetches the segment for a hash. In large tables, segments do not fit into the lower cache levels.
     #[inline(always)]
     pub fn prefetch_segment(&self, hash: u64) {
-        let segment = ptr::from_ref(&self.segments[self.segment_index(hash)]);
+        self.prefetch_located(self.locate(hash));
+    }
+
+    /// Finds the segment for a hash, without reading it.
+    #[inline(always)]
+    pub(crate) fn locate(&self, hash: u64) -> Located {
+        let segment = self.segment_index(hash);
+        Located { hash, segment }
+    }
+
+    /// [`Table::prefetch_segment`] for a segment that has been found.
+    #[inline(always)]
+    pub(crate) fn prefetch_located(&self, located: Located) {
+        let segment = self.segments.as_ptr().wrapping_add(located.segment);
         prefetch(segment.cast());
         prefetch(segment.cast::<u8>().wrapping_add(64));
     }
@@ -219,13 +239,13 @@ impl Table {
     /// Prefetches the home bucket for a hash. Its segment should already be cached.
     #[inline(always)]
     pub fn prefetch_bucket(&self, hash: u64) {
-        self.probe(hash).prefetch_bucket();
+        self.probe(self.locate(hash)).prefetch_bucket();
     }
 
     /// Begins the search for a hash, at its home bucket.
     #[inline(always)]
-    fn probe(&self, hash: u64) -> Probe<'_> {
-        let index = self.segment_index(hash);
+    fn probe(&self, located: Located) -> Probe<'_> {
+        let (hash, index) = (located.hash, located.segment);
         let segment = &self.segments[index];
         let tag = segment.tag(hash);
         let b = segment.home(tag);
