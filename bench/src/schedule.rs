@@ -35,3 +35,13 @@ pub fn medians<const N: usize>(
     };
     Ok(samples.into_iter().map(|taken| taken.map(middle)).collect())
 }
+
+/// The figure at this index of each server's [`medians`], unless it is missing.
+pub fn column<const N: usize>(found: &[Option<[f64; N]>], at: usize) -> Vec<Option<f64>> {
+    let value = |figures: &Option<[f64; N]>| {
+        figures
+            .map(|figures| figures[at])
+            .filter(|value| !value.is_nan())
+    };
+    found.iter().map(value).collect()
+}

@@ -259,6 +259,16 @@ pub fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String>
     Ok(value.unwrap_or_default().to_owned())
 }
 
+/// The longest turn since CONFIG RESETSTAT in milliseconds of CPU time; NaN if the server does not report it.
+pub fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
+    // INFO is updated ten times a second.
+    thread::sleep(Duration::from_secs_f64(setup.seconds.min(0.25)));
+    let micros = info(conn, "everything", "longest_turn_cpu_us")?;
+    Ok(micros
+        .parse()
+        .map_or(f64::NAN, |micros: f64| micros / 1000.0))
+}
+
 /// The seconds of CPU time in a `stat` file.
 #[derive(Debug, PartialEq)]
 struct CpuTime {

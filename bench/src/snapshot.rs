@@ -6,8 +6,8 @@ use crate::data::{VALUE, load, strings};
 use crate::machine::Setup;
 use crate::paced::Paced;
 use crate::report::Comparison;
-use crate::schedule::medians;
-use crate::server::{Server, Spec, info, new_dir};
+use crate::schedule::{column, medians};
+use crate::server::{Server, Spec, info, longest_turn, new_dir};
 use redis::{Connection, cmd};
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -110,16 +110,6 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-/// Missing values are left out.
-fn column<const N: usize>(found: &[Option<[f64; N]>], at: usize) -> Vec<Option<f64>> {
-    let value = |figures: &Option<[f64; N]>| {
-        figures
-            .map(|figures| figures[at])
-            .filter(|value| !value.is_nan())
-    };
-    found.iter().map(value).collect()
-}
-
 /// A server with data. Its background work may use the clients' cores.
 fn filled(options: &Options, spec: &Spec) -> Result<(Server, Connection)> {
     let setup = &options.setup;
@@ -196,16 +186,6 @@ fn under_load(options: &Options, spec: &Spec, work: Work) -> Result<[f64; 2]> {
         longest_turn(&options.setup, &mut conn)?,
         peak as f64 / before as f64,
     ])
-}
-
-/// The longest turn since CONFIG RESETSTAT in milliseconds; NaN if the server does not report it.
-fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
-    // INFO is updated with a delay of up to a second.
-    thread::sleep(Duration::from_secs_f64(setup.seconds.min(1.1)));
-    let micros = info(conn, "everything", "longest_turn_cpu_us")?;
-    Ok(micros
-        .parse()
-        .map_or(f64::NAN, |micros: f64| micros / 1000.0))
 }
 
 fn turn_of_replica(options: &Options, spec: &Spec, primary: &Server) -> Result<f64> {

@@ -4,8 +4,8 @@ use crate::Result;
 use crate::data::{collection, load, strings};
 use crate::machine::Setup;
 use crate::report::Comparison;
-use crate::schedule::medians;
-use crate::server::{Server, connect};
+use crate::schedule::{column, medians};
+use crate::server::{Server, connect, longest_turn};
 use redis::Connection;
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -164,21 +164,31 @@ fn longest_wait(port: u16, command: &str) -> Result<f64> {
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
-    let waits = medians(setup, |spec| {
+    let found = medians(setup, |spec| {
         let server = Server::start(setup, spec, &[])?;
-        fill(&mut server.connect()?, options.elements)?;
-        let mut waits = [0.0; COMMANDS.len()];
-        for (wait, command) in waits.iter_mut().zip(COMMANDS) {
-            *wait = longest_wait(server.port, command)?;
+        let mut conn = server.connect()?;
+        fill(&mut conn, options.elements)?;
+        // The last turns of filling must be reported before the reset.
+        longest_turn(setup, &mut conn)?;
+        let mut figures = [0.0; 2 * COMMANDS.len()];
+        for (figures, command) in figures.chunks_mut(2).zip(COMMANDS) {
+            redis::cmd("CONFIG").arg("RESETSTAT").exec(&mut conn)?;
+            figures[0] = longest_wait(server.port, command)?;
+            figures[1] = longest_turn(setup, &mut conn)?;
         }
-        Ok(waits)
+        Ok(figures)
     })?;
-    let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-    let mut table = Comparison::new("while one client runs", servers);
-    for (at, &command) in COMMANDS.iter().enumerate() {
-        let column = waits.iter().map(|waits| waits.map(|waits| waits[at]));
-        table.row(command, &column.collect::<Vec<_>>());
+    let titles = [
+        "Longest time that a PING of another client takes, in milliseconds",
+        "Longest turn of the event loop, in milliseconds of CPU time (where INFO tells it)",
+    ];
+    for (figure, title) in titles.into_iter().enumerate() {
+        let servers = setup.servers.iter().map(|spec| spec.name.as_str());
+        let mut table = Comparison::new("while one client runs", servers);
+        for (at, &command) in COMMANDS.iter().enumerate() {
+            table.row(command, &column(&found, 2 * at + figure));
+        }
+        table.print(title);
     }
-    table.print("Longest time that a PING of another client takes, in milliseconds");
     Ok(())
 }

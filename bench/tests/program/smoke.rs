@@ -144,7 +144,9 @@ fn stalls_are_measured() {
     let Some(tables) = bench("stalls", &["--elements", "1000"]) else {
         return;
     };
-    assert_eq!(figures(&tables, "FLUSHALL").len(), 3);
+    let (waits, turns) = tables.split_once("Longest turn").expect("two tables");
+    assert_eq!(figures(waits, "FLUSHALL").len(), 3);
+    assert_eq!(figures(turns, "FLUSHALL").len(), 3);
 }
 
 #[test]
