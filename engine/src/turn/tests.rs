@@ -169,7 +169,7 @@ proptest! {
 #[test]
 fn repeats_end_where_a_call_concerns_others() {
     for (first, second) in [
-        ("BLPOP list 0", "RPUSH list a;LLEN list"),
+        ("BLPOP list 0", "RPUSH other a;RPUSH list a"),
         ("PING", "RPUSH list a;BLPOP list 0;BLPOP list 0"),
         (
             "CONFIG SET notify-keyspace-events EA;PSUBSCRIBE *",
@@ -177,7 +177,7 @@ fn repeats_end_where_a_call_concerns_others() {
         ),
         (
             "CONFIG SET long-command-step 1",
-            "RPUSH list a b c;LRANGE list 0 -1",
+            "RPUSH list a b c;LRANGE none 0 -1;LRANGE list 0 -1",
         ),
         (
             "CONFIG SET commandlog-reply-larger-than 20",
@@ -199,6 +199,24 @@ fn repeats_end_where_a_call_concerns_others() {
         let [repeats, single] = [false, true].map(|one| timed_outcome(&pipelines, &[0, 0, 9], one));
         assert_eq!(repeats, single, "{first}");
     }
+}
+
+#[test]
+fn each_repeat_is_a_change_of_its_own_in_a_recording() {
+    let [repeats, single] = [false, true].map(|single_steps| {
+        let (mut e, bytes) = (engine(), request("INCR counter").repeat(6));
+        e.log_changes(true);
+        let (reads, mut changes) = ([(conn(), &bytes[..])], Vec::new());
+        let mut turn = e.receive(&reads);
+        match single_steps {
+            true => while turn.step(NOW) {},
+            false => while turn.steps(&mut |_| NOW) {},
+        }
+        turn.drain_changes(&mut changes);
+        changes
+    });
+    assert!(!single.is_empty());
+    assert_eq!(repeats, single);
 }
 
 #[test]
