@@ -135,7 +135,7 @@ fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
 }
 
 /// So many bytes are counted or searched in a unit of work.
-const SCANNED_BYTES: usize = 256;
+const SCANNED_BYTES: usize = 128;
 
 /// The first and the last bit that BITCOUNT or BITPOS looks at.
 #[derive(Clone, Copy)]
@@ -192,6 +192,7 @@ pub(crate) fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     long::reply_from_held(d, args[1], async move |out, pace| {
+        pace.announce(blocks.units()).await;
         let mut count = 0;
         while let Some(ones) = blocks.next(pace, |at, bytes| bits.count(at, bytes)).await {
             count += ones;

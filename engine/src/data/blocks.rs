@@ -42,6 +42,11 @@ impl Blocks {
         })
     }
 
+    /// The units of reading them all.
+    pub fn units(&self) -> usize {
+        self.wanted.len() / self.bytes_per_unit
+    }
+
     /// Calls `look` with the next bytes, at least one, and their index in the string; `None` at the end.
     pub async fn next<R>(
         &mut self,

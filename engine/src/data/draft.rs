@@ -118,7 +118,8 @@ pub(crate) fn begin<R: 'static>(
     let mut values: Vec<Object> = current.into_iter().flatten().cloned().collect();
     let (mut out, mut effects) = (d.out.blank(), d.keyspace.effects.draft());
     let mut random = Random::new(d.keyspace.random.seed(), "draft");
-    let (db, pace, (request, words)) = (d.db, Pace::new(d.write_units()), keep(args));
+    let (db, pace) = (d.db, Pace::of_long_work(d.write_units()));
+    let (request, words) = keep(args);
     let task = Box::pin(async move {
         let args: Vec<&[u8]> = words.iter().map(|word| word.of(&request)).collect();
         let mut writing = Writing {

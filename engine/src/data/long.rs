@@ -433,7 +433,7 @@ pub(crate) fn prepare_string(
                 _ => &[],
             })
             .collect();
-        let text = make(&sources, &mut Pace::new(units)).await;
+        let text = make(&sources, &mut Pace::of_long_work(units)).await;
         Ok(Product::Value(OwnedValue::Bytes(text)))
     });
     d.keyspace.long.begun = Some(Work::Build(views, task));
@@ -565,8 +565,11 @@ pub(crate) fn decode(
     let (units, (request, words)) = (d.write_units(), keep(args));
     let request = Bytes::from(request);
     let text = request.slice_ref(words[at].of(&request));
-    let task =
-        Box::pin(async move { make(&text, &mut Pace::new(units)).await.map(Product::Value) });
+    let task = Box::pin(async move {
+        make(&text, &mut Pace::of_long_work(units))
+            .await
+            .map(Product::Value)
+    });
     let views = Views::new(d.db, &args[1..2], &[None]);
     d.keyspace.long.begun = Some(Work::Build(views, task));
     d.keyspace.long.request = Some((request, words));

@@ -60,6 +60,12 @@ impl Pace {
         }
     }
 
+    /// The same for work that is known to be long: its first step is as short as the others.
+    pub fn of_long_work(at_once: usize) -> Pace {
+        let step = step_units(at_once);
+        Pace { step, left: step }
+    }
+
     /// For work that is not interrupted.
     pub fn endless() -> Pace {
         Pace::new(usize::MAX)
@@ -78,6 +84,16 @@ impl Pace {
             return;
         }
         self.end_step().await;
+    }
+
+    /// To be called before so many units of work: ends the step if they do not fit into it.
+    ///
+    /// The first step is long so that a command may end in it. One that cannot should skip it, all the more since only
+    /// after it the runtime knows of a long command, and turns off huge pages, whose faults can take milliseconds.
+    pub async fn announce(&mut self, units: usize) {
+        if units > self.left && !self.is_endless() {
+            self.end_step().await;
+        }
     }
 
     /// Ends the step, whose units are used up.
@@ -114,11 +130,14 @@ impl Pace {
         items: impl Iterator<Item = T>,
         mut write: impl FnMut(&mut Output, T),
     ) {
+        const REPLIED_ITEM: usize = 4;
+        self.announce(items.size_hint().0.saturating_mul(REPLIED_ITEM))
+            .await;
         for item in items {
             let start = out.position();
             write(out, item);
             let bytes = (out.position() - start) as usize;
-            self.spend(4 + bytes / BYTES_PER_UNIT).await;
+            self.spend(REPLIED_ITEM + bytes / BYTES_PER_UNIT).await;
         }
     }
 
@@ -288,6 +307,31 @@ mod tests {
                 step(work.as_mut());
                 done.take()
             });
+            assert_eq!(steps, expected);
+        }
+    }
+
+    #[test]
+    fn work_that_does_not_fit_into_the_first_step_skips_it() {
+        for (mut pace, units, expected) in [
+            (Pace::new(8192), 8000, &[8000][..]),
+            (Pace::new(8192), 8196, &[0, 2049, 2049, 2049, 2049, 0]),
+            (Pace::of_long_work(8192), 2048, &[2048]),
+            (Pace::of_long_work(8192), 3000, &[0, 2049, 951]),
+            (Pace::endless(), 9000, &[9000]),
+        ] {
+            let (done, mut steps) = (Cell::new(0), Vec::new());
+            let mut work = pin!(async {
+                pace.announce(units).await;
+                for _ in 0..units {
+                    done.set(done.get() + 1);
+                    pace.spend(1).await;
+                }
+            });
+            while step(work.as_mut()).is_none() {
+                steps.push(done.take());
+            }
+            steps.push(done.take());
             assert_eq!(steps, expected);
         }
     }

@@ -147,6 +147,10 @@ async fn without(mut left: Set, others: &[&Set], pace: &mut Pace) -> Set {
 
 /// Adds the members of the sets to `all`, until it has `limit`, if that is not 0.
 async fn unite(mut all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
+    if limit == 0 {
+        let members: usize = sets.iter().map(|set| set.len()).sum();
+        pace.announce(members * LOOKUP).await;
+    }
     for member in sets.iter().flat_map(|set| set.iter()) {
         all.insert_entry(member, limits);
         if all.len() == limit {

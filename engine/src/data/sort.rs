@@ -281,11 +281,7 @@ async fn collect_items(
     let len = value.map_or(0, Object::len);
     let range = if sorted { 0..len } else { o.range(len) };
     let back = !sorted && o.descending;
-    if range.len() > pace.step() {
-        // The runtime has to know of a long command before that touches large buffers, or they get huge pages, each of
-        // which can take milliseconds.
-        pace.end_step().await;
-    }
+    pace.announce(range.len()).await;
     items.list.reserve_exact(range.len());
     // To grow the buffer would copy it within one step. A number has up to 20 digits.
     let average = value.map_or(0, Object::content_bytes) / len.max(1);

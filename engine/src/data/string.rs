@@ -567,6 +567,7 @@ pub(crate) fn getrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     };
     long::reply_from_held(d, args[1], async move |out, pace| {
+        pace.announce(blocks.units()).await;
         let mut pieces = Vec::new();
         let mut copy = |_, block: &[u8]| pieces.push(Bytes::copy_from_slice(block));
         while blocks.next(pace, &mut copy).await.is_some() {}

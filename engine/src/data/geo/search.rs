@@ -280,8 +280,10 @@ impl Search {
             usize::MAX
         };
         let (area, enough) = (self.area(), if self.any { most } else { usize::MAX });
+        let tested = enough.min(count_of(&candidates));
+        pace.announce(tested.saturating_mul(self.units())).await;
         // To grow the list would copy it within one step.
-        let mut points = Vec::with_capacity(enough.min(count_of(&candidates)));
+        let mut points = Vec::with_capacity(tested);
         for (member, score) in candidates
             .into_iter()
             .flat_map(|ranks| set.slice(ranks, false))

@@ -300,7 +300,9 @@ async fn union<'a>(
     hash_key: (u64, u64),
     pace: &mut Pace,
 ) -> Members<Entry<'a>> {
+    const UNITED_MEMBER: usize = 3 * LOOKUP;
     let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
+    pace.announce(most * UNITED_MEMBER).await;
     let mut tables: Vec<HashTable<(u64, Entry<'a>, f64)>> = Vec::new();
     tables.resize_with(1 + most / MEMBERS_PER_TABLE, HashTable::new);
     for (source, weight) in sources {
@@ -322,7 +324,7 @@ async fn union<'a>(
                     pace.spend(2 * moved).await;
                 }
             }
-            pace.spend_on(3 * LOOKUP, &text).await;
+            pace.spend_on(UNITED_MEMBER, &text).await;
         }
     }
     let mut members = Members::with_capacity(tables.iter().map(HashTable::len).sum());

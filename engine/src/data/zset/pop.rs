@@ -102,9 +102,11 @@ fn take(
         shape.begin(d.out, key.bytes, count);
         popped(d, key, place, end, count, count == len);
         long::reply_from_view(d, before, async move |set: &ZSet, out, pace| {
+            const REPLIED_PAIR: usize = 6;
+            pace.announce(count * REPLIED_PAIR).await;
             for pair in set.slice(ranks, back) {
                 shape.reply(out, pair);
-                pace.spend_on(6, &pair.0.text()).await;
+                pace.spend_on(REPLIED_PAIR, &pair.0.text()).await;
             }
         })?;
         return Ok(count);

@@ -309,6 +309,7 @@ pub(super) fn remove_ranks(
     let is_long = ranks.len() * 2 > d.write_units();
     let remove = async move |set: &mut ZSet, pace: &mut Pace| {
         let mut left = ranks.len();
+        pace.announce(left * REMOVED_MEMBER).await;
         while left > 0 {
             let count = left.min(pace.left().div_ceil(REMOVED_MEMBER));
             set.remove_range(ranks.start, count);
