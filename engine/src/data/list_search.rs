@@ -16,9 +16,9 @@ use crate::resp::Output;
 use crate::value::list::chunk::Needle;
 use crate::value::list::{End, List, Sweep};
 
-/// A search may compare so many elements for each unit of a step before it is worth going on in steps: that takes about
-/// half a millisecond, and writes to the list need not wait in a queue.
-const COMPARED_PER_UNIT: usize = 6;
+/// A search may compare so many elements for each unit of a step before it is worth going on in steps: that takes less
+/// than a millisecond, and writes to the list need not wait in a queue.
+const COMPARED_PER_UNIT: usize = 2;
 
 /// What a search looks for: the options of LPOS.
 #[derive(Clone, Copy)]
@@ -119,6 +119,7 @@ impl Search {
         pace: &mut Pace,
         mut found: impl FnMut(usize),
     ) {
+        pace.announce(of.0.len() * weight(of.0)).await;
         while !self.go_on(of, &mut at, pace.left(), &mut found) {
             pace.end_step().await;
         }
@@ -204,6 +205,7 @@ pub(crate) fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let element: Box<[u8]> = args[3].into();
         let remove = async move |list: &mut List, pace: &mut Pace| {
             let mut sweep = Sweep::new(most);
+            pace.announce(list.len() * weight(list)).await;
             while !list.sweep(&element, end, &mut sweep, pace.left(), &limits) {
                 pace.end_step().await;
             }

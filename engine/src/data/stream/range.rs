@@ -93,8 +93,8 @@ pub(super) async fn reply_in_steps<'a>(
         let start = body.position();
         reply_item(&mut body, &item);
         count += 1;
-        // (Most of the bytes are those of short fields.)
-        pace.spend((body.position() - start) as usize / 8).await;
+        // (The ID has to be formatted, and most of the other bytes are those of short fields.)
+        pace.spend(5 + (body.position() - start) as usize / 8).await;
     }
     out.array(count);
     out.append(body);
