@@ -138,7 +138,8 @@ impl Mapped {
         let block = reserve(len, libc::PROT_READ | libc::PROT_WRITE);
         if !block.is_null() {
             self.bytes.fetch_add(len, Ordering::Relaxed);
-            advise_huge(block, len);
+            // SAFETY: it has just been mapped.
+            unsafe { advise_huge(block, len) };
         }
         block
     }
@@ -219,15 +220,26 @@ fn reserve(len: usize, protection: libc::c_int) -> *mut u8 {
     block.cast()
 }
 
-/// Allows huge pages for the range, as mimalloc does for its memory. Whether they are used is decided in `pages.rs`.
+/// Allows huge pages for a new block, as mimalloc does for its memory. Whether they are used is decided in `pages.rs`.
+///
+/// Its first 2 MiB get small pages all the same: a command that makes room for much may use little of it before others
+/// have their turn, and one fault of a huge page can take milliseconds. Other advice for that part would make two
+/// mappings, which cannot be moved as one. But the kernel puts no huge page where it has mapped a small one.
+///
+/// # Safety
+/// The range is mapped and can be read.
 #[cfg(target_os = "linux")]
-fn advise_huge(block: *mut u8, len: usize) {
-    // SAFETY: this changes how the range is mapped, not its content.
-    unsafe { libc::madvise(block.cast(), len, libc::MADV_HUGEPAGE) };
+unsafe fn advise_huge(block: *mut u8, len: usize) {
+    // SAFETY: advice changes how the range is mapped, not its content. The caller guarantees the rest.
+    unsafe {
+        libc::madvise(block.cast(), len, libc::MADV_NOHUGEPAGE);
+        block.read_volatile();
+        libc::madvise(block.cast(), len, libc::MADV_HUGEPAGE);
+    }
 }
 
 #[cfg(not(target_os = "linux"))]
-fn advise_huge(_block: *mut u8, _len: usize) {}
+unsafe fn advise_huge(_block: *mut u8, _len: usize) {}
 
 /// Free ranges; the newest are at the end.
 struct FreeRanges {
@@ -418,6 +430,20 @@ mod tests {
         }
         mapped.release(0);
         assert_eq!(bytes(), 0);
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn the_first_write_to_a_block_takes_no_huge_page() {
+        let (mapped, pagemap) = (mapped(), std::fs::File::open("/proc/self/pagemap").unwrap());
+        let block = mapped.alloc(6 * MIB);
+        // SAFETY: the block is used within its size, and freed once.
+        unsafe {
+            block.add(MIB).write_volatile(1);
+            let pages = crate::prefault::pages_in_memory(&pagemap, block.addr()).unwrap();
+            assert_eq!(pages.last(), Some(false));
+            mapped.dealloc(block, 6 * MIB);
+        }
     }
 
     #[test]
