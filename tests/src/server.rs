@@ -479,13 +479,14 @@ fn build(name: &str) -> PathBuf {
         beside
     };
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    cargo.args(["build", "--quiet", "--package", "reprise", "--bin", name]);
-    cargo
-        .arg("--target-dir")
-        .arg(profile_dir.parent().expect("target"));
-    if profile_dir.ends_with("release") {
-        cargo.arg("--release");
-    }
+    let profile = match profile_dir.ends_with("release") {
+        true => "release",
+        false => "test",
+    };
+    // With the features of the whole workspace it can use the libraries that `cargo test --workspace` has built.
+    cargo.args(["build", "--quiet", "--workspace", "--bin", name]);
+    cargo.args(["--profile", profile, "--target-dir"]);
+    cargo.arg(profile_dir.parent().expect("target"));
     let done = cargo
         .current_dir(env!("CARGO_MANIFEST_DIR"))
         .status()
