@@ -263,7 +263,13 @@ pub fn info(conn: &mut Connection, section: &str, field: &str) -> Result<String>
 pub fn longest_turn(setup: &Setup, conn: &mut Connection) -> Result<f64> {
     // INFO is updated ten times a second.
     thread::sleep(Duration::from_secs_f64(setup.seconds.min(0.25)));
-    let micros = info(conn, "everything", "longest_turn_cpu_us")?;
+    let mut micros = info(conn, "everything", "longest_turn_cpu_us")?;
+    // It is 0 until the first update, which a short run may not have seen.
+    let end = Instant::now() + Duration::from_secs(2);
+    while micros == "0" && Instant::now() < end {
+        thread::sleep(Duration::from_millis(10));
+        micros = info(conn, "everything", "longest_turn_cpu_us")?;
+    }
     Ok(micros
         .parse()
         .map_or(f64::NAN, |micros: f64| micros / 1000.0))
