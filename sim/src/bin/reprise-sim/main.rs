@@ -10,6 +10,10 @@ use reprise_sim::checkers::{Invariant, Kind};
 use std::io;
 use std::process::ExitCode;
 
+/// Worlds allocate all the time: the system's allocator would take a sixth of it.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// What a shell reports for a program that SIGPIPE has ended. Rust ignores this signal.
 const CLOSED_PIPE: u8 = 128 + 13;
 
