@@ -236,7 +236,7 @@ fn reply_all(
         return long::reply_from(d, key, async move |hash: &Hash, out, pace| {
             let hash = hash.at(before);
             header(out, hash.len());
-            pace.reply_each(out, hash.iter(), write).await;
+            pace.reply_each(out, hash.len(), hash.iter(), write).await;
         });
     }
     header(out, hash.map_or(0, Live::len));

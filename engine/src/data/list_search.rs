@@ -119,7 +119,8 @@ impl Search {
         pace: &mut Pace,
         mut found: impl FnMut(usize),
     ) {
-        pace.announce(of.0.len() * weight(of.0)).await;
+        let left = of.0.len().min(self.max_compared) - at.compared;
+        pace.announce(left * weight(of.0)).await;
         while !self.go_on(of, &mut at, pace.left(), &mut found) {
             pace.end_step().await;
         }
@@ -257,5 +258,5 @@ async fn reply_indexes(out: &mut Output, found: &[usize], as_array: bool, pace: 
         out.null();
     }
     let reply = |out: &mut Output, index: &usize| out.int(*index as i64);
-    pace.reply_each(out, found.iter(), reply).await;
+    pace.reply_each(out, found.len(), found.iter(), reply).await;
 }

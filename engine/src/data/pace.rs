@@ -123,16 +123,16 @@ impl Pace {
         self.left.max(1)
     }
 
-    /// Has `write` reply each item.
+    /// Has `write` reply each of `count` items.
     pub async fn reply_each<T>(
         &mut self,
         out: &mut Output,
+        count: usize,
         items: impl Iterator<Item = T>,
         mut write: impl FnMut(&mut Output, T),
     ) {
         const REPLIED_ITEM: usize = 4;
-        self.announce(items.size_hint().0.saturating_mul(REPLIED_ITEM))
-            .await;
+        self.announce(count.saturating_mul(REPLIED_ITEM)).await;
         for item in items {
             let start = out.position();
             write(out, item);
@@ -334,6 +334,18 @@ mod tests {
             steps.push(done.take());
             assert_eq!(steps, expected);
         }
+    }
+
+    #[test]
+    fn a_long_reply_skips_the_first_step_whatever_its_iterator_knows() {
+        let (mut pace, mut out, done) = (Pace::new(8192), Output::default(), Cell::new(0));
+        let items = (0..3000).filter(|_| true);
+        let write = |_: &mut Output, _| done.set(done.get() + 1);
+        let mut work = pin!(pace.reply_each(&mut out, 3000, items, write));
+        assert!(step(work.as_mut()).is_none());
+        assert_eq!(done.get(), 0);
+        while step(work.as_mut()).is_none() {}
+        assert_eq!(done.get(), 3000);
     }
 
     /// McIlroy, *A Killer Adversary for Quicksort* (1999): values are fixed as late as possible, pivots first.

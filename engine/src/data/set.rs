@@ -149,7 +149,7 @@ pub(crate) fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if value.is_some_and(|set| long::exceeds(units, set.len(), set.len(), set.memory_bytes())) {
         return long::reply_from(d, args[1], async |set: &Set, out, pace| {
             out.set(set.len());
-            pace.reply_each(out, set.iter(), reply).await;
+            pace.reply_each(out, set.len(), set.iter(), reply).await;
         });
     }
     out.set(value.map_or(0, Set::len));
@@ -268,7 +268,7 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.keyspace.effects.instead(d.db, &[verb, key.bytes]);
         return before.map_or(Ok(()), |before| {
             long::reply_from_view(d, before, async |set: &Set, out, pace| {
-                pace.reply_each(out, set.iter(), reply).await;
+                pace.reply_each(out, set.len(), set.iter(), reply).await;
             })
         });
     }

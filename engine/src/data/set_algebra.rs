@@ -168,12 +168,13 @@ fn existing<'a>(sets: &Sets<'a>) -> SmallVec<[&'a Set; 8]> {
 
 async fn reply_set(out: &mut Output, set: &Set, pace: &mut Pace) {
     out.set(set.len());
-    pace.reply_each(out, set.iter(), reply).await;
+    pace.reply_each(out, set.len(), set.iter(), reply).await;
 }
 
 async fn reply_all(out: &mut Output, members: Vec<Entry<'_>>, pace: &mut Pace) {
     out.set(members.len());
-    pace.reply_each(out, members.into_iter(), reply).await;
+    pace.reply_each(out, members.len(), members.into_iter(), reply)
+        .await;
 }
 
 /// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty.

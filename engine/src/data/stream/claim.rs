@@ -386,5 +386,6 @@ async fn claim_from(
     out.array(claimed);
     out.append(body);
     out.array(deleted.len());
-    pace.reply_each(out, deleted.into_iter(), reply_id).await;
+    pace.reply_each(out, deleted.len(), deleted.into_iter(), reply_id)
+        .await;
 }
