@@ -476,6 +476,26 @@ impl<'a> Turn<'a> {
         let ran = (parts.stats.processed != processed || waits()).then_some(session.last_command);
         let since = (now.mono_us, reply_from);
         self.after_request(now, at, session, ran.flatten(), since);
+        self.wait_for_wishes(at);
+    }
+
+    /// Leaves a client's further requests to the next turn, if the engine has a wish to perform after this one. Else a
+    /// snapshot would have the writes that follow its BGSAVE, and INFO would not know of it.
+    #[inline]
+    fn wait_for_wishes(&mut self, at: usize) {
+        let parts = &mut self.engine.parts;
+        if parts.pending.requests.is_empty() {
+            return;
+        }
+        let source = &mut self.scratch.sources[self.scratch.batch.requests[at].source as usize];
+        if !source.halted
+            && source.done < source.origin.bytes(self.reads).len()
+            && let Some(session) = parts.sessions.clients.get_mut(source.conn)
+        {
+            source.halted = true;
+            session.is_held_up = true;
+            parts.sessions.clients.resume(source.conn);
+        }
     }
 
     /// After a request: `ran` is the command that was executed, which began at `since_us` and whose reply begins at
@@ -596,11 +616,15 @@ impl<'a> Turn<'a> {
             None => transaction.postpone(parts, &mut session),
         }
         match at.filter(|_| !interrupted && !is_gone) {
-            Some(at) => self.after_request(now, at, session, ran, since),
+            Some(at) => {
+                self.after_request(now, at, session, ran, since);
+                self.wait_for_wishes(at);
+            }
             None if is_gone => self.engine.release_session(session),
             None => {
                 let conn = session.conn;
                 let overrun = limits::overrun(&mut session, &parts.config, now);
+                session.is_held_up = true;
                 parts.sessions.clients.put(session);
                 if overrun {
                     parts.close_for_output(conn, now);

@@ -477,15 +477,16 @@ fn bgsave_can_be_cancelled() {
         ],
     );
     assert_eq!(replies[0], Value::simple("Background saving started"));
+    assert!(replies[1].text().contains("rdb_bgsave_in_progress:1"));
     assert_eq!(replies[2], Value::simple("Background saving cancelled"));
     let nothing = "ERR Background saving is currently not in progress or scheduled";
     assert_eq!(replies[3], Value::error(nothing));
     settle(&mut conn);
-    assert_eq!(conn.info("persistence", "rdb_saves"), "0");
+    assert!(!server.path("dump.rdb").exists());
     assert_eq!(conn.info("persistence", "rdb_last_bgsave_status"), "ok");
     conn.run("BGSAVE");
     settle(&mut conn);
-    assert_eq!(conn.info("persistence", "rdb_saves"), "1");
+    assert!(server.path("dump.rdb").exists());
 }
 
 #[test]

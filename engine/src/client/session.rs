@@ -256,8 +256,8 @@ pub struct Session {
     pub transaction_flags: u32,
     /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
     pub skip_bytes: u32,
-    /// It waits for a long command, its own or another's, or has not gone on yet after that.
-    pub(crate) waits_for_steps: bool,
+    /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
+    pub(crate) is_held_up: bool,
     /// While [`Session::commands`] has this value, the next request is known to be a long write.
     pub(crate) long_write_at: u64,
     /// CLIENT IMPORT-SOURCE.
@@ -327,7 +327,7 @@ impl Session {
             forwards: None,
             has_forwarded_writes: false,
             transaction_flags: 0,
-            waits_for_steps: false,
+            is_held_up: false,
             long_write_at: u64::MAX,
             imports: false,
             goes_elsewhere: false,

@@ -97,7 +97,7 @@ impl Engine {
     pub fn works_for(&self, conn: ConnId) -> bool {
         let clients = &self.parts.sessions.clients;
         (!self.parts.long.is_empty() || clients.resuming())
-            && (clients.get(conn)).is_some_and(|session| session.waits_for_steps)
+            && (clients.get(conn)).is_some_and(|session| session.is_held_up)
     }
 
     /// Whether a long command is going on in steps.

@@ -504,7 +504,7 @@ impl Engine {
             Wish::AbortShutdown => self.abort_shutdown(),
             Wish::Bgsave => {
                 if !self.begin_save(now, true) {
-                    self.parts.persistence.schedule_save();
+                    self.parts.persistence.promise_save();
                 }
             }
             Wish::Emptied => self.emptied(now),

@@ -70,7 +70,7 @@ fn check_all(
     if let Some(interleaving) = &parts.suspended.interleaving
         && !interleaving.admits(parts, session, now, command, request.args)
     {
-        session.waits_for_steps = true;
+        session.is_held_up = true;
         return Later;
     }
     let own = scripting::effective_flags(parts, command, request.args);
@@ -214,7 +214,7 @@ fn check_all(
         && !trusted
         && locks::must_wait(parts, session, command, own, request)
     {
-        session.waits_for_steps |= parts.long.is_preparing();
+        session.is_held_up |= parts.long.is_preparing();
         return Later;
     }
     Pass

@@ -225,7 +225,7 @@ pub(super) fn begin(
     if is_write && parts.long.is_preparing() {
         let handover = &mut parts.keyspace.long;
         (handover.begun, handover.request) = (None, None);
-        session.waits_for_steps = true;
+        session.is_held_up = true;
         session.long_write_at = session.commands;
         execute::wait_for_pause(parts, session);
         return false;
@@ -253,7 +253,7 @@ fn take_begun(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<(KeptR
 }
 
 fn block(session: &mut Session) {
-    session.waits_for_steps = true;
+    session.is_held_up = true;
     session.blocked = Some(Box::new(Blocked::Steps));
 }
 

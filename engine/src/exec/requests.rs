@@ -20,7 +20,7 @@ pub struct ShutdownWish {
     pub force: bool,
 }
 
-/// A request of a command that is performed after it.
+/// A request of a command that is performed at the end of the turn, before its client's next command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wish {
     /// SHUTDOWN ABORT.

@@ -127,7 +127,7 @@ impl Persistence {
         Info {
             loading: self.loading(),
             rdb_changes_since_last_save: save.unsaved(changes),
-            rdb_bgsave_in_progress: background_ms.is_some(),
+            rdb_bgsave_in_progress: background_ms.is_some() || self.has_promised_save(),
             rdb_last_save_time: save.figures.last_save_s,
             rdb_last_bgsave_ok: !save.figures.last_failed,
             rdb_last_bgsave_time_sec: lasted(save.figures.last_duration_ms),

@@ -674,12 +674,22 @@ impl Persistence {
 
     /// BGSAVE SCHEDULE: [`Action::WantSave`] follows at the next [`tick`](Persistence::tick) when a save can start.
     pub fn schedule_save(&mut self) {
-        self.save.scheduled = true;
+        self.save.next.get_or_insert(save::Next::Scheduled);
+    }
+
+    /// The same for a BGSAVE that could not begin at once. INFO reports it as in progress.
+    pub(crate) fn promise_save(&mut self) {
+        self.save.next = Some(save::Next::Promised);
+    }
+
+    /// Whether a [promised](Persistence::promise_save) save has yet to begin.
+    pub(crate) fn has_promised_save(&self) -> bool {
+        self.save.next == Some(save::Next::Promised)
     }
 
     /// BGSAVE CANCEL for a scheduled save; false if none is scheduled.
     pub fn unschedule_save(&mut self) -> bool {
-        mem::take(&mut self.save.scheduled)
+        self.save.next.take().is_some()
     }
 
     /// Starts the snapshot file. `background`: by BGSAVE or a save point, not SAVE or SHUTDOWN. `changes`: the number

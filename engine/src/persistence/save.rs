@@ -42,10 +42,19 @@ pub(super) struct Figures {
     pub last_duration_ms: Option<u64>,
 }
 
+/// A background save that begins as soon as it can.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Next {
+    /// By BGSAVE SCHEDULE.
+    Scheduled,
+    /// BGSAVE has replied that it has started, so it counts as in progress.
+    Promised,
+}
+
 #[derive(Debug)]
 pub(super) struct Save {
     pub figures: Figures,
-    pub scheduled: bool,
+    pub next: Option<Next>,
     /// The number of changes that the last snapshot contains.
     saved_changes: u64,
     last_save_ms: u64,
@@ -71,7 +80,7 @@ impl Save {
                 last_save_s: now.unix_us / 1_000_000,
                 ..Figures::default()
             },
-            scheduled: false,
+            next: None,
             saved_changes: 0,
             last_save_ms: now.mono_ms(),
             last_try_ms: None,
@@ -135,7 +144,7 @@ impl Save {
             ));
         }
         // (Without writes, no save point would ever be reached.)
-        point.is_some() || self.scheduled || self.stops_writes(settings)
+        point.is_some() || self.next.is_some() || self.stops_writes(settings)
     }
 
     /// Whether writes are refused until a save succeeds.
@@ -157,7 +166,9 @@ impl Save {
         if self.running() {
             return false;
         }
-        self.scheduled = false;
+        // (INFO does not show a foreground save, so it cannot stand for a promised one.)
+        self.next
+            .take_if(|next| background || *next == Next::Scheduled);
         self.number += 1;
         self.figures.saves += 1;
         self.last_try_ms = Some(now.mono_ms());

@@ -193,7 +193,7 @@ impl Turn<'_> {
             let Some(session) = parts.sessions.clients.get_mut(conn) else {
                 continue;
             };
-            session.waits_for_steps &= !session.runs();
+            session.is_held_up &= !session.runs();
             if session.runs() && !session.query.is_empty() {
                 let kept = mem::take(&mut session.query);
                 let source = Source::kept(session, kept);

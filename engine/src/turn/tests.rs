@@ -68,10 +68,13 @@ fn request(command: &str) -> Vec<u8> {
 fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
     let mut e = engine();
     let client = join(&mut e, 1);
-    let replies = bytes
-        .chunks(piece)
-        .map(|piece| send_raw(&mut e, client, piece));
-    let replies: Vec<String> = replies.collect();
+    let mut replies = Vec::new();
+    for piece in bytes.chunks(piece) {
+        replies.push(send_raw(&mut e, client, piece));
+        while e.parts.sessions.clients.resuming() {
+            replies.push(send_raw(&mut e, client, b""));
+        }
+    }
     e.invariants();
     let counts = [
         "COMMANDLOG LEN large-reply",
@@ -98,19 +101,23 @@ fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -
         (now.mono_us, now.unix_us) = (now.mono_us + took, now.unix_us + took);
         now
     };
-    e.parts.keyspace.effects.wanted = true;
-    let from = e.parts.keyspace.journal.end();
-    let mut turn = e.receive(&reads);
-    match single_steps {
-        true => while turn.step(clock()) {},
-        false => while turn.steps(&mut |_| clock()) {},
+    let (mut all, mut unread) = (Vec::new(), &reads[..]);
+    while !unread.is_empty() || e.parts.sessions.clients.resuming() {
+        e.parts.keyspace.effects.wanted = true;
+        let from = e.parts.keyspace.journal.end();
+        let mut turn = e.receive(core::mem::take(&mut unread));
+        match single_steps {
+            true => while turn.step(clock()) {},
+            false => while turn.steps(&mut |_| clock()) {},
+        }
+        drop(turn);
+        let journal = journalled(&mut e, from);
+        while e.poll_effect().is_some() {}
+        let order: Vec<_> = core::iter::from_fn(|| e.poll_output()).collect();
+        all.extend(reads.map(|(conn, _)| collect(&mut e, conn)));
+        all.push(format!("{order:?} {journal:?}"));
     }
-    drop(turn);
-    let journal = journalled(&mut e, from);
-    while e.poll_effect().is_some() {}
-    let order: Vec<_> = core::iter::from_fn(|| e.poll_output()).collect();
-    let mut all = Vec::from(reads.map(|(conn, _)| collect(&mut e, conn)));
-    all.push(format!("{order:?} {now:?} {journal:?}"));
+    all.push(format!("{now:?}"));
     let counts = [
         "SLOWLOG GET -1",
         "LATENCY LATEST",
@@ -172,7 +179,7 @@ fn repeats_end_where_a_call_concerns_others() {
         ("BLPOP list 0", "RPUSH other a;RPUSH list a"),
         ("PING", "RPUSH list a;BLPOP list 0;BLPOP list 0"),
         (
-            "CONFIG SET notify-keyspace-events EA;PSUBSCRIBE *",
+            "HELLO 3;PSUBSCRIBE *;CONFIG SET notify-keyspace-events EA",
             "INCR counter;PUBLISH done 1",
         ),
         (
@@ -233,7 +240,7 @@ fn a_key_is_not_found_where_it_was_when_its_batch_began() {
     for (change, found) in [
         ("DEL key;SET other new", "$-1"),
         ("SELECT 1;SET other new", "$-1"),
-        ("FLUSHALL;SET other 0;SET key new", "$3 new"),
+        ("FLUSHDB;SET other 0;SET key new", "$3 new"),
     ] {
         let mut e = engine();
         run(&mut e, "SET key old");

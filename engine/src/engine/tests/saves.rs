@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::node::{Node, client, config};
+use super::node::{Node, client, config, later};
 use super::replica::{asked, hello};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Loss};
@@ -76,6 +76,91 @@ fn save_replies_after_its_own_snapshot() {
     assert!(saved > 0);
 }
 
+/// What a client sends in one piece, and what it then hears.
+fn pipeline(node: &mut Node, requests: &str) -> String {
+    node.receive(client(0), requests.as_bytes());
+    node.advance(1000);
+    node.heard(0)
+}
+
+#[test]
+fn a_snapshot_has_nothing_that_follows_its_bgsave_in_a_pipeline() {
+    let mut node = Node::start(config(""), Disk::default());
+    let replies = pipeline(&mut node, "SET a 1\r\nBGSAVE\r\nDEL a\r\nSET b 2\r\n");
+    assert_eq!(replies, "+OK +Background saving started :1 +OK");
+    assert_eq!(node.restart(Loss::All, 0).run("MGET a b"), "*2 $1 1 $-1");
+}
+
+#[test]
+fn info_in_the_same_pipeline_knows_of_the_snapshot() {
+    for (command, field) in [
+        ("BGSAVE", "rdb_bgsave_in_progress:1"),
+        ("BGREWRITEAOF", "aof_rewrite_in_progress:1"),
+    ] {
+        let mut node = Node::start(config(""), Disk::default());
+        node.hold = true;
+        node.feed(
+            0,
+            format!("{command}\r\nINFO persistence\r\n").as_bytes(),
+            0,
+        );
+        node.settle();
+        node.turn();
+        node.settle();
+        assert!(node.heard(0).contains(field), "{command}");
+    }
+}
+
+#[test]
+fn bgsave_begins_after_a_flushall_of_the_same_pipeline_has_ended_another() {
+    let mut node = Node::start(config(""), Disk::default());
+    node.hold = true;
+    node.run("BGSAVE");
+    node.feed(0, b"FLUSHALL\r\nSET a 1\r\nBGSAVE\r\n", 0);
+    node.hold = false;
+    node.advance(1000);
+    assert_eq!(node.heard(0), "+OK +OK +Background saving started");
+    assert_eq!(node.restart(Loss::All, 0).run("GET a"), "$1 1");
+}
+
+/// A server that has said that a BGSAVE has started, while it still clears away what a cancelled one has left.
+fn with_promised_save() -> Node {
+    let mut node = Node::start(config(""), Disk::default());
+    node.run("DEBUG POPULATE 50000");
+    node.hold = true;
+    node.run("BGSAVE");
+    node.run("BGSAVE CANCEL");
+    node.run("SET a new");
+    assert_eq!(node.run("BGSAVE"), "+Background saving started");
+    assert!(!node.engine.parts.persistence.saving());
+    node
+}
+
+#[test]
+fn a_bgsave_that_has_to_wait_is_in_progress_until_its_file_is_there() {
+    let mut node = with_promised_save();
+    for turn in 0.. {
+        if node.info("rdb_bgsave_in_progress") == "0" {
+            break;
+        }
+        assert!(turn < 10_000);
+        node.now = later(node.now, 1);
+        node.turn();
+        node.settle();
+        node.answer_one();
+    }
+    assert_eq!(node.restart(Loss::All, 0).run("GET a"), "$3 new");
+}
+
+#[test]
+fn flushall_ends_a_bgsave_that_has_to_wait() {
+    let mut node = with_promised_save();
+    node.run("FLUSHALL");
+    node.hold = false;
+    node.advance(1000);
+    assert_eq!(node.logged("DB saved on disk"), 0);
+}
+
 /// If `appendonly` is switched on in the configuration file, the server begins with its RDB snapshot, and loses no
 /// data if the power fails at any time.
 #[test]
@@ -144,7 +229,10 @@ fn begin_slow_script(settings: &str, before: &str, first: &str, rounds: &str) ->
     node.join(1);
     let script = format!("{first} for i = 1, {rounds} do end redis.call('incr', 'b')");
     node.hold = true;
-    node.feed(0, format!("{before}EVAL \"{script}\" 0\r\n").as_bytes(), 0);
+    // (From another client, so that the script begins before the engine has done what that asks for.)
+    node.join(9);
+    node.feed(9, before.as_bytes(), 0);
+    node.feed(0, format!("EVAL \"{script}\" 0\r\n").as_bytes(), 0);
     for _ in 0..3 {
         node.advance(1);
         node.turn();

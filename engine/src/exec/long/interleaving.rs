@@ -42,7 +42,7 @@ pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
     parts.keyspace.effects.set_aside();
     if let Some(session) = parts.sessions.clients.get_mut(caller) {
         session.blocked = Some(Box::new(Blocked::Script));
-        session.waits_for_steps = true;
+        session.is_held_up = true;
     }
     let call = Call::new(caller, begun.request, &begun.work, PartOf::Suspended);
     parts.long.queue.push_front((call, begun.work));

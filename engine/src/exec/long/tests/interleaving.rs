@@ -161,7 +161,7 @@ fn a_command_waits_if_it_could_tell_that_it_has_passed() {
         ),
         ("HELLO 3\r\nCLIENT TRACKING ON", &plain, "GET k3"),
         (
-            "CONFIG SET notify-keyspace-events KA\r\nPSUBSCRIBE *",
+            "HELLO 3\r\nPSUBSCRIBE *\r\nCONFIG SET notify-keyspace-events KA",
             &plain,
             "GET k3",
         ),
