@@ -118,7 +118,7 @@ pub struct Server {
     unsent: Vec<ConnId>,
     /// Inputs that arose while effects were applied; the engine gets them in the next turn.
     inputs: Vec<Input>,
-    /// Clients that have closed their side while their requests wait for a long command, with the reason.
+    /// Connections that have ended, with the reason. The engine is told once it no longer works for them.
     leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
     rss_bytes: u64,
@@ -354,6 +354,12 @@ impl Server {
 
     /// Passes all inputs except for received bytes to the engine.
     fn enter(&mut self, now: Now) {
+        self.announce(now);
+        for lost in std::mem::take(&mut self.sockets.lost) {
+            self.lost(lost);
+        }
+        let served = (self.leaving).extract_if(.., |(conn, _)| !self.engine.works_for(*conn));
+        (self.inputs).extend(served.map(|(conn, reason)| Input::Closed { conn, reason }));
         while let Some((op, result, took)) = self.disk.answer() {
             self.report_slow(now, Work::Disk, took);
             self.engine.handle(now, Input::Disk { op, result });
@@ -367,27 +373,24 @@ impl Server {
                 }),
             }
         }
-        self.announce(now);
-        for lost in std::mem::take(&mut self.sockets.lost) {
-            self.lost(lost);
-        }
-        let served = (self.leaving).extract_if(.., |(conn, _)| !self.engine.works_for(*conn));
-        (self.inputs).extend(served.map(|(conn, reason)| Input::Closed { conn, reason }));
         for input in std::mem::take(&mut self.inputs) {
             let gone = match input {
-                Input::Closed { conn, reason } if self.engine.works_for(conn) => {
-                    self.leaving.push((conn, reason));
-                    continue;
-                }
                 Input::Closed { conn, .. } => Some(conn),
                 _ => None,
             };
             self.engine.handle(now, input);
             if let Some(conn) = gone {
-                self.threads.close(conn);
-                self.names.release(conn);
+                self.close(conn);
             }
         }
+    }
+
+    /// Closes a connection, whoever serves it, and frees its id.
+    fn close(&mut self, conn: ConnId) {
+        if !self.sockets.close(conn) && !self.threads.close(conn) {
+            self.resolver.forget(conn);
+        }
+        self.names.release(conn);
     }
 
     /// Informs the engine of new connections.
@@ -405,10 +408,7 @@ impl Server {
             self.names.release(lost.conn);
             self.log_failed_handshake(&input, &lost.reason);
         } else {
-            self.inputs.push(Input::Closed {
-                conn: lost.conn,
-                reason: lost.reason,
-            });
+            self.leaving.push((lost.conn, lost.reason));
         }
     }
 
@@ -562,12 +562,7 @@ impl Server {
     fn effect(&mut self, effect: Effect) {
         match effect {
             Effect::Disk { op, request } => self.disk.request(op, request),
-            Effect::Close { conn } => {
-                if !self.sockets.close(conn) && !self.threads.close(conn) {
-                    self.resolver.forget(conn);
-                }
-                self.names.release(conn);
-            }
+            Effect::Close { conn } => self.close(conn),
             Effect::Connect {
                 conn,
                 host,

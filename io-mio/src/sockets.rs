@@ -100,9 +100,6 @@ pub struct Sockets {
     handshakes: VecDeque<(Instant, ConnId)>,
     /// Limits for these.
     pub limits: HandshakeLimits,
-    /// Whether a connection stays open after its peer has closed its side, so that its last requests are still
-    /// answered.
-    pub keep_half_closed: bool,
     /// Inputs for new connections, which the engine gets before the data that was read from them.
     pub opened: Vec<Input>,
     /// Connections that have ended, which the engine gets after the data that was read from them.
@@ -125,7 +122,6 @@ impl Sockets {
                 per_turn: 1,
                 timeout: Duration::from_secs(60),
             },
-            keep_half_closed: false,
             opened: Vec::new(),
             lost: Vec::new(),
             writable: Vec::new(),
@@ -305,7 +301,8 @@ impl Sockets {
         };
         let room = &mut arena.bytes[arena.used..][..room];
         let more = match conn.stream.read(room, &mut self.cipher) {
-            Ok(0) if self.keep_half_closed => {
+            // The peer has closed its side. Ours stays open until `close`, so that its last requests are answered.
+            Ok(0) => {
                 conn.ended = true;
                 return self.lost.push(EndedConnection {
                     conn: id,
@@ -313,7 +310,6 @@ impl Sockets {
                     unannounced: None,
                 });
             }
-            Ok(0) => return self.end_connection(id, String::new()),
             Ok(n) => {
                 let full = n == room.len();
                 arena.spans.push((id, arena.used, n));

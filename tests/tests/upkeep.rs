@@ -1,5 +1,6 @@
 //! Work that goes on beside other clients: long commands, and defragmentation.
 
+use reprise_tests::files::with_aof;
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Value, subject};
@@ -33,6 +34,18 @@ fn a_client_that_has_closed_its_side_gets_its_long_commands_done() {
         until(SOON, "both are closed", || {
             server.conn().info("clients", "connected_clients") == "1"
         });
+    }
+}
+
+#[test]
+fn a_client_that_has_closed_its_side_gets_the_replies_that_wait_for_the_disk() {
+    let server = with_aof("always").start();
+    for first in ["SAVE", "SET a 1"] {
+        let mut conn = server.conn();
+        conn.send_raw(format!("{first}\r\nSET b 2\r\n").as_bytes());
+        conn.finish_sending();
+        assert_eq!(conn.drain(conn.timeout), b"+OK\r\n+OK\r\n", "{first}");
+        assert!(conn.is_closed());
     }
 }
 

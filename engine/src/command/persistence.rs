@@ -20,10 +20,8 @@ fn saving(parts: &Parts) -> bool {
 /// Whether Redis would be suspended by a snapshot now: that of SAVE or FLUSHALL. If so, the client is blocked, and its
 /// request is executed after the snapshot.
 fn block_during_save(s: &mut Server<'_>) -> bool {
-    let persistence = &s.parts.persistence;
-    let waits = persistence.saving()
-        && !persistence.saving_in_background()
-        && !s.session.is(alert::MULTI | alert::TRUSTED);
+    let waits =
+        s.parts.persistence.saving_in_foreground() && !s.session.is(alert::MULTI | alert::TRUSTED);
     if waits {
         s.session.blocked = Some(Box::new(Blocked::Paused));
         s.parts.sessions.blocked.push(s.session.conn);

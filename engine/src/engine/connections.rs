@@ -2,12 +2,16 @@
 
 use super::Engine;
 use super::links::LinkKind;
-use crate::client::{Session, alert, limits};
+use crate::client::{Blocked, Session, alert, limits};
 use crate::exec::memcached;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::planted::{self, Bug};
 use alloc::boxed::Box;
 use alloc::string::String;
+
+/// For so many milliseconds after its last request, a client that has closed its side waits for the disk or for
+/// replicas. They may never answer, and clients that have given up must not pile up meanwhile.
+const HALF_CLOSED_MS: u64 = 5000;
 
 impl Engine {
     /// Opens a connection.
@@ -91,10 +95,42 @@ impl Engine {
         }
     }
 
-    /// Whether requests that a client has sent are waiting for a long command, and for nothing else. If the client
-    /// closes its side of the connection, report that only afterwards: it expects them to be executed.
-    #[inline]
+    /// Whether a client waits for the server's own work, which Redis does before it reads on: for a long command, a
+    /// snapshot or a sync, but not for keys or the end of a pause. If the client closes its side of the connection,
+    /// report that only afterwards: it expects its requests to be executed and answered. Ask between two turns.
     pub fn works_for(&self, conn: ConnId) -> bool {
+        let parts = &self.parts;
+        let Some(session) = parts.sessions.clients.get(conn) else {
+            return false;
+        };
+        let is_patient = self.now.mono_ms() < session.active_ms + HALF_CLOSED_MS;
+        self.holds_up(conn)
+            || parts.suspended.runs_for(conn)
+            || match session.blocked.as_deref() {
+                None => is_patient && session.out.waits_for().is_some(),
+                Some(Blocked::Migrate | Blocked::Reload | Blocked::Save | Blocked::Steps) => true,
+                Some(Blocked::Paused) => parts.persistence.saving_in_foreground(),
+                Some(
+                    Blocked::AclFile
+                    | Blocked::Config { .. }
+                    | Blocked::ConfigRewrite
+                    | Blocked::ConfigSet
+                    | Blocked::Sentinel { .. },
+                ) => is_patient,
+                Some(
+                    Blocked::Cluster
+                    | Blocked::Forwarded
+                    | Blocked::Keys(_)
+                    | Blocked::Script
+                    | Blocked::Shutdown
+                    | Blocked::Wait { .. },
+                ) => false,
+            }
+    }
+
+    /// Whether requests that a client has sent are waiting for a long command or the next turn, and for nothing else.
+    #[inline]
+    pub(super) fn holds_up(&self, conn: ConnId) -> bool {
         let clients = &self.parts.sessions.clients;
         (!self.parts.long.is_empty() || clients.resuming())
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)

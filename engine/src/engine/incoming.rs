@@ -247,8 +247,8 @@ impl Engine {
     }
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our
-    /// primary slows down to the speed at which its data is applied, and a client is not read while the engine
-    /// [works for it](Engine::works_for). If this returns 0, ask again in the next turn.
+    /// primary slows down to the speed at which its data is applied, and a client is not read while its requests
+    /// wait for a long command. If this returns 0, ask again in the next turn.
     pub fn room(&self, conn: ConnId, room: usize) -> usize {
         let replication = &self.parts.replication;
         let full = match self.links.kind(conn) {
@@ -265,7 +265,7 @@ impl Engine {
                     || replication.stream_buffer_is_full()
                     || self.stream_has_piled_up()
             }
-            None if self.works_for(conn) => return 0,
+            None if self.holds_up(conn) => return 0,
             _ => return room,
         };
         if full { 0 } else { room.min(PRIMARY_READ_MAX) }

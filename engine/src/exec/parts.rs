@@ -234,7 +234,10 @@ impl Parts {
         if let Some(session) = self.sessions.clients.get_mut(conn) {
             match session.blocked.take().as_deref() {
                 Some(Blocked::Keys(waiting)) => self.keyspace.watches.waits.remove(conn, waiting),
-                _ => self.sessions.blocked.retain(|c| *c != conn),
+                _ => {
+                    session.is_held_up = true;
+                    self.sessions.blocked.retain(|c| *c != conn);
+                }
             }
             self.sessions.clients.queue_output(conn);
             self.sessions.clients.resume(conn);

@@ -56,6 +56,11 @@ impl Suspended {
             .is_some_and(|running| !running.is_stopped())
     }
 
+    /// Whether the script or transaction is this client's, and goes on even if the client leaves.
+    pub(crate) fn runs_for(&self, conn: ConnId) -> bool {
+        self.caller() == Some(conn) && !self.script.as_deref().is_some_and(Running::is_debugged)
+    }
+
     /// The BUSY error for other clients, once the script has run for too long.
     pub fn busy(&self) -> Option<CommandError> {
         let running = self.script.as_ref().filter(|running| running.busy)?;

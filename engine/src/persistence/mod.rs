@@ -667,6 +667,11 @@ impl Persistence {
         self.save.in_background()
     }
 
+    /// Whether the snapshot file is being written for SAVE, FLUSHALL or SHUTDOWN.
+    pub(crate) fn saving_in_foreground(&self) -> bool {
+        self.saving() && !self.saving_in_background()
+    }
+
     /// Whether a snapshot is running for the file or for replicas, and not for an append-only base.
     pub fn snapshotting(&self) -> bool {
         self.saving() || self.for_replicas_ms.is_some()

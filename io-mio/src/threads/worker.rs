@@ -56,8 +56,7 @@ impl Worker {
         engine: Arc<Waker>,
         cpus: String,
     ) -> io::Result<(JoinHandle<()>, Arc<Inbox>)> {
-        let mut sockets = Sockets::new()?;
-        sockets.keep_half_closed = true;
+        let sockets = Sockets::new()?;
         let inbox = Arc::new(Inbox {
             items: Mailbox::default(),
             waker: Waker::new(sockets.registry(), WAKER)?,

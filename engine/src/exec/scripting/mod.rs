@@ -228,6 +228,11 @@ impl Running {
         self.step_us += micros;
     }
 
+    /// Whether it runs under the debugger.
+    pub(crate) fn is_debugged(&self) -> bool {
+        self.debug.is_some()
+    }
+
     /// Whether it is stopped in the debugger.
     pub fn is_stopped(&self) -> bool {
         self.debug.as_ref().is_some_and(|debug| debug.stopped)
