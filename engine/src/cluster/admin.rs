@@ -6,6 +6,7 @@
 use super::bus::{Body, Kind};
 use super::marks::{Mark, Step};
 use super::node::{Flags, NodeId, NodeKey};
+use super::slots::SlotSet;
 use super::{Cluster, Decision};
 use crate::resp::error_text;
 use crate::value::slot::SLOTS;
@@ -411,6 +412,7 @@ impl Cluster {
         self.nodes.slots.migrating.clear();
         self.nodes.slots.importing.clear();
         self.imported.clear();
+        self.completed_imports = SlotSet::new();
         self.handovers.clear();
         self.moves.ledger.clear();
         for slot in 0..SLOTS {

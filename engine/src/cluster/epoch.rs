@@ -319,6 +319,7 @@ impl Cluster {
             self.nodes.slots.migrating.clear();
             self.nodes.slots.importing.clear();
             self.imported.clear();
+            self.completed_imports = SlotSet::new();
             // A promotion that is not durable yet is cancelled.
             self.deferred
                 .retain(|(_, deferred)| !matches!(deferred, super::deferred::Deferred::Promotion));

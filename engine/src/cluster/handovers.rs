@@ -143,7 +143,12 @@ impl Cluster {
         let me = self.nodes.my_key();
         let given = SlotSet::from_bitmap(slots);
         // (A giver that follows us since its last slot has gone owns nothing.)
-        let forgotten = |slot: &u16| self.nodes.slots.owner(*slot).is_none_or(|key| key == giver);
+        let is_givers = |slot| self.nodes.slots.owner(slot).is_none_or(|key| key == giver);
+        // A packet can be so late that the slot has moved back since, with its keys.
+        let is_late = |slot| {
+            self.completed_imports.contains(slot) && !self.nodes.slots.importing.contains_key(&slot)
+        };
+        let forgotten = |slot: &u16| is_givers(*slot) && !is_late(*slot);
         let forgotten: alloc::vec::Vec<u16> = given.iter().filter(forgotten).collect();
         let id = self.nodes.node(giver).id;
         if forgotten.is_empty() || !self.nodes.me().flags.any(Flags::PRIMARY) {

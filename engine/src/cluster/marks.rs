@@ -37,6 +37,9 @@ pub struct Mark {
 impl Cluster {
     /// Marks a slot.
     pub(super) fn mark(&mut self, slot: u16, step: Step, peer: NodeKey) {
+        if step == Step::Imported {
+            self.completed_imports.insert(slot);
+        }
         if let Some(peer) = self.nodes.get(peer) {
             self.moves.ledger.mark(slot, step, peer.id);
         }

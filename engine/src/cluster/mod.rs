@@ -118,6 +118,8 @@ pub struct Cluster {
     /// Nodes that joined since the last periodic run.
     new_nodes: alloc::vec::Vec<NodeKey>,
     imported: imported::Imported,
+    /// Slots whose last import this process has completed as the primary that it still is. It cannot have forgotten them.
+    completed_imports: slots::SlotSet,
     /// One of those slots, which its old owner has claimed under a higher epoch than ours.
     contested_import: Option<u16>,
     handovers: handovers::Handovers,
@@ -193,6 +195,7 @@ impl Cluster {
             forgotten: gossip::Forgotten::default(),
             new_nodes: alloc::vec::Vec::new(),
             imported: imported::Imported::default(),
+            completed_imports: slots::SlotSet::new(),
             contested_import: None,
             handovers: handovers::Handovers::default(),
             moves: moves::Moves::default(),

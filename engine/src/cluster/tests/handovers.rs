@@ -58,6 +58,26 @@ fn a_new_owner_that_lost_the_slot_in_a_crash_gets_it_again() {
 }
 
 #[test]
+fn a_handover_that_arrives_after_the_slot_has_moved_back_is_ignored() {
+    let mut world = world_with_moved_slot(91, 0);
+    world.until(5 * TIMEOUT, "it has moved", |w| all_agree_on_owner(w, 1));
+    let zero = world.id(0);
+    world.open_slot(7, 1, 0);
+    for host in [0, 1, 2] {
+        world
+            .order(host, |c, now| c.set_slot_node(now, 7, zero.as_bytes(), 0))
+            .unwrap();
+    }
+    world.until(5 * TIMEOUT, "it is back", |w| all_agree_on_owner(w, 0));
+    let slots: SlotSet = [7].into_iter().collect();
+    world.order(1, |c, now| {
+        c.on_handover(now, c.nodes.find(&zero).unwrap(), slots.bitmap());
+    });
+    assert_eq!(world.owner(1, 7), Some(0));
+    assert!(world.logged(1, "Discarding UPDATE message about myself"));
+}
+
+#[test]
 fn a_moved_slot_keeps_an_owner_if_both_sides_crash() {
     for seed in 0..4 {
         let mut world = world_with_moved_slot(100 + seed, 10 * seed);
