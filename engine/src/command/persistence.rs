@@ -11,9 +11,10 @@ use crate::face::LogLevel;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
 
-/// Whether a snapshot is being made, or was requested earlier in this turn.
+/// Whether a snapshot is being made, or is about to be.
 fn saving(parts: &Parts) -> bool {
     parts.persistence.snapshotting()
+        || parts.persistence.has_promised_save()
         || (parts.pending.requests.iter()).any(|wish| matches!(wish, Wish::Bgsave | Wish::Save))
 }
 
@@ -29,9 +30,11 @@ fn block_during_save(s: &mut Server<'_>) -> bool {
     waits
 }
 
-/// Whether the append-only file is being rewritten, or a rewrite was requested earlier in this turn.
+/// Whether the append-only file is being rewritten, or is about to be.
 fn rewriting(parts: &Parts) -> bool {
-    parts.persistence.rewriting() || parts.pending.requests.contains(&Wish::Rewrite)
+    parts.persistence.rewriting()
+        || parts.persistence.rewrite_is_imminent()
+        || parts.pending.requests.contains(&Wish::Rewrite)
 }
 
 /// `SAVE`. Replies when the file is in place; other clients are served meanwhile.
@@ -90,7 +93,9 @@ fn cancel(s: &mut Server<'_>) -> Outcome {
     let parts = &mut *s.parts;
     let wished = parts.pending.requests.contains(&Wish::Bgsave);
     parts.pending.requests.retain(|wish| *wish != Wish::Bgsave);
-    if wished || parts.persistence.saving_in_background() {
+    if parts.persistence.cancel_promised_save() {
+        s.session.out.simple("Background saving cancelled");
+    } else if wished || parts.persistence.saving_in_background() {
         parts.persistence.abort_save();
         let text = "Background saving will be aborted due to user request";
         parts.log(LogLevel::Notice, text);

@@ -159,9 +159,7 @@ impl Engine {
         if self.parts.is(condition::LOADING) {
             return;
         }
-        if self.parts.persistence.has_promised_save() {
-            self.parts.persistence.unschedule_save();
-        }
+        self.parts.persistence.cancel_promised_save();
         if self.parts.persistence.saving_in_background() {
             self.parts.persistence.abort_save();
             // Process the end of the aborted save, so that it is not mistaken for the end of the new one.

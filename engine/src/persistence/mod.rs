@@ -562,6 +562,11 @@ impl Persistence {
         self.aof.rewriting()
     }
 
+    /// Whether a rewrite is about to begin.
+    pub(crate) fn rewrite_is_imminent(&self) -> bool {
+        self.aof.rewrite_is_imminent() && !self.snapshotting()
+    }
+
     /// Whether a rewrite has failed since one was [scheduled](Persistence::schedule_rewrite) or has succeeded.
     pub(crate) fn rewrite_has_failed(&self) -> bool {
         self.aof.figures.consecutive_failures > 0
@@ -690,6 +695,11 @@ impl Persistence {
     /// Whether a [promised](Persistence::promise_save) save has yet to begin.
     pub(crate) fn has_promised_save(&self) -> bool {
         self.save.next == Some(save::Next::Promised)
+    }
+
+    /// Cancels a promised save; false if there is none.
+    pub(crate) fn cancel_promised_save(&mut self) -> bool {
+        self.has_promised_save() && self.unschedule_save()
     }
 
     /// BGSAVE CANCEL for a scheduled save; false if none is scheduled.

@@ -153,6 +153,34 @@ fn a_bgsave_that_has_to_wait_is_in_progress_until_its_file_is_there() {
 }
 
 #[test]
+fn commands_take_a_bgsave_that_has_to_wait_for_a_running_one() {
+    let mut node = with_promised_save();
+    assert!(node.run("BGSAVE").contains("already in progress"));
+    assert_eq!(node.run("BGSAVE CANCEL"), "+Background saving cancelled");
+    assert_eq!(node.info("rdb_bgsave_in_progress"), "0");
+}
+
+#[test]
+fn a_rewrite_that_has_started_is_in_progress_however_far_the_last_one_is() {
+    let mut started = 0;
+    for answers in 0..40 {
+        let mut node = Node::start(config("appendonly yes"), Disk::default());
+        node.hold = true;
+        node.run("BGREWRITEAOF");
+        for _ in 0..answers {
+            node.turn();
+            node.settle();
+            node.answer_one();
+        }
+        node.settle();
+        started += usize::from(node.run("BGREWRITEAOF").ends_with("started"));
+        let again = node.run("BGREWRITEAOF");
+        assert!(again.ends_with("already in progress"), "{answers}: {again}");
+    }
+    assert!(started > 0);
+}
+
+#[test]
 fn flushall_ends_a_bgsave_that_has_to_wait() {
     let mut node = with_promised_save();
     node.run("FLUSHALL");

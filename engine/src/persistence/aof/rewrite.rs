@@ -20,6 +20,11 @@ impl Aof {
         self.figures.consecutive_failures = 0;
     }
 
+    /// Whether a rewrite was requested, and only waits for work on the files, such as deleting those of the last one.
+    pub fn rewrite_is_imminent(&self) -> bool {
+        self.scheduled && self.chain.is_some() && self.backoff_since_ms.is_none()
+    }
+
     /// Whether a rewrite should start now. Call only while no snapshot is being written.
     pub fn due(&mut self, now: Now, settings: &Settings, outbox: &mut Outbox) -> bool {
         if self.rewriting()
