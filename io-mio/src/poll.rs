@@ -118,7 +118,7 @@ pub struct Server {
     unsent: Vec<ConnId>,
     /// Inputs that arose while effects were applied; the engine gets them in the next turn.
     inputs: Vec<Input>,
-    /// Connections that have ended, with the reason. The engine is told once it no longer works for them.
+    /// Connections that have ended, with the reason. The engine is told once they are owed no replies.
     leaving: Vec<(ConnId, String)>,
     /// The process's memory, as last reported.
     rss_bytes: u64,
@@ -301,7 +301,7 @@ impl Server {
             || (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
             || !self.unsent.is_empty()
             || !self.inputs.is_empty()
-            || (self.leaving.iter()).any(|(conn, _)| !self.engine.works_for(*conn))
+            || (self.leaving.iter()).any(|(conn, reason)| !self.owes_replies(*conn, reason))
         {
             return Some(Duration::ZERO);
         }
@@ -358,8 +358,12 @@ impl Server {
         for lost in std::mem::take(&mut self.sockets.lost) {
             self.lost(lost);
         }
-        let served = (self.leaving).extract_if(.., |(conn, _)| !self.engine.works_for(*conn));
-        (self.inputs).extend(served.map(|(conn, reason)| Input::Closed { conn, reason }));
+        for (conn, reason) in std::mem::take(&mut self.leaving) {
+            match self.owes_replies(conn, &reason) {
+                true => self.leaving.push((conn, reason)),
+                false => self.inputs.push(Input::Closed { conn, reason }),
+            }
+        }
         while let Some((op, result, took)) = self.disk.answer() {
             self.report_slow(now, Work::Disk, took);
             self.engine.handle(now, Input::Disk { op, result });
@@ -383,6 +387,13 @@ impl Server {
                 self.close(conn);
             }
         }
+    }
+
+    /// Whether the engine works for a connection that has ended, or has output that its socket was not offered yet. Without
+    /// a `reason`, the peer has only closed its side.
+    fn owes_replies(&self, conn: ConnId, reason: &str) -> bool {
+        let has_output = || self.unsent.contains(&conn) || self.threads.delays_output(conn);
+        self.engine.works_for(conn) || reason.is_empty() && has_output()
     }
 
     /// Closes a connection, whoever serves it, and frees its id.

@@ -49,6 +49,20 @@ fn a_client_that_has_closed_its_side_gets_the_replies_that_wait_for_the_disk() {
     }
 }
 
+/// The limit of a turn lets only a part be written before the end of the requests is read.
+#[test]
+fn a_client_that_has_closed_its_side_gets_as_much_of_a_reply_as_its_socket_takes() {
+    if subject_is_oracle() {
+        return;
+    }
+    let server = subject().start();
+    server.run("SETRANGE long 299999 x");
+    let mut conn = server.conn();
+    conn.send_raw(b"GET long\r\n");
+    conn.finish_sending();
+    assert_eq!(conn.reply().bytes().len(), 300_000);
+}
+
 /// One write of megabytes would hold the thread for milliseconds.
 #[test]
 fn a_long_reply_is_written_in_small_parts_although_another_follows() {

@@ -615,6 +615,14 @@ impl IoThreads {
         more
     }
 
+    /// Whether a connection's output has to wait for a thread, rather than for its socket.
+    pub fn delays_output(&self, id: ConnId) -> bool {
+        let place = self.places.get(id.index()).and_then(Option::as_ref);
+        place.filter(|place| place.id == id).is_some_and(|place| {
+            place.moving.is_some() || self.threads[place.thread - 1].waiting.contains(&id)
+        })
+    }
+
     /// Closes a connection. False if no I/O thread serves it.
     pub fn close(&mut self, id: ConnId) -> bool {
         self.add_job(id, Job::Close(id)) && self.forget(id).is_some()
