@@ -118,7 +118,7 @@ pub struct Cluster {
     /// Nodes that joined since the last periodic run.
     new_nodes: alloc::vec::Vec<NodeKey>,
     imported: imported::Imported,
-    /// Slots whose last import this process has completed as the primary that it still is. It cannot have forgotten them.
+    /// Slots that this process has imported since it became a primary, even if they have left. It cannot have forgotten them.
     completed_imports: slots::SlotSet,
     /// One of those slots, which its old owner has claimed under a higher epoch than ours.
     contested_import: Option<u16>,

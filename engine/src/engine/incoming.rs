@@ -248,7 +248,7 @@ impl Engine {
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our
     /// primary slows down to the speed at which its data is applied, and a client is not read while its requests
-    /// wait for a long command. If this returns 0, ask again in the next turn.
+    /// wait for a long command or the next turn. If this returns 0, ask again in the next turn.
     pub fn room(&self, conn: ConnId, room: usize) -> usize {
         let replication = &self.parts.replication;
         let full = match self.links.kind(conn) {

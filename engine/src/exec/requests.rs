@@ -20,7 +20,8 @@ pub struct ShutdownWish {
     pub force: bool,
 }
 
-/// A request of a command that is performed at the end of the turn, before its client's next command.
+/// A request of a command that is performed at the end of the turn, before its client's next request but after the rest
+/// of a transaction or script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Wish {
     /// SHUTDOWN ABORT.
