@@ -438,6 +438,7 @@ impl Cluster {
             return;
         };
         self.nodes.make_primary(me);
+        self.nodes.forget_successors(me);
         self.data_origin.on_promotion();
         let slots = self.nodes.node(old).slots.clone();
         self.nodes.assign_all(&slots, Some(me));

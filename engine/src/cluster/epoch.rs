@@ -306,13 +306,14 @@ impl Cluster {
         } else {
             self.nodes.me().primary
         };
-        let successor = before.is_some()
-            && self
-                .nodes
-                .get(primary)
-                .is_some_and(|node| node.former_primary == before);
+        // A replica also becomes a primary by CLUSTER RESET, without data and in a new shard.
+        let successor = before.is_some_and(|before| {
+            self.are_of_one_shard(before, primary)
+                && self.nodes.node(primary).former_primary == Some(before)
+        });
         if before != Some(primary) {
             self.data_origin.change(successor);
+            self.nodes.forget_successors(primary);
         }
         if self.nodes.me().is_primary() {
             self.nodes.make_replica(me);

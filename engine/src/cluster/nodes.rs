@@ -296,6 +296,17 @@ impl Nodes {
         node.former_primary = None;
     }
 
+    /// Forgets who has replaced a node that is a primary again, perhaps of another shard: those lack its present data.
+    /// The one that it has replaced in turn has the same history.
+    pub(super) fn forget_successors(&mut self, key: NodeKey) {
+        let replaced = self.node(key).former_primary;
+        for (other, node) in &mut self.members {
+            if node.former_primary == Some(key) && Some(*other) != replaced {
+                node.former_primary = None;
+            }
+        }
+    }
+
     /// The primary of a node's shard: the node itself, or the one it replicates.
     pub fn primary_of(&self, key: NodeKey) -> Option<NodeKey> {
         let node = self.get(key)?;

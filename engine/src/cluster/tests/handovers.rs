@@ -269,7 +269,7 @@ fn a_slot_moves_on_only_after_its_new_owner_has_claimed_it() {
 }
 
 /// `to` claims all slots of `from`, as at the end of a migration.
-fn take_all_slots(world: &mut World, from: usize, to: usize) {
+pub(super) fn take_all_slots(world: &mut World, from: usize, to: usize) {
     let slots = world.c(from).nodes().me().slots.clone();
     world.order(to, |c, now| c.take_slots(now, &slots));
     world.run(2 * TIMEOUT);

@@ -1,0 +1,75 @@
+//! Which node counts as the successor of a shard's primary: the one that has its data, and no other.
+
+use super::handovers::take_all_slots;
+use super::world::{TIMEOUT, World};
+
+/// Three primaries, whose replicas are 3, 4 and 5, then 6, 7 and 8, and stay where they are put.
+fn without_replica_migration(hosts: usize, seed: u64) -> World {
+    let mut world = World::new(hosts, seed);
+    for host in 0..hosts {
+        world.configure(host, |s| s.allow_replica_migration = false);
+    }
+    world.create(3);
+    world
+}
+
+fn replicate(world: &mut World, replica: usize, primary: usize) {
+    let id = world.id(primary);
+    let order = world.order(replica, |c, now| c.replicate(now, id.as_bytes(), 0));
+    order.unwrap();
+}
+
+fn join(world: &mut World, replica: usize, primary: usize) {
+    replicate(world, replica, primary);
+    world.run(2 * TIMEOUT);
+    assert!(world.hosts[replica].synced);
+}
+
+fn fail_over_to(world: &mut World, replica: usize) {
+    let order = world.order(replica, |c, now| c.failover(now, false, false));
+    order.unwrap();
+    world.run(2 * TIMEOUT);
+    assert!(world.is_primary(replica));
+}
+
+/// 3 replaces 0, which then joins the shard of 1 and 4, and becomes its primary.
+fn with_a_primary_that_changed_shards(seed: u64) -> World {
+    let mut world = without_replica_migration(6, seed);
+    fail_over_to(&mut world, 3);
+    join(&mut world, 0, 1);
+    fail_over_to(&mut world, 0);
+    world
+}
+
+/// Sends a replica to a primary that dies before they have synchronised. It must not be elected there.
+fn assert_does_not_replace(world: &mut World, replica: usize, primary: usize) {
+    replicate(world, replica, primary);
+    world.crash(primary);
+    world.run(5 * TIMEOUT);
+    assert!(!world.is_primary(replica));
+}
+
+#[test]
+fn a_replica_does_not_take_its_data_to_an_earlier_successor_of_its_primary() {
+    let mut world = with_a_primary_that_changed_shards(1);
+    assert_does_not_replace(&mut world, 4, 3);
+}
+
+#[test]
+fn a_primary_does_not_take_a_migration_to_its_earlier_successor_for_a_failover() {
+    let mut world = with_a_primary_that_changed_shards(2);
+    take_all_slots(&mut world, 0, 3);
+    assert!(world.is_primary(0));
+    assert_eq!(world.hosts[4].following, Some(0));
+}
+
+#[test]
+fn a_replica_that_was_reset_is_no_successor_of_its_primary() {
+    let mut world = without_replica_migration(7, 3);
+    world.order(3, |c, now| c.reset(now, false, 0)).unwrap();
+    let order = world.order(3, |c, now| c.meet(now, b"10.0.0.0", 6379, None));
+    order.unwrap();
+    world.run(3 * TIMEOUT);
+    take_all_slots(&mut world, 1, 3);
+    assert_does_not_replace(&mut world, 6, 3);
+}
