@@ -239,13 +239,14 @@ impl Cluster {
             || node.shard == Some(self.my_shard())
             || is_redis && claimed == ours.len();
         // A node of an unknown shard that claims just what was ours may have been elected in our absence.
-        let may_replace = replaces || node.shard.is_none() && claimed == ours.len();
-        let follow = !ours.is_empty()
-            && emptied
-            && (self.settings.allow_replica_migration || may_replace)
-            && self.nodes.me().slots.is_empty();
-        if follow && (replaces || self.may_leave_for(claim.node, &ours)) {
-            return self.follow_successor(claim.node);
+        let may_replace = node.shard.is_none() && claimed == ours.len();
+        if !ours.is_empty() && emptied && self.nodes.me().slots.is_empty() {
+            // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
+            let leaves = self.settings.allow_replica_migration || may_replace && !self.is_replica();
+            if replaces || leaves && self.may_leave_for(claim.node, &ours) {
+                return self.follow_successor(claim.node);
+            }
+            self.possible_successor = Some(claim.node).filter(|_| may_replace && !leaves);
         }
         if !ours.is_empty() {
             self.decide(Decision::DropShardChannels { slots: ours });
@@ -256,6 +257,23 @@ impl Cluster {
         // A node that has replaced us may yet take our data for the newest of the shard.
         if !lost.is_empty() && !self.are_of_one_shard(me, claim.node) {
             self.decide(Decision::DeleteSlotKeys { slots: lost });
+        }
+    }
+
+    /// Follows the sender of a ping, if it has taken our shard's last slots, and now turns out to have been elected.
+    pub(super) fn check_possible_successor(&mut self, sender: NodeKey) {
+        let awaited = self.possible_successor.filter(|key| *key == sender);
+        let Some(node) = awaited.and_then(|key| self.nodes.get(key)) else {
+            return;
+        };
+        let is_redis = !node.has_said(MessageFlags::REPRISE);
+        if !is_redis && node.shard.is_none() {
+            return;
+        }
+        self.possible_successor = None;
+        let was_elected = is_redis || node.shard == Some(self.my_shard());
+        if was_elected && node.votes() && self.shard_slots().is_empty() {
+            self.follow_successor(sender);
         }
     }
 
@@ -330,6 +348,7 @@ impl Cluster {
         left.subtract(self.shard_slots());
         self.drop_channels(left.iter().collect());
         self.join_shard();
+        self.possible_successor = None;
         self.election.reset();
         self.reset_manual();
         self.todo.update_state = true;

@@ -134,6 +134,8 @@ pub struct Cluster {
     actions: VecDeque<Action>,
     view: View,
     data_origin: election::DataOrigin,
+    /// On a replica that may not migrate: the node that has taken our shard's last slots, until we know its shard.
+    possible_successor: Option<NodeKey>,
     /// The node that replication was last told to follow, with its address; `None`: it was told that we are a primary.
     replication_target: Option<(NodeId, String, u16)>,
     todo: Todo,
@@ -207,6 +209,7 @@ impl Cluster {
             actions: VecDeque::new(),
             view: View::default(),
             data_origin: election::DataOrigin::default(),
+            possible_successor: None,
             replication_target: None,
             todo: Todo::default(),
             cron: cron::Cron::new(now),

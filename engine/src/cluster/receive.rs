@@ -204,6 +204,7 @@ impl Cluster {
             self.ping_late_nodes(now, ping.gossip);
         }
         self.on_extensions(now, sender, ping.extensions);
+        self.check_possible_successor(sender);
     }
 
     /// Whether a primary sent this packet before its promotion. Two nodes have two connections, so such a packet can

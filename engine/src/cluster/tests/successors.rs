@@ -73,3 +73,30 @@ fn a_replica_that_was_reset_is_no_successor_of_its_primary() {
     take_all_slots(&mut world, 1, 3);
     assert_does_not_replace(&mut world, 6, 3);
 }
+
+#[test]
+fn a_replica_that_was_down_does_not_take_a_migration_for_a_failover() {
+    for seed in 0..3 {
+        let mut world = without_replica_migration(6, seed);
+        take_all_slots(&mut world, 1, 2);
+        world.crash(3);
+        take_all_slots(&mut world, 0, 1);
+        world.start(3);
+        world.run(2 * TIMEOUT);
+        assert_eq!(world.hosts[3].following, Some(0));
+    }
+}
+
+#[test]
+fn a_replica_that_was_down_follows_a_stranger_that_was_elected_meanwhile() {
+    for seed in 0..3 {
+        let mut world = without_replica_migration(6, seed);
+        world.crash(3);
+        join(&mut world, 4, 0);
+        fail_over_to(&mut world, 4);
+        world.crash(0);
+        world.start(3);
+        world.run(2 * TIMEOUT);
+        assert_eq!(world.hosts[3].following, Some(4));
+    }
+}
