@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 
-use super::{Blocked, Channels, Clients, Scope, Watches, alert};
+use super::{Blocked, Channels, Clients, Scope, Session, Watches, alert};
 
 impl Clients {
     /// Checks the sessions, and the queues that name them.
@@ -32,10 +32,14 @@ impl Clients {
 ///
 /// # Panics
 /// They differ.
-pub fn check_indexes(clients: &Clients, watches: &Watches, channels: &Channels) {
+pub fn check_indexes<'a>(
+    sessions: impl Iterator<Item = &'a Session>,
+    watches: &Watches,
+    channels: &Channels,
+) {
     let (mut blocked, mut watchers, mut subscriptions) = (0, 0, 0);
     let mut watched = BTreeMap::new();
-    for session in clients.iter() {
+    for session in sessions {
         if let Some(Blocked::Keys(waiting)) = session.blocked.as_deref() {
             blocked += 1;
             watches.waits.check_waiting(session.conn, waiting);

@@ -12,7 +12,10 @@ impl Parts {
         let (sessions, keyspace) = (&self.sessions, &self.keyspace);
         sessions.clients.invariants();
         keyspace.watches.waits.invariants();
-        check_indexes(&sessions.clients, &keyspace.watches, &sessions.channels);
+        // A transaction whose client has left keeps the session, and all that it holds.
+        let gone = (self.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
+        let all = sessions.clients.iter().chain(gone);
+        check_indexes(all, &keyspace.watches, &sessions.channels);
         keyspace.journal.invariants();
         self.replication.invariants(&keyspace.journal);
         self.persistence.invariants(&keyspace.journal);

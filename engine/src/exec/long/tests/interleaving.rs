@@ -268,6 +268,19 @@ fn a_request_is_completed_without_its_client() {
 }
 
 #[test]
+fn a_transaction_whose_client_has_left_keeps_its_watches_until_it_ends() {
+    let request = format!("WATCH k9\r\n{}", transaction(&["INCR k1", STORE]));
+    let (mut e, conn) = suspended("PING", &request);
+    let reason = String::new();
+    e.handle(NOW, Input::Closed { conn, reason });
+    assert_eq!(e.parts.keyspace.watches.watchers(), 1);
+    e.parts.quick_invariants();
+    finish(&mut e, conn);
+    assert_eq!(e.parts.keyspace.watches.watchers(), 0);
+    e.invariants();
+}
+
+#[test]
 fn a_signal_to_shut_down_waits_for_the_request() {
     let (mut e, client) = suspended("PING", &transaction(&["INCR k1", STORE]));
     e.handle(NOW, Input::Shutdown { signal: "SIGTERM" });
