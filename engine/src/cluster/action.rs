@@ -109,8 +109,8 @@ pub struct View {
     /// As a replica: a synchronisation with the current primary, full or partial, has succeeded since the last
     /// [`Decision::Replicate`].
     pub synced: bool,
-    /// As a replica: milliseconds since we last received anything from the primary. Small while the link is up,
-    /// growing while it is down; `None` if there never was a link.
+    /// As a replica: for how many milliseconds the link to the primary has been down, so 0 while it is up. `None` if
+    /// there never was one.
     pub data_age_ms: Option<u64>,
     /// Writes are paused, as [`Decision::PauseWrites`] requested.
     pub writes_paused: bool,

@@ -131,7 +131,10 @@ impl Cluster {
         else {
             return;
         };
-        let has_all = self.view.offset >= offset || planted::is(Bug::HandsOverEarly);
+        // Offsets compare only within one history. A primary that has no backlog yet is at 0, whatever data it has.
+        let is_linked =
+            self.replicates_own_shard() && self.view.synced && self.view.data_age_ms == Some(0);
+        let has_all = is_linked && self.view.offset >= offset || planted::is(Bug::HandsOverEarly);
         if !self.manual.can_start && has_all {
             self.manual.can_start = true;
             self.log(

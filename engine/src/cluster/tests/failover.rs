@@ -235,6 +235,25 @@ fn a_manual_failover_loses_no_write() {
 }
 
 #[test]
+fn a_manual_failover_waits_for_the_link_to_a_primary_at_offset_zero() {
+    // The replica is new, or has the history that the primary had before a restart.
+    for (synced, offset) in [(false, 0), (true, 700)] {
+        let mut world = world_with_cluster(3);
+        (world.hosts[0].writing, world.hosts[0].offset) = (false, 0);
+        let replica = &mut world.hosts[3];
+        (replica.blocked, replica.synced, replica.offset) = (true, synced, offset);
+        world.run(100);
+        world
+            .order(3, |c, now| c.failover(now, false, false))
+            .unwrap();
+        world.run(2000);
+        assert!(world.is_primary(0) && !world.is_primary(3), "{synced}");
+        world.hosts[3].blocked = false;
+        world.until(1500, "the replica takes over", |w| w.writable(3, 0));
+    }
+}
+
+#[test]
 fn a_manual_failover_without_an_answer_is_aborted() {
     let mut world = world_with_cluster(2);
     world.cut_one_way(0, 3);
