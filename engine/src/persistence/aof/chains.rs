@@ -292,7 +292,7 @@ impl Aof {
     }
 
     /// Deletes the files that the current base replaced, once the manifest that lists them as history is durable.
-    /// They must stay listed until they are gone: an unlisted increment counts as damage.
+    /// They must stay listed until their removal is durable: an unlisted increment counts as damage.
     pub(super) fn clean_up(&mut self, settings: &Settings, outbox: &mut Outbox) {
         if self.manifest.history.is_empty() || self.chain.is_some() {
             return;
@@ -307,6 +307,8 @@ impl Aof {
             let path = settings.aof_path(&entry.name);
             steps.push((Step::RemoveHistory, DiskRequest::Remove { path }));
         }
+        let path = settings.append_dirname.clone();
+        steps.push((Step::SyncFiles, DiskRequest::SyncDir { path }));
         steps.extend(manifest_steps(settings, &target));
         self.start_chain(Purpose::Manifest { target }, steps, outbox);
     }

@@ -248,6 +248,39 @@ fn random_requests_on_a_slow_disk_lose_no_acknowledged_writes() {
     (0..4000).for_each(run_random_requests);
 }
 
+/// The manifest lists no increment afterwards, so that each one that is left would count as newer.
+#[test]
+fn a_rewrite_with_appendonly_off_survives_a_crash_at_any_disk_operation() {
+    fn rewrite_while_off(world: &mut World) {
+        for step in 0..12 {
+            if world.crashed() {
+                return;
+            }
+            match step {
+                0..3 => world.operate(),
+                3 => (world.persistence).set_append_only(false, world.journal.sealed()),
+                5 => assert!(world.begin_rewrite()),
+                _ => {}
+            }
+            world.turn();
+        }
+        assert!(world.crashed() || world.rewrites_done == 1);
+    }
+    let settings = settings(Fsync::Always);
+    for crash_at in 0..=operations_of(&settings, rewrite_while_off) {
+        for loss in LOSSES {
+            let mut world =
+                World::start_crashing(settings.clone(), Disk::default(), Some(crash_at));
+            rewrite_while_off(&mut world);
+            let (released, executed) = (world.released, world.executed());
+            let context = format!("crash at {crash_at} losing {loss:?}");
+            world.disk.crash(loss);
+            World::start(settings.clone(), world.disk)
+                .check_recovered(released, executed, &context);
+        }
+    }
+}
+
 /// KB-82, KB-83, D4: acknowledged writes survive any disk fault, and the error state clears.
 #[test]
 fn disk_faults_lose_no_acknowledged_writes() {
