@@ -36,6 +36,7 @@ use super::stream::{Stream, StreamWait};
 use super::{Fsync, Settings, file, lock};
 use crate::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
 use crate::journal::Journal;
+use alloc::collections::BTreeSet;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use steps::{Purpose, Step, manifest_steps};
@@ -142,6 +143,8 @@ pub(super) struct Figures {
 pub(super) struct Aof {
     pub state: State,
     pub manifest: Manifest,
+    /// Names of increments that an interrupted or failed switch has left, and the manifest did not list.
+    pub strays: BTreeSet<String>,
     pub figures: Figures,
     pub scheduled: bool,
     appender: Option<Appender>,
@@ -196,6 +199,7 @@ impl Aof {
         Aof {
             state: if enabled { State::Starting } else { State::Off },
             manifest: Manifest::default(),
+            strays: BTreeSet::new(),
             figures: Figures::default(),
             scheduled: false,
             appender: None,

@@ -187,6 +187,11 @@ impl Manifest {
         self.base.iter().chain(&self.increments)
     }
 
+    /// Whether it names this file, in use or as history.
+    pub(super) fn lists(&self, name: &str) -> bool {
+        (self.files().chain(&self.history)).any(|entry| entry.name == name)
+    }
+
     /// Adds a new base in this format (`rdb` or `aof`); the current one becomes history.
     pub fn add_base(&mut self, append_filename: &str, suffix: &str, bytes: Option<u64>) -> &Entry {
         self.history.splice(..0, self.base.take());

@@ -427,6 +427,7 @@ impl Persistence {
         }
         self.aof.locked = load.locked;
         let from_snapshot = load.begins_with_snapshot();
+        self.aof.strays = load.stray_increments(&self.settings);
         self.replication = load.facts.replication;
         self.aof.manifest = load.manifest;
         if from_snapshot {

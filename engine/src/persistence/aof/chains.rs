@@ -14,7 +14,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::mem;
 
-/// Treats "not found" as success when removing a file.
+/// Treats "not found" as success when removing a file, or moving it aside.
 fn ignore_not_found(result: Result<DiskReply, DiskError>) -> Result<DiskReply, DiskError> {
     match result {
         Err(error) if error.kind == DiskErrorKind::NotFound => Ok(DiskReply::Done),
@@ -45,7 +45,7 @@ impl Aof {
         };
         let result = match chain.current() {
             Some(Step::Lock) => lock::judge(result, settings, outbox),
-            Some(Step::RemoveHistory) => ignore_not_found(result),
+            Some(Step::RemoveHistory | Step::MoveStray) => ignore_not_found(result),
             _ => result,
         };
         let verdict = match chain.on_disk(&result, Ticket::Aof(Wait::Chain), outbox) {
@@ -188,6 +188,10 @@ impl Aof {
         increment_path: Option<String>,
         outbox: &mut Outbox,
     ) {
+        // (`appendonly` may have changed since the switch began.)
+        if target.increments.is_empty() || increment_path.is_some() {
+            self.strays.clear();
+        }
         self.manifest = target;
         (self.old_sync_error, self.first_base_error) = (None, None);
         self.settled_bytes = base_len;
@@ -272,14 +276,21 @@ impl Aof {
                 return Verdict::Fine;
             }
             Purpose::Switch {
+                mut target,
                 base_path,
                 increment_path,
                 ..
             } => {
                 // Loading treats an increment that no manifest lists as damage, unless a newer base exists (see
-                // `load`). So remove the increment first and leave the base: the next one overwrites it.
-                let renamed = increment_path.unwrap_or(base_path);
-                for path in [settings.temp_base_path(), renamed] {
+                // `load`). So remove the increment first and leave the base: the next one overwrites it. The removal
+                // may fail, too.
+                if increment_path.is_some() {
+                    (self.strays).extend(target.increments.pop().map(|entry| entry.name));
+                }
+                // Until the strays have been moved, a base of that name is the one that they came with.
+                let may_have_strays = matches!(step, Step::MakeDir | Step::MoveStray | Step::Lock);
+                let renamed = increment_path.or((!may_have_strays).then_some(base_path));
+                for path in [settings.temp_base_path()].into_iter().chain(renamed) {
                     outbox.disk(DiskRequest::Remove { path }, Ticket::Nobody);
                 }
                 let path = settings.append_dirname.clone();

@@ -10,6 +10,7 @@ use super::{Aof, Rewrite, Stage, State, Wait};
 use crate::face::{DiskError, DiskReply, DiskRequest, Now};
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 
@@ -362,6 +363,25 @@ impl Aof {
         );
     }
 
+    /// Moves aside the increments that no manifest lists. Beside the new base and a manifest with an older increment,
+    /// or with none, loading would take them for damage. They are kept: their manifest may have been lost.
+    fn stray_steps(&self, settings: &Settings, outbox: &mut Outbox) -> Vec<(Step, DiskRequest)> {
+        let mut steps = Vec::new();
+        for name in self.strays.iter().filter(|name| !self.manifest.lists(name)) {
+            outbox.warn(format!(
+                "The AOF manifest does not name {name}: renaming it to {name}.stray"
+            ));
+            let from = settings.aof_path(name);
+            let to = format!("{from}.stray");
+            steps.push((Step::MoveStray, DiskRequest::Rename { from, to }));
+        }
+        if !steps.is_empty() {
+            let path = settings.append_dirname.clone();
+            steps.push((Step::MoveStray, DiskRequest::SyncDir { path }));
+        }
+        steps
+    }
+
     pub(super) fn switch(&mut self, settings: &Settings, outbox: &mut Outbox) {
         let Some(rewrite) = &mut self.rewrite else {
             return;
@@ -377,6 +397,9 @@ impl Aof {
         };
         let base_path = settings.aof_path(&base.name);
         let mut steps = self.dir_steps(settings);
+        if self.state != State::On {
+            steps.extend(self.stray_steps(settings, outbox));
+        }
         steps.push((
             Step::RenameBase,
             DiskRequest::Rename {

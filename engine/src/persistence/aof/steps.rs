@@ -17,6 +17,7 @@ pub(super) enum Step {
     OpenIncrement,
     SyncIncrement,
     Base,
+    MoveStray,
     RenameBase,
     RenameIncrement,
     SyncFiles,
@@ -186,6 +187,9 @@ pub(super) fn failure_text(
         Step::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
         Step::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
         Step::Base => format!("Write error writing append only file on disk: {why}"),
+        Step::MoveStray => {
+            format!("Can't rename a file that the AOF manifest does not name: {why}")
+        }
         Step::RenameBase => {
             let to = match purpose {
                 Purpose::Switch { base_path, .. } => base_path.as_str(),

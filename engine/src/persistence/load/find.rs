@@ -6,6 +6,7 @@ use super::super::outbox::{Outbox, Ticket};
 use super::super::{Settings, aof, file, lock};
 use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade, Wait};
 use crate::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, LogLevel, Now};
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
@@ -314,6 +315,13 @@ impl Load {
             Some((seq, name.clone()))
         };
         self.names.iter().flatten().filter_map(numbered).collect()
+    }
+
+    /// The names of all increments that the manifest does not list.
+    pub fn stray_increments(&self, settings: &Settings) -> BTreeSet<String> {
+        let found = self.newer_files(settings, "incr.aof", 0).into_iter();
+        let names = found.map(|(_, name)| name);
+        names.filter(|name| !self.manifest.lists(name)).collect()
     }
 
     /// Increments newer than those in the manifest; none if there is a newer base, too (see `load`).

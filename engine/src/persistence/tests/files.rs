@@ -535,6 +535,30 @@ fn files_of_an_interrupted_switch_are_never_taken_for_damage() {
 }
 
 #[test]
+fn a_rewrite_with_appendonly_off_leaves_no_increment_that_is_taken_for_damage() {
+    let mut world = World::start(settings(Fsync::Always), Disk::default());
+    for name in ["2.base.rdb", "3.incr.aof"] {
+        let path = format!("{DIR}/appendonly.aof.{name}");
+        world.disk.put(&path, b"left behind");
+    }
+    let off = Settings {
+        append_only: false,
+        ..settings(Fsync::Always)
+    };
+    world.disk.crash(Loss::All);
+    let mut world = World::start(off, world.disk);
+    world.operate();
+    assert!(world.begin_rewrite());
+    for _ in 0..20 {
+        world.turn();
+    }
+    world.disk.crash(Loss::All);
+    let kept = format!("{DIR}/appendonly.aof.3.incr.aof.stray");
+    assert_eq!(world.disk.content(&kept), Some(&b"left behind"[..]));
+    World::start(settings(Fsync::Always), world.disk).check_recovered(1, 1, "leftovers");
+}
+
+#[test]
 fn aof_use_rdb_preamble_no_writes_the_first_base_as_commands() {
     let plain = Settings {
         aof_use_rdb_preamble: false,
