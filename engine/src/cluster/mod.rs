@@ -134,7 +134,8 @@ pub struct Cluster {
     actions: VecDeque<Action>,
     view: View,
     data_origin: election::DataOrigin,
-    /// On a replica that may not migrate: the node that has taken our shard's last slots, until we know its shard.
+    /// On a replica with `cluster-allow-replica-migration no`: the node that has taken our shard's last slots, until
+    /// we know its shard.
     possible_successor: Option<NodeKey>,
     /// The node that replication was last told to follow, with its address; `None`: it was told that we are a primary.
     replication_target: Option<(NodeId, String, u16)>,

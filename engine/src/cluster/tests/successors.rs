@@ -100,3 +100,40 @@ fn a_replica_that_was_down_follows_a_stranger_that_was_elected_meanwhile() {
         assert_eq!(world.hosts[3].following, Some(4));
     }
 }
+
+/// Restarts 3, which learns from the others who has the slots of 0, and waits until it hears from that node itself.
+fn restart_out_of_reach_of(world: &mut World, owner: usize) {
+    world.cut_one_way(owner, 3);
+    world.cut_one_way(3, owner);
+    world.start(3);
+    world.run(TIMEOUT);
+    assert_eq!(world.owner(3, 0), Some(owner));
+    assert_eq!(world.hosts[3].following, Some(0));
+    world.heal();
+    world.run(3 * TIMEOUT);
+}
+
+#[test]
+fn a_replica_follows_an_elected_stranger_once_it_names_its_shard() {
+    let mut world = without_replica_migration(6, 4);
+    world.crash(3);
+    join(&mut world, 4, 0);
+    fail_over_to(&mut world, 4);
+    world.crash(0);
+    restart_out_of_reach_of(&mut world, 4);
+    assert_eq!(world.hosts[3].following, Some(4));
+}
+
+/// Redis 7.0 names no shard, so that its election looks like a migration of all slots.
+#[test]
+fn a_replica_follows_its_slots_to_a_stranger_only_if_that_is_a_redis() {
+    for (is_redis, followed) in [(false, 0), (true, 1)] {
+        let mut world = without_replica_migration(6, 5);
+        take_all_slots(&mut world, 1, 2);
+        world.crash(3);
+        take_all_slots(&mut world, 0, 1);
+        world.hosts[1].poses_as_redis = is_redis;
+        restart_out_of_reach_of(&mut world, 1);
+        assert_eq!(world.hosts[3].following, Some(followed));
+    }
+}
