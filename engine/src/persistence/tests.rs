@@ -4,6 +4,7 @@ mod crash;
 pub(crate) mod disk;
 mod files;
 mod lock;
+mod random;
 mod rot;
 mod saves;
 mod world;
