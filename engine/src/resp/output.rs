@@ -331,14 +331,22 @@ impl Output {
         }
     }
 
-    /// Appends all of another output, of which nothing was sent or held. Its chunks are not copied.
+    /// Appends all of another output, of which nothing was sent or held. Its chunks are not copied, nor is the
+    /// longer of the two queues: that of a very long reply would take a millisecond to fill fresh memory.
     pub(crate) fn append(&mut self, mut other: Output) {
         if other.chunks.is_empty() {
             return self.raw(&other.tail);
         }
         self.seal();
         self.written += other.written;
-        self.chunks.append(&mut other.chunks);
+        if self.chunks.len() < other.chunks.len() {
+            let earlier = core::mem::replace(&mut self.chunks, other.chunks);
+            for chunk in earlier.into_iter().rev() {
+                self.chunks.push_front(chunk);
+            }
+        } else {
+            self.chunks.append(&mut other.chunks);
+        }
         self.tail = other.tail;
     }
 
@@ -707,6 +715,19 @@ mod tests {
             prop_assert!(sendable(&out) == [&all[sent..cut], b"+OK\r\n", &all[cut..]].concat());
             prop_assert_eq!(out.position() as usize, all.len() + 5);
         }
+    }
+
+    #[test]
+    fn the_queue_of_a_long_reply_is_taken_over() {
+        let (mut out, mut reply) = (Output::default(), Output::default());
+        out.shared(alloc::vec![1; 600].into());
+        out.raw(&[2]);
+        (0..10).for_each(|_| reply.shared(alloc::vec![3; 600].into()));
+        let first = core::ptr::from_ref(&reply.chunks[0]);
+        out.advance(100);
+        out.append(reply);
+        assert_eq!(core::ptr::from_ref(&out.chunks[2]), first);
+        assert_eq!(sendable(&out), [&[1; 500][..], &[2], &[3; 6000]].concat());
     }
 
     #[test]
