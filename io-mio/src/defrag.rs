@@ -2,7 +2,8 @@
 //!
 //! A pass begins when the process holds more memory than its data explains. Another follows as long as each
 //! returns much. Some of that memory cannot be moved, so after a pass that has changed little, the next waits until the
-//! waste has grown again.
+//! waste has grown again. What a long command holds, such as its reply, looks like waste, too, so a pass waits until
+//! that is gone.
 //!
 //! A pass that empties many pages leaves holes between the others. The kernel would fill them again within minutes, to
 //! make huge pages: so there are no new ones until the data has grown into the holes.
@@ -22,6 +23,9 @@ const FEW_BLOCKS: u64 = 1000;
 
 /// Time for the allocator to return free pages to the system, in microseconds.
 const PURGE_US: u64 = 2_500_000;
+
+/// Long commands that follow each other delay a pass for at most so many microseconds.
+const LONGEST_DELAY_US: u64 = 30_000_000;
 
 /// What huge pages add to a process of any size, in bytes: each of its heaps and buffers is rounded up.
 const HUGE_PAGE_ROUNDING: u64 = 16 << 20;
@@ -116,6 +120,8 @@ pub struct Defrag {
     own_bytes: Option<u64>,
     /// There are holes until the data has so many bytes; 0 if there are none.
     holes_until: u64,
+    /// When the latest series of long commands began, and when its memory will have been returned.
+    long_commands_us: (u64, u64),
 }
 
 impl Defrag {
@@ -124,12 +130,27 @@ impl Defrag {
         phase: Phase::Idle { stuck_waste: 0 },
         own_bytes: None,
         holes_until: 0,
+        long_commands_us: (0, 0),
     };
 
     /// Takes a new measurement of the process's resident memory.
     pub fn measured(&mut self, now_us: u64, rss_bytes: u64, huge_pages: bool, engine: &Engine) {
         let usage = self.usage(rss_bytes, huge_pages, engine.data_bytes().max(1));
+        if engine.has_long_command() {
+            self.saw_long_command(now_us);
+        }
         self.update(now_us, usage, engine.config());
+    }
+
+    fn saw_long_command(&mut self, now_us: u64) {
+        let (since_us, until_us) = self.long_commands_us;
+        let since_us = if now_us < until_us { since_us } else { now_us };
+        self.long_commands_us = (since_us, now_us + PURGE_US);
+    }
+
+    fn waits_for_long_commands(&self, now_us: u64) -> bool {
+        let (since_us, until_us) = self.long_commands_us;
+        now_us < until_us.min(since_us + LONGEST_DELAY_US)
     }
 
     fn usage(&mut self, rss_bytes: u64, huge_pages: bool, data: u64) -> Usage {
@@ -154,6 +175,7 @@ impl Defrag {
                 })
             }
             _ if !config.activedefrag => Phase::Idle { stuck_waste: 0 },
+            idle @ Phase::Idle { .. } if self.waits_for_long_commands(now_us) => idle,
             Phase::Idle { stuck_waste } if usage.is_worth_a_pass(stuck_waste, config) => {
                 Phase::Running(Pass::begin(now_us, usage, config))
             }
@@ -289,6 +311,24 @@ mod tests {
             let usage = defrag.usage(47 << 20, huge_pages, 15 << 20);
             assert_eq!(begins(defrag, usage, &config), is_worth_it);
         }
+    }
+
+    #[test]
+    fn a_pass_waits_for_the_memory_of_long_commands_but_not_for_ever() {
+        let begins_after = |long_commands: &[u64]| {
+            let mut defrag = Defrag::NEW;
+            (0..100).find(|second| {
+                let now_us = (100 + second) * 1_000_000;
+                if long_commands.contains(second) {
+                    defrag.saw_long_command(now_us);
+                }
+                defrag.update(now_us, megabytes(100, 50), &Config::default());
+                defrag.deadline().is_some()
+            })
+        };
+        assert_eq!(begins_after(&[]), Some(0));
+        assert_eq!(begins_after(&[0, 1, 3]), Some(6));
+        assert_eq!(begins_after(&Vec::from_iter(0..100)), Some(30));
     }
 
     #[test]
