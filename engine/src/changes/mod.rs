@@ -180,10 +180,15 @@ impl ChangeLog {
     }
 
     /// Ends a change, if there is one: the client with this id has made it with this command.
+    #[inline]
     pub(crate) fn sign(&mut self, offset: u64, id: u64, command: &str) {
-        if !core::mem::take(&mut self.is_unsigned) {
-            return;
+        if core::mem::take(&mut self.is_unsigned) {
+            self.add_signature(offset, id, command);
         }
+    }
+
+    #[inline(never)]
+    fn add_signature(&mut self, offset: u64, id: u64, command: &str) {
         self.bytes.push(SIGNATURE);
         let unix_us = self.now_us.max(core::mem::take(&mut self.not_before_us));
         put_difference(&mut self.bytes, &mut self.last.0, unix_us);

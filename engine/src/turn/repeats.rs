@@ -35,13 +35,27 @@ pub(super) fn are_possible(parts: &Parts, session: &Session) -> bool {
         && parts.conditions == 0
         && limits::is_exempt(session)
         && parts.sessions.monitors.is_empty()
-        && parts.keyspace.effects.log.is_none()
         && !parts.keyspace.watches.tracking.any_due()
 }
 
 /// Executes the plain request at this index, and those that repeat it. `all` is the bytes of their source.
-#[inline(never)]
+#[inline(always)]
 pub(super) fn execute(
+    parts: &mut Parts,
+    session: &mut Session,
+    requests: (&Batch, &[u8]),
+    first: (usize, Now),
+    clock: &mut StepClock<'_>,
+) -> Last {
+    match parts.keyspace.effects.log {
+        None => execute_all::<false>(parts, session, requests, first, clock),
+        Some(_) => execute_all::<true>(parts, session, requests, first, clock),
+    }
+}
+
+/// `SIGNS`: there is a change log. Without one the loop has no code for it.
+#[inline(never)]
+fn execute_all<const SIGNS: bool>(
     parts: &mut Parts,
     session: &mut Session,
     (batch, all): (&Batch, &[u8]),
@@ -58,8 +72,10 @@ pub(super) fn execute(
     let (precision, writes) = (shape.precision_before(&shape), command.may_write());
     let logged_from_us = parts.logs.wanted_from_us(&parts.config);
     let (mut calls, mut timed_calls) = (0, 0);
+    let (id, log) = (session.id, &parts.keyspace.effects.log);
+    let is_new_author = SIGNS && log.as_ref().is_some_and(|log| !log.knows(id));
 
-    parts.process.current = Some((session.id, session.conn, command.name));
+    parts.process.current = Some((id, session.conn, command.name));
     let mut data = execute::plain_data(parts, session, now, None);
     let (bytes, hash, reply_from, outcome, then) = loop {
         let RequestKind::Command { args, hash, .. } = item.kind else {
@@ -77,7 +93,8 @@ pub(super) fn execute(
         if outcome.is_err() {
             break (bytes, hash, reply_from, outcome, None);
         }
-        let is_over = leaves_nothing(&data, bytes.len(), reply_from);
+        let is_over = leaves_nothing(&data, bytes.len(), reply_from)
+            && !(is_new_author && data.keyspace.effects.may_need_signature());
         let Some(next) = rest.next().filter(|next| next.repeats && is_over) else {
             break (bytes, hash, reply_from, Ok(()), None);
         };
@@ -91,6 +108,10 @@ pub(super) fn execute(
             timed_calls += 1;
         }
         (data.keyspace).end_command(data.db, writes, words, Some(bytes));
+        if SIGNS && let Some(log) = &mut data.keyspace.effects.log {
+            log.now_us = now.unix_us;
+            log.sign(data.keyspace.journal.end(), id, command.name);
+        }
         (item, now, calls) = (next, then, calls + 1);
     };
 
@@ -110,7 +131,7 @@ pub(super) fn execute(
     }
 }
 
-/// Whether a handler that has succeeded leaves nothing to do but to journal and count its call.
+/// Whether a handler that has succeeded leaves nothing to do but to journal, sign and count its call.
 #[inline(always)]
 fn leaves_nothing(data: &Data<'_>, request_bytes: usize, reply_from: u64) -> bool {
     let reply_bytes = data.out.position().wrapping_sub(reply_from);

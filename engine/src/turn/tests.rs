@@ -88,8 +88,14 @@ fn outcome(bytes: &[u8], piece: usize) -> Vec<String> {
 }
 
 /// What three clients get, in which order, and what is logged and counted, if steps take these times one after the other.
-fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -> Vec<String> {
+fn timed_outcome(
+    pipelines: &[Vec<u8>; 3],
+    micros: &[u64],
+    logs_changes: bool,
+    single_steps: bool,
+) -> Vec<String> {
     let mut e = engine();
+    e.log_changes(logs_changes);
     run(
         &mut e,
         "CONFIG SET slowlog-log-slower-than 3000 latency-monitor-threshold 2",
@@ -117,7 +123,9 @@ fn timed_outcome(pipelines: &[Vec<u8>; 3], micros: &[u64], single_steps: bool) -
         all.extend(reads.map(|(conn, _)| collect(&mut e, conn)));
         all.push(format!("{order:?} {journal:?}"));
     }
-    all.push(format!("{now:?}"));
+    let mut changes = Vec::new();
+    e.drain_changes(&mut changes);
+    all.push(format!("{now:?} {}", changes.escape_ascii()));
     let counts = [
         "SLOWLOG GET -1",
         "LATENCY LATEST",
@@ -155,8 +163,10 @@ proptest! {
     fn steps_in_one_call_do_what_single_steps_do(
         pipelines in [pipeline(), pipeline(), pipeline()],
         micros in prop::collection::vec(prop::sample::select(&[0, 0, 1, 9, 1999, 2000, 3000][..]), 1..20),
+        logs_changes: bool,
     ) {
-        prop_assert_eq!(timed_outcome(&pipelines, &micros, false), timed_outcome(&pipelines, &micros, true));
+        let [together, single] = [false, true].map(|one| timed_outcome(&pipelines, &micros, logs_changes, one));
+        prop_assert_eq!(together, single);
     }
 
     #[test]
@@ -196,6 +206,8 @@ fn repeats_end_where_a_call_concerns_others() {
         ),
         ("MONITOR", "INCR counter"),
         ("RPUSH list a", "INCR list"),
+        // (A reader is the author of a deletion.)
+        ("SET key a;PEXPIRE key 1", "GET key"),
     ] {
         let repeated = |command| request(command).repeat(6);
         let pipelines = [
@@ -203,8 +215,11 @@ fn repeats_end_where_a_call_concerns_others() {
             second.split(';').flat_map(repeated).collect(),
             request("PING"),
         ];
-        let [repeats, single] = [false, true].map(|one| timed_outcome(&pipelines, &[0, 0, 9], one));
-        assert_eq!(repeats, single, "{first}");
+        for (micros, logs_changes) in [([0, 0, 9], false), ([0, 0, 1500], true)] {
+            let [repeats, single] =
+                [false, true].map(|one| timed_outcome(&pipelines, &micros, logs_changes, one));
+            assert_eq!(repeats, single, "{first}");
+        }
     }
 }
 
