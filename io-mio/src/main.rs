@@ -200,7 +200,7 @@ fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Re
 
     let seed = seed().map_err(|error| format!("Can't read /dev/urandom: {}", words(&error)))?;
     let mut clock = clock::Clock::new();
-    let engine = Recorded::new(config.clone(), seed, clock.now())
+    let engine = Recorded::new(config.clone(), seed, clock.now(), cpus::bind)
         .map_err(|why| format!("Can't record: {why}"))?;
     let server = poll::Server::new(engine, clock, opened, tls, environment, Arc::clone(log))
         .map_err(|error| {

@@ -65,12 +65,18 @@ impl Deref for Recorded {
 }
 
 impl Recorded {
-    /// Creates the engine, and begins to record if the configuration says so.
+    /// Creates the engine, and begins to record if the configuration says so. The thread that writes the files, whenever it
+    /// is started, first calls `bind_thread` with `bio_cpulist`.
     ///
     /// # Errors
     /// The recording's directory cannot be used.
-    pub fn new(config: Config, seed: [u8; 32], now: Now) -> Result<Recorded, String> {
-        let (recorder, calls) = Recorder::at_start(&config, seed, now)?;
+    pub fn new(
+        config: Config,
+        seed: [u8; 32],
+        now: Now,
+        bind_thread: fn(&str),
+    ) -> Result<Recorded, String> {
+        let (recorder, calls) = Recorder::at_start(&config, seed, now, bind_thread)?;
         let engine = Engine::new(config, seed, now);
         let tapped = Tapped { engine, calls };
         Ok(Recorded { tapped, recorder })

@@ -246,6 +246,32 @@ fn an_offset_is_the_same_moment_on_a_primary_and_its_replica() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_recording_that_begins_later_is_written_on_the_cpus_of_bio_cpulist() {
+    let cpus_of = |task: &std::path::Path| {
+        let status = fs::read_to_string(task.join("status")).unwrap();
+        let mut lines = status.lines();
+        let list = lines.find_map(|line| line.strip_prefix("Cpus_allowed_list:"));
+        list.unwrap().trim().to_owned()
+    };
+    let all = cpus_of("/proc/self".as_ref());
+    let Some((first, _)) = all.split_once([',', '-']).filter(|_| !subject_is_oracle()) else {
+        return;
+    };
+    let launch = subject().set("server_cpulist", first);
+    let server = launch.set("bio_cpulist", &all).start();
+    server.ok("CONFIG SET record yes");
+    let tasks = format!("/proc/{}/task", server.pid().unwrap());
+    until(SOON, "the thread may use all CPUs", || {
+        fs::read_dir(&tasks).unwrap().any(|task| {
+            let task = task.unwrap().path();
+            let name = fs::read_to_string(task.join("comm")).unwrap_or_default();
+            name == "record\n" && cpus_of(&task) == all
+        })
+    });
+}
+
+#[test]
 fn old_files_are_deleted_and_others_are_not() {
     if subject_is_oracle() {
         return;

@@ -52,6 +52,8 @@ enum Form {
 pub(crate) struct Recorder {
     /// There is one from when recording was first switched on.
     writer: Option<Writer>,
+    /// Binds the thread that calls it to a list of CPUs.
+    bind_thread: Option<fn(&str)>,
     /// The file that can be played up to now.
     current: Option<OpenFile>,
     /// The number of the file whose snapshot is being written, and when it last got further.
@@ -78,8 +80,10 @@ impl Recorder {
         config: &Config,
         seed: [u8; 32],
         now: Now,
+        bind_thread: fn(&str),
     ) -> Result<(Recorder, Option<CallWriter>), String> {
         let mut recorder = Recorder {
+            bind_thread: Some(bind_thread),
             now,
             role: match config.replicaof.0 {
                 _ if config.sentinel_mode => 'X',
@@ -91,7 +95,7 @@ impl Recorder {
         if !config.record {
             return Ok((recorder, None));
         }
-        recorder.writer = Some(Writer::start(&directory(config)?)?);
+        recorder.writer = Some(recorder.start_writer(&directory(config)?, config)?);
         if !config.record_values {
             return Ok((recorder, None));
         }
@@ -102,6 +106,15 @@ impl Recorder {
         let number = recorder.create(config, content);
         recorder.make_current(config, number, Form::Calls);
         Ok((recorder, Some(CallWriter::default())))
+    }
+
+    fn start_writer(&self, dir: &Path, config: &Config) -> Result<Writer, String> {
+        let (bind, cpus) = (self.bind_thread, config.bio_cpulist.clone());
+        Writer::start(dir, move || {
+            if let Some(bind) = bind {
+                bind(&cpus);
+            }
+        })
     }
 
     /// Applies changed directives.
@@ -118,7 +131,7 @@ impl Recorder {
         let is_masked = self.current.is_some_and(|file| file.form == Form::Masked);
         let (dir, masks) = (directory(config)?, !config.record_values);
         if self.writer.as_ref().is_none_or(|w| w.dir != dir) {
-            let writer = Writer::start(&dir)?;
+            let writer = self.start_writer(&dir, config)?;
             self.stop(tapped);
             self.writer = Some(writer);
         } else if is_masked != masks {

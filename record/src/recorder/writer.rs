@@ -70,8 +70,9 @@ pub(super) struct Writer {
 }
 
 impl Writer {
-    /// Creates and locks the directory, and starts the thread. Only the owner may read the files: they have passwords.
-    pub fn start(dir: &Path) -> Result<Writer, String> {
+    /// Creates and locks the directory, and starts the thread, which first calls `prepare`. Only the owner may read the
+    /// files: they have passwords.
+    pub fn start(dir: &Path, prepare: impl FnOnce() + Send + 'static) -> Result<Writer, String> {
         let failed = |error: io::Error| format!("{}: {error}", dir.display());
         (DirBuilder::new().recursive(true).mode(0o700).create(dir)).map_err(failed)?;
         let lock = File::open(dir).map_err(failed)?;
@@ -92,7 +93,11 @@ impl Writer {
             shared: Arc::clone(&shared),
         };
         let builder = std::thread::Builder::new().name("record".into());
-        builder.spawn(move || thread.run(&inbox)).map_err(failed)?;
+        let run = move || {
+            prepare();
+            thread.run(&inbox);
+        };
+        builder.spawn(run).map_err(failed)?;
         Ok(Writer {
             dir: dir.into(),
             shown: None,

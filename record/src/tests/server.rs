@@ -35,7 +35,7 @@ impl Server {
             unix_us: 1_700_000_000_000_000,
         };
         let mut server = Server {
-            engine: Recorded::new(config, [7; 32], now).unwrap(),
+            engine: Recorded::new(config, [7; 32], now, |_| {}).unwrap(),
             now,
             log: Vec::new(),
             dir,
