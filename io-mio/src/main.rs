@@ -42,6 +42,7 @@ mod task;
 mod threads;
 mod title;
 mod tls;
+mod yields;
 
 use args::{LoadError, Sources};
 use log::{Logger, words};

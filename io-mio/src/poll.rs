@@ -36,6 +36,7 @@ use crate::supervise::Supervisor;
 use crate::threads::{IoThreads, MOVES, ThreadEvent};
 use crate::title::Title;
 use crate::tls::{FileWatch, Tls, TlsStream};
+use crate::yields::Yields;
 use mio::event::Event;
 use mio::{Events, Interest, Token, Waker};
 use reprise_engine::{ConnId, Effect, Input, Listener, Now, Status, ThreadReport, Work};
@@ -110,6 +111,7 @@ pub struct Server {
     environment: Environment,
     arena: Arena,
     gather: Gather,
+    yields: Yields,
     /// Reads and writes of this thread, for INFO.
     traffic: ThreadReport,
     /// Connections with output in this turn, if there are I/O threads.
@@ -172,6 +174,7 @@ impl Server {
             programs: Programs::default(),
             arena: Arena::new(ARENA),
             gather: Gather::new(),
+            yields: Yields::default(),
             traffic: ThreadReport::default(),
             written: Vec::new(),
             unsent: Vec::new(),
@@ -259,7 +262,7 @@ impl Server {
     }
 
     /// How long to wait for events. While all replies wait for a sync, waits a little for more requests first: their
-    /// replies would leave no earlier. Also waits for more pipelines, if that pays.
+    /// replies would leave no earlier. Also waits for more pipelines, if that pays, and yields during long work.
     fn wait_or_gather(&mut self, now_us: u64) -> Option<Duration> {
         let timeout = self.time_until_next_timer(now_us);
         if timeout != Some(Duration::ZERO) && self.engine.waits_for_disk() {
@@ -277,10 +280,22 @@ impl Server {
         {
             std::thread::sleep(sleep);
         }
+        if timeout == Some(Duration::ZERO) {
+            self.yield_if_idle(now_us);
+        }
         if self.disk.may_sleep() && self.threads.may_sleep() {
             timeout
         } else {
             Some(Duration::ZERO)
+        }
+    }
+
+    /// Lets other threads of this CPU run, unless requests are coming in.
+    fn yield_if_idle(&mut self, now_us: u64) {
+        let is_idle = self.arena.reads().len() == 0 && !self.threads.in_use();
+        if is_idle && self.yields.is_due(now_us) {
+            std::thread::yield_now();
+            self.yields.note(now_us, self.clock.mono_us());
         }
     }
 
