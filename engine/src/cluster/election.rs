@@ -25,6 +25,9 @@ const WAIT_MS: u64 = LEASE_SLACK_MS + 100;
 /// The most milliseconds that it waits besides, at random, if another replica might stand at the same time.
 const SPREAD_MS: u64 = 300;
 
+/// Milliseconds that it waits for each other replica with newer data.
+const RANK_MS: u64 = 1000;
+
 /// Milliseconds between the requests of replicas of different primaries: enough to see each other's epoch.
 const STAGGER_MS: u64 = 25;
 
@@ -55,6 +58,8 @@ pub(super) struct Election {
     rival: Option<Rival>,
     /// Our last attempt failed: replicas with equal data now take turns, by their ids.
     takes_turns: bool,
+    /// When another replica of our primary last requested votes.
+    sibling_asked_ms: Option<u64>,
     /// The last logged reason for not holding an election, and when it was logged.
     obstacle: Option<(Obstacle, u64)>,
 }
@@ -211,13 +216,15 @@ impl Cluster {
     }
 
     /// Whether enough voters would vote for us; if not, asks those who have not said so. Redis cannot be asked, and is
-    /// assumed to.
+    /// assumed to, unless it may be bound to another replica.
     fn passes_trial(&mut self, now: Now) -> bool {
+        let may_be_bound = self.voters_may_be_bound(now);
         let (mut supporters, mut others) = (0, Vec::new());
         for (key, node) in self.nodes.iter().filter(|(key, _)| self.is_voter(*key)) {
             let is_assumed = !node.has_said(MessageFlags::REPRISE)
                 && !node.failed()
                 && !node.suspected()
+                && !may_be_bound
                 && !planted::is(Bug::AwaitsTrialOfRedis);
             match self.election.supporters.contains(&key) || is_assumed {
                 true => supporters += 1,
@@ -239,6 +246,20 @@ impl Cluster {
             }
         }
         passes
+    }
+
+    /// Whether voters may still refuse us after a failed attempt, because they have voted for another replica since. If
+    /// we asked now, the others would be bound to us in its next attempt, and so on for ever. Both count from its request,
+    /// so the better one asks first.
+    fn voters_may_be_bound(&self, now: Now) -> bool {
+        let wait = self.vote_pause_ms() + WAIT_MS + self.election.rank * RANK_MS;
+        self.election.takes_turns
+            && (self.election.sibling_asked_ms).is_some_and(|at| now.mono_ms() < at + wait)
+    }
+
+    /// For how long a node that has voted for a replica refuses the others of the same primary.
+    fn vote_pause_ms(&self) -> u64 {
+        self.settings.node_timeout_ms * 2
     }
 
     /// A voter has said that it would vote for us.
@@ -350,7 +371,7 @@ impl Cluster {
             } else {
                 self.random_below(SPREAD_MS)
             };
-            WAIT_MS + spread + self.election.rank * 1000 + stagger
+            WAIT_MS + spread + self.election.rank * RANK_MS + stagger
         };
         self.election.at = Some(at + delay);
         self.election.wake_ms = self.election.at;
@@ -379,11 +400,11 @@ impl Cluster {
         else {
             return;
         };
-        self.election.at = self.election.at.map(|at| at + worse * 1000);
+        self.election.at = self.election.at.map(|at| at + worse * RANK_MS);
         self.election.rank = rank;
         let text = format!(
             "Replica rank updated to #{rank}, added {} milliseconds of delay.",
-            worse * 1000
+            worse * RANK_MS
         );
         self.log(LogLevel::Warning, text);
     }
@@ -454,6 +475,9 @@ impl Cluster {
     /// Handles a replica's request for our vote.
     pub(super) fn on_vote_request(&mut self, now: Now, candidate: NodeKey, request: &Header<'_>) {
         let is_trial = request.message.any(MessageFlags::TRIAL);
+        if !is_trial && self.is_sibling(candidate) {
+            self.election.sibling_asked_ms = Some(now.mono_ms());
+        }
         if self.election.asked && !is_trial {
             if self.is_sibling(candidate) {
                 self.election.rival = Some(Rival::Sibling);
@@ -537,7 +561,7 @@ impl Cluster {
         } else if !primary.failed() && !forced {
             return Some("its master is up".into());
         }
-        let pause = self.settings.node_timeout_ms * 2;
+        let pause = self.vote_pause_ms();
         if let Some(vote) = primary.voted.filter(|vote| vote.candidate != candidate) {
             let left = (vote.at + pause).saturating_sub(now.mono_ms());
             if left > 0 {

@@ -79,6 +79,30 @@ fn replicas_that_split_the_votes_do_not_split_them_again() {
     assert!(split > 10, "votes were split in {split} worlds only");
 }
 
+/// Redis answers no trial. Each voter is bound to one replica, and each attempt of that one would bind it anew.
+#[test]
+fn replicas_that_split_the_votes_of_redis_wait_until_all_voters_are_free() {
+    for seed in 0..10 {
+        let mut world = World::with_two_replicas(seed);
+        world.hosts[1].poses_as_redis = true;
+        world.hosts[2].poses_as_redis = true;
+        world.hosts[4].blocked = true;
+        world.run(TIMEOUT);
+        world.crash(0);
+        let both = |one, other, text| move |w: &World| w.logged(one, text) && w.logged(other, text);
+        world.until(3 * TIMEOUT, "both wait", both(3, 4, "election delayed"));
+        world.cut_one_way(3, 2);
+        world.cut_one_way(4, 1);
+        world.until(TIMEOUT, "each has a vote", both(1, 2, "auth granted"));
+        world.heal();
+        world.run(TIMEOUT / 2);
+        assert!(!world.is_primary(3) && !world.is_primary(4));
+        world.until(3 * TIMEOUT, "the one with newer data takes over", |w| {
+            w.writable(3, 0)
+        });
+    }
+}
+
 #[test]
 fn a_replica_without_its_shards_data_is_never_elected() {
     for seed in 0..3 {
