@@ -241,8 +241,11 @@ impl Toy {
     fn loaded(&mut self, now: Now) {
         let bytes = std::mem::take(&mut self.loaded);
         let mut at = 0;
-        // Each record is an array of commands that are applied together; an incomplete last one is ignored.
-        while let Ok(Some((Reply::Array(commands), len))) = resp::parse(&bytes[at..]) {
+        // Each record is an array of commands that are applied together, and their checksum. The log ends before an
+        // incomplete one, even if the next write has filled it up.
+        while let Ok(Some((Reply::Array(mut commands), len))) = resp::parse(&bytes[at..])
+            && commands.pop().is_some_and(|sum| sum == checksum(&commands))
+        {
             for command in commands {
                 let Reply::Array(words) = command else {
                     continue;
@@ -259,7 +262,7 @@ impl Toy {
             at += len;
         }
         self.loading = false;
-        if at > 0 {
+        if !bytes.is_empty() {
             self.disk(
                 DiskRequest::Truncate {
                     path: LOG.into(),
@@ -366,6 +369,7 @@ impl Toy {
         }
         if !effects.is_empty() {
             let start = self.pending.len();
+            effects.push(checksum(&effects));
             resp::encode_reply(&mut self.pending, &Reply::Array(effects));
             self.journalled += (self.pending.len() - start) as u64;
         }
@@ -426,6 +430,56 @@ impl Toy {
     }
 }
 
+fn checksum(commands: &[Reply]) -> Reply {
+    let mut bytes = Vec::new();
+    for command in commands {
+        resp::encode_reply(&mut bytes, command);
+    }
+    Reply::Int(i64::from(xxhash_rust::xxh3::xxh3_64(&bytes) as u32))
+}
+
 fn words(words: &[&[u8]]) -> Reply {
     Reply::Array(words.iter().map(|word| Reply::bulk(*word)).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Now = Now {
+        mono_us: 0,
+        unix_us: 0,
+    };
+
+    fn record(key: &[u8]) -> Vec<u8> {
+        let mut toy = Toy::new(None);
+        let set = vec![b"SET".to_vec(), key.to_vec(), b"value".to_vec()];
+        toy.run(NOW, vec![set]);
+        toy.pending
+    }
+
+    /// The number of keys after loading this log, and the length to which it is cut.
+    fn load(log: Vec<u8>) -> (usize, Option<u64>) {
+        let mut toy = Toy::new(None);
+        toy.loaded = log;
+        toy.loaded(NOW);
+        let cut = toy.effects.iter().find_map(|effect| match effect {
+            Effect::Disk {
+                request: DiskRequest::Truncate { len, .. },
+                ..
+            } => Some(*len),
+            _ => None,
+        });
+        (toy.space.iter().count(), cut)
+    }
+
+    #[test]
+    fn the_log_ends_before_a_short_write_whatever_follows_it() {
+        let [a, b, c] = [b"a", b"b", b"c"].map(|key| record(key));
+        for len in 1..b.len() {
+            let log = [&a[..], &b[..len], &c].concat();
+            assert_eq!(load(log), (1, Some(a.len() as u64)), "{len}");
+            assert_eq!(load(b[..len].to_vec()), (0, Some(0)), "{len}");
+        }
+    }
 }
