@@ -1,4 +1,4 @@
-//! CLUSTER FAILOVER: a manual failover, which loses no writes.
+//! CLUSTER FAILOVER: a manual failover, which loses no writes unless the primary restarts and so forgets its pause.
 //!
 //! The replica asks its primary to pause (MFSTART). The primary pauses writes and sends its final offset in a packet
 //! with the PAUSED flag. Once the replica has applied everything up to there, it starts an election, in which the
