@@ -61,7 +61,7 @@ pub struct Endpoint {
 }
 
 impl Route {
-    /// None for a moment, because the slot is changing hands. A command that can wait should.
+    /// None for a moment, because the slot or a key is changing hands. A command that can wait should.
     pub const CHANGING_HANDS: Route = Route::Down("TRYAGAIN The slot is changing hands");
 
     /// The error reply; `None` if this node executes the command.

@@ -6,6 +6,7 @@
 use super::execute::{self, Request};
 use super::forward;
 use super::gates::Verdict;
+use super::migrate::Transfers;
 use super::parts::Parts;
 use super::scripting;
 use super::table::{Command, flag};
@@ -96,6 +97,7 @@ pub(crate) fn redirect(
     let mut keys = KeyScan {
         cluster,
         store: &parts.keyspace.store,
+        transfers: &parts.suspended.transfers,
         db: session.db,
         now,
         slot: None,
@@ -104,6 +106,7 @@ pub(crate) fn redirect(
         other_slots: Vec::new(),
         present: 0,
         missing: 0,
+        lacks_key_in_transit: false,
     };
     let mut flags = match session.is(alert::READONLY) {
         // A replica must not take a script that declares that it may write.
@@ -157,7 +160,12 @@ pub(crate) fn redirect(
     if cross_slot {
         return route_all(cluster, now, &route, &keys.other_slots);
     }
-    cluster.route(now, &route).error().map(CommandError::text)
+    let route = match cluster.route(now, &route) {
+        // The target would say that the key does not exist, or accept a write, and then receive the old value.
+        Route::Ask(_) if keys.lacks_key_in_transit => Route::CHANGING_HANDS,
+        route => route,
+    };
+    route.error().map(CommandError::text)
 }
 
 /// The error for a command on several slots; `None` if this node serves them all.
@@ -204,6 +212,7 @@ pub(crate) fn client_side(session: &Session) -> ClientSide {
 struct KeyScan<'a> {
     cluster: &'a Cluster,
     store: &'a Store,
+    transfers: &'a Transfers,
     /// The database of the keys that are added next.
     db: usize,
     now: Now,
@@ -217,6 +226,8 @@ struct KeyScan<'a> {
     other_slots: Vec<u16>,
     present: usize,
     missing: usize,
+    /// A missing key has expired, or was evicted, after MIGRATE began to send it.
+    lacks_key_in_transit: bool,
 }
 
 impl<'a> KeyScan<'a> {
@@ -253,6 +264,7 @@ impl<'a> KeyScan<'a> {
             self.present += 1;
         } else if self.migrating {
             self.missing += 1;
+            self.lacks_key_in_transit |= self.transfers.is_locked(Some(self.db), key);
         }
     }
 

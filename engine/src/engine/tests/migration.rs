@@ -275,6 +275,28 @@ fn failed_restore_stores_nothing() {
     }
 }
 
+/// The target would say that the key does not exist, or accept a write, and then receive it.
+#[test]
+fn key_that_expires_in_transit_is_not_redirected_before_it_arrives() {
+    for command in ["GET {a}due", "SET {a}due 2"] {
+        let mut node = node(true, "");
+        node.run("SET {a}due 1 PX 50");
+        node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+        node.join(1);
+        node.join(2);
+        node.asked_for.clear();
+        node.send(1, "MIGRATE 127.0.0.1 1 {a}due 0 5000 REPLACE");
+        let conn = node.connected();
+        assert!(String::from_utf8_lossy(&node.sent(conn)).contains("RESTORE"));
+        node.advance(300);
+        assert_eq!(node.send(2, command), "");
+        assert_eq!(node.run("GET {a}gone"), ASK);
+        node.receive(conn, b"+OK\r\n+OK\r\n");
+        assert_eq!(node.heard(1), "+OK");
+        assert_eq!(node.heard(2), ASK);
+    }
+}
+
 /// KB-92, KB-93: whatever the target replies, and wherever the connection breaks, a key is deleted if the target has
 /// acknowledged it, and only then.
 #[test]
