@@ -1,16 +1,23 @@
-//! CLUSTER FAILOVER: a manual failover, which loses no writes unless the primary restarts and so forgets its pause.
+//! CLUSTER FAILOVER: a manual failover, which loses no writes.
 //!
 //! The replica asks its primary to pause (MFSTART). The primary pauses writes and sends its final offset in a packet
 //! with the PAUSED flag. Once the replica has applied everything up to there, it starts an election, in which the
 //! others vote although the primary works. FORCE skips the primary, and TAKEOVER the election as well. A manual
 //! failover is aborted if it takes longer than `cluster-manual-failover-timeout`.
+//!
+//! A primary that restarts forgets its pause. So the replica stands only while such packets keep coming.
 
 use super::bus::{Body, Kind};
 use super::node::NodeKey;
+use super::state::WRITABLE_MS;
 use super::{Cluster, Decision};
 use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
+
+/// For how long a packet with the PAUSED flag counts: a primary sends ten a second, and one that has restarted accepts
+/// no writes for longer than this.
+const PAUSE_KNOWN_MS: u64 = WRITABLE_MS / 2;
 
 /// A manual failover, on the replica or the primary. Times are monotonic milliseconds.
 #[derive(Clone, Debug, Default)]
@@ -20,11 +27,21 @@ pub(super) struct Manual {
     pauses: bool,
     /// On the primary: the replica that asked for it, unless that has been forgotten.
     pub(super) replica: Option<NodeKey>,
-    /// On the replica: the primary's final offset.
-    pub(super) offset: Option<u64>,
+    /// On the replica: what it knows of the primary's pause.
+    pause: Option<Pause>,
+    /// On the replica: the order was FORCE.
+    is_forced: bool,
     can_start: bool,
     /// Whether its election was started.
     pub(super) scheduled: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Pause {
+    /// The primary's final offset.
+    offset: u64,
+    /// When the last packet with the PAUSED flag arrived.
+    heard: u64,
 }
 
 impl Manual {
@@ -50,7 +67,7 @@ impl Cluster {
                 LogLevel::Warning,
                 "Forced failover user request accepted.".into(),
             );
-            self.manual.can_start = true;
+            (self.manual.is_forced, self.manual.can_start) = (true, true);
             self.todo.failover = true;
             return;
         }
@@ -107,13 +124,17 @@ impl Cluster {
     }
 
     /// Our primary sent its final offset in a packet with the PAUSED flag.
-    pub(super) fn on_paused_offset(&mut self, primary: NodeKey, offset: u64) {
-        let awaited =
-            self.manual.in_progress() && self.is_replica() && self.manual.offset.is_none();
+    pub(super) fn on_paused_offset(&mut self, now: Now, primary: NodeKey, offset: u64) {
+        let awaited = self.manual.in_progress() && !self.manual.is_forced && self.is_replica();
         if !awaited || self.nodes.me().primary != Some(primary) {
             return;
         }
-        self.manual.offset = Some(offset);
+        let heard = now.mono_ms();
+        if let Some(pause) = &mut self.manual.pause {
+            pause.heard = heard;
+            return;
+        }
+        self.manual.pause = Some(Pause { offset, heard });
         self.todo.manual = true;
         self.log(
             LogLevel::Warning,
@@ -124,9 +145,9 @@ impl Cluster {
     /// Starts the election once we have applied the primary's offset. More is fine: whatever we applied beyond it
     /// came from the primary, too (KB-26).
     pub(super) fn advance_manual(&mut self) {
-        let Some(offset) = self
+        let Some(Pause { offset, .. }) = self
             .manual
-            .offset
+            .pause
             .filter(|_| self.is_replica() && self.manual.in_progress())
         else {
             return;
@@ -145,11 +166,20 @@ impl Cluster {
         }
     }
 
-    /// Aborts a manual failover after its time limit.
+    /// Aborts a manual failover after its time limit, and suspends one whose primary may have forgotten its pause.
     pub(super) fn expire_manual(&mut self, now: Now) {
-        if self.manual.end.is_some_and(|end| end < now.mono_ms()) {
+        let at = now.mono_ms();
+        if self.manual.end.is_some_and(|end| end < at) {
             self.log(LogLevel::Warning, "Manual failover timed out.".into());
             self.reset_manual();
+        }
+        let is_stale = |pause: &mut Pause| pause.heard + PAUSE_KNOWN_MS < at;
+        if self.manual.pause.take_if(is_stale).is_some() {
+            self.manual.can_start = false;
+            self.log(
+                LogLevel::Warning,
+                "Manual failover suspended: the master no longer says that it is paused.".into(),
+            );
         }
     }
 

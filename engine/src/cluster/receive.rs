@@ -94,7 +94,7 @@ impl Cluster {
             self.touch(true);
         }
         if header.message.any(MessageFlags::PAUSED) {
-            self.on_paused_offset(sender, header.offset);
+            self.on_paused_offset(now, sender, header.offset);
         }
     }
 

@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 /// if it was replaced.
 const REJOIN_MS: core::ops::RangeInclusive<u64> = 500..=5000;
 /// A restarted primary serves only after this time.
-const WRITABLE_MS: u64 = 2000;
+pub(super) const WRITABLE_MS: u64 = 2000;
 
 /// A lease lasts this many milliseconds longer than the node timeout, so that a late pong does not interrupt the
 /// service. It must be less than the time that every candidate waits.

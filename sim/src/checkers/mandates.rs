@@ -39,6 +39,7 @@ impl Mandates {
             (order.accepted_at, order.has_caught_up) = (at, false);
         }
         order.has_caught_up |= line.ends_with("manual failover can start.");
+        order.has_caught_up &= !line.starts_with("Manual failover suspended");
         order.is_takeover |= line.starts_with("Taking over the master");
     }
 
@@ -93,6 +94,8 @@ mod tests {
         assert_eq!(mandate(&[manual, ready], true), Mandate::Coordinated(1));
         assert_eq!(mandate(&[manual, ready], false), Mandate::Automatic);
         assert_eq!(mandate(&[manual, ready, forced], true), Mandate::Forced);
+        let suspended = "Manual failover suspended: the master no longer says that it is paused.";
+        assert_eq!(mandate(&[manual, ready, suspended], true), Mandate::Forced);
         assert_eq!(
             mandate(&["Taking over the master (user request)."], false),
             Mandate::Takeover

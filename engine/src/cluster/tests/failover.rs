@@ -277,6 +277,45 @@ fn a_manual_failover_waits_for_the_link_to_a_primary_at_offset_zero() {
     }
 }
 
+/// A manual failover whose replica has caught up, and whose votes are still on their way.
+fn world_with_late_votes() -> World {
+    let mut world = world_with_cluster(2);
+    (1..6).for_each(|host| world.configure(host, |s| s.node_timeout_ms = 15_000));
+    world
+        .order(3, |c, now| c.failover(now, false, false))
+        .unwrap();
+    (1..3).for_each(|voter| world.cut_one_way(voter, 3));
+    world.until(500, "it asks for votes", |w| {
+        w.logged(3, "Starting a failover election")
+    });
+    world
+}
+
+#[test]
+fn a_manual_failover_does_not_replace_a_primary_that_has_forgotten_its_pause() {
+    let mut world = world_with_late_votes();
+    world.run(100);
+    world.crash(0);
+    world.start(0);
+    world.until(3000, "the primary serves", |w| w.writable(0, 0));
+    world.heal();
+    world.until(5000, "it is given up", |w| {
+        w.logged(3, "Manual failover timed out.")
+    });
+    assert!(world.writable(0, 0) && !world.is_primary(3));
+}
+
+#[test]
+fn a_manual_failover_goes_on_when_a_silent_primary_is_still_paused() {
+    let mut world = world_with_late_votes();
+    world.cut_one_way(0, 3);
+    world.until(1500, "the replica stands back", |w| {
+        w.logged(3, "Manual failover suspended")
+    });
+    world.heal();
+    world.until(1000, "the replica takes over", |w| w.writable(3, 0));
+}
+
 #[test]
 fn a_manual_failover_without_an_answer_is_aborted() {
     let mut world = world_with_cluster(2);
