@@ -5,8 +5,8 @@ use crate::crowd::Crowd;
 use crate::data::{VALUE, collection, collections, load, scatter, strings};
 use crate::machine::Setup;
 use crate::report::Comparison;
-use crate::schedule::medians;
-use crate::server::{Server, Spec};
+use crate::schedule::{column, medians};
+use crate::server::{Server, Spec, info};
 use redis::{Cmd, Connection};
 use std::thread;
 use std::time::Duration;
@@ -140,7 +140,7 @@ pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-    let mut table = Comparison::new("one …", servers);
+    let mut table = Comparison::new("one …", servers.clone());
     for (name, elements, fill) in KINDS {
         let count = options.elements / elements;
         let taken = medians(setup, |spec| {
@@ -150,10 +150,13 @@ pub fn run(options: &Options) -> Result<()> {
             let full = server.settled_memory()?;
             Ok([full.saturating_sub(empty) as f64 / count as f64])
         })?;
-        table.row(*name, &first(&taken));
+        table.row(*name, &column(&taken, 0));
     }
-    let taken = medians(setup, |spec| thinned_out(options, spec))?;
-    table.row("string of 300 bytes, nine in ten deleted", &first(&taken));
+    let left = medians(setup, |spec| thinned_out(options, spec))?;
+    table.row(
+        "string of 300 bytes, nine in ten deleted",
+        &column(&left, 0),
+    );
     let connections = (options.elements / 100) as usize;
     let taken = medians(setup, |spec| {
         let most = (connections + 100).to_string();
@@ -163,13 +166,16 @@ pub fn run(options: &Options) -> Result<()> {
         let full = server.settled_memory()?;
         Ok([full.saturating_sub(empty) as f64 / connections as f64])
     })?;
-    table.row("idle connection", &first(&taken));
+    table.row("idle connection", &column(&taken, 0));
     table.print("Bytes of memory for one …, as the system counts them");
+    let mut table = Comparison::new("when", servers);
+    table.row("nine in ten strings were deleted", &column(&left, 1));
+    table.print("Resident memory for each byte of used_memory");
     Ok(())
 }
 
-/// The memory for each key that is left, some time after most were deleted.
-fn thinned_out(options: &Options, spec: &Spec) -> Result<[f64; 1]> {
+/// Some time after most keys were deleted: the memory for each that is left, and for each byte of `used_memory`.
+fn thinned_out(options: &Options, spec: &Spec) -> Result<[f64; 2]> {
     let server = Server::start(&options.setup, spec, &[])?;
     let (empty, mut conn) = (server.settled_memory()?, server.connect()?);
     load(&mut conn, strings(options.elements, &VALUE.repeat(3)))?;
@@ -181,12 +187,7 @@ fn thinned_out(options: &Options, spec: &Spec) -> Result<[f64; 1]> {
     let left: u64 = redis::cmd("DBSIZE").query(&mut conn)?;
     thread::sleep(Duration::from_secs_f64(options.setup.seconds * 2.0));
     let taken = server.settled_memory()?.saturating_sub(empty);
-    Ok([taken as f64 / left.max(1) as f64])
-}
-
-fn first(taken: &[Option<[f64; 1]>]) -> Vec<Option<f64>> {
-    taken
-        .iter()
-        .map(|sample| sample.map(|[bytes]| bytes))
-        .collect()
+    let resident: f64 = info(&mut conn, "memory", "used_memory_rss")?.parse()?;
+    let used: f64 = info(&mut conn, "memory", "used_memory")?.parse()?;
+    Ok([taken as f64 / left.max(1) as f64, resident / used])
 }

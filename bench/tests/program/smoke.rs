@@ -97,6 +97,8 @@ fn memory_is_measured() {
     assert!(first > 50.0 && second > 50.0, "{tables}");
     let left = figures(&tables, "string of 300 bytes, nine in ten deleted");
     assert!(left[0] > 300.0, "{tables}");
+    let resident = figures(&tables, "nine in ten strings were deleted");
+    assert!(resident[0] > 1.0, "{tables}");
     // So few connections may fit into memory that the process had already, and there is no ratio to nothing.
     let idle = figures(&tables, "idle connection");
     assert_eq!(idle.len(), if idle[0] > 0.0 { 3 } else { 2 }, "{tables}");
