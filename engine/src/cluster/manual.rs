@@ -5,7 +5,8 @@
 //! others vote although the primary works. FORCE skips the primary, and TAKEOVER the election as well. A manual
 //! failover is aborted if it takes longer than `cluster-manual-failover-timeout`.
 //!
-//! A primary that restarts forgets its pause. So the replica stands only while such packets keep coming.
+//! A primary that restarts forgets its pause. So the replica stands only while such packets keep coming, which keeps
+//! the promise unless one of them, or the replica's victory, is delayed until the primary serves again.
 
 use super::bus::{Body, Kind};
 use super::node::NodeKey;
