@@ -27,6 +27,8 @@ bugs! {
     AcknowledgesBeforeSync,
     /// A replica with `appendfsync always` acknowledges what it has only in memory.
     AcknowledgesFromMemory,
+    /// A primary that becomes a replica sends the replies that waited for its replicas.
+    AcknowledgesWhenDeposed,
     /// ASK does not wait until replicas know that the key is not here.
     AsksAtOnce,
     /// A candidate waits for the trial votes of nodes that know no trials.

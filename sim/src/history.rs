@@ -130,13 +130,13 @@ pub enum Fork {
 }
 
 impl Fork {
-    /// Whether an operation that was answered at `ended` may be lost.
-    pub fn may_lose(self, ended: Micros, stamp: Stamp) -> bool {
+    /// Whether an operation that was answered at `ended`, with its primary at the offset `reached`, may be lost.
+    fn may_lose(self, ended: Micros, reached: u64) -> bool {
         match self {
             Fork::Anything | Fork::Everything => true,
-            Fork::Handover { offset, until } => stamp.offset > offset && ended > until,
+            Fork::Handover { offset, until } => reached > offset && ended > until,
             Fork::Nothing => false,
-            Fork::Offset(offset) => stamp.offset > offset,
+            Fork::Offset(offset) => reached > offset,
             Fork::Time(moment) => ended > moment,
         }
     }
@@ -173,7 +173,7 @@ impl History {
             let overlaps = |(start, end): &(Micros, Micros)| {
                 op.invoke <= *end && op.ended.is_none_or(|at| at >= *start)
             };
-            op.cmds.iter().all(|argv| reads_only(argv)) && rivalries.iter().any(overlaps)
+            op.only_reads() && rivalries.iter().any(overlaps)
         };
         let anywhere = |op: &Op| Op {
             node: 0,
@@ -200,43 +200,69 @@ impl History {
         }
     }
 
-    /// The term in which an operation was answered. `None` if the node was no longer a primary: its reads may be stale,
-    /// and the operation may have been executed earlier.
-    pub fn answered_in(&self, op: &Op) -> Option<usize> {
-        let stamp = match op.outcome {
-            Outcome::Done(_) => self.stamps.get(op.stamp as usize)?,
-            _ => return None,
+    /// The term in which an operation was executed, if its reply shows that.
+    ///
+    /// A reply may wait for the disk, for replicas or for a slow reader while its node changes its role. A write is then
+    /// from the node's only term in that time, if there is just one. A read may be from a replica, and stale.
+    pub fn executed_in(&self, op: &Op) -> Option<usize> {
+        if !matches!(op.outcome, Outcome::Done(_)) {
+            return None;
+        }
+        let sent_in = self.stamps.get(op.stamp as usize)?.term as usize;
+        if (self.terms.get(sent_in)).is_some_and(|term| term.start <= op.invoke) {
+            return Some(sent_in);
+        }
+        let mut terms = self.terms_around(op).filter(|&term| term <= sent_in);
+        let only = terms.next().filter(|_| terms.next().is_none());
+        only.filter(|_| !op.only_reads())
+    }
+
+    /// Whether a term that continues the one of an operation may have lost it.
+    pub fn may_lose(&self, op: &Op, fork: Fork) -> bool {
+        let Some(term) = self.executed_in(op) else {
+            return true;
         };
-        let term = stamp.term as usize;
-        (term < self.terms.len()).then_some(term)
+        // (An offset from after its term says nothing about it.)
+        let stamp = self.stamps[op.stamp as usize];
+        let offset = match stamp.term as usize == term {
+            true => stamp.offset,
+            false => u64::MAX,
+        };
+        fork.may_lose(self.due(op), offset)
     }
 
     /// The time after which an operation can no longer be executed.
     pub fn due(&self, op: &Op) -> Micros {
-        match self.answered_in(op) {
-            Some(_) => op.ended.unwrap_or(Micros::MAX),
-            None => op
-                .conn
-                .and_then(|conn| self.server_closed.get(&conn).copied())
-                .unwrap_or(Micros::MAX),
-        }
+        let due = match op.outcome {
+            Outcome::Done(_) => op.ended,
+            _ => (op.conn).and_then(|conn| self.server_closed.get(&conn).copied()),
+        };
+        due.unwrap_or(Micros::MAX)
     }
 
     /// The terms in which an operation may have been executed.
     pub fn terms_of<'a>(&'a self, op: &'a Op) -> impl Iterator<Item = usize> + 'a {
-        let answered = self.answered_in(op);
+        let certain = self.executed_in(op);
+        let possible = certain.is_none().then(|| self.terms_around(op));
+        certain.into_iter().chain(possible.into_iter().flatten())
+    }
+
+    /// The terms of an operation's node between its invocation and the time when it is due.
+    fn terms_around<'a>(&'a self, op: &'a Op) -> impl Iterator<Item = usize> + 'a {
         let due = self.due(op);
-        let overlaps = move |term: &PrimaryTerm| {
+        (0..self.terms.len()).filter(move |&index| {
+            let term = &self.terms[index];
             term.node == op.node && term.start <= due && term.end.is_none_or(|end| end >= op.invoke)
-        };
-        (0..self.terms.len()).filter(move |&index| match answered {
-            Some(term) => term == index,
-            None => overlaps(&self.terms[index]),
         })
     }
 }
 
 impl Op {
+    /// Whether none of its commands changes anything.
+    pub fn only_reads(&self) -> bool {
+        self.cmds.iter().all(|argv| reads_only(argv))
+    }
+
     /// The keys that its commands name, each once.
     pub fn keys(&self) -> BTreeSet<&[u8]> {
         self.cmds.iter().flat_map(|argv| keys_of(argv)).collect()

@@ -9,6 +9,7 @@ use super::{DiskOwner, Engine, LinkKind};
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
 use crate::face::{ConnId, Effect, Now};
+use crate::planted::{self, Bug};
 use crate::rdb::Origin;
 use crate::replication::{Action, Filter, Settings};
 use crate::store::Store;
@@ -197,7 +198,7 @@ impl Engine {
             parts.keyspace.effects.keep_until_close();
             parts.replication.change_id();
         }
-        if parts.config.min_replicas_to_ack > 0 {
+        if parts.config.min_replicas_to_ack > 0 && !planted::is(Bug::AcknowledgesWhenDeposed) {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
             parts.sessions.clients.doom_waiting();
             if let Some(caller) = parts.suspended.caller() {

@@ -92,12 +92,9 @@ fn by_group(history: &History) -> BTreeMap<u16, BTreeMap<usize, Vec<&Op>>> {
     let mut groups: BTreeMap<u16, BTreeMap<usize, Vec<&Op>>> = BTreeMap::new();
     for op in &history.ops {
         let terms = groups.entry(op.group).or_default();
-        // A read that was sent before the term began may have been executed by a replica, and be stale.
-        let by_primary = |term: usize| op.invoke >= history.terms[term].start;
         let matters = match op.outcome {
             Outcome::Refused(_) => false,
-            _ if history.answered_in(op).is_some_and(by_primary) => true,
-            _ => !op.cmds.iter().all(|argv| reads_only(argv)),
+            _ => history.executed_in(op).is_some() || !op.only_reads(),
         };
         if matters {
             for term in history.terms_of(op) {
@@ -202,7 +199,7 @@ struct Step<'a> {
     during: Window,
     /// The latest time at which it can have been executed.
     due: Micros,
-    /// It was answered, so the order must contain it.
+    /// It was executed in this term, so the order must contain it.
     must: bool,
     reads: bool,
     /// For each fork: whether the child may have lost it.
@@ -230,13 +227,8 @@ impl<'a> Search<'a> {
         let mut steps: Vec<Step<'a>> = ops
             .iter()
             .map(|op| {
-                let must = history.answered_in(op).is_some();
+                let must = history.executed_in(op).is_some();
                 let due = history.due(op);
-                let stamp = history
-                    .stamps
-                    .get(op.stamp as usize)
-                    .copied()
-                    .unwrap_or_default();
                 let during = Window {
                     earliest: op.invoke,
                     latest: due,
@@ -244,16 +236,15 @@ impl<'a> Search<'a> {
                 .widened(limits.clock_slack_us);
                 let losable = forks
                     .iter()
-                    .map(|fork| !must || fork.may_lose(op.ended.unwrap_or(due), stamp))
+                    .map(|fork| history.may_lose(op, *fork))
                     .collect();
-                let reads = op.cmds.iter().all(|argv| reads_only(argv));
                 Step {
                     op,
                     keys: op.cmds.iter().flat_map(|argv| keys_of(argv)).collect(),
                     during,
                     due,
                     must,
-                    reads,
+                    reads: op.only_reads(),
                     losable,
                 }
             })

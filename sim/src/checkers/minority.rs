@@ -4,7 +4,6 @@
 //! reachable. When the node itself is paused, slowed or killed, the time starts again: only time in which it could run
 //! counts.
 
-use super::linear::reads_only;
 use super::{Invariant, Violation};
 use crate::history::{History, Outcome};
 use crate::time::Micros;
@@ -70,7 +69,7 @@ impl Minority {
                 node == Some(which) && from < op.invoke && ended < until
             });
             if let Some(&(node, from, until)) = inside
-                && !op.cmds.iter().all(|argv| reads_only(argv))
+                && !op.only_reads()
             {
                 let text = format!(
                     "node {node} reached no majority and should have refused from {from} to {until}, but took {}",

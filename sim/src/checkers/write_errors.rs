@@ -10,7 +10,6 @@
 //!
 //! It reports writes that were invoked after the server got the error, and acknowledged before the error was over.
 
-use super::linear::reads_only;
 use super::{Invariant, Violation};
 use crate::disk::DiskEvent;
 use crate::history::{History, Outcome};
@@ -112,7 +111,7 @@ impl WriteErrorChecker {
                 node == Some(which) && from < op.invoke && ended < until
             });
             if let Some(&(node, from, until, what)) = inside
-                && !op.cmds.iter().all(|argv| reads_only(argv))
+                && !op.only_reads()
             {
                 let text = format!(
                     "node {node} acknowledged a write though {what} of its log had failed at {from} (good again at {until}): {}",

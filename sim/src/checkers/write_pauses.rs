@@ -1,7 +1,6 @@
 //! The one exception to D5: a key that a primary has only hidden as expired, while its writes were paused for a
 //! failover or a shutdown, is back where the clock is behind. See "What is not promised" in `docs/replication.md`.
 
-use super::linear::reads_only;
 use crate::history::{History, Op};
 use crate::time::{MS, Micros};
 use std::collections::BTreeSet;
@@ -48,9 +47,7 @@ impl WritePauses {
             let is_during = |&(node, start, end): &(u16, Micros, Micros)| {
                 op.node == node && op.invoke <= end && op.ended.is_some_and(|at| at >= start)
             };
-            op.cmds.iter().all(|argv| reads_only(argv))
-                && self.0.iter().any(is_during)
-                && !op.keys().is_disjoint(&volatile)
+            op.only_reads() && self.0.iter().any(is_during) && !op.keys().is_disjoint(&volatile)
         };
         Some(History {
             ops: history

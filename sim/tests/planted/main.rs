@@ -66,6 +66,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             with_replicas_left_alone,
         ),
         (
+            Bug::AcknowledgesWhenDeposed,
+            Kind::Synchronous,
+            200,
+            unchanged,
+        ),
+        (
             Bug::BreaksPromise,
             Kind::Synchronous,
             400,

@@ -21,8 +21,8 @@ pub(super) fn broken(history: &History, limits: Limits, group: u16, term: usize)
     // Operations of later terms would count as unanswered.
     let is_early = |op: &Op| {
         history
-            .answered_in(op)
-            .is_none_or(|answered| answered <= term)
+            .executed_in(op)
+            .is_none_or(|executed| executed <= term)
     };
     let ops: Vec<Op> = ops.into_iter().filter(is_early).collect();
     let is_explained = |history: &History, limits| {

@@ -1,6 +1,7 @@
 //! Histories that can and cannot be explained.
 
 use super::*;
+use crate::checkers::primary_terms::NO_TERM;
 use crate::history::{PrimaryTerm, Shape, Stamp};
 use crate::network::ConnRef;
 use crate::resp::Reply;
@@ -99,6 +100,37 @@ fn only_a_read_from_before_the_promotion_may_be_stale() {
     let after_write = |read| holds(&[Fork::Nothing], &[(0, "1..2 SET a x → OK"), (1, read)]);
     assert!(after_write("990..1005 GET a → nil"));
     assert!(!after_write("1001..1005 GET a → nil"));
+}
+
+#[test]
+fn a_reply_that_leaves_in_a_later_term_may_be_from_either() {
+    // Term 1 is another node's. The first node has the write already when it leads again.
+    let with = |write, read| {
+        let mut history = history(&[Fork::Offset(0), Fork::Nothing], &[(2, write), (1, read)]);
+        (history.terms[1].node, history.ops[1].node) = (1, 1);
+        check(&history, Limits::default()).violations.is_empty()
+    };
+    assert!(with("990..2005 INCR a → :1", "1001..1002 GET a → 1"));
+    assert!(with("990..2005 INCR a → :1", "1001..1002 GET a → nil"));
+    assert!(!with("1000..2005 INCR a → :1", "1001..1002 GET a → 1"));
+}
+
+#[test]
+fn a_write_counts_although_a_deposed_primary_acknowledges_it() {
+    let keeps = |fork, read| {
+        let mut history = history(&[fork], &[(0, "990..1005 SET a x → OK"), (1, read)]);
+        (history.terms[1].node, history.ops[1].node) = (1, 1);
+        history.ops[0].stamp = history.stamp(Stamp {
+            node: 0,
+            term: NO_TERM,
+            offset: 0,
+        });
+        check(&history, Limits::default()).violations.is_empty()
+    };
+    assert!(keeps(Fork::Nothing, "1010..1011 GET a → x"));
+    assert!(!keeps(Fork::Nothing, "1010..1011 GET a → nil"));
+    // The offset of a replica does not show how far it had come as a primary.
+    assert!(keeps(Fork::Offset(5), "1010..1011 GET a → nil"));
 }
 
 #[test]
