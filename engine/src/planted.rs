@@ -27,6 +27,8 @@ bugs! {
     AcknowledgesBeforeSync,
     /// A replica with `appendfsync always` acknowledges what it has only in memory.
     AcknowledgesFromMemory,
+    /// The reply to EXEC does not wait for replicas.
+    AcknowledgesTransactionsEarly,
     /// A primary that becomes a replica sends the replies that waited for its replicas.
     AcknowledgesWhenDeposed,
     /// ASK does not wait until replicas know that the key is not here.
@@ -100,6 +102,8 @@ bugs! {
     HandsOverEarly,
     /// While changes are logged, no client passes a suspended transaction or script: a replay differs from its run.
     HeedsChangeLog,
+    /// A Sentinel follows a hello message with an older config epoch than its own.
+    HeedsOldNews,
     /// The checksums in an append-only file are not compared.
     IgnoresChecksums,
     /// A replica does not learn the new owners of slots.
@@ -112,6 +116,8 @@ bugs! {
     IgnoresLocks,
     /// The runtime takes the time for which it set its timer for the time at which it woke.
     IgnoresOversleeping,
+    /// A Sentinel begins a failover although no other one sees the primary down.
+    IgnoresQuorum,
     /// The runtime drops what a client's socket does not take at once.
     IgnoresShortWritesToClients,
     /// The same for the links between nodes.
@@ -134,6 +140,8 @@ bugs! {
     KeepsListeners,
     /// The source of a migration keeps the keys of the slots that it has given away.
     KeepsMovedKeys,
+    /// The output limit of a replica stays as it is, although it aborts every full synchronisation.
+    KeepsOutputLimit,
     /// Changes of a debugged script that should be rolled back stay if a snapshot is in progress.
     KeepsRehearsals,
     /// SCRIPT KILL also ends a script that has written.
@@ -168,6 +176,8 @@ bugs! {
     RepeatsTransactions,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
+    /// An elected replica becomes a primary before nodes.conf says so.
+    ServesBeforeSync,
     /// A primary of a cluster serves without a majority.
     ServesInMinority,
     /// The source of a migration goes on serving slots that the target may have taken.
@@ -186,6 +196,8 @@ bugs! {
     SplitsTransactions,
     /// The runtime fires no timer until the wall clock has moved.
     TicksByWallClock,
+    /// A blocked client may get its timeout up to 50 ms early.
+    TimesOutEarly,
     /// The engine panics at a negative length in a request.
     TrustsBulkLength,
     /// The number of gossip entries in a packet is not compared with its length.
@@ -196,6 +208,8 @@ bugs! {
     TrustsRestartedMember,
     /// The engine panics if the wall clock has gone back.
     TrustsWallClock,
+    /// A vote is sent before nodes.conf has it.
+    VotesBeforeSync,
     /// A primary or a Sentinel forgets its vote in a failover election.
     VotesTwice,
     /// A candidate needs the votes of all primaries, also that of the failed one.

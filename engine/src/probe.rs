@@ -68,7 +68,7 @@ pub struct ClusterProbe {
     pub my_id: String,
     /// The latest epoch that it knows.
     pub current_epoch: u64,
-    /// The config epoch of itself or of its primary.
+    /// Its own config epoch, also as a replica.
     pub config_epoch: u64,
     /// The epoch of its last vote.
     pub last_vote_epoch: u64,

@@ -258,6 +258,23 @@ impl History {
 }
 
 impl Op {
+    /// A command that node 0 has answered.
+    #[cfg(test)]
+    pub(crate) fn for_test(line: &str, time: std::ops::Range<Micros>, reply: Reply) -> Op {
+        Op {
+            client: 0,
+            group: 0,
+            cmds: vec![line.split(' ').map(Vec::from).collect()],
+            shape: Shape::Single,
+            invoke: time.start,
+            ended: Some(time.end),
+            outcome: Outcome::Done(vec![reply]),
+            node: 0,
+            conn: None,
+            stamp: 0,
+        }
+    }
+
     /// Whether none of its commands changes anything.
     pub fn only_reads(&self) -> bool {
         self.cmds.iter().all(|argv| reads_only(argv))

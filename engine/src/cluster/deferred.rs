@@ -71,12 +71,15 @@ impl Cluster {
                     }
                 }
                 Deferred::Pong => self.pong_all(now),
-                Deferred::Promotion => {
-                    if !self.is_replica() && self.replication_target.take().is_some() {
-                        self.decide(Decision::Promote);
-                    }
-                }
+                Deferred::Promotion => self.promote(),
             }
+        }
+    }
+
+    /// Ends replication, unless we are a replica again.
+    pub(super) fn promote(&mut self) {
+        if !self.is_replica() && self.replication_target.take().is_some() {
+            self.decide(Decision::Promote);
         }
     }
 

@@ -466,7 +466,10 @@ impl Cluster {
         self.inherit_open_slots(now);
         self.election.reset();
         let version = self.touch(true);
-        self.defer(version, Deferred::Promotion);
+        match planted::is(Bug::ServesBeforeSync) {
+            true => self.promote(),
+            false => self.defer(version, Deferred::Promotion),
+        }
         self.defer(version, Deferred::Pong);
         self.reset_manual();
         self.update_state(now);
@@ -525,7 +528,12 @@ impl Cluster {
         claims.current_epoch = epoch; // the epoch of this vote
         let packet = self.packet(&claims, MessageFlags::default(), Body::AuthAck);
         let version = self.touch(true);
-        self.defer(version, Deferred::Vote { candidate, packet });
+        match self.nodes.node(candidate).link {
+            Some(conn) if planted::is(Bug::VotesBeforeSync) => {
+                self.send(conn, Kind::AuthAck, packet)
+            }
+            _ => self.defer(version, Deferred::Vote { candidate, packet }),
+        }
         let shown = self.nodes.node(candidate).shown();
         self.log(
             LogLevel::Warning,

@@ -245,7 +245,12 @@ pub(crate) fn refuse(parts: &mut Parts, conn: ConnId, now: Now, error: impl AsRe
 /// Unblocks all sessions whose timeout is reached.
 pub(crate) fn unblock_timed_out(parts: &mut Parts, now: Now) {
     parts.keyspace.watches.waits.touch_due(now.mono_us);
-    while let Some(conn) = parts.keyspace.watches.waits.overdue(now.mono_us) {
+    let early_us = if planted::is(Bug::TimesOutEarly) {
+        50_000
+    } else {
+        0
+    };
+    while let Some(conn) = parts.keyspace.watches.waits.overdue(now.mono_us + early_us) {
         give_up(parts, conn, now);
     }
 }

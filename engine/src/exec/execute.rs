@@ -698,6 +698,7 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     };
     let changes = flag::WRITE | flag::MAY_REPLICATE;
     match command.name {
+        "exec" if planted::is(Bug::AcknowledgesTransactionsEarly) => false,
         "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
         "cluster|setslot" => true,
         // Only the number of subscribers.

@@ -7,6 +7,7 @@ use super::instance::{InstanceId, Kind};
 use super::links::{Channel, Question};
 use super::reply::Reply;
 use crate::LogLevel;
+use crate::planted::{self, Bug};
 use alloc::format;
 use alloc::string::{String, ToString};
 
@@ -89,7 +90,7 @@ impl Sentinel {
             return;
         };
         let (primary, quorum) = (group.primary, group.quorum);
-        let is_down = agree >= quorum;
+        let is_down = agree >= quorum || planted::is(Bug::IgnoresQuorum) && agree > 0;
         if group.down == is_down {
             return;
         }

@@ -16,6 +16,7 @@ use super::instance::InstanceId;
 use super::links::Question;
 use super::reply::Reply;
 use super::{Refused, Sentinel};
+use crate::planted::{self, Bug};
 use crate::value::number::parse_i64;
 use crate::{LogLevel, Now};
 use alloc::collections::BTreeMap;
@@ -246,7 +247,8 @@ impl Sentinel {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };
-        if group.config_epoch >= hello.config_epoch {
+        let is_heeded = planted::is(Bug::HeedsOldNews) && group.config_epoch > hello.config_epoch;
+        if group.config_epoch >= hello.config_epoch && !is_heeded {
             return;
         }
         group.config_epoch = hello.config_epoch;

@@ -85,12 +85,18 @@ invariants! {
     Suspicion = "C10" "suspicion" Safety,
     /// Who becomes a primary in an epoch has a majority of that epoch's votes.
     ElectedByMajority = "C11" "elected-by-majority" Safety,
+    /// Shards that lose nothing are as one server, whichever has a key.
+    OneCopy = "M1" "one-copy" Safety,
     /// In the end no node has keys of another shard's slots.
     KeysInPlace = "M2" "keys-in-place" Liveness,
     /// A Sentinel votes once in an epoch.
     SentinelOneVote = "S1" "sentinel-one-vote" Safety,
     /// A Sentinel promotes a replica only with a majority of the votes.
     SentinelMajority = "S2" "sentinel-majority" Safety,
+    /// The config epoch that a Sentinel announces never goes back.
+    SentinelEpochs = "S3" "sentinel-epochs" Safety,
+    /// A Sentinel begins a failover only if a quorum has found the primary down.
+    SentinelQuorum = "S4" "sentinel-quorum" Safety,
     /// Transfers leave the sum of all accounts as it is.
     Bank = "A1" "bank" Safety,
     /// A queue loses, doubles and reorders nothing.
@@ -105,6 +111,8 @@ invariants! {
     Convergence = "L2" "convergence" Liveness,
     /// Each request ends.
     RequestsEnd = "L3" "requests-end" Liveness,
+    /// A full synchronisation ends under steady writes.
+    SyncEnds = "L4" "sync-ends" Liveness,
     /// Nothing runs for ever without progress.
     Progress = "L5" "progress" Liveness,
     /// Replies parse, one for each command, in order.
@@ -113,6 +121,8 @@ invariants! {
     Permissions = "P2" "permissions" Safety,
     /// The engine never panics.
     NoPanic = "P3" "no-panic" Crash,
+    /// A blocking command gives up only when its timeout has passed.
+    Timeouts = "P4" "timeouts" Safety,
     /// Expired keys and fields are deleted in time.
     TimelyExpiry = "T1" "timely-expiry" Liveness,
     /// A server that may evict everything refuses no command.

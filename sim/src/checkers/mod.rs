@@ -3,9 +3,11 @@
 //! A checker reads what the world records (histories, probes of nodes, bytes on the network, disk answers) and never
 //! changes an engine. It returns violations, and the world collects them.
 
+pub mod aborted_syncs;
 pub mod bans;
 pub mod cache;
 pub mod cluster;
+pub mod copies;
 pub mod descent;
 mod difference;
 pub mod elections;
@@ -17,10 +19,12 @@ pub mod primary_terms;
 pub mod progress;
 pub mod replication;
 pub mod round_trip;
+pub mod saved_epochs;
 pub mod sentinel;
 pub mod stream;
 pub mod suspicion;
 pub mod synced_write;
+pub mod timeouts;
 pub mod write_errors;
 pub mod write_pauses;
 

@@ -189,10 +189,14 @@ impl PrimaryTerms {
         replicas.filter(|(_, reached)| **reached >= offset).count()
     }
 
+    /// The newest term with this replication id.
+    pub fn with_id(&self, replid: &[u8; 40]) -> Option<u32> {
+        self.by_replid.get(replid).copied()
+    }
+
     /// The last primary with this replication id.
     pub fn last_primary(&self, replid: &[u8; 40], history: &History) -> Option<u16> {
-        let term = *self.by_replid.get(replid)?;
-        Some(history.terms[term as usize].node)
+        Some(history.terms[self.with_id(replid)? as usize].node)
     }
 
     /// The term of a node, if it is a primary.

@@ -1,11 +1,11 @@
-//! What no Sentinel may contradict later, read from what they send each other: its votes (S1), and in whose name it
-//! promotes a replica (S2).
+//! What no Sentinel may contradict later, read from what they send each other: its votes (S1), in whose name it
+//! promotes a replica (S2), its config epoch (S3), and on whose word it begins a failover (S4).
 
 use super::{Invariant, Violation};
 use crate::network::EndRef;
 use crate::resp::{self, Reply};
 use crate::time::Micros;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The ledger of all votes and failovers.
 #[derive(Debug, Default)]
@@ -20,6 +20,12 @@ pub struct Sentinels {
     candidates: BTreeMap<u16, i64>,
     /// Who promoted a replica in each epoch.
     leaders: BTreeMap<i64, u16>,
+    /// For each Sentinel: the others that have ever told it that the primary is down.
+    witnesses: BTreeMap<u16, BTreeSet<u16>>,
+    /// For each Sentinel and connection: the config epoch in its last hello. Those of one process may overtake each other.
+    announced: BTreeMap<(u16, EndRef), u64>,
+    /// For each Sentinel: the highest config epoch that its earlier processes have announced.
+    bound: BTreeMap<u16, u64>,
 }
 
 impl Sentinels {
@@ -39,10 +45,19 @@ impl Sentinels {
     /// The process of a Sentinel has ended.
     pub fn gone(&mut self, node: u16) {
         self.candidates.remove(&node);
+        let own = self.announced.iter().filter(|((from, _), _)| *from == node);
+        self.bound
+            .insert(node, own.map(|(_, epoch)| *epoch).max().unwrap_or(0));
     }
 
     /// Reads what a Sentinel sends to another node.
-    pub fn sniff(&mut self, node: u16, at: Micros, end: EndRef, bytes: &[u8]) -> Option<Violation> {
+    pub fn sniff(
+        &mut self,
+        [node, peer]: [u16; 2],
+        at: Micros,
+        end: EndRef,
+        bytes: &[u8],
+    ) -> Option<Violation> {
         let mut stream = self.streams.remove(&end).unwrap_or_default();
         stream.extend_from_slice(bytes);
         let mut found = None;
@@ -50,7 +65,7 @@ impl Sentinels {
         while let Ok(Some((message, length))) = resp::parse(&stream[read..]) {
             read += length;
             if let Reply::Array(words) = message {
-                found = found.or_else(|| self.judge(node, &words));
+                found = found.or_else(|| self.judge([node, peer], end, &words));
             }
         }
         stream.drain(..read);
@@ -59,8 +74,20 @@ impl Sentinels {
         Some(Violation::new(invariant, at, text))
     }
 
-    fn judge(&mut self, node: u16, words: &[Reply]) -> Option<(Invariant, String)> {
+    fn judge(
+        &mut self,
+        [node, peer]: [u16; 2],
+        end: EndRef,
+        words: &[Reply],
+    ) -> Option<(Invariant, String)> {
+        if let [Reply::Int(1), Reply::Bulk(_), Reply::Int(_)] = words {
+            self.witnesses.entry(peer).or_default().insert(node);
+        }
         match words {
+            [_, Reply::Bulk(channel), Reply::Bulk(hello)] if channel == b"__sentinel__:hello" => {
+                let epoch = std::str::from_utf8(hello).ok()?.rsplit(',').next()?;
+                self.announces(node, end, epoch.parse().ok()?)
+            }
             // The answer to a request for a vote: the last vote.
             [Reply::Int(_), Reply::Bulk(leader), Reply::Int(epoch)] if leader != b"*" => {
                 self.vote(node, *epoch, leader)
@@ -76,6 +103,7 @@ impl Sentinels {
                 let epoch = std::str::from_utf8(epoch).ok()?.parse().ok()?;
                 self.candidates.insert(node, epoch);
                 self.vote(node, epoch, candidate)
+                    .or_else(|| self.begins(node))
             }
             [Reply::Bulk(_), Reply::Bulk(no), Reply::Bulk(one)]
                 if no.eq_ignore_ascii_case(b"NO") && one.eq_ignore_ascii_case(b"ONE") =>
@@ -96,6 +124,27 @@ impl Sentinels {
             let text =
                 format!("node {node} votes in epoch {epoch} for {first}, and then for {second}");
             (Invariant::SentinelOneVote, text)
+        })
+    }
+
+    fn announces(&mut self, node: u16, end: EndRef, epoch: u64) -> Option<(Invariant, String)> {
+        let last = self.announced.insert((node, end), epoch);
+        let before = last.max(self.bound.get(&node).copied())?;
+        (epoch < before).then(|| {
+            let text = format!("node {node} announces config epoch {epoch} after {before}");
+            (Invariant::SentinelEpochs, text)
+        })
+    }
+
+    /// In every world the quorum is a majority of the Sentinels.
+    fn begins(&self, node: u16) -> Option<(Invariant, String)> {
+        let (others, all) = (
+            self.witnesses.get(&node).map_or(0, BTreeSet::len),
+            self.ids.len(),
+        );
+        (others < all / 2).then(|| {
+            let text = format!("node {node} begins a failover, but only {others} others of {all} have ever told it that the primary is down");
+            (Invariant::SentinelQuorum, text)
         })
     }
 
@@ -130,45 +179,84 @@ mod tests {
     use super::*;
     use crate::network::ConnRef;
 
-    #[test]
-    fn second_votes_and_minorities_are_found() {
+    fn three() -> Sentinels {
         let ids = (4..7).map(|node| (node, vec![b'0' + node as u8; 40]));
-        let mut checker = Sentinels::new(ids.collect());
-        let mut send = |node: u16, bytes: Vec<u8>| {
-            let conn = ConnRef::for_test(u32::from(node));
-            let end = EndRef { conn, side: 0 };
-            // In two pieces, as the network delivers it.
-            let (one, two) = bytes.split_at(bytes.len() / 2);
-            let found = checker.sniff(node, 0, end, one);
-            found
-                .or(checker.sniff(node, 0, end, two))
-                .map(|violation| violation.invariant)
-        };
-        let request = |words: &[&str]| {
-            let mut bytes = Vec::new();
-            resp::encode_request(&mut bytes, words);
-            bytes
-        };
-        let asks = |id: &str| {
-            request(&[
-                "SENTINEL",
-                "is-master-down-by-addr",
-                "10.0.0.1",
-                "6379",
-                "1",
-                &id.repeat(40),
-            ])
-        };
+        Sentinels::new(ids.collect())
+    }
+
+    fn send(checker: &mut Sentinels, way: [u16; 2], bytes: Vec<u8>) -> Option<Invariant> {
+        let conn = ConnRef::for_test(u32::from(way[0] * 10 + way[1]));
+        let end = EndRef { conn, side: 0 };
+        // In two pieces, as the network delivers it.
+        let (one, two) = bytes.split_at(bytes.len() / 2);
+        let found = checker.sniff(way, 0, end, one);
+        let found = found.or(checker.sniff(way, 0, end, two));
+        found.map(|violation| violation.invariant)
+    }
+
+    fn request(words: &[&str]) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        resp::encode_request(&mut bytes, words);
+        bytes
+    }
+
+    fn asks(id: &str) -> Vec<u8> {
+        let line = format!(
+            "SENTINEL is-master-down-by-addr 10.0.0.1 6379 1 {}",
+            id.repeat(40)
+        );
+        request(&Vec::from_iter(line.split(' ')))
+    }
+
+    fn opinion(is_down: bool) -> Vec<u8> {
+        format!("*3\r\n:{}\r\n$1\r\n*\r\n:0\r\n", u8::from(is_down)).into_bytes()
+    }
+
+    #[test]
+    fn a_leader_needs_a_majority_of_single_votes() {
+        let checker = &mut three();
         let vote =
             |id: &str| format!("*3\r\n:1\r\n$40\r\n{}\r\n:1\r\n", id.repeat(40)).into_bytes();
         let promotes = || request(&["SLAVEOF", "NO", "ONE"]);
-        assert_eq!(send(4, promotes()), Some(Invariant::SentinelMajority));
-        assert_eq!(send(4, asks("4")), None);
-        assert_eq!(send(4, promotes()), Some(Invariant::SentinelMajority));
-        assert_eq!(send(5, vote("4")), None);
-        assert_eq!(send(4, promotes()), None);
-        assert_eq!(send(5, vote("6")), Some(Invariant::SentinelOneVote));
-        assert_eq!(send(6, asks("6")), None);
-        assert_eq!(send(6, promotes()), Some(Invariant::SentinelMajority));
+        let minority = Some(Invariant::SentinelMajority);
+        assert_eq!(send(checker, [5, 4], opinion(true)), None);
+        assert_eq!(send(checker, [4, 1], promotes()), minority);
+        assert_eq!(send(checker, [4, 5], asks("4")), None);
+        assert_eq!(send(checker, [4, 1], promotes()), minority);
+        assert_eq!(send(checker, [5, 4], vote("4")), None);
+        assert_eq!(send(checker, [4, 1], promotes()), None);
+        assert_eq!(
+            send(checker, [5, 6], vote("6")),
+            Some(Invariant::SentinelOneVote)
+        );
+        assert_eq!(send(checker, [6, 5], asks("6")), None);
+        assert_eq!(send(checker, [6, 1], promotes()), minority);
+    }
+
+    #[test]
+    fn a_failover_needs_the_word_of_a_quorum() {
+        let after = |way, is_down| {
+            let checker = &mut three();
+            send(checker, way, opinion(is_down));
+            send(checker, [4, 5], asks("4"))
+        };
+        assert_eq!(after([5, 4], true), None);
+        assert_eq!(after([5, 4], false), Some(Invariant::SentinelQuorum));
+        assert_eq!(after([5, 6], true), Some(Invariant::SentinelQuorum));
+    }
+
+    #[test]
+    fn a_config_epoch_goes_back_neither_on_a_connection_nor_by_a_restart() {
+        let hello = |epoch: u64| {
+            let text = format!("10.0.0.5,6379,id,9,primary,10.0.0.1,6379,{epoch}");
+            request(&["PUBLISH", "__sentinel__:hello", &text])
+        };
+        let (checker, back) = (&mut three(), Some(Invariant::SentinelEpochs));
+        assert_eq!(send(checker, [4, 0], hello(3)), None);
+        assert_eq!(send(checker, [4, 1], hello(2)), None);
+        assert_eq!(send(checker, [4, 1], hello(1)), back);
+        checker.gone(4);
+        assert_eq!(send(checker, [4, 2], hello(2)), back);
+        assert_eq!(send(checker, [5, 2], hello(2)), None);
     }
 }

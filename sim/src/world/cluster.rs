@@ -8,7 +8,9 @@ use crate::checkers::cluster::Cluster;
 use crate::checkers::descent::Descent;
 use crate::checkers::elections::{Elections, Electorate};
 use crate::checkers::mandates::{Mandate, Mandates};
+use crate::checkers::saved_epochs::SavedEpochs;
 use crate::checkers::suspicion::Suspicion;
+use crate::node::Node;
 use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
@@ -25,6 +27,7 @@ pub(super) struct ClusterCheckers {
     pub mandates: Mandates,
     pub suspicion: Suspicion,
     epochs: Cluster,
+    saved: SavedEpochs,
     elections: Elections,
     descent: Descent,
     /// Some node may have taken an epoch without an election, and so another node's: C1 does not hold.
@@ -34,11 +37,20 @@ pub(super) struct ClusterCheckers {
 }
 
 struct View {
-    /// The view is read again when this changes: its version, the replication id, and whether the node is a primary
-    /// and is loading. (Reading `nodes.conf` makes no new version.)
-    key: (u64, [u8; 40], [bool; 2]),
+    key: ViewKey,
     probe: ClusterProbe,
     members: Vec<MemberProbe>,
+}
+
+/// A view is read again when this changes.
+#[derive(PartialEq)]
+struct ViewKey {
+    version: u64,
+    replid: [u8; 40],
+    /// Its role in replication, which follows that in the view once this is saved.
+    is_primary: bool,
+    /// (Reading `nodes.conf` makes no new version.)
+    is_loading: bool,
 }
 
 impl View {
@@ -87,6 +99,7 @@ impl ClusterCheckers {
             mandates: Mandates::default(),
             suspicion: Suspicion::new(plan.servers(), node_timeout(&plan.programs[0])),
             epochs: Cluster::default(),
+            saved: SavedEpochs::default(),
             elections: Elections::default(),
             descent: Descent::default(),
             has_unelected_epochs: plan.kind.moves_slots(),
@@ -116,6 +129,9 @@ impl World<'_> {
         cluster.elections.on_packet(id, is_primary, peer, packet);
         self.violations
             .extend(cluster.epochs.on_packet(id, peer, self.now, packet));
+        let file = || saved_conf(&self.nodes[usize::from(id)]);
+        self.violations
+            .extend(cluster.saved.on_packet(id, self.now, packet, file));
         // (Where all links are narrow, a ping may wait behind a snapshot for any time.)
         if let Some(failed) = packet.failed.as_deref().and_then(number)
             && self.plan.net.link.bandwidth == 0
@@ -133,11 +149,12 @@ impl World<'_> {
             return;
         };
         let standing = node.standing().unwrap_or_default();
-        let key = (
+        let key = ViewKey {
             version,
-            standing.replid,
-            [standing.primary, standing.loading],
-        );
+            replid: standing.replid,
+            is_primary: standing.primary,
+            is_loading: standing.loading,
+        };
         if self
             .cluster
             .views
@@ -161,6 +178,11 @@ impl World<'_> {
             if !before.probe.primary && view.probe.primary {
                 self.check_promotion(id, &standing, &before, &view);
             }
+            if !before.key.is_primary && standing.primary {
+                let file = || saved_conf(&self.nodes[usize::from(id)]);
+                self.violations
+                    .extend(self.cluster.saved.on_promotion(id, self.now, file));
+            }
             // A replica that is sent to another primary and back may not know that its data is still the shard's.
             if before.me().map(|me| &me.follows) != view.me().map(|me| &me.follows) {
                 self.followed.remove(&id);
@@ -182,6 +204,9 @@ impl World<'_> {
 
     fn check_promotion(&mut self, id: u16, standing: &Standing, before: &View, after: &View) {
         let (now, cluster) = (self.now, &mut self.cluster);
+        // (A collision may have raised the new epoch already.)
+        let lowest = after.probe.config_epoch.min(before.probe.config_epoch + 1);
+        cluster.saved.on_victory(id, lowest);
         let mandate = cluster.mandates.take(id);
         let pause = match mandate {
             Mandate::Coordinated(since) => Some(since..since + PAUSE_US),
@@ -219,4 +244,12 @@ impl World<'_> {
                 .extend(cluster.descent.judge(id, now, standing, &after.own_slots()));
         }
     }
+}
+
+/// The `nodes.conf` that a node would find after a power failure.
+fn saved_conf(node: &Node) -> Vec<u8> {
+    node.disk
+        .durable_image()
+        .remove("nodes.conf")
+        .unwrap_or_default()
 }

@@ -6,6 +6,8 @@
 
 use crate::acl_client::{self, AclClient};
 use crate::apps::Application;
+use crate::checkers::aborted_syncs::AbortedSyncs;
+use crate::checkers::copies::Copies;
 use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::progress::Progress;
@@ -14,7 +16,7 @@ use crate::checkers::sentinel::Sentinels;
 use crate::checkers::stream::Stream;
 use crate::checkers::write_errors::WriteErrorChecker;
 use crate::checkers::write_pauses::WritePauses;
-use crate::checkers::{Invariant, Kind as Breach, Violation, linear};
+use crate::checkers::{Invariant, Kind as Breach, Violation, linear, timeouts};
 use crate::client::{Client, Context};
 use crate::disk::{Disk, DiskEvent};
 use crate::faults::Fault;
@@ -142,6 +144,8 @@ struct World<'p> {
     terms: PrimaryTerms,
     replication: Replication,
     stream: Stream,
+    copies: Copies,
+    aborted_syncs: Vec<AbortedSyncs>,
     cluster: ClusterCheckers,
     sentinels: Sentinels,
     write_errors: WriteErrorChecker,
@@ -331,6 +335,8 @@ impl<'p> World<'p> {
             terms: PrimaryTerms::new(plan.programs.iter().map(Program::is_synchronous)),
             replication: Replication::default(),
             stream: Stream::default(),
+            copies: Copies::default(),
+            aborted_syncs: vec![AbortedSyncs::default(); count],
             cluster: ClusterCheckers::new(plan),
             sentinels: Sentinels::new(
                 (servers..count as u16)
@@ -581,7 +587,13 @@ impl<'p> World<'p> {
                 history
                     .ops
                     .retain(|op| !self.apps.iter().any(|app| app.has_doubts_about(op.group)));
-                linear::check(&history, limits)
+                let mut verdict = linear::check(&history, limits);
+                for found in &mut verdict.violations {
+                    if found.invariant == Invariant::Linearizability {
+                        found.invariant = Invariant::OneCopy;
+                    }
+                }
+                verdict
             }
             // What an asynchronous failover may lose is not followed from shard to shard.
             (Kind::Resharding, _) => linear::Verdict::default(),
@@ -590,10 +602,13 @@ impl<'p> World<'p> {
         // If one bug broke several invariants, what the clients saw explains it best: it comes first.
         let mut violations = verdict.violations;
         violations.append(&mut self.violations);
-        // (A node in a minority may still forward to the others.)
+        // (A node may forward to others, also in a minority.)
         if !forwards && !self.has_false_packets {
             violations.extend(self.minority.judge(&self.history));
+            let waits = |node| self.plan.programs[usize::from(node)].is_synchronous();
+            violations.extend(self.copies.judge(&self.history, waits));
         }
+        violations.extend(timeouts::judge(&self.history));
         if self.minority.windows() > 0 {
             self.marks.hit("cluster.cut-off");
         }

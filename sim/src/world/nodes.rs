@@ -53,6 +53,7 @@ impl World<'_> {
         let (bus, sentinels, trace) = (&mut self.cluster.bus, &mut self.sentinels, &mut self.trace);
         let (story, options) = (RefCell::new(&mut self.story), self.options);
         let observed = &mut self.observed[usize::from(id)];
+        let copies = &mut self.copies;
         let mut packets = SmallVec::<[_; 4]>::new();
         let mut found = None;
         let mut disk_due = Vec::new();
@@ -75,6 +76,11 @@ impl World<'_> {
             let term = terms.borrow_mut().observe(history, id, now, &standing);
             found = found.take().or(replication.observe(id, now, &standing));
             stream.borrow_mut().observe(&standing);
+            if !standing.primary
+                && let Some(term) = terms.borrow().with_id(&standing.replid)
+            {
+                copies.observe(term, now, standing.offset);
+            }
             let stamp = history.stamp(Stamp {
                 node: id,
                 term,
@@ -95,7 +101,7 @@ impl World<'_> {
             }
             if is_sentinel {
                 if peer < nodes {
-                    seen = seen.take().or(sentinels.sniff(id, now, end, bytes));
+                    seen = seen.take().or(sentinels.sniff([id, peer], now, end, bytes));
                 }
                 return;
             }
@@ -110,13 +116,15 @@ impl World<'_> {
         };
         let (marks, mandates) = (&mut self.marks, &mut self.cluster.mandates);
         let (write_pauses, reported_slots) = (&mut self.write_pauses, &mut self.reported_slots);
-        let mut failed_command = None;
+        let aborted_syncs = &mut self.aborted_syncs[usize::from(id)];
+        let mut logged = None;
         // (Commands that a corrupted file makes up fail before its checksum does.)
         let commands_are_real = !node.disk.is_corrupted();
         let mut tell = |_, text: &str| {
             marks.log(text);
             mandates.on_log(id, now, text);
             write_pauses.on_log(id, now, text);
+            logged = logged.take().or(aborted_syncs.on_log(id, now, text));
             reported_slots.extend(super::resharding::reported_slot(text));
             if text.starts_with("MASTER MODE enabled (failover request") {
                 // The old primary has become a replica already.
@@ -129,8 +137,7 @@ impl World<'_> {
             if failed && commands_are_real {
                 // The engine refused a command that its primary, or an earlier process, had executed.
                 let text = format!("node {id}: {text}");
-                failed_command
-                    .get_or_insert_with(|| Violation::new(Invariant::EqualReplicas, now, text));
+                logged.get_or_insert_with(|| Violation::new(Invariant::EqualReplicas, now, text));
             }
             if options.logs {
                 story.borrow_mut().add(now, What::Log(id, text.into()));
@@ -158,7 +165,7 @@ impl World<'_> {
             }
             turned
         }));
-        self.violations.extend(failed_command.or(found).or(seen));
+        self.violations.extend(logged.or(found).or(seen));
         let boot = node.boots;
         for due in disk_due {
             self.queue.push(due, Event::Disk { node: id, boot });
@@ -294,6 +301,7 @@ impl World<'_> {
         self.terms.gone(&mut self.history, id, now, fork);
         self.observed[usize::from(id)] = None;
         self.progress[usize::from(id)].on_rest();
+        self.aborted_syncs[usize::from(id)] = Default::default();
         self.replication.gone(id);
         self.cluster.gone(id);
         self.sentinels.gone(id);

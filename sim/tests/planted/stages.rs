@@ -3,7 +3,7 @@
 use reprise_sim::apps::{AppPlan, Job};
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::faults::{Fault, Line};
-use reprise_sim::plan::Plan;
+use reprise_sim::plan::{Plan, TimedOperation};
 use reprise_sim::resharding::shard_of;
 use reprise_sim::time::{MS, SEC};
 use reprise_sim::workload::{Act, Verb};
@@ -376,4 +376,25 @@ pub fn with_tickets_alone(plan: &mut Plan) {
         job: Job::Tickets,
         pause_us: 20 * MS,
     };
+}
+
+/// While a snapshot is made, the clients write more than the output limit of a replica allows.
+pub fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
+    with_small_values(plan);
+    plan.configure("repl-backlog-size", "16kb");
+    plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
+    plan.configure("repl-diskless-sync-delay", "0");
+    plan.configure("rdb-key-save-delay", "300000");
+    plan.faults.clear();
+    plan.chaos_until = 20 * SEC;
+    plan.clients[0].settings.large = 10_000;
+    let set = |turn: u32| TimedOperation {
+        at_us: u64::from(turn) * 50 * MS,
+        client: 0,
+        group: 0,
+        act: Act::One(Verb::Set),
+        // (These numbers make large values.)
+        value: 7 + 29 * turn,
+    };
+    plan.set_operations(&Vec::from_iter((0..400).map(set)));
 }

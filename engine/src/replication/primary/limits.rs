@@ -70,7 +70,10 @@ impl Serving {
     /// If more is written during a synchronisation than the limit allows, Redis aborts every attempt and starts over,
     /// for ever. Here one of the next attempts succeeds.
     fn limit(&self, link: &Link, limit: u64) -> u64 {
-        if link.caught_up || self.aborted_full_syncs.is_empty() {
+        if link.caught_up
+            || self.aborted_full_syncs.is_empty()
+            || planted::is(Bug::KeepsOutputLimit)
+        {
             return limit;
         }
         let cuts = self
