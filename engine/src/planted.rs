@@ -90,6 +90,8 @@ bugs! {
     ForgetsOpenSlots,
     /// The promise to a replication group is never synced.
     ForgetsPromise,
+    /// After a full synchronisation a replica applies the stream to database 0.
+    ForgetsSelectedDb,
     /// Data files are never synced.
     ForgetsSync,
     /// Directories are never synced.

@@ -90,6 +90,13 @@ pub fn replicated(seed: u64) -> Plan {
         plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
     }
     add_variations(&mut plan);
+    if rng.chance(300) && plan.programs[0].directive("maxmemory").is_none() {
+        add_app(
+            &mut plan,
+            Job::BankElsewhere,
+            rng.log_range(5 * MS, 200 * MS),
+        );
+    }
     plan
 }
 

@@ -7,6 +7,7 @@ use super::load::{LOAD_STEP, PLAIN_KEYS_PER_ITEM};
 use super::{Engine, LinkKind};
 use crate::config::{Config, VersionCheck};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::planted::{self, Bug};
 use crate::rdb::{Decoder, Event, Facts};
 use crate::store::Store;
 use alloc::collections::VecDeque;
@@ -302,7 +303,10 @@ impl Engine {
         parts.replication.replace_stamp(incoming.stamp.as_deref());
         crate::exec::moves::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
-        let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
+        let stream_db = match planted::is(Bug::ForgetsSelectedDb) {
+            true => Some(0),
+            false => stream_db.and_then(|db| u32::try_from(db).ok()),
+        };
         parts
             .replication
             .loaded(now, &mut parts.keyspace.journal, stream_db);

@@ -55,6 +55,8 @@ pub enum Job {
     Tickets,
     /// As `Bank`, with a long write between debit and credit.
     LongBank,
+    /// As `Bank`, in a database of its own.
+    BankElsewhere,
 }
 
 /// One application of a plan.
@@ -185,8 +187,10 @@ impl Application for App {
             return;
         }
         let request = match (self.plan.job, self.rng.below(6)) {
-            (Job::Bank | Job::LongBank | Job::SlowBank, 0..3) => Request::AuditBank,
-            (Job::Bank, _) => Request::Transfer,
+            (Job::Bank | Job::BankElsewhere | Job::LongBank | Job::SlowBank, 0..3) => {
+                Request::AuditBank
+            }
+            (Job::Bank | Job::BankElsewhere, _) => Request::Transfer,
             (Job::LongBank, _) => Request::LongTransfer,
             (Job::SlowBank, _) => Request::SlowTransfer,
             (Job::KillScripts, _) => Request::Kill,
@@ -253,6 +257,9 @@ impl App {
             Request::SlowTransfer => bank::slow_transfer(&mut self.rng),
             Request::Transfer => bank::transfer(&mut self.rng),
         };
+        if self.plan.job == Job::BankElsewhere {
+            commands.insert(0, words("SELECT 3"));
+        }
         if self.in_cluster && request.is_audit() {
             commands.insert(0, words("READONLY"));
         }

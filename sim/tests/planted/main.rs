@@ -120,6 +120,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::ForgetsClusterSync, Kind::Cluster, 200, unchanged),
         (Bug::ForgetsDeletions, Kind::Always, 40, unchanged),
         (Bug::ForgetsPromise, Kind::Synchronous, 600, unchanged),
+        (
+            Bug::ForgetsSelectedDb,
+            Kind::Replicated,
+            60,
+            with_bank_elsewhere,
+        ),
         (Bug::ForgetsSync, Kind::Always, 60, unchanged),
         (Bug::ForgetsSyncDir, Kind::Always, 100, unchanged),
         (

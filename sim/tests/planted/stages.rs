@@ -378,6 +378,16 @@ pub fn with_tickets_alone(plan: &mut Plan) {
     };
 }
 
+/// All writes go to another database than the first.
+pub fn with_bank_elsewhere(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.apps = vec![AppPlan {
+        job: Job::BankElsewhere,
+        pause_us: 20 * MS,
+    }];
+}
+
 /// While a snapshot is made, the clients write more than the output limit of a replica allows.
 pub fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
     with_small_values(plan);
