@@ -220,6 +220,8 @@ bugs! {
     WatchesNothing,
     /// A replica wins an election with a single vote.
     WinsWithoutMajority,
+    /// Writes are accepted although the data does not fit and nothing can be evicted.
+    WritesBeyondMaxmemory,
     /// Writes go on while the final snapshot is written.
     WritesDuringShutdown,
 }

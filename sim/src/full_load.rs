@@ -1,13 +1,13 @@
 //! Worlds at full load: one server that is used as a cache, and gets as many requests as it can take.
 //!
 //! Keys and fields have short times to live, many expire at the same time, values are small or large, sets are created
-//! and deleted, and most worlds have a `maxmemory` with a policy that may evict all keys. There is no model of the
-//! data: the server's backlog of expired keys and freed memory is checked after each of its turns.
+//! and deleted, and most worlds have a `maxmemory` with a policy that may evict all keys, or none. There is no
+//! model of the data: the server's backlog of expired keys and freed memory is checked after each of its turns.
 //!
 //! | invariant | |
 //! |---|---|
 //! | T1 | expired keys and fields are deleted within 100 ms |
-//! | T2 | no command is refused for lack of memory: there is always something to evict |
+//! | T2 | no command is refused for lack of memory, unless nothing may be evicted |
 //! | T3 | the data exceeds `maxmemory` only a little |
 //! | T4 | soon after the load ends, everything is deleted and freed that was due |
 
@@ -57,6 +57,9 @@ pub fn plan(seed: u64) -> Plan {
     if rng.chance(200) {
         directives.push(("appendonly", "yes".into()));
         directives.push(("appendfsync", "no".into()));
+    }
+    if rng.chance(100) {
+        directives.push(("maxmemory-policy", "noeviction".into()));
     }
     Plan {
         seed,
@@ -254,13 +257,7 @@ impl<'p> World<'p> {
             awaited: 0,
         });
         let clients = clients.collect();
-        let directive = |wanted: &str| match &plan.programs[0] {
-            Program::Engine(directives) => {
-                let found = directives.iter().find(|(name, _)| *name == wanted);
-                found.map_or("", |(_, value)| value.as_str())
-            }
-            Program::Sentinel(_) | Program::Toy(_) => "",
-        };
+        let directive = |name| plan.programs[0].directive(name).unwrap_or("");
         let kilobytes = directive("maxmemory").trim_end_matches("kb").parse::<u64>();
         let maxmemory = kilobytes.unwrap_or(0) << 10;
         let volatile = directive("maxmemory-policy").starts_with("volatile");
@@ -319,6 +316,7 @@ impl<'p> World<'p> {
                 .push(Violation::new(Invariant::NoRefusal, self.now, text));
             return;
         }
+        let may_refuse = self.node.program.directive("maxmemory-policy") == Some("noeviction");
         let mut read = 0;
         while let Ok(Some((reply, len))) = resp::parse(&self.net.readable(client.end)[read..]) {
             read += len;
@@ -326,6 +324,7 @@ impl<'p> World<'p> {
             match reply {
                 // The server has just started.
                 Reply::Error(text) if text.starts_with(b"LOADING") => {}
+                Reply::Error(text) if may_refuse && text.starts_with(b"OOM") => self.refused += 1,
                 Reply::Error(text) => {
                     self.refused += 1;
                     let text = String::from_utf8_lossy(&text).into_owned();

@@ -13,6 +13,7 @@ use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
+use crate::planted::{self, Bug};
 use crate::resp::shown;
 
 /// The result of the checks.
@@ -121,6 +122,7 @@ fn check_all(
             tracking::deliver(parts, Some(session), now);
         }
         if !fits
+            && !planted::is(Bug::WritesBeyondMaxmemory)
             && (is(flag::DENYOOM)
                 || (command.name == "exec" && queued(session) & flag::DENYOOM != 0))
         {

@@ -206,6 +206,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::VotesTwice, Kind::Sentinel, 300, unchanged),
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),
         (Bug::WinsWithoutMajority, Kind::Cluster, 30, unchanged),
+        (Bug::WritesBeyondMaxmemory, Kind::FullLoad, 200, unchanged),
     ];
     let harmless = [
         (Bug::KeepsHouseOften, Kind::Always),
