@@ -145,10 +145,7 @@ impl Saver {
                 return self.step(Step::Renaming, request);
             }
             (Step::Renaming, Ok(_)) => {
-                let request = DiskRequest::SyncDir {
-                    path: self.directory(),
-                };
-                return self.step(Step::SyncingDir, request);
+                return self.step(Step::SyncingDir, sync_name(&self.path));
             }
             (Step::SyncingDir, Ok(_)) => {
                 self.durable = run.version;
@@ -183,12 +180,19 @@ impl Saver {
     fn temporary(&self) -> String {
         self.path.clone() + ".tmp"
     }
+}
 
-    fn directory(&self) -> String {
-        match self.path.rsplit_once('/') {
-            Some(("", _)) => "/".into(),
-            Some((directory, _)) => directory.into(),
-            None => ".".into(),
-        }
+/// The request that makes the name of a file durable.
+///
+/// A file that is read at the start needs that, too: the last process may have died after renaming it, and a power
+/// failure would then bring back the file before it.
+pub fn sync_name(path: &str) -> DiskRequest {
+    let directory = match path.rsplit_once('/') {
+        Some(("", _)) => "/",
+        Some((directory, _)) => directory,
+        None => ".",
+    };
+    DiskRequest::SyncDir {
+        path: directory.into(),
     }
 }

@@ -9,6 +9,7 @@ use crate::face::{
     DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpId, OpenMode,
 };
 use crate::planted::{self, Bug};
+use crate::saver::sync_name;
 
 /// The file that is read before all others (nodes.conf).
 const BOOT_FILE: FileId = FileId(0x2_0000);
@@ -24,7 +25,7 @@ const LOCK_PATIENCE_MS: u64 = 1000;
 pub(super) enum DiskOwner {
     /// ACL LOAD and ACL SAVE.
     AclFile,
-    /// Start-up: nodes.conf is being locked or read.
+    /// A step of [`Boot`].
     Boot,
     /// The cluster.
     Cluster,
@@ -51,8 +52,10 @@ pub(super) enum Boot {
     Open,
     /// Reading nodes.conf.
     Read,
-    /// Closing nodes.conf; its content.
-    Close(Vec<u8>),
+    /// Making the name of nodes.conf durable; its content.
+    Sync(Vec<u8>),
+    /// The same for the file of a Sentinel, which connects to nobody until then.
+    SyncSentinelFile,
 }
 
 impl Engine {
@@ -119,6 +122,8 @@ impl Engine {
     pub(super) fn begin_data(&mut self, now: Now) {
         self.boot = None;
         if self.parts.sentinel.is_some() {
+            self.boot = Some(Boot::SyncSentinelFile);
+            self.disk(DiskOwner::Boot, sync_name(&self.parts.config.config_file));
             return self.start_sentinel(now);
         }
         if self.parts.cluster.is_none() {
@@ -193,10 +198,14 @@ impl Engine {
             }
             (Some(Boot::Open), Err(error)) if error.kind == DiskErrorKind::NotFound => None,
             (Some(Boot::Read), Ok(DiskReply::Data(bytes))) => {
-                self.boot = Some(Boot::Close(bytes));
-                return self.disk(DiskOwner::Boot, DiskRequest::Close { file });
+                self.boot = Some(Boot::Sync(bytes));
+                self.disk(DiskOwner::Nobody, DiskRequest::Close { file });
+                let sync = sync_name(&self.parts.config.cluster_config_file);
+                return self.disk(DiskOwner::Boot, sync);
             }
-            (Some(Boot::Close(bytes)), _) => Some(bytes),
+            // A disk that cannot be written keeps nobody from starting. The first save reports it.
+            (Some(Boot::Sync(bytes)), _) => Some(bytes),
+            (Some(Boot::SyncSentinelFile), _) => return,
             (_, Err(error)) => {
                 let path = &self.parts.config.cluster_config_file;
                 let text = alloc::format!(

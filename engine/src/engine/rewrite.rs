@@ -13,6 +13,7 @@ use crate::config::{Config, ReplicaOf, file, rewrite};
 use crate::face::{
     ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, LogLevel, OpenMode,
 };
+use crate::saver::sync_name;
 
 /// The ID of the file that is open: the old one, then the new one.
 const FILE: FileId = FileId::secret(0x2_0001);
@@ -56,15 +57,6 @@ impl Rewrites {
     /// Whether the file is being written.
     pub fn in_progress(&self) -> bool {
         self.step.is_some()
-    }
-}
-
-/// The directory of a file.
-pub(super) fn directory(path: &str) -> &str {
-    match path.rfind('/') {
-        Some(0) => "/",
-        Some(end) => &path[..end],
-        None => ".",
     }
 }
 
@@ -152,8 +144,7 @@ impl Engine {
                 self.config_step(Step::Rename, rename);
             }
             (Step::Rename, Ok(_)) => {
-                let path = directory(&path).into();
-                self.config_step(Step::SyncDir, DiskRequest::SyncDir { path });
+                self.config_step(Step::SyncDir, sync_name(&path));
             }
             (Step::SyncDir, Ok(_)) => self.config_rewritten(None),
             (Step::GiveUp(reason), _) => self.config_rewritten(Some(reason)),

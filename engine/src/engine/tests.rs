@@ -12,6 +12,7 @@ mod propagation;
 mod renamed;
 mod replica;
 mod saves;
+mod sentinel_start;
 mod signals;
 mod slow_scripts;
 mod snapshots;

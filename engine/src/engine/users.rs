@@ -15,6 +15,7 @@ use crate::exec::{permission, revocation};
 use crate::face::{
     ConnId, DiskError, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpenMode,
 };
+use crate::saver::sync_name;
 
 /// The ID of the file that is open: the old one, or the new one.
 const FILE: FileId = FileId::secret(0x2_0002);
@@ -187,8 +188,7 @@ impl Engine {
                 self.acl_step(Step::Rename, DiskRequest::Rename { from, to: path });
             }
             (Step::Rename, Ok(_)) => {
-                let path = super::rewrite::directory(&path).into();
-                self.acl_step(Step::SyncDir, DiskRequest::SyncDir { path });
+                self.acl_step(Step::SyncDir, sync_name(&path));
             }
             (Step::SyncDir, Ok(_)) => self.acl_file_saved(None),
             (Step::GiveUp(doing, why), _) => match self.acl_file.jobs.front() {

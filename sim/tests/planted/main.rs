@@ -119,7 +119,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::FailsWithoutMajority, Kind::Cluster, 300, unchanged),
         (Bug::ForgetsClusterSync, Kind::Cluster, 200, unchanged),
         (Bug::ForgetsDeletions, Kind::Always, 40, unchanged),
-        (Bug::ForgetsPromise, Kind::Synchronous, 600, unchanged),
+        (Bug::ForgetsPromise, Kind::Synchronous, 700, unchanged),
         (
             Bug::ForgetsSelectedDb,
             Kind::Replicated,

@@ -10,10 +10,11 @@
 
 use super::stamp::{Id, Malformed, Roster, Term};
 use crate::replication::actions::Outbox;
-use crate::saver::{Progress, Saver};
+use crate::saver::{Progress, Saver, sync_name};
 use crate::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 
@@ -62,6 +63,8 @@ enum State {
     Reading,
     /// With the result of reading.
     Closing(Result<DiskReply, DiskError>),
+    /// Making the name of the file with this text durable.
+    Syncing(Vec<u8>),
     Read(Saver),
 }
 
@@ -203,7 +206,15 @@ impl PromiseFile {
             (State::Opening, Err(error)) if error.kind == DiskErrorKind::NotFound => {
                 self.load(b"", out);
             }
-            (State::Closing(Ok(DiskReply::Data(text))), _) => self.load(&text, out),
+            (State::Closing(Ok(DiskReply::Data(text))), _) => {
+                self.state = State::Syncing(text);
+                self.request = Some(sync_name(&self.path));
+            }
+            (State::Syncing(text), Ok(_)) => self.load(&text, out),
+            (State::Syncing(_), Err(error)) => {
+                self.state = State::Unread(now_ms + RETRY_MS);
+                self.fail("sync", &error, out);
+            }
             (State::Opening, Err(error)) | (State::Closing(Err(error)), _) => {
                 self.state = State::Unread(now_ms + RETRY_MS);
                 self.fail("read", &error, out);
@@ -265,5 +276,35 @@ impl FromStr for Promise {
 impl fmt::Display for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.member, self.group, self.term)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_promise_that_was_read_is_durable_when_its_directory_is_synced() {
+        let (mut file, out) = (PromiseFile::default(), &mut Outbox::default());
+        let text = "000000000000000a 000000000000000b 3.000000000000000c";
+        let broken = DiskError {
+            kind: DiskErrorKind::Io,
+            written: 0,
+            message: "Input/output error".into(),
+        };
+        for (now_ms, synced) in [(0, Err(broken)), (RETRY_MS, Ok(DiskReply::Done))] {
+            file.advance(now_ms, "a/b.conf");
+            let opened = DiskReply::Opened { len: 100 };
+            for reply in [opened, DiskReply::Data(text.into()), DiskReply::Done] {
+                file.on_disk(now_ms, Ok(reply), out);
+            }
+            assert_eq!(
+                file.request,
+                Some(DiskRequest::SyncDir { path: "a".into() })
+            );
+            assert_eq!(file.durable(), None);
+            file.on_disk(now_ms, synced, out);
+        }
+        assert_eq!(file.durable(), Some(text.parse().unwrap()));
     }
 }
