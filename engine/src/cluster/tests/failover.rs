@@ -548,6 +548,21 @@ fn a_failure_needs_more_than_one_report() {
     );
 }
 
+#[test]
+fn a_report_that_nobody_withdraws_expires() {
+    let mut world = world_with_cluster(8);
+    let one = world.id(1);
+    let reports =
+        |world: &mut World| world.order(2, |c, now| c.failure_reports(now, one.as_bytes()));
+    world.cut_one_way(1, 0);
+    world.run(3 * TIMEOUT);
+    world.crash(0);
+    world.run(TIMEOUT / 2);
+    assert_eq!(reports(&mut world), Ok(1));
+    world.run(2 * TIMEOUT);
+    assert_eq!(reports(&mut world), Ok(0));
+}
+
 /// KB-24: changes of the wall clock have no effect.
 #[test]
 fn wall_clock_changes_have_no_effect() {

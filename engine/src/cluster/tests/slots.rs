@@ -405,6 +405,21 @@ fn a_slot_taken_with_a_new_epoch_stays_if_its_owner_takes_one_too() {
 }
 
 #[test]
+fn a_primary_deletes_the_keys_of_a_slot_that_another_shard_has_taken() {
+    let mut world = World::new(3, 21);
+    world.create(3);
+    world.run(TIMEOUT);
+    let taker = world.id(1);
+    world.order(1, |c, now| {
+        c.bump_config_epoch(now);
+        c.set_slot_node(now, 7, taker.as_bytes(), 0)
+            .expect("an order");
+    });
+    world.until(TIMEOUT, "its owner knows", |w| w.owner(0, 7) == Some(1));
+    assert!(world.decided(0, &Decision::DeleteSlotKeys { slots: [7].into() }));
+}
+
+#[test]
 fn a_new_replica_is_known_to_all_at_once() {
     let mut world = World::new(6, 5);
     world.create(3);

@@ -200,6 +200,25 @@ fn a_deposed_primary_acknowledges_nothing() {
     assert!(node.closed.contains(&client(0)), "{:?}", node.closed);
 }
 
+/// With a time-out there is no group, which would hold back the replies, too.
+#[test]
+fn acknowledgements_do_not_outlast_a_time_as_a_replica() {
+    let lines = "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1\nmin-replicas-ack-timeout 60000";
+    let mut node = Node::start(config(lines), Disk::default());
+    replica_of(&mut node, 1);
+    node.run(&format!("SET k {}", "x".repeat(1000)));
+    let end = format!("{}", written(&node));
+    acknowledge(&mut node, 1, &end);
+    assert_eq!(node.heard(0), "+OK");
+    synchronised(&mut node, 7, &payloads(&snapshot(&["SET a 1"]))[0]);
+    assert_eq!(node.run("REPLICAOF NO ONE"), "+OK");
+    assert_eq!(
+        node.run("SET k 1"),
+        "",
+        "its offset is lower, but no replica has it"
+    );
+}
+
 #[test]
 fn the_operator_who_demotes_a_primary_is_answered() {
     let settings = config("appendonly yes\nappendfsync always\nmin-replicas-to-ack 1");

@@ -33,7 +33,12 @@ pub fn payloads(snapshot: &[u8]) -> [Vec<u8>; 2] {
 pub fn asked(node: &mut Node) -> (ConnId, String) {
     let conn = node.connected();
     node.receive(conn, b"+PONG\r\n+OK\r\n+OK\r\n+OK\r\n");
-    let sent = String::from_utf8_lossy(&node.sent(conn)).replace("\r\n", " ");
+    let mut sent = node.sent(conn);
+    if sent.windows(8).any(|word| word == b"data-end") {
+        node.receive(conn, b"+OK\r\n");
+        sent.extend(node.sent(conn));
+    }
+    let sent = String::from_utf8_lossy(&sent).replace("\r\n", " ");
     let from = sent.find("PSYNC").expect("a PSYNC");
     (conn, sent[from..].into())
 }

@@ -42,6 +42,22 @@ fn a_target_that_has_lost_what_it_acknowledged_does_not_take_over() {
 }
 
 #[test]
+fn a_primary_keeps_its_role_until_the_target_has_everything() {
+    let mut world = primary_and_replicas(1, settings());
+    world.write(0, 1, "not sent yet");
+    let (node, request) = (&mut world.nodes[0], FailoverRequest::default());
+    node.repl.begin_failover(world.now, request).unwrap();
+    node.repl.advance_failover(world.now, &mut node.journal);
+    assert_eq!(node.repl.failover_state(), "waiting-for-sync");
+    world.run(2, usize::MAX);
+    let node = &mut world.nodes[0];
+    node.repl.advance_failover(world.now, &mut node.journal);
+    world.drain(0);
+    world.run(3, usize::MAX);
+    assert!(world.nodes[0].repl.following() && !world.nodes[1].repl.following());
+}
+
+#[test]
 fn force_hands_over_to_a_target_that_is_behind() {
     let mut world = primary_and_replicas(1, settings());
     world.write(0, 1, "never arrives");

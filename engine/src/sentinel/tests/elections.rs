@@ -1,6 +1,7 @@
 //! Votes and epochs.
 
 use super::world::{Node, TIMEOUT, World};
+use crate::sentinel::reply::Reply;
 
 /// All sentinels begin at the same moment: at most one leads in an epoch (which the world checks), and in the end one
 /// does.
@@ -43,6 +44,25 @@ fn without_a_majority_nobody_leads() {
     world.partition(&few, &many, false);
     world.partition(&many, &[Node::Server(1)], false);
     world.until(TIMEOUT * 6, |world| world.agree_on(1));
+}
+
+#[test]
+fn a_vote_counts_only_in_its_epoch() {
+    let mut world = World::new(3, 2);
+    world.run(5000);
+    let sentinel = world.hosts[0].sentinel.as_mut().unwrap();
+    let (&id, group) = sentinel.groups.iter().next().unwrap();
+    let (voter, me) = (group.sentinels[0], sentinel.my_id.clone());
+    sentinel.vote_for_myself(id, 7);
+    for (epoch, is_elected) in [(6, false), (7, true)] {
+        let answer = [
+            Reply::Integer(1),
+            Reply::Bulk(me.clone().into()),
+            Reply::Integer(epoch),
+        ];
+        sentinel.on_opinion(voter, &Reply::Array(answer.into()));
+        assert_eq!(sentinel.is_elected(id, 7), is_elected);
+    }
 }
 
 /// A vote is durable before it is sent: after a crash the sentinel does not vote again in the same epoch, which the
