@@ -183,6 +183,14 @@ impl Engine {
         if let Some(Boot::Lock) = self.boot {
             return self.cluster_locked(result);
         }
+        if let (Some(Boot::Sync(_) | Boot::SyncSentinelFile), Err(error)) = (&self.boot, &result) {
+            // A disk that cannot be written keeps nobody from starting.
+            let text = alloc::format!(
+                "Could not sync the directory of the configuration: {}. A power failure may undo its last change.",
+                error.message
+            );
+            self.parts.log(LogLevel::Warning, text);
+        }
         let text = match (self.boot.take(), result) {
             (Some(Boot::Open), Ok(DiskReply::Opened { len })) => {
                 self.boot = Some(Boot::Read);
@@ -203,7 +211,6 @@ impl Engine {
                 let sync = sync_name(&self.parts.config.cluster_config_file);
                 return self.disk(DiskOwner::Boot, sync);
             }
-            // A disk that cannot be written keeps nobody from starting. The first save reports it.
             (Some(Boot::Sync(bytes)), _) => Some(bytes),
             (Some(Boot::SyncSentinelFile), _) => return,
             (_, Err(error)) => {

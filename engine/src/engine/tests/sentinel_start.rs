@@ -3,12 +3,16 @@
 use crate::Engine;
 use crate::config::Config;
 use crate::config::file::Loader;
-use crate::face::{DiskReply, DiskRequest, Effect, Input};
+use crate::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Input};
 use crate::testing::{NOW, after_ms};
 use alloc::vec::Vec;
 
-#[test]
-fn it_tells_nobody_of_its_file_until_that_is_durable() {
+fn connects(effect: &Effect) -> bool {
+    matches!(effect, Effect::Connect { .. })
+}
+
+/// What a Sentinel does after this result of the sync of its directory. Until then it connects to nobody.
+fn effects_after_sync(result: Result<DiskReply, DiskError>) -> Vec<Effect> {
     let mut loader = Loader::new(Config {
         sentinel_mode: true,
         config_file: "etc/sentinel.conf".into(),
@@ -20,7 +24,6 @@ fn it_tells_nobody_of_its_file_until_that_is_durable() {
         engine.handle(after_ms(ms), Input::Tick);
         Vec::from_iter(core::iter::from_fn(|| engine.poll_effect()))
     };
-    let connects = |effect: &Effect| matches!(effect, Effect::Connect { .. });
 
     let effects = tick(&mut engine, 1000);
     assert!(!effects.iter().any(connects));
@@ -31,7 +34,22 @@ fn it_tells_nobody_of_its_file_until_that_is_durable() {
     let (op, request) = first.unwrap();
     assert_eq!(request, DiskRequest::SyncDir { path: "etc".into() });
 
-    let result = Ok(DiskReply::Done);
     engine.handle(after_ms(1000), Input::Disk { op, result });
-    assert!(tick(&mut engine, 2000).iter().any(connects));
+    tick(&mut engine, 2000)
+}
+
+#[test]
+fn it_tells_nobody_of_its_file_until_that_is_durable() {
+    assert!(effects_after_sync(Ok(DiskReply::Done)).iter().any(connects));
+}
+
+#[test]
+fn a_failed_sync_is_logged_and_does_not_keep_it_from_starting() {
+    let effects = effects_after_sync(Err(DiskError {
+        kind: DiskErrorKind::Io,
+        written: 0,
+        message: "Input/output error".into(),
+    }));
+    let names_cause = |effect: &Effect| matches!(effect, Effect::Log { text, .. } if text.contains("Input/output error"));
+    assert!(effects.iter().any(names_cause) && effects.iter().any(connects));
 }
