@@ -147,6 +147,10 @@ impl Cluster {
         let manual = self.manual.may_start();
         let by_shard = !manual && self.needs_shard_election(now);
         if !self.is_needed(manual, by_shard) {
+            if !self.manual.in_progress() {
+                // The primary may get a new lease: if it fails again, the whole wait begins anew.
+                self.election.reset();
+            }
             self.election.obstacle = None;
             return;
         }
