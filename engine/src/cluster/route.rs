@@ -165,13 +165,9 @@ impl Cluster {
                 Route::Local
             };
         }
-        if owner == me
-            || self.reads_here(
-                owner,
-                request.write,
-                request.readonly_session || request.pubsub_shard,
-            )
-        {
+        let may_read =
+            request.pubsub_shard || request.readonly_session && !self.may_lack_keys_of(slot);
+        if owner == me || self.reads_here(owner, request.write, may_read) {
             return Route::Local;
         }
         Route::Moved(self.endpoint(owner, request))
@@ -225,6 +221,12 @@ impl Cluster {
             (true, true) => Some(DOWN_WRITES),
             (true, false) => None,
         }
+    }
+
+    /// Whether a replica may have only a part of a slot's keys. It hears of a new owner on the bus, and so maybe before
+    /// the keys have arrived in the replication stream, or after their deletion has begun.
+    fn may_lack_keys_of(&self, slot: u16) -> bool {
+        (self.ledger().of_slot(slot)).is_some_and(|record| record.stage != Stage::Taken)
     }
 
     fn reads_here(&self, owner: NodeKey, write: bool, allowed: bool) -> bool {

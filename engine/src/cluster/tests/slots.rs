@@ -337,6 +337,32 @@ fn reads_on_replicas_and_in_a_failed_cluster() {
 }
 
 #[test]
+fn a_replica_sends_readers_to_its_primary_while_it_may_have_a_part_of_a_slot() {
+    let mut world = World::formed(3, 21);
+    world.until(10_000, "the cluster is up", World::settled);
+    let read = RouteRequest {
+        slot: 7,
+        readonly_session: true,
+        ..RouteRequest::default()
+    };
+    let subscribe = RouteRequest {
+        pubsub_shard: true,
+        ..read
+    };
+    let (id, moved) = (world.id(1), "MOVED 7 10.0.0.0:6379");
+    for (stage, answer) in [("importing", moved), ("taken", ""), ("offered", moved)] {
+        let text = alloc::format!("{stage} {id} {id} 7");
+        assert!(world.order(3, |c, _| c.ledger_mut().load(text.as_bytes())));
+        assert_eq!(error(&world, 3, read), answer, "{stage}");
+        assert_eq!(
+            route(&world, 3, RouteRequest { slot: 8, ..read }),
+            Route::Local
+        );
+        assert_eq!(route(&world, 3, subscribe), Route::Local);
+    }
+}
+
+#[test]
 fn unassigned_slots_are_refused() {
     let mut world = World::new(1, 27);
     world.run(50);
