@@ -93,6 +93,8 @@ pub struct MemberProbe {
     pub follows: Option<String>,
     /// Whether it counts as failed.
     pub failed: bool,
+    /// The replication offset that it has last announced.
+    pub offset: u64,
 }
 
 /// Work that the engine has left to do.
@@ -226,6 +228,7 @@ impl Engine {
             config_epoch: node.config_epoch,
             follows: (node.primary).map(|key| nodes.node(key).id.as_str().to_string()),
             failed: node.failed(),
+            offset: node.repl_offset,
         });
         members.collect()
     }

@@ -43,12 +43,19 @@ pub struct Packet {
     pub is_forced: bool,
     /// The name of the node that has failed, in a packet of that type.
     pub failed: Option<String>,
+    /// One bit for each slot that a request for votes claims; empty in other packets.
+    pub slots: Vec<u8>,
 }
 
 impl Packet {
     /// The name of its type.
     pub fn name(&self) -> &'static str {
         NAMES.get(usize::from(self.kind)).unwrap_or(&"UNKNOWN")
+    }
+
+    /// Whether it is a request for votes that claims this slot.
+    pub fn claims(&self, slot: u16) -> bool {
+        (self.slots.get(usize::from(slot / 8))).is_some_and(|byte| byte >> (slot % 8) & 1 == 1)
     }
 }
 
@@ -98,6 +105,7 @@ const LENGTH: usize = 4;
 const TYPE: usize = 12;
 const CURRENT_EPOCH: usize = 16;
 const CONFIG_EPOCH: usize = 24;
+const SLOTS: std::ops::Range<usize> = 80..2128;
 const FLAGS: usize = 2250;
 const MESSAGE_FLAGS: usize = 2253;
 const OWN_FLAGS: usize = 2255;
@@ -119,6 +127,11 @@ fn parse(bytes: &[u8]) -> Option<Packet> {
         is_trial: bytes.get(OWN_FLAGS)? & TRIAL != 0,
         is_forced: bytes.get(MESSAGE_FLAGS)? & FORCED != 0,
         failed: name.map(|name| String::from_utf8_lossy(name).into_owned()),
+        slots: bytes
+            .get(SLOTS)
+            .filter(|_| kind == REQUEST)
+            .unwrap_or_default()
+            .to_vec(),
     })
 }
 

@@ -378,7 +378,7 @@ impl<'p> World<'p> {
             stamp: &mut |_: Standing| 0,
             disk_due: &mut disk_due,
             sniff: &mut |_, _, bytes| sent += bytes.len() as u64,
-            read: &mut |_, _| {},
+            read: &mut |_, _, _| {},
             story: &mut |_, _| {},
         });
         self.queue_disk(disk_due);

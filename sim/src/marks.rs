@@ -131,6 +131,8 @@ const COUNTED: &[&str] = &[
     "keys.in-doubt",
     "keys.migrated",
     "keys.slot-moved",
+    "link.stale-data",
+    "link.too-few-replicas",
     "load.evicted",
     "load.expired",
     "memory.refused",

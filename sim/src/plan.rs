@@ -224,6 +224,20 @@ impl Plan {
         !self.switches.unchecked.contains(&invariant)
     }
 
+    /// The fewest replicas that a node's replies wait for at any time.
+    pub fn replicas_to_ack(&self, node: u16) -> usize {
+        let ordered = self.faults.iter().filter_map(|(_, fault)| match fault {
+            Fault::Command { line, .. } => line.strip_prefix("CONFIG SET min-replicas-to-ack "),
+            _ => None,
+        });
+        let configured = self.programs[usize::from(node)].directive("min-replicas-to-ack");
+        let counts = ordered.chain([configured.unwrap_or("0")]);
+        counts
+            .filter_map(|count| count.parse().ok())
+            .min()
+            .unwrap_or(0)
+    }
+
     /// Gives all servers a directive.
     pub fn configure(&mut self, name: &'static str, value: &str) {
         for program in &mut self.programs {

@@ -50,7 +50,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     }
 }
 
-/// Adds two of the variations: disks of any node fill up or fail, in a quarter of the worlds; and rare settings.
+/// Adds some of the variations: disks of any node fill up or fail, in a quarter of the worlds; rare settings; and applications.
 fn with_extras(mut plan: Plan) -> Plan {
     let rng = &mut Rng::new(plan.seed, Concern::Variety);
     if rng.chance(250) {
@@ -65,6 +65,10 @@ fn with_extras(mut plan: Plan) -> Plan {
             .extend(menu.schedule(rng, 2 * SEC, plan.chaos_until));
     }
     varied::add_rare_settings(&mut plan, rng);
+    // (Its operators move only the slots of the ordinary clients.)
+    if plan.kind != Kind::KeyByKey && rng.chance(300) {
+        varied::add_applications(&mut plan, rng);
+    }
     plan.faults.sort_by_key(|(at, _)| *at);
     plan
 }

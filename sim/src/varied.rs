@@ -207,12 +207,7 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
     plan.drops_keys = add_orders(plan, rng, 120, DESTRUCTIVE);
     // (It expects its own keys to stay.)
     plan.acl_client &= !plan.drops_keys;
-    for job in [Job::Bank, Job::Produce, Job::Consume, Job::Consume] {
-        if rng.chance(600) {
-            let pause_us = rng.log_range(10 * MS, 2 * SEC);
-            plan.apps.push(AppPlan { job, pause_us });
-        }
-    }
+    add_bank_and_queue(plan, rng);
     if rng.chance(300) {
         let from = rng.range(SEC, plan.chaos_until);
         let silence = from..from + rng.range(2, 10) * SEC;
@@ -223,6 +218,28 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
         plan.apps
             .iter_mut()
             .for_each(|app| app.pause_us = app.pause_us.max(2 * SEC));
+    }
+}
+
+/// For worlds of other kinds: a part of the applications that keep their keys in one slot.
+pub(crate) fn add_applications(plan: &mut Plan, rng: &mut Rng) {
+    for variation in [
+        add_bank_and_queue,
+        add_tickets,
+        add_long_writes,
+        add_long_scripts,
+    ] {
+        variation(plan, rng);
+    }
+}
+
+/// A part of the bank, the producer and two consumers.
+fn add_bank_and_queue(plan: &mut Plan, rng: &mut Rng) {
+    for job in [Job::Bank, Job::Produce, Job::Consume, Job::Consume] {
+        if rng.chance(600) {
+            let pause_us = rng.log_range(10 * MS, 2 * SEC);
+            plan.apps.push(AppPlan { job, pause_us });
+        }
     }
 }
 
@@ -240,6 +257,7 @@ fn add_variations(plan: &mut Plan) {
         add_long_writes,
         add_log_switching,
         add_rare_settings,
+        add_refusals,
     ];
     for (number, variation) in (0..).zip(variations) {
         variation(plan, &mut Rng::new(plan.seed, Concern::Variation(number)));
@@ -353,6 +371,30 @@ pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
         }
     }
     add_orders(plan, rng, 500, RARE);
+}
+
+/// Directives that decide when a node refuses to serve, or to stand for election.
+fn add_refusals(plan: &mut Plan, rng: &mut Rng) {
+    if !rng.chance(300) {
+        return;
+    }
+    // (They do not expect these errors.)
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    if rng.chance(500) {
+        plan.configure("replica-serve-stale-data", "no");
+    }
+    if rng.chance(500) {
+        plan.configure("min-replicas-to-write", rng.pick::<&str>(&["1", "1", "2"]));
+        plan.configure("min-replicas-max-lag", "1");
+    }
+    for (name, value) in [
+        ("cluster-replica-validity-factor", "1"),
+        ("cluster-require-full-coverage", "no"),
+    ] {
+        if rng.chance(500) && plan.layout.is_some() {
+            plan.configure(name, value);
+        }
+    }
 }
 
 fn add_damaged_packets(plan: &mut Plan, rng: &mut Rng) {

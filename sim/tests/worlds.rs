@@ -195,6 +195,8 @@ fn applications_keep_their_invariants_while_operators_work() {
         "disk.error",
         "disk.restored",
         "failover.handed-over",
+        "link.stale-data",
+        "link.too-few-replicas",
         "memory.refused",
         "queue.audited",
         "queue.replicas-awaited",

@@ -16,6 +16,7 @@ mod tickets;
 pub use application::{Application, start};
 pub use queue::QUEUE;
 
+use crate::checkers::copies::Copies;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::{Invariant, Violation};
 use crate::client::CLIENT_PORT;
@@ -75,6 +76,8 @@ struct App {
     host: Host,
     nodes: u16,
     in_cluster: bool,
+    /// A write may go to another node than a `WAIT` behind it.
+    nodes_forward: bool,
     until: Micros,
     rng: Rng,
     /// Where it believes the primary of its keys to be.
@@ -133,8 +136,10 @@ pub struct Context<'a> {
     pub nodes: &'a [Node],
     /// Has the stamps of replies.
     pub history: &'a History,
-    /// Knows how far replicas have come.
+    /// Knows the primaries' histories.
     pub terms: &'a PrimaryTerms,
+    /// Knows how far replicas have come.
+    pub copies: &'a Copies,
     /// Coverage marks.
     pub marks: &'a mut Marks,
     /// Violations seen.
@@ -148,6 +153,7 @@ impl App {
             host,
             nodes: world.servers(),
             in_cluster: world.layout.is_some(),
+            nodes_forward: crate::resharding::forwards(world),
             until: world.chaos_until,
             rng,
             primary: 0,
@@ -195,7 +201,7 @@ impl Application for App {
             (Job::SlowBank, _) => Request::SlowTransfer,
             (Job::KillScripts, _) => Request::Kill,
             (Job::Produce, 0..3) => Request::AuditQueue,
-            (Job::Produce, 3) => Request::Probe,
+            (Job::Produce, 3) if !self.nodes_forward => Request::Probe,
             (Job::Produce, _) => Request::Push,
             (Job::Tickets, 0..2) => Request::AuditTickets,
             (Job::Tickets, _) => Request::HandleTickets,
@@ -349,7 +355,7 @@ impl App {
             {
                 (
                     "queue.replicas-awaited",
-                    queue::judge_wait(env.terms, before, *count),
+                    queue::judge_wait(env.terms, env.copies, before, *count),
                 )
             }
             (Request::Pop(_), [Reply::Nil]) => ("queue.timed-out", None),

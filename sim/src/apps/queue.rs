@@ -3,9 +3,11 @@
 
 use super::{Breach, number, words};
 use crate::checkers::Invariant;
+use crate::checkers::copies::Copies;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::history::Stamp;
 use crate::resp::Reply;
+use crate::time::Micros;
 
 /// The list on which consumers block.
 pub const QUEUE: &str = "{app}queue";
@@ -58,9 +60,14 @@ pub(super) fn judge(reply: &Reply) -> Breach {
 }
 
 /// Checks that `WAIT` has counted so many replicas after a push. `before` is the primary's state before that.
-pub(super) fn judge_wait(terms: &PrimaryTerms, before: Stamp, count: i64) -> Breach {
+pub(super) fn judge_wait(
+    terms: &PrimaryTerms,
+    copies: &Copies,
+    before: Stamp,
+    count: i64,
+) -> Breach {
     let offset = before.offset + PUSH_BYTES;
-    let replicas = terms.replicas_at(before.term, offset);
+    let replicas = copies.count(before.term, Micros::MAX, offset);
     let is_known = offset >= FAKED_OFFSET && terms.has_counted_writes(before.term, before.offset);
     (is_known && count > replicas as i64).then(|| {
         let text = format!(
@@ -103,22 +110,22 @@ mod tests {
     #[test]
     fn wait_may_count_only_replicas_that_have_come_far_enough() {
         let (mut terms, mut history) = (PrimaryTerms::new([false; 3]), History::default());
-        for (node, offset) in [(0, 700), (1, 700), (2, 514)] {
-            let standing = Standing {
-                loading: false,
-                primary: node == 0,
-                journalling: true,
-                offset,
-                ..Standing::default()
-            };
-            terms.observe(&mut history, node, 1, &standing);
-        }
+        let standing = Standing {
+            loading: false,
+            journalling: true,
+            offset: 700,
+            ..Standing::default()
+        };
+        terms.observe(&mut history, 0, 1, &standing);
+        let mut copies = Copies::default();
+        copies.observe(0, 1, 1, 700);
+        copies.observe(0, 2, 1, 514);
         let before = Stamp {
             node: 0,
             term: 0,
             offset: 500,
         };
-        assert_eq!(judge_wait(&terms, before, 1), None);
-        assert!(judge_wait(&terms, before, 2).is_some());
+        assert_eq!(judge_wait(&terms, &copies, before, 1), None);
+        assert!(judge_wait(&terms, &copies, before, 2).is_some());
     }
 }

@@ -65,6 +65,10 @@ invariants! {
     LosslessHandover = "R7" "lossless-handover" Safety,
     /// `WAIT` counts only replicas that have had the write.
     HonestWait = "R8" "honest-wait" Safety,
+    /// No write is accepted with fewer replicas than `min-replicas-to-write`.
+    MinReplicas = "R9" "min-replicas" Safety,
+    /// With `replica-serve-stale-data no`, a replica without a link serves no key.
+    NoStaleData = "R10" "no-stale-data" Safety,
     /// A slot has at most one primary in an epoch.
     OneOwner = "C1" "one-owner" Safety,
     /// After convergence the primaries' epochs differ.
@@ -75,7 +79,7 @@ invariants! {
     DurableEpochs = "C4" "durable-epochs" Safety,
     /// All nodes come to the same map of slots.
     SlotAgreement = "C5" "slot-agreement" Liveness,
-    /// A primary that reaches no majority stops accepting writes.
+    /// A primary that reaches no majority stops serving, and waits before it serves again.
     MinorityStops = "C6" "minority-stops" Safety,
     /// An elected replica has the data of the shard whose slots it takes.
     Descent = "C7" "descent" Safety,
@@ -85,6 +89,12 @@ invariants! {
     Suspicion = "C10" "suspicion" Safety,
     /// Who becomes a primary in an epoch has a majority of that epoch's votes.
     ElectedByMajority = "C11" "elected-by-majority" Safety,
+    /// A node serves no key while a slot has no working owner.
+    FullCoverage = "C12" "full-coverage" Safety,
+    /// A replica stands for election only with recent data, and after its wait.
+    Candidacy = "C13" "candidacy" Safety,
+    /// A node votes only for a request that it knows no reason to refuse.
+    FairVote = "C14" "fair-vote" Safety,
     /// Shards that lose nothing are as one server, whichever has a key.
     OneCopy = "M1" "one-copy" Safety,
     /// In the end no node has keys of another shard's slots.
@@ -97,6 +107,10 @@ invariants! {
     SentinelEpochs = "S3" "sentinel-epochs" Safety,
     /// A Sentinel begins a failover only if a quorum has found the primary down.
     SentinelQuorum = "S4" "sentinel-quorum" Safety,
+    /// A Sentinel promotes the working replica with the newest data.
+    SentinelChoice = "S5" "sentinel-choice" Safety,
+    /// A Sentinel that has stood still only watches for a time.
+    Tilt = "S6" "tilt" Safety,
     /// Transfers leave the sum of all accounts as it is.
     Bank = "A1" "bank" Safety,
     /// A queue loses, doubles and reorders nothing.

@@ -50,6 +50,11 @@ impl Mandates {
         }
     }
 
+    /// When the node has last accepted an order, if it has not been promoted since.
+    pub fn ordered_at(&self, node: u16) -> Option<Micros> {
+        Some(self.0.get(&node)?.accepted_at).filter(|at| *at > 0)
+    }
+
     /// The node's process ended.
     pub fn gone(&mut self, node: u16) {
         self.0.remove(&node);

@@ -6,6 +6,7 @@
 pub mod aborted_syncs;
 pub mod bans;
 pub mod cache;
+pub mod candidacy;
 pub mod cluster;
 pub mod copies;
 pub mod descent;
@@ -17,14 +18,19 @@ pub mod mandates;
 pub mod minority;
 pub mod primary_terms;
 pub mod progress;
+pub mod refusals;
+pub mod replica_lag;
 pub mod replication;
 pub mod round_trip;
 pub mod saved_epochs;
 pub mod sentinel;
+pub mod sentinel_choice;
 pub mod stream;
 pub mod suspicion;
 pub mod synced_write;
+pub mod tilt;
 pub mod timeouts;
+pub mod voters;
 pub mod write_errors;
 pub mod write_pauses;
 

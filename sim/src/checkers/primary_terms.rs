@@ -17,8 +17,6 @@ pub struct PrimaryTerms {
     by_replid: BTreeMap<[u8; 40], u32>,
     /// For each term: what its offsets mean.
     streams: Vec<Stream>,
-    /// For each term and replica: the highest offset that it has applied.
-    reached: BTreeMap<(u32, u16), u64>,
     /// The newest term of a synchronous node.
     last_synchronous: Option<u32>,
 }
@@ -58,7 +56,6 @@ impl PrimaryTerms {
             nodes: synchronous.into_iter().map(node).collect(),
             by_replid: BTreeMap::new(),
             streams: Vec::new(),
-            reached: BTreeMap::new(),
             last_synchronous: None,
         }
     }
@@ -83,8 +80,6 @@ impl PrimaryTerms {
                 let author = author(&self.streams, term, standing.offset);
                 state.data = Some((author, Fork::Offset(standing.offset)));
                 state.held.insert(author);
-                let reached = self.reached.entry((term, node)).or_default();
-                *reached = standing.offset.max(*reached);
             }
             return NO_TERM;
         }
@@ -181,12 +176,6 @@ impl PrimaryTerms {
                 before => before,
             };
         }
-    }
-
-    /// How many replicas have ever applied a term's writes up to this offset.
-    pub fn replicas_at(&self, term: u32, offset: u64) -> usize {
-        let replicas = self.reached.range((term, 0)..=(term, u16::MAX));
-        replicas.filter(|(_, reached)| **reached >= offset).count()
     }
 
     /// The newest term with this replication id.

@@ -8,7 +8,7 @@
 use super::{Invariant, Violation, difference};
 use crate::probe::{DumpedKey, Standing};
 use crate::time::Micros;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Remembers the data of each id and offset.
 #[derive(Debug, Default)]
@@ -18,6 +18,8 @@ pub struct Replication {
     last: BTreeMap<u16, Standing>,
     /// For each id: the id that it continues, and the offset from which on they differ.
     parents: BTreeMap<[u8; 40], ([u8; 40], u64)>,
+    /// The ids with which a replica has had a link.
+    replicated: BTreeSet<[u8; 40]>,
 }
 
 impl Replication {
@@ -31,7 +33,16 @@ impl Replication {
         if standing.loading {
             return None;
         }
+        if !standing.primary && standing.link_up {
+            self.replicated.insert(standing.replid);
+        }
         if standing.primary && !standing.journalling {
+            if self.replicated.contains(&standing.replid) {
+                let text = format!(
+                    "node {node} does not count its writes any more, but keeps an id that a replica has had"
+                );
+                return Some(Violation::new(Invariant::OneStream, at, text));
+            }
             // Its writes are not counted now, so it takes a new id before a replica gets its data.
             self.data.remove(&(standing.replid, standing.offset));
         }
@@ -145,6 +156,18 @@ mod tests {
             digest: [digest; 20],
             expires_ms: None,
         }]
+    }
+
+    #[test]
+    fn a_primary_that_stops_counting_writes_needs_a_new_id() {
+        let mut checker = Replication::default();
+        let uncounted = |replid| Standing {
+            journalling: false,
+            ..standing(true, replid, 10)
+        };
+        assert_eq!(checker.observe(1, 1, &standing(false, 1, 10)), None);
+        assert!(checker.observe(0, 2, &uncounted(1)).is_some());
+        assert_eq!(checker.observe(0, 3, &uncounted(2)), None);
     }
 
     #[test]

@@ -64,10 +64,10 @@ struct Ledger {
 }
 
 impl Stream {
-    /// Records the replication state of a node: a primary's shows which history it continues.
+    /// Records the replication state of a node: it shows which history its id continues. A replica's counts, too: it may
+    /// have been a primary for less than a turn.
     pub fn observe(&mut self, standing: &Standing) {
-        if standing.primary
-            && !standing.loading
+        if !standing.loading
             && let Some(previous) = standing.previous
         {
             self.parents.entry(standing.replid).or_insert(previous);
@@ -431,5 +431,17 @@ mod tests {
             Some(Invariant::HonestAcks)
         );
         assert_eq!(send(&mut stream, 2, 0, "RCmb*3\r\n"), None);
+    }
+
+    #[test]
+    fn a_server_that_was_never_seen_as_a_primary_shows_the_origin_of_its_id() {
+        let mut stream = Stream::default();
+        stream.observe(&Standing {
+            primary: false,
+            replid: B,
+            previous: Some((A, 10)),
+            ..standing(10)
+        });
+        assert!(stream.is_prefix(A, 10, B) && !stream.is_prefix(A, 11, B));
     }
 }

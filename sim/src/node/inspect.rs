@@ -2,9 +2,11 @@
 
 use super::process::Process;
 use super::{Node, host_of};
-use crate::network::Host;
+use crate::network::{EndRef, Host};
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::time::Micros;
+use reprise_engine::config::AppendFsync;
+use std::ops::Range;
 
 impl Node {
     /// Its state, for a failure report.
@@ -20,6 +22,16 @@ impl Node {
             self.disk.backlog(),
             self.deadline,
         )
+    }
+
+    /// The time that its last turn took, which began at `start`.
+    pub fn last_turn(&self, start: Micros) -> Range<Micros> {
+        start..self.busy_until.max(start)
+    }
+
+    /// Whether its process has this connection.
+    pub fn has_connection(&self, end: EndRef) -> bool {
+        self.conns.contains_key(&end)
     }
 
     /// See [`Standing`]; `None` for a Sentinel.
@@ -61,6 +73,17 @@ impl Node {
     /// Whether it has this key, be it expired or not.
     pub fn stores(&self, key: &[u8]) -> bool {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
+    }
+
+    /// Whether it is to sync each write to an append-only file that it could not start from.
+    pub fn lacks_synced_log(&self) -> bool {
+        let Some(Process::Engine(engine)) = &self.process else {
+            return false;
+        };
+        let config = engine.config();
+        let is_strict = config.appendonly && config.appendfsync == AppendFsync::Always;
+        // (Until a file that an operator has turned on has its base, writes are accepted.)
+        is_strict && !self.log_is_switched && !engine.has_whole_log()
     }
 
     /// How many other members of its replication group may fail.

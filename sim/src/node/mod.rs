@@ -141,8 +141,8 @@ pub struct NodeContext<'a> {
     pub disk_due: &'a mut Vec<Micros>,
     /// Called with all bytes that the node sends, with connection and receiver.
     pub sniff: &'a mut dyn FnMut(EndRef, Host, &[u8]),
-    /// Called with the number of bytes that the node has read from a connection.
-    pub read: &'a mut dyn FnMut(EndRef, usize),
+    /// Called with all bytes that the node has read, with connection and sender.
+    pub read: &'a mut dyn FnMut(EndRef, Host, &[u8]),
     /// Called with each log line.
     pub story: &'a mut dyn FnMut(LogLevel, &str),
 }
@@ -429,8 +429,9 @@ impl Node {
             _ => 0,
         };
         for (end, n) in taken {
+            let peer = machine.net.peer_host(end).unwrap_or(self.id);
+            (machine.read)(end, peer, &machine.net.readable(end)[..n]);
             machine.net.consume(end, n);
-            (machine.read)(end, n);
             if !machine.net.readable(end).is_empty() {
                 self.readable.insert(end);
             }

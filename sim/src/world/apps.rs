@@ -20,6 +20,7 @@ impl World<'_> {
             nodes: &self.nodes,
             history: &self.history,
             terms: &self.terms,
+            copies: &self.copies,
             marks: &mut self.marks,
             violations: &mut self.violations,
         };
@@ -32,7 +33,14 @@ impl World<'_> {
     /// Whether the requests of all applications have ended, except those that rightly block for ever (L3).
     pub(super) fn apps_are_served(&self) -> bool {
         let mut waiting = self.apps.iter().filter_map(|app| app.waits_for());
-        waiting.all(|(node, for_ever)| for_ever && has_empty_queue(&self.nodes[usize::from(node)]))
+        let forwards = crate::resharding::forwards(self.plan);
+        waiting.all(|(asked, for_ever)| {
+            let mut nodes = self
+                .nodes
+                .iter()
+                .filter(|node| forwards || node.id == asked);
+            for_ever && nodes.any(has_empty_queue)
+        })
     }
 }
 

@@ -2,23 +2,24 @@
 
 use super::World;
 use super::nodes::node_timeout;
+use super::refusals::PAUSE_US;
 use crate::bus::{self, Packet};
 use crate::checkers::bans::Bans;
+use crate::checkers::candidacy::Candidacy;
 use crate::checkers::cluster::Cluster;
 use crate::checkers::descent::Descent;
 use crate::checkers::elections::{Elections, Electorate};
 use crate::checkers::mandates::{Mandate, Mandates};
+use crate::checkers::refusals::Reason;
 use crate::checkers::saved_epochs::SavedEpochs;
 use crate::checkers::suspicion::Suspicion;
+use crate::checkers::voters::{Knowledge, Voters};
 use crate::node::Node;
 use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
-use crate::time::{MS, Micros};
+use crate::time::SEC;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// How long a primary pauses for `CLUSTER FAILOVER` at least, by a clock that runs fast.
-const PAUSE_US: Micros = 4_990 * MS;
 
 /// The checkers of a cluster.
 pub(super) struct ClusterCheckers {
@@ -29,7 +30,10 @@ pub(super) struct ClusterCheckers {
     epochs: Cluster,
     saved: SavedEpochs,
     elections: Elections,
+    voters: Voters,
     descent: Descent,
+    /// For each running node.
+    candidacies: BTreeMap<u16, Candidacy>,
     /// Some node may have taken an epoch without an election, and so another node's: C1 does not hold.
     has_unelected_epochs: bool,
     /// The last view of each running node.
@@ -82,6 +86,23 @@ impl View {
         (self.members.iter()).find(|member| member.id == self.probe.my_id)
     }
 
+    fn knowledge(&self) -> Knowledge<'_> {
+        (&self.probe, &self.members)
+    }
+
+    fn has_failed(&self, id: &str) -> bool {
+        (self.members.iter()).any(|member| member.failed && member.id == id)
+    }
+
+    /// Whether each slot has an owner that has not failed.
+    fn covers_slots(&self) -> bool {
+        let working = (self.probe.slots.iter()).filter(|(.., owner)| !self.has_failed(owner));
+        working
+            .map(|(first, last, _)| last - first + 1)
+            .sum::<u16>()
+            == 16384
+    }
+
     /// The replicas in the shard of a replica, itself included.
     fn siblings(&self) -> impl Iterator<Item = &MemberProbe> {
         let me = self.me();
@@ -101,7 +122,9 @@ impl ClusterCheckers {
             epochs: Cluster::default(),
             saved: SavedEpochs::default(),
             elections: Elections::default(),
+            voters: Voters::new(plan.kind.moves_slots()),
             descent: Descent::default(),
+            candidacies: BTreeMap::new(),
             has_unelected_epochs: plan.kind.moves_slots(),
             views: BTreeMap::new(),
         }
@@ -113,6 +136,7 @@ impl ClusterCheckers {
         self.mandates.gone(node);
         self.suspicion.on_absence(node);
         self.epochs.gone(node);
+        self.candidacies.remove(&node);
         self.views.remove(&node);
     }
 }
@@ -129,6 +153,12 @@ impl World<'_> {
         cluster.elections.on_packet(id, is_primary, peer, packet);
         self.violations
             .extend(cluster.epochs.on_packet(id, peer, self.now, packet));
+        let known = cluster.views.get(&peer).map(View::knowledge);
+        self.violations.extend(
+            cluster
+                .voters
+                .on_packet([id, peer], self.now, packet, known),
+        );
         let file = || saved_conf(&self.nodes[usize::from(id)]);
         self.violations
             .extend(cluster.saved.on_packet(id, self.now, packet, file));
@@ -149,6 +179,11 @@ impl World<'_> {
             return;
         };
         let standing = node.standing().unwrap_or_default();
+        let candidacy = self.cluster.candidacies.entry(id).or_default();
+        candidacy.set_unlinked(
+            node.last_turn(self.now).end,
+            !standing.primary && !standing.link_up,
+        );
         let key = ViewKey {
             version,
             replid: standing.replid,
@@ -169,6 +204,21 @@ impl World<'_> {
             probe,
             members,
         };
+        let primary = view.me().and_then(|me| me.follows.as_deref());
+        let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
+        candidacy.on_view(self.now, failed, rank(node, &view.members));
+        self.cluster.voters.on_view(id, view.knowledge());
+        if node
+            .program
+            .directive("cluster-require-full-coverage")
+            .is_none()
+        {
+            let (reason, holds) = (
+                Reason::UncoveredSlots,
+                !standing.loading && !view.covers_slots(),
+            );
+            self.refusals.times.set(id, reason, self.now, holds);
+        }
         if let Some(before) = self.cluster.views.remove(&id) {
             let returned = self
                 .cluster
@@ -200,6 +250,27 @@ impl World<'_> {
         }
         self.cluster.views.insert(id, view);
         self.update_reachability(id);
+    }
+
+    /// Checks a node that has begun an election in its last turn.
+    pub(super) fn check_candidacy(&mut self, id: u16) {
+        let node = &self.nodes[usize::from(id)];
+        let (program, turn) = (&node.program, node.last_turn(self.now));
+        let is_ordered =
+            (self.cluster.mandates.ordered_at(id)).is_some_and(|at| turn.start < at + 6 * SEC);
+        // (A shard may have begun to elect before its primary counted as failed.)
+        if is_ordered || program.directive("cluster-shard-failover").is_some() {
+            return;
+        }
+        let factor = program.directive("cluster-replica-validity-factor");
+        let factor: u64 = factor.and_then(|factor| factor.parse().ok()).unwrap_or(10);
+        // The period of pings, and the time until the failure was agreed, do not count.
+        let max_age = SEC + (factor + 1) * node_timeout(program);
+        if let Some(candidacy) = self.cluster.candidacies.get(&id) {
+            let rank = rank(node, &node.members());
+            self.violations
+                .extend(candidacy.judge(id, turn.end, rank, max_age));
+        }
     }
 
     fn check_promotion(&mut self, id: u16, standing: &Standing, before: &View, after: &View) {
@@ -244,6 +315,17 @@ impl World<'_> {
                 .extend(cluster.descent.judge(id, now, standing, &after.own_slots()));
         }
     }
+}
+
+/// How many siblings of a replica have told it of newer data than its own.
+fn rank(node: &Node, members: &[MemberProbe]) -> u64 {
+    let is_me = |member: &&MemberProbe| number(&member.id) == Some(node.id);
+    let primary = members.iter().find(is_me).map(|me| &me.follows);
+    let offset = node.standing().unwrap_or_default().offset;
+    let others = members.iter().filter(|member| !is_me(member));
+    others
+        .filter(|other| Some(&other.follows) == primary && other.offset > offset)
+        .count() as u64
 }
 
 /// The `nodes.conf` that a node would find after a power failure.

@@ -8,12 +8,14 @@ use crate::acl_client::{self, AclClient};
 use crate::apps::Application;
 use crate::checkers::aborted_syncs::AbortedSyncs;
 use crate::checkers::copies::Copies;
-use crate::checkers::minority::Minority;
 use crate::checkers::primary_terms::PrimaryTerms;
 use crate::checkers::progress::Progress;
+use crate::checkers::refusals::Reason;
 use crate::checkers::replication::Replication;
 use crate::checkers::sentinel::Sentinels;
+use crate::checkers::sentinel_choice::SentinelChoice;
 use crate::checkers::stream::Stream;
+use crate::checkers::tilt::Tilt;
 use crate::checkers::write_errors::WriteErrorChecker;
 use crate::checkers::write_pauses::WritePauses;
 use crate::checkers::{Invariant, Kind as Breach, Violation, linear, timeouts};
@@ -35,6 +37,7 @@ use crate::script_debug_client::{self, ScriptDebugClient};
 use crate::story::{self, Recorder, What};
 use crate::time::{Micros, NodeClock, Queue};
 use cluster::ClusterCheckers;
+use refusals::RefusalCheckers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -43,6 +46,7 @@ mod cluster;
 mod faults;
 mod nodes;
 mod phases;
+mod refusals;
 mod report;
 mod resharding;
 mod slot_table;
@@ -148,9 +152,11 @@ struct World<'p> {
     aborted_syncs: Vec<AbortedSyncs>,
     cluster: ClusterCheckers,
     sentinels: Sentinels,
+    /// For each Sentinel that has run since it last ended.
+    watchers: BTreeMap<u16, (Tilt, SentinelChoice)>,
     write_errors: WriteErrorChecker,
     write_pauses: WritePauses,
-    minority: Minority,
+    refusals: RefusalCheckers,
     progress: Vec<Progress>,
     /// For each node: what the checkers have last seen of it.
     observed: Vec<Option<nodes::Observed>>,
@@ -343,9 +349,10 @@ impl<'p> World<'p> {
                     .map(|node| (node, scenario::name(node).into_bytes()))
                     .collect(),
             ),
+            watchers: BTreeMap::new(),
             write_errors: WriteErrorChecker::default(),
             write_pauses: WritePauses::default(),
-            minority: Minority::default(),
+            refusals: RefusalCheckers::default(),
             progress: vec![Progress::new(value_bytes.max().unwrap_or(0)); count],
             observed: vec![None; count],
             owners: vec![BTreeSet::new(); count],
@@ -604,13 +611,19 @@ impl<'p> World<'p> {
         violations.append(&mut self.violations);
         // (A node may forward to others, also in a minority.)
         if !forwards && !self.has_false_packets {
-            violations.extend(self.minority.judge(&self.history));
-            let waits = |node| self.plan.programs[usize::from(node)].is_synchronous();
-            violations.extend(self.copies.judge(&self.history, waits));
+            violations.extend(self.refusals.times.judge(&self.history));
+            let needed = |node| self.plan.replicas_to_ack(node);
+            violations.extend(self.copies.judge(&self.history, needed));
         }
         violations.extend(timeouts::judge(&self.history));
-        if self.minority.windows() > 0 {
-            self.marks.hit("cluster.cut-off");
+        for (reason, mark) in [
+            (Reason::Minority, "cluster.cut-off"),
+            (Reason::StaleData, "link.stale-data"),
+            (Reason::TooFewReplicas, "link.too-few-replicas"),
+        ] {
+            if self.refusals.times.has_held(reason) {
+                self.marks.hit(mark);
+            }
         }
         if self.sentinels.failovers() > 0 {
             self.marks.hit("sentinel.failover");

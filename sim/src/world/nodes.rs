@@ -1,13 +1,12 @@
 //! The life cycle of the nodes: they start, run, are inspected, die and exit.
 
 use super::{Event, Phase, World, mix_bytes};
-use crate::checkers::minority::Position;
 use crate::checkers::primary_terms::NO_TERM;
 use crate::checkers::replication::Replication;
 use crate::checkers::{Invariant, Violation, round_trip};
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
-use crate::node::{NodeContext, Program, TurnResult};
+use crate::node::{BUS_PORT, NodeContext, Program, TurnResult};
 use crate::plan::Durability;
 use crate::probe::Standing;
 use crate::story::What;
@@ -79,7 +78,7 @@ impl World<'_> {
             if !standing.primary
                 && let Some(term) = terms.borrow().with_id(&standing.replid)
             {
-                copies.observe(term, now, standing.offset);
+                copies.observe(term, id, now, standing.offset);
             }
             let stamp = history.stamp(Stamp {
                 node: id,
@@ -114,38 +113,27 @@ impl World<'_> {
                 seen = seen.take().or(stream.sniff(id, now, end, bytes, &standing));
             }
         };
-        let (marks, mandates) = (&mut self.marks, &mut self.cluster.mandates);
-        let (write_pauses, reported_slots) = (&mut self.write_pauses, &mut self.reported_slots);
-        let aborted_syncs = &mut self.aborted_syncs[usize::from(id)];
-        let mut logged = None;
-        // (Commands that a corrupted file makes up fail before its checksum does.)
-        let commands_are_real = !node.disk.is_corrupted();
+        let mut lines = Vec::new();
         let mut tell = |_, text: &str| {
-            marks.log(text);
-            mandates.on_log(id, now, text);
-            write_pauses.on_log(id, now, text);
-            logged = logged.take().or(aborted_syncs.on_log(id, now, text));
-            reported_slots.extend(super::resharding::reported_slot(text));
             if text.starts_with("MASTER MODE enabled (failover request") {
                 // The old primary has become a replica already.
                 terms.borrow_mut().on_promotion(id, Some(0..Micros::MAX));
             }
-            // (A primary logs the same for a client that poses as a replica and sends garbage.)
-            let failed = text
-                .strip_prefix("== CRITICAL == This ")
-                .is_some_and(|who| !who.starts_with("master"));
-            if failed && commands_are_real {
-                // The engine refused a command that its primary, or an earlier process, had executed.
-                let text = format!("node {id}: {text}");
-                logged.get_or_insert_with(|| Violation::new(Invariant::EqualReplicas, now, text));
-            }
             if options.logs {
                 story.borrow_mut().add(now, What::Log(id, text.into()));
             }
+            lines.push(text.to_owned());
         };
-        let mut read = |end, count| {
+        let mut watcher = is_sentinel.then(|| self.watchers.entry(id).or_default());
+        let mut heard = SmallVec::<[_; 4]>::new();
+        let mut read = |end: EndRef, peer: Host, bytes: &[u8]| {
             if options.messages {
-                story.borrow_mut().on_read(now, end, count);
+                story.borrow_mut().on_read(now, end, bytes.len());
+            }
+            match &mut watcher {
+                _ if peer >= servers => {}
+                Some((_, choice)) => choice.on_read(peer, now, end, bytes),
+                None => heard.push(end),
             }
         };
         let mut machine = NodeContext {
@@ -165,8 +153,17 @@ impl World<'_> {
             }
             turned
         }));
-        self.violations.extend(logged.or(found).or(seen));
+        if let Some((tilt, _)) = watcher {
+            tilt.on_turn(node.last_turn(now));
+        }
+        for end in heard {
+            if self.net.ports(end).0 != BUS_PORT && end.side == 1 {
+                self.refusals.on_replica_heard(node, now, Some(end));
+            }
+        }
         let boot = node.boots;
+        lines.iter().for_each(|line| self.check_log(id, line));
+        self.violations.extend(found.or(seen));
         for due in disk_due {
             self.queue.push(due, Event::Disk { node: id, boot });
         }
@@ -185,6 +182,7 @@ impl World<'_> {
                 }
                 self.check_shutdown(id);
                 self.check_view(id);
+                self.update_refusals(id);
                 self.sample(id);
                 self.tell_state(id);
                 self.schedule_node(id);
@@ -199,6 +197,38 @@ impl World<'_> {
             }
             Ok(TurnResult::Exited(code)) => self.exited(id, code),
             Err(panic) => self.panicked(id, panic.as_ref()),
+        }
+    }
+
+    /// Shows the checkers a line that a node has logged in its last turn.
+    fn check_log(&mut self, id: u16, line: &str) {
+        let (node, now) = (&self.nodes[usize::from(id)], self.now);
+        self.marks.log(line);
+        self.cluster.mandates.on_log(id, now, line);
+        self.write_pauses.on_log(id, now, line);
+        self.refusals.on_log(node, now, line);
+        self.reported_slots
+            .extend(super::resharding::reported_slot(line));
+        self.violations
+            .extend(self.aborted_syncs[usize::from(id)].on_log(id, now, line));
+        if let Some((tilt, choice)) = self.watchers.get_mut(&id) {
+            self.violations.extend(tilt.on_log(id, now, line));
+            self.violations
+                .extend(choice.on_log(id, now, line, |end| node.has_connection(end)));
+        }
+        // (A primary logs the same for a client that poses as a replica and sends garbage.)
+        let failed = line
+            .strip_prefix("== CRITICAL == This ")
+            .is_some_and(|who| !who.starts_with("master"));
+        // (Commands that a corrupted file makes up fail before its checksum does.)
+        if failed && !node.disk.is_corrupted() {
+            // The engine refused a command that its primary, or an earlier process, had executed.
+            let text = format!("node {id}: {line}");
+            self.violations
+                .push(Violation::new(Invariant::EqualReplicas, now, text));
+        }
+        if line.starts_with("Starting a failover election") {
+            self.check_candidacy(id);
         }
     }
 
@@ -277,6 +307,7 @@ impl World<'_> {
         if let Err(panic) = booted {
             return self.panicked(id, panic.as_ref());
         }
+        self.refusals.on_boot(node, now);
         if self.upgraded.remove(&id) {
             self.marks.hit("cluster.upgraded");
             for node in &mut self.nodes {
@@ -305,6 +336,8 @@ impl World<'_> {
         self.replication.gone(id);
         self.cluster.gone(id);
         self.sentinels.gone(id);
+        self.watchers.remove(&id);
+        self.refusals.gone(id, now);
         self.write_errors.gone(id, now);
         self.followed.remove(&id);
         self.shutting_down.remove(&id);
@@ -432,33 +465,6 @@ impl World<'_> {
             self.shutting_down.insert(id, dump);
             self.schedule_node(id);
         }
-    }
-
-    /// Tells the minority checker which peers a cluster node can reach.
-    pub(super) fn update_reachability(&mut self, id: u16) {
-        let owners = &self.owners[usize::from(id)];
-        if owners.is_empty() {
-            return;
-        }
-        let node = &self.nodes[usize::from(id)];
-        let net = &self.net;
-        let reached = owners.iter().copied().filter(|&other| {
-            let open = !net.is_blocked(id, other) && !net.is_blocked(other, id);
-            other == id || self.nodes[usize::from(other)].running() && open
-        });
-        let primary = node.standing().is_some_and(|standing| standing.primary);
-        let position = Position {
-            owners: owners.clone(),
-            reached: reached.collect(),
-            healthy: primary && node.paused_until <= self.now && node.slowness == 1,
-        };
-        let limit = node_timeout(&node.program) + SEC;
-        self.minority.observe(id, self.now, limit, position);
-    }
-
-    /// Like [`World::update_reachability`] for all nodes, after a change that may concern any of them.
-    pub(super) fn update_reachability_of_all(&mut self) {
-        (0..self.nodes.len() as u16).for_each(|id| self.update_reachability(id));
     }
 }
 

@@ -157,6 +157,11 @@ impl World<'_> {
         if owners.contains(&id) && self.plan.faults.iter().any(forgets_it) {
             return false;
         }
+        // With a low one, the data of its replicas may be too old by now.
+        let factor = self.plan.programs[0].directive("cluster-replica-validity-factor");
+        if owners.contains(&id) && factor.is_some() {
+            return false;
+        }
         let lost = without.intersection(owners);
         // (During a failover, all views together have more owners than any one of them.)
         keeps_majority(owners)
@@ -237,13 +242,22 @@ impl World<'_> {
             self.introduce_forgotten();
             self.undo_ordered_circles();
         }
-        // (A synchronous primary answers nobody without its replicas.)
-        let needs_replicas =
-            self.phase == Phase::Converge || reading && self.plan.kind.is_synchronous();
-        if needs_replicas
+        // (A synchronous primary answers nobody without its replicas, and these replicas nobody without a primary.)
+        let serves_stale_data = self.plan.programs[0]
+            .directive("replica-serve-stale-data")
+            .is_none();
+        let needs_links = self.phase == Phase::Converge
+            || reading && (self.plan.kind.is_synchronous() || !serves_stale_data);
+        if needs_links
             && self.plan.kind.has_operator()
             && (now - self.phase_since) % (10 * SEC) >= 10 * SEC - 100 * MS
         {
+            if !serves_stale_data {
+                // As in Redis, a server whose target has died in a `FAILOVER` obeys no `REPLICAOF` until then.
+                nodes
+                    .clone()
+                    .for_each(|node| self.operate(node, "FAILOVER ABORT".into()));
+            }
             // A server that restarted late follows the primary of its configuration file, which may close a circle.
             self.promote(self.intended_primary);
         }
@@ -314,6 +328,16 @@ impl World<'_> {
             return false;
         }
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
+            return false;
+        }
+        // A cluster has no chains of replicas.
+        let follows = |id: u16| self.nodes.get(usize::from(id))?.follows();
+        if !views.is_empty()
+            && self
+                .nodes
+                .iter()
+                .any(|node| node.follows().and_then(follows).is_some())
+        {
             return false;
         }
         // (The clients have read only the slots of their keys.)
