@@ -42,6 +42,8 @@ bugs! {
     /// Permissions are checked when a command comes, but not when it is executed later, by EXEC or after blocking on
     /// a key.
     ChecksQueuedOnly,
+    /// A Sentinel promotes a replica without regard to its offset.
+    ChoosesOldReplica,
     /// The target of a migration claims the slots before its replicas and its disk have their keys.
     ClaimsUnsafeSlots,
     /// Every PSYNC is answered with a partial resynchronisation, whatever the replica's history.
@@ -50,6 +52,8 @@ bugs! {
     CopiesRivalEpoch,
     /// WAIT counts all replicas that are online, however far behind they are.
     CountsLaggingReplicas,
+    /// `min-replicas-to-ack` is met as soon as one replica has the write.
+    CountsUnconfirmed,
     /// WAITAOF counts the local append-only file before it is synced.
     CountsUnsyncedLog,
     /// WAITAOF counts replicas that have the write only in memory.
@@ -62,6 +66,8 @@ bugs! {
     DropsRequestsBehindBlocked,
     /// A replica stands for election although it has never synchronised with its primary.
     ElectsForeignData,
+    /// A replica stands for election however long it has had no link.
+    ElectsOldData,
     /// The `volatile-` policies also evict keys without a deadline.
     EvictsLastingKeys,
     /// Eviction begins at twice `maxmemory`.
@@ -112,32 +118,48 @@ bugs! {
     IgnoresClaimsAsReplica,
     /// Two primaries with the same config epoch both keep it.
     IgnoresCollisions,
+    /// A node serves keys although the owner of other slots has failed.
+    IgnoresCoverage,
     /// The runtime reports a write to a full disk as done.
     IgnoresFullDisk,
+    /// `min-replicas-to-write` counts replicas that have long been silent.
+    IgnoresLag,
     /// Other clients use the keys of a transaction or script while its long write is prepared.
     IgnoresLocks,
     /// The runtime takes the time for which it set its timer for the time at which it woke.
     IgnoresOversleeping,
     /// A Sentinel begins a failover although no other one sees the primary down.
     IgnoresQuorum,
+    /// A replica does not wait for siblings with newer data.
+    IgnoresRank,
     /// The runtime drops what a client's socket does not take at once.
     IgnoresShortWritesToClients,
     /// The same for the links between nodes.
     IgnoresShortWritesToNodes,
     /// The runtime reports a failed sync as done.
     IgnoresSyncErrors,
+    /// A Sentinel that has stood still trusts its timers.
+    IgnoresTilt,
     /// The runtime reports a write that fails with EIO as done.
     IgnoresWriteErrors,
     /// Clients stay blocked on keys when their primary becomes a replica.
     KeepsBlockedAtDemotion,
+    /// Clients stay blocked on keys of a slot that has moved to another shard.
+    KeepsBlockedAtMove,
     /// Clients that track a key are not told when it expires or is evicted.
     KeepsCachesAtExpiry,
     /// Clients that track keys are not told when all data is deleted or replaced.
     KeepsCachesAtFlush,
+    /// A replica counts its wait after one failure of its primary towards the next one.
+    KeepsElection,
     /// Harmless: periodic work runs ten times as often.
     KeepsHouseOften,
     /// A primary that starts from a snapshot takes its replication ID for the writes that follow.
     KeepsIdAtRestart,
+    /// A primary that becomes a replica in the middle of a script keeps its replication ID.
+    KeepsIdInScript,
+    /// A primary keeps its replication ID when it frees its backlog, and stops counting writes.
+    KeepsIdWithoutBacklog,
     /// Subscriptions stay when the user loses permission for the channel.
     KeepsListeners,
     /// The source of a migration keeps the keys of the slots that it has given away.
@@ -166,16 +188,22 @@ bugs! {
     MovesWithoutChanges,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
     PausesBriefly,
+    /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.
+    ReadsMovingSlots,
     /// A server does not start if its append-only file ends in the middle of a command.
     RefusesCutLog,
     /// Commands are refused until eviction has made the data fit.
     RefusesWhileEvicting,
     /// A server does not start if its append-only file ends in zeros.
     RefusesZeros,
+    /// A primary that was in a minority serves as soon as a majority answers.
+    RejoinsAtOnce,
     /// A script is given up for a long write, and run again, although it has written before.
     RepeatsScripts,
     /// The same for a transaction.
     RepeatsTransactions,
+    /// A script may write while writes are paused.
+    RunsScriptsInPause,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
     /// An elected replica becomes a primary before nodes.conf says so.
@@ -184,6 +212,10 @@ bugs! {
     ServesInMinority,
     /// The source of a migration goes on serving slots that the target may have taken.
     ServesOfferedSlots,
+    /// A replica without a link answers reads despite `replica-serve-stale-data no`.
+    ServesStaleData,
+    /// A promoted replica acknowledges writes before its append-only file has a base.
+    ServesWithoutBase,
     /// In a pipeline, the request after one for the slow log is not executed.
     SkipsAfterSlowCommand,
     /// A partial resynchronisation leaves out what the replica has missed.
@@ -196,6 +228,8 @@ bugs! {
     SpinsWhenIdle,
     /// The writes of a transaction are journalled one by one.
     SplitsTransactions,
+    /// A replica of a cluster goes on following a node that has become a replica itself.
+    StaysSubReplica,
     /// The runtime fires no timer until the wall clock has moved.
     TicksByWallClock,
     /// A blocked client may get its timeout up to 50 ms early.
@@ -210,8 +244,14 @@ bugs! {
     TrustsRestartedMember,
     /// The engine panics if the wall clock has gone back.
     TrustsWallClock,
+    /// A primary votes for a replica whose primary it does not know to have failed.
+    VotesAgainstWorkingPrimary,
     /// A vote is sent before nodes.conf has it.
     VotesBeforeSync,
+    /// A node votes for a candidate whose slots have a newer owner.
+    VotesForOldClaim,
+    /// A request of an old epoch gets a vote of the current one.
+    VotesInLaterEpoch,
     /// A primary or a Sentinel forgets its vote in a failover election.
     VotesTwice,
     /// A candidate needs the votes of all primaries, also that of the failed one.

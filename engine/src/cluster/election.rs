@@ -147,7 +147,7 @@ impl Cluster {
         let manual = self.manual.may_start();
         let by_shard = !manual && self.needs_shard_election(now);
         if !self.is_needed(manual, by_shard) {
-            if !self.manual.in_progress() {
+            if !self.manual.in_progress() && !planted::is(Bug::KeepsElection) {
                 // The primary may get a new lease: if it fails again, the whole wait begins anew.
                 self.election.reset();
             }
@@ -303,7 +303,8 @@ impl Cluster {
             .view
             .data_age_ms
             .map(|age| if age > timeout { age - timeout } else { age });
-        self.data_origin.ours && age.is_some_and(|age| age <= limit)
+        let is_recent = age.is_some_and(|age| age <= limit) || planted::is(Bug::ElectsOldData);
+        self.data_origin.ours && is_recent
     }
 
     fn siblings(&self) -> impl Iterator<Item = &super::node::Node> {
@@ -331,7 +332,7 @@ impl Cluster {
             self.election.takes_turns && node.repl_offset == mine && node.id < id && !node.failed()
         };
         self.siblings()
-            .filter(|node| !is_excluded(node))
+            .filter(|node| !is_excluded(node) && !planted::is(Bug::IgnoresRank))
             .filter(|node| node.repl_offset > mine || first_in_turn(node))
             .count() as u64
     }
@@ -549,7 +550,9 @@ impl Cluster {
         let forced = request.message.any(MessageFlags::FORCE_ACK);
         // (A trial has no epoch yet.)
         let is_real = !request.message.any(MessageFlags::TRIAL);
-        if is_real && request.current_epoch < self.current_epoch {
+        let is_old =
+            request.current_epoch < self.current_epoch && !planted::is(Bug::VotesInLaterEpoch);
+        if is_real && is_old {
             let (theirs, ours) = (request.current_epoch, self.current_epoch);
             return Some(format!("reqEpoch ({theirs}) < curEpoch({ours})"));
         }
@@ -570,7 +573,7 @@ impl Cluster {
             if let Some(why) = refusal.or_else(|| stands.then(|| "I stand in this epoch".into())) {
                 return Some(why);
             }
-        } else if !primary.failed() && !forced {
+        } else if !primary.failed() && !forced && !planted::is(Bug::VotesAgainstWorkingPrimary) {
             return Some("its master is up".into());
         }
         let pause = self.vote_pause_ms();
@@ -613,7 +616,7 @@ impl Cluster {
     fn newer_claim(&mut self, candidate: NodeKey, request: &Header<'_>) -> Option<String> {
         for (run, owner) in (self.nodes).claimed_runs(&SlotSet::from_bitmap(request.slots)) {
             let epoch = self.nodes.node(owner).config_epoch;
-            if epoch > request.config_epoch {
+            if epoch > request.config_epoch && !planted::is(Bug::VotesForOldClaim) {
                 self.send_update(candidate, owner);
                 return Some(format!(
                     "slot {} epoch ({epoch}) > reqEpoch ({})",

@@ -294,7 +294,8 @@ impl Cluster {
             .me()
             .primary
             .and_then(|key| self.nodes.get(key))
-            .and_then(|node| node.primary);
+            .and_then(|node| node.primary)
+            .filter(|_| !planted::is(Bug::StaysSubReplica));
         let Some(grand) = grand.filter(|key| *key != me && self.nodes.me().slots.is_empty()) else {
             return false;
         };

@@ -7,6 +7,7 @@ use super::slots::SlotSet;
 use super::state::State;
 use super::{ClientSide, Cluster, Offer};
 use crate::Now;
+use crate::planted::{self, Bug};
 use alloc::string::{String, ToString};
 
 /// What routing needs to know about a command, or about all commands of a transaction.
@@ -165,8 +166,9 @@ impl Cluster {
                 Route::Local
             };
         }
-        let may_read =
-            request.pubsub_shard || request.readonly_session && !self.may_lack_keys_of(slot);
+        let may_read = request.pubsub_shard
+            || request.readonly_session
+                && (!self.may_lack_keys_of(slot) || planted::is(Bug::ReadsMovingSlots));
         if owner == me || self.reads_here(owner, request.write, may_read) {
             return Route::Local;
         }

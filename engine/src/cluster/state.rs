@@ -111,7 +111,8 @@ impl Cluster {
         let is_down = primary && self.health.state == State::Fail;
         let early = self.health.returning && at.saturating_sub(began) < WRITABLE_MS;
         let rejoin = (self.settings.node_timeout_ms).clamp(*REJOIN_MS.start(), *REJOIN_MS.end());
-        let rejoins = (self.health.minority_at).is_some_and(|was| at.saturating_sub(was) < rejoin);
+        let rejoins = (self.health.minority_at).is_some_and(|was| at.saturating_sub(was) < rejoin)
+            && !planted::is(Bug::RejoinsAtOnce);
         self.health.is_settled = majority && !(is_down && (early || rejoins));
         let new = if self.health.is_settled && self.covers_slots() {
             State::Ok
@@ -157,7 +158,9 @@ impl Cluster {
     fn covers_slots(&self) -> bool {
         let working = self.nodes.iter().filter(|(_, node)| !node.failed());
         let covered: u32 = working.map(|(_, node)| u32::from(node.slots.len())).sum();
-        !self.settings.require_full_coverage || covered == u32::from(SLOTS)
+        !self.settings.require_full_coverage
+            || covered == u32::from(SLOTS)
+            || planted::is(Bug::IgnoresCoverage)
     }
 
     /// Whether we are in contact with a majority of the primaries with slots, including this node if it is one.

@@ -196,7 +196,9 @@ impl Engine {
         if parts.suspended.is_half_done() || parts.keyspace.effects.has_collected() {
             // A slow script goes on to its end, and into the journal: our data continues nobody's history.
             parts.keyspace.effects.keep_until_close();
-            parts.replication.change_id();
+            if !planted::is(Bug::KeepsIdInScript) {
+                parts.replication.change_id();
+            }
         }
         if parts.config.min_replicas_to_ack > 0 && !planted::is(Bug::AcknowledgesWhenDeposed) {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.

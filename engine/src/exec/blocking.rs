@@ -275,7 +275,7 @@ pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
 
 /// Redirects clients that are blocked on keys of slots that moved to another node.
 pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
-    if parts.cluster.is_none() {
+    if parts.cluster.is_none() || planted::is(Bug::KeepsBlockedAtMove) {
         return;
     }
     for conn in parts.keyspace.watches.waits.conns() {

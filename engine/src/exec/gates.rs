@@ -169,6 +169,7 @@ fn check_all(
         if parts.is(condition::STALE)
             && !parts.config.replica_serve_stale_data
             && lacks(flag::STALE)
+            && !planted::is(Bug::ServesStaleData)
         {
             return refuse(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
@@ -200,12 +201,14 @@ fn check_all(
             parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
         let opens_slot = command.name == "cluster|setslot"
             && (!is_by_client || parts.config.min_replicas_to_ack > 0);
-        if all || opens_slot || any(flag::WRITE | flag::MAY_REPLICATE) {
+        let may_write = any(flag::MAY_REPLICATE) && !planted::is(Bug::RunsScriptsInPause);
+        if all || opens_slot || writes || may_write {
             return Later;
         }
     }
     // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
     if parts.is(condition::NO_BASE)
+        && !planted::is(Bug::ServesWithoutBase)
         && !trusted
         && !is(flag::PUBSUB)
         && any(flag::WRITE | flag::MAY_REPLICATE)

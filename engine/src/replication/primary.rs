@@ -21,6 +21,7 @@ mod channel;
 mod limits;
 mod sync;
 
+use crate::planted::{self, Bug};
 pub(super) use channel::{background_state, selected_db};
 use sync::FullSyncReason;
 pub use sync::{SyncReply, SyncRequest};
@@ -575,10 +576,9 @@ impl Serving {
             return u64::MAX;
         }
         let enough = |offset: &u64| {
-            count_servers(
-                self.counting_servers()
-                    .filter(|link| link.confirmed_offset >= *offset),
-            ) >= replicas
+            count_servers(self.counting_servers().filter(|link| {
+                link.confirmed_offset >= *offset || planted::is(Bug::CountsUnconfirmed)
+            })) >= replicas
         };
         let offsets = self.counting_servers().map(|link| link.confirmed_offset);
         offsets.filter(enough).max().unwrap_or(0)
@@ -590,7 +590,10 @@ impl Serving {
 
     pub fn good_replicas(&self, now: Now, settings: &Settings) -> usize {
         self.online()
-            .filter(|link| lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s)
+            .filter(|link| {
+                lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s
+                    || planted::is(Bug::IgnoresLag)
+            })
             .count()
     }
 
@@ -690,7 +693,9 @@ impl Serving {
         let idle = cx.now.mono_us.saturating_sub(self.no_replicas_since_us);
         let due = self.links.is_empty() && ttl > 0 && idle > seconds(ttl);
         if due && !cx.following && self.backlog.is_some() {
-            cx.ids.renew();
+            if !planted::is(Bug::KeepsIdWithoutBacklog) {
+                cx.ids.renew();
+            }
             self.drop_backlog();
             cx.out.notice(format!(
                 "Replication backlog freed after {ttl} seconds without connected replicas."

@@ -12,6 +12,7 @@ use super::group::GroupId;
 use super::instance::{Instance, InstanceId};
 use super::links::Question;
 use super::{Refused, Sentinel};
+use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
 use core::cmp::Reverse;
@@ -328,7 +329,7 @@ impl Sentinel {
             let (server, run_id) = (&instance.server, instance.run_id.as_deref());
             (
                 server.priority,
-                Reverse(server.offset),
+                Reverse((!planted::is(Bug::ChoosesOldReplica)).then_some(server.offset)),
                 run_id.is_none(),
                 run_id,
             )

@@ -3,13 +3,14 @@
 
 use super::Sentinel;
 use crate::LogLevel;
+use crate::planted::{self, Bug};
 
 impl Sentinel {
     /// Begins TILT if the last tick was too long ago, and ends it after its time.
     pub(super) fn check_tilt(&mut self) {
         let pause_ms = self.elapsed(self.last_tick_ms);
         self.last_tick_ms = self.now_ms;
-        if pause_ms > self.periods.tilt_trigger {
+        if pause_ms > self.periods.tilt_trigger && !planted::is(Bug::IgnoresTilt) {
             self.tilt = Some(self.now_ms);
             self.tilts += 1;
             let text = "#tilt mode entered".into();

@@ -94,6 +94,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             50,
             unchanged,
         ),
+        (Bug::CountsUnconfirmed, Kind::Synchronous, 30, unchanged),
         (
             Bug::CountsUnsyncedLog,
             Kind::VariedReplicated,
@@ -140,6 +141,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             100,
             unchanged,
         ),
+        (Bug::KeepsBlockedAtMove, Kind::Resharding, 400, unchanged),
         (
             Bug::KeepsCachesAtExpiry,
             Kind::Always,
@@ -160,6 +162,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         ),
         (Bug::HeedsChangeLog, Kind::VariedReplicated, 100, run_twice),
         (Bug::IgnoresLocks, Kind::VariedReplicated, 100, unchanged),
+        (
+            Bug::KeepsIdWithoutBacklog,
+            Kind::VariedReplicated,
+            600,
+            unchanged,
+        ),
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
         (
@@ -172,8 +180,10 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LeadsWithoutMajority, Kind::Sentinel, 600, unchanged),
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
+        (Bug::RejoinsAtOnce, Kind::Cluster, 60, unchanged),
         (Bug::RepeatsScripts, Kind::Always, 150, unchanged),
         (Bug::RepeatsTransactions, Kind::Always, 150, unchanged),
+        (Bug::RunsScriptsInPause, Kind::Cluster, 250, unchanged),
         (Bug::ScriptsInSilence, Kind::Cluster, 60, unchanged),
         (
             Bug::ClaimsUnsafeSlots,
@@ -188,6 +198,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::SpinsWhenIdle, Kind::Always, 5, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 400, unchanged),
         (Bug::SplitsTransactions, Kind::Always, 200, with_bank_alone),
+        (Bug::StaysSubReplica, Kind::VariedCluster, 250, unchanged),
         (Bug::TrustsGossipCount, Kind::VariedCluster, 150, unchanged),
         (
             Bug::TrustsLoadedTail,
@@ -202,6 +213,8 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             unchanged,
         ),
         (Bug::VotesBeforeSync, Kind::Cluster, 20, unchanged),
+        (Bug::VotesForOldClaim, Kind::Cluster, 100, unchanged),
+        (Bug::VotesInLaterEpoch, Kind::Cluster, 250, unchanged),
         (Bug::VotesTwice, Kind::Cluster, 20, unchanged),
         (Bug::VotesTwice, Kind::Sentinel, 300, unchanged),
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),
@@ -214,7 +227,18 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LazyExpiryOnly, Kind::EverySec),
         (Bug::LazyExpiryOnly, Kind::Replicated),
     ];
+    let paths = scenario_file::all().expect("the folder can be listed");
+    let scenarios = Vec::from_iter(
+        paths
+            .iter()
+            .map(|path| scenario_file::read(path).expect("a scenario")),
+    );
     let tried = (bugs.iter().map(|case| case.0)).chain(harmless.map(|case| case.0));
+    let tried = tried.chain(
+        scenarios
+            .iter()
+            .filter_map(|scenario| scenario.plan.planted),
+    );
     let tried = Vec::from_iter(tried.chain(fault_kinds::bugs()).chain(invariants::bugs()));
     assert_eq!(Bug::ALL.iter().find(|bug| !tried.contains(bug)), None);
     // Without a bug, the special plans must cause no violation.
@@ -251,8 +275,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             None => missed.push((bug, kind, worlds)),
         }
     }
-    for path in scenario_file::all().expect("the folder can be listed") {
-        let Scenario { plan, breaks } = scenario_file::read(&path).expect("a scenario");
+    for Scenario { plan, breaks } in scenarios {
         let Some(bug) = plan.planted else { continue };
         let fails = |offset: &u64| {
             let plan = Plan {

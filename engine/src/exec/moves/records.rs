@@ -262,7 +262,9 @@ impl Watch {
 fn release_clients(parts: &mut Parts, now: Now) {
     parts.unblock_all(&Blocked::Paused, |_| {});
     blocking::redirect_moved(parts, now);
-    parts.keyspace.watches.waits.touch_database(None);
+    if !planted::is(Bug::KeepsBlockedAtMove) {
+        parts.keyspace.watches.waits.touch_database(None);
+    }
 }
 
 /// An export has sent TAKE at `since_us`, and ends. `taker` has answered it, if anybody has.
