@@ -105,3 +105,19 @@ fn an_error_of_the_old_file_lasts_until_the_base_is_complete() {
     work(&mut node, 200);
     assert_eq!(node.run("INCR k"), ":2");
 }
+
+#[test]
+fn the_first_base_follows_an_earlier_rewrite_that_fails_late() {
+    for failing in 0..20 {
+        let mut node = Node::start(config("appendonly yes"), Disk::default());
+        node.hold = true;
+        node.run("BGREWRITEAOF");
+        work(&mut node, 1);
+        synchronise(&mut node);
+        let next = node.disk.operations;
+        node.disk.faults = [(next + failing, Fault::Full)].into_iter().collect();
+        work(&mut node, 200);
+        let persistence = &node.engine.parts.persistence;
+        assert!(persistence.synced_offset().is_some(), "{failing}");
+    }
+}

@@ -58,6 +58,19 @@ fn offset(node: &mut Node) -> u64 {
     node.info("slave_repl_offset").parse().unwrap()
 }
 
+/// A link by SYNC would have no offsets for as long as it lasts.
+#[test]
+fn only_a_lasting_refusal_of_psync_is_followed_by_sync() {
+    for code in ["BUSY", "LOADING", "MASTERDOWN", "NOMASTERLINK", "ERR"] {
+        let mut node = Node::start(config(""), Disk::default());
+        node.run("REPLICAOF 10.0.0.9 7000");
+        let (conn, _) = asked(&mut node);
+        node.receive(conn, format!("-{code} not now\r\n").as_bytes());
+        let falls_back = node.sent(conn).ends_with(b"SYNC\r\n");
+        assert_eq!(falls_back, code == "ERR", "{code}");
+    }
+}
+
 /// KB-40: keepalive newlines in the stream count as one byte each, wherever reads are cut.
 #[test]
 fn keepalive_newlines_count_as_one_byte() {
