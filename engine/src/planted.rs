@@ -68,6 +68,10 @@ bugs! {
     ElectsForeignData,
     /// A replica stands for election however long it has had no link.
     ElectsOldData,
+    /// A script that has written ends halfway when the cluster goes down.
+    EndsScriptWhenDown,
+    /// Keys are evicted while a script keeps the server busy.
+    EvictsDuringScript,
     /// The `volatile-` policies also evict keys without a deadline.
     EvictsLastingKeys,
     /// Eviction begins at twice `maxmemory`.
@@ -106,6 +110,8 @@ bugs! {
     FreesNothing,
     /// A replica whose connection is refused does not try again.
     GivesUpWhenRefused,
+    /// Of two claimants with one epoch, both may give way.
+    GivesWayToo,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
     /// While changes are logged, no client passes a suspended transaction or script: a replay differs from its run.
@@ -168,6 +174,10 @@ bugs! {
     KeepsOutputLimit,
     /// Changes of a debugged script that should be rolled back stay if a snapshot is in progress.
     KeepsRehearsals,
+    /// The timer for the retry of a failed write stays due while a sync is under way.
+    KeepsRetryTimer,
+    /// After a full synchronisation, a replica reports the synced offset of its old history.
+    KeepsSyncedOffset,
     /// SCRIPT KILL also ends a script that has written.
     KillsWritingScripts,
     /// Harmless: expired keys are only deleted when they are accessed.
@@ -184,6 +194,8 @@ bugs! {
     LeavesOldPrimary,
     /// A node at whose address another one has answered is never contacted again.
     LosesAddressForEver,
+    /// A client waits as if a transaction that another one has begun were its own.
+    MixesUpTransactions,
     /// A migration does not pass on the writes to keys that it has copied.
     MovesWithoutChanges,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
@@ -202,12 +214,16 @@ bugs! {
     RepeatsScripts,
     /// The same for a transaction.
     RepeatsTransactions,
+    /// After failures, the first base of an append-only file is tried again only after minutes.
+    RetriesFirstBaseLate,
     /// A script may write while writes are paused.
     RunsScriptsInPause,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
     /// An elected replica becomes a primary before nodes.conf says so.
     ServesBeforeSync,
+    /// A cluster node that is new and alone synchronises the replicas of another one.
+    ServesForeignReplicas,
     /// A primary of a cluster serves without a majority.
     ServesInMinority,
     /// The source of a migration goes on serving slots that the target may have taken.
@@ -224,6 +240,8 @@ bugs! {
     SkipsLongWrites,
     /// A replica beyond its output limit loses the bytes, not the link.
     SkipsOverflow,
+    /// A snapshot for replicas begins in the middle of a script.
+    SnapshotsDuringScript,
     /// Background work asks for its next step at once, although nothing is left to do.
     SpinsWhenIdle,
     /// The writes of a transaction are journalled one by one.
@@ -244,6 +262,8 @@ bugs! {
     TrustsRestartedMember,
     /// The engine panics if the wall clock has gone back.
     TrustsWallClock,
+    /// A primary ends its pause when it forgets the replica that is taking over.
+    UnpausesWhenForgetting,
     /// A primary votes for a replica whose primary it does not know to have failed.
     VotesAgainstWorkingPrimary,
     /// A vote is sent before nodes.conf has it.

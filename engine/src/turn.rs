@@ -460,7 +460,9 @@ impl<'a> Turn<'a> {
         let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
         let source = &mut self.scratch.sources[item.source as usize];
         // (The transaction may be another client's, whose script keeps the server busy.)
-        if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
+        if (parts.suspended.transaction.as_ref())
+            .is_some_and(|begun| begun.conn == source.conn || planted::is(Bug::MixesUpTransactions))
+        {
             source.done = item.start + item.len;
             self.exec = Some(at);
             return parts.sessions.clients.put(session);

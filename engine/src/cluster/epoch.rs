@@ -217,7 +217,7 @@ impl Cluster {
         // At the same epoch, a node that serves the slot wins against us if we do not serve it. If its name is the smaller
         // one it takes a new epoch instead: two nodes whose packets cross must not both give way.
         let yields = owner.flags.any(Flags::MYSELF)
-            && owner.id < self.nodes.node(claim.node).id
+            && (owner.id < self.nodes.node(claim.node).id || planted::is(Bug::GivesWayToo))
             && owner.config_epoch == claim.epoch
             && claim.serving
             && !self.serves();

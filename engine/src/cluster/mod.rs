@@ -76,6 +76,7 @@ pub use route::{Endpoint, Route, RouteRequest};
 pub use settings::{EndpointType, Settings};
 pub use state::State;
 
+use crate::planted::{self, Bug};
 use crate::saver::{Progress, Saver};
 use crate::{ConnId, DiskError, DiskReply, FileId, LogLevel, Now};
 use alloc::collections::VecDeque;
@@ -660,7 +661,10 @@ impl Cluster {
             .unwrap_or_default();
         ends.into_iter().flatten().for_each(|conn| self.close(conn));
         // Writes stay paused: the replica may have been elected already.
-        self.manual.replica.take_if(|replica| *replica == key);
+        let was_successor = self.manual.replica.take_if(|replica| *replica == key);
+        if was_successor.is_some() && planted::is(Bug::UnpausesWhenForgetting) {
+            self.reset_manual();
+        }
         self.nodes.remove(key);
     }
 }

@@ -186,6 +186,7 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();
     if s.parts.cluster.as_deref().is_some_and(is_new)
         && s.parts.replication.is_server(s.session.conn)
+        && !planted::is(Bug::ServesForeignReplicas)
     {
         return Err(CommandError::fixed(
             "NOMASTERLINK Can't SYNC while I know no other node and have no slots",

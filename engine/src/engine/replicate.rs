@@ -173,7 +173,9 @@ impl Engine {
             true => Origin::Valkey,
             false => Origin::Redis,
         };
-        let begun = if !self.may_begin_snapshot(Reader::Replicas) {
+        let begun = if !self.may_begin_snapshot(Reader::Replicas)
+            && !planted::is(Bug::SnapshotsDuringScript)
+        {
             false
         } else if diskless || filter != Filter::ALL {
             self.begin_snapshot(now, Reader::Replicas, filter, origin)

@@ -140,7 +140,9 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
         return Room::Enough;
     }
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
-    if parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some() {
+    if parts.suspended.busy().is_some() && !planted::is(Bug::EvictsDuringScript)
+        || parts.suspended.interleaving.is_some()
+    {
         return Room::Enough;
     }
     for evicted in 0.. {

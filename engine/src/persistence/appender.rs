@@ -10,6 +10,7 @@ use super::policy::{Failure, RETRY_MS, Remedy, SLOW_SYNC_MS, remedy};
 use super::{Fsync, aof};
 use crate::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
 use crate::journal::Journal;
+use crate::planted::{self, Bug};
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
@@ -223,7 +224,9 @@ impl Appender {
             hold_sync: conditions.hold_sync && !conditions.hurry,
             ..conditions
         };
-        self.retry_ms.take_if(|at| now.mono_ms() >= *at);
+        if !(planted::is(Bug::KeepsRetryTimer) && self.syncing.is_some()) {
+            self.retry_ms.take_if(|at| now.mono_ms() >= *at);
+        }
         let note_due = self.note_due(now, conditions) || self.history_due() || self.probe_due();
         // A checksum is written before the sync of the bytes that it covers.
         let note_first = note_due && self.written >= end;

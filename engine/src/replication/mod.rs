@@ -587,7 +587,7 @@ impl Replication {
     /// The journal restarts at the primary's offset, so our own replicas must synchronise again.
     pub fn loaded(&mut self, now: Now, journal: &mut Journal, stream_db: Option<u32>) {
         // What our disk has is of the old history.
-        self.synced = None;
+        self.synced = self.synced.filter(|_| planted::is(Bug::KeepsSyncedOffset));
         let (serving, following, mut cx) = self.split(now, journal);
         if let Some(following) = following {
             following.loaded(&mut cx, serving, stream_db);

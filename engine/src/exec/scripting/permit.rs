@@ -1,5 +1,6 @@
 //! What a script may do: whether it may run at all, and which commands it may call.
 
+use crate::planted::{self, Bug};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -159,7 +160,10 @@ pub(super) fn check_command(
         // The cluster may go down while a slow script runs, or give its slots to another node. One that has written must
         // not end halfway for that.
         let goes_on = |error: &CommandError| {
-            running.wrote && *error != CROSS_SLOT && had_slots_of(running, command, args)
+            running.wrote
+                && *error != CROSS_SLOT
+                && had_slots_of(running, command, args)
+                && !planted::is(Bug::EndsScriptWhenDown)
         };
         let refusal = redirect(parts, session, running.start, command, &request);
         if let Some(error) = refusal.filter(|error| !goes_on(error)) {

@@ -8,6 +8,7 @@ use super::super::{Fsync, Settings, file};
 use super::steps::{Purpose, Step, create_increment, manifest_steps};
 use super::{Aof, Rewrite, Stage, State, Wait};
 use crate::face::{DiskError, DiskReply, DiskRequest, Now};
+use crate::planted::{self, Bug};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -38,7 +39,8 @@ impl Aof {
         let clears_error = self.clears_error();
         self.scheduled |= clears_error;
         if self.scheduled {
-            let is_urgent = clears_error || self.state == State::Waiting;
+            let is_urgent = clears_error
+                || self.state == State::Waiting && !planted::is(Bug::RetriesFirstBaseLate);
             return !self.is_backed_off(now, is_urgent, outbox);
         }
         let size = self.current_size();
