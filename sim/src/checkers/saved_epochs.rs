@@ -25,20 +25,24 @@ struct Epochs {
 }
 
 impl SavedEpochs {
-    /// Checks a packet that a node sends. `file` gives the `nodes.conf` on its platter.
+    /// Checks a packet that a node sends. `is_primary`: it is one now. `file` gives the `nodes.conf` on its platter.
     pub fn on_packet(
         &mut self,
         node: u16,
         at: Micros,
         packet: &Packet,
+        is_primary: bool,
         file: impl FnOnce() -> Vec<u8>,
     ) -> Option<Violation> {
         let only_if = |is_bound: bool, epoch: u64| if is_bound { epoch } else { 0 };
         let is = |kind| packet.kind == kind && !packet.is_trial;
+        // The file that a deposed primary goes by may already have been replaced, by one with only the current epoch.
+        let is_deposed = packet.from_primary && !is_primary;
         let needed = Epochs {
-            current: only_if(is(REQUEST), packet.current_epoch),
+            current: only_if(is(REQUEST), packet.current_epoch)
+                .max(only_if(is_deposed, packet.config_epoch)),
             vote: only_if(is(VOTE), packet.current_epoch),
-            config: only_if(packet.from_primary, packet.config_epoch),
+            config: only_if(packet.from_primary && is_primary, packet.config_epoch),
         };
         self.demand(node, at, needed, file)
     }
@@ -132,7 +136,7 @@ mod tests {
                 is_trial,
                 ..Packet::default()
             };
-            let found = SavedEpochs::default().on_packet(0, 0, &packet, || file("master"));
+            let found = SavedEpochs::default().on_packet(0, 0, &packet, true, || file("master"));
             found.map(|violation| violation.invariant)
         };
         assert_eq!(send(VOTE, 5, 3, false), None);
@@ -142,6 +146,21 @@ mod tests {
         assert_eq!(send(REQUEST, 8, 9, false), Some(Invariant::DurableEpochs));
         assert_eq!(send(PONG, 8, 3, false), None);
         assert_eq!(send(PONG, 8, 4, false), Some(Invariant::DurableEpochs));
+    }
+
+    #[test]
+    fn a_deposed_primary_needs_only_the_current_epoch() {
+        let holds = |config_epoch, is_primary| {
+            let packet = Packet {
+                config_epoch,
+                from_primary: true,
+                ..Packet::default()
+            };
+            let found =
+                SavedEpochs::default().on_packet(0, 0, &packet, is_primary, || file("slave"));
+            found.is_none()
+        };
+        assert!(holds(7, false) && !holds(8, false) && !holds(7, true));
     }
 
     #[test]

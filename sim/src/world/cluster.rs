@@ -18,8 +18,11 @@ use crate::node::Node;
 use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
-use crate::time::SEC;
+use crate::time::{Micros, SEC};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// A little more than the time for which a replica follows an order to take over.
+const ORDER_US: Micros = 6 * SEC;
 
 /// The checkers of a cluster.
 pub(super) struct ClusterCheckers {
@@ -160,8 +163,11 @@ impl World<'_> {
                 .on_packet([id, peer], self.now, packet, known),
         );
         let file = || saved_conf(&self.nodes[usize::from(id)]);
-        self.violations
-            .extend(cluster.saved.on_packet(id, self.now, packet, file));
+        self.violations.extend(
+            cluster
+                .saved
+                .on_packet(id, self.now, packet, is_primary, file),
+        );
         // (Where all links are narrow, a ping may wait behind a snapshot for any time.)
         if let Some(failed) = packet.failed.as_deref().and_then(number)
             && self.plan.net.link.bandwidth == 0
@@ -257,7 +263,7 @@ impl World<'_> {
         let node = &self.nodes[usize::from(id)];
         let (program, turn) = (&node.program, node.last_turn(self.now));
         let is_ordered =
-            (self.cluster.mandates.ordered_at(id)).is_some_and(|at| turn.start < at + 6 * SEC);
+            (self.cluster.mandates.ordered_at(id)).is_some_and(|at| turn.start < at + ORDER_US);
         // (A shard may have begun to elect before its primary counted as failed.)
         if is_ordered || program.directive("cluster-shard-failover").is_some() {
             return;
