@@ -16,7 +16,7 @@ use crate::network::{ConnRef, EndRef};
 use crate::probe::Standing;
 use crate::resp;
 use crate::time::Micros;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 type Id = [u8; 40];
 
@@ -27,6 +27,8 @@ pub struct Stream {
     histories: BTreeMap<Id, Ledger>,
     /// For each id: the id that it continues, and the position at which its own part starts.
     parents: BTreeMap<Id, (Id, u64)>,
+    /// The ids that nodes have had.
+    seen: BTreeSet<Id>,
     /// Number of stream bytes that were compared with known ones.
     pub compared: u64,
 }
@@ -64,10 +66,11 @@ struct Ledger {
 }
 
 impl Stream {
-    /// Records the replication state of a node: it shows which history its id continues. A replica's counts, too: it may
-    /// have been a primary for less than a turn.
+    /// Records the replication state of a node: it shows which history its id continues. A replica's counts only for an
+    /// id that is new: it has then been a primary for less than a turn.
     pub fn observe(&mut self, standing: &Standing) {
         if !standing.loading
+            && (self.seen.insert(standing.replid) || standing.primary)
             && let Some(previous) = standing.previous
         {
             self.parents.entry(standing.replid).or_insert(previous);
@@ -443,5 +446,17 @@ mod tests {
             ..standing(10)
         });
         assert!(stream.is_prefix(A, 10, B) && !stream.is_prefix(A, 11, B));
+        // It goes back to the older id.
+        stream.observe(&Standing {
+            replid: A,
+            ..standing(10)
+        });
+        stream.observe(&Standing {
+            primary: false,
+            replid: A,
+            previous: Some((B, 10)),
+            ..standing(10)
+        });
+        assert!(!stream.parents.contains_key(&A));
     }
 }
