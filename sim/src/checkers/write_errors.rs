@@ -132,7 +132,7 @@ fn increment(path: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::{Op, Shape, Stamp};
+    use crate::history::{Op, Stamp};
     use crate::resp::Reply;
 
     fn found(seen: &[(Micros, DiskEvent)], command: &str, invoke: Micros, ended: Micros) -> bool {
@@ -141,18 +141,8 @@ mod tests {
             .for_each(|(at, seen)| write_errors.observe(0, *at, seen));
         let mut history = History::default();
         let stamp = history.stamp(Stamp::default());
-        history.ops.push(Op {
-            client: 0,
-            group: 0,
-            cmds: vec![vec![command.into(), "k".into()]],
-            shape: Shape::Single,
-            invoke,
-            ended: Some(ended),
-            outcome: Outcome::Done(vec![Reply::ok()]),
-            node: 0,
-            conn: None,
-            stamp,
-        });
+        let op = Op::for_test(&format!("{command} k"), invoke..ended, Reply::ok());
+        history.ops.push(Op { stamp, ..op });
         write_errors.judge(&history, 1000).is_some()
     }
 

@@ -152,7 +152,7 @@ struct World<'p> {
     aborted_syncs: Vec<AbortedSyncs>,
     cluster: ClusterCheckers,
     sentinels: Sentinels,
-    /// For each Sentinel that has run since it last ended.
+    /// For each running Sentinel: the checkers of its process.
     watchers: BTreeMap<u16, (Tilt, SentinelChoice)>,
     write_errors: WriteErrorChecker,
     write_pauses: WritePauses,
