@@ -16,7 +16,7 @@ use crate::network::{ConnRef, EndRef};
 use crate::probe::Standing;
 use crate::resp;
 use crate::time::Micros;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 type Id = [u8; 40];
 
@@ -27,8 +27,6 @@ pub struct Stream {
     histories: BTreeMap<Id, Ledger>,
     /// For each id: the id that it continues, and the position at which its own part starts.
     parents: BTreeMap<Id, (Id, u64)>,
-    /// The ids that nodes have had.
-    seen: BTreeSet<Id>,
     /// Number of stream bytes that were compared with known ones.
     pub compared: u64,
 }
@@ -66,14 +64,20 @@ struct Ledger {
 }
 
 impl Stream {
-    /// Records the replication state of a node: it shows which history its id continues. A replica's counts only for an
-    /// id that is new: it has then been a primary for less than a turn.
+    /// Records the replication state of a node: a primary's shows which history it continues.
     pub fn observe(&mut self, standing: &Standing) {
-        if !standing.loading
-            && (self.seen.insert(standing.replid) || standing.primary)
+        if standing.primary
+            && !standing.loading
             && let Some(previous) = standing.previous
         {
             self.parents.entry(standing.replid).or_insert(previous);
+        }
+    }
+
+    /// A node has logged a line. Only that shows an id which it has had as a primary for less than a turn.
+    pub fn on_log(&mut self, line: &str) {
+        if let Some((id, parent)) = promotion(line) {
+            self.parents.entry(id).or_insert(parent);
         }
     }
 
@@ -316,6 +320,17 @@ impl Ledger {
     }
 }
 
+/// The new id in the log line of a promotion, with the id that it continues and the end of their common part.
+fn promotion(line: &str) -> Option<(Id, (Id, u64))> {
+    let rest = line.strip_prefix("Setting secondary replication ID to ")?;
+    let (old, rest) = rest.split_once(", valid up to offset: ")?;
+    let (next, new) = rest.split_once(". New replication ID is ")?;
+    Some((
+        id_of(new)?,
+        (id_of(old)?, next.parse::<u64>().ok()?.checked_sub(1)?),
+    ))
+}
+
 fn id_of(text: &str) -> Option<Id> {
     text.as_bytes().try_into().ok()
 }
@@ -437,26 +452,9 @@ mod tests {
     }
 
     #[test]
-    fn a_server_that_was_never_seen_as_a_primary_shows_the_origin_of_its_id() {
-        let mut stream = Stream::default();
-        stream.observe(&Standing {
-            primary: false,
-            replid: B,
-            previous: Some((A, 10)),
-            ..standing(10)
-        });
+    fn the_log_shows_an_id_that_was_never_observed() {
+        let (mut stream, old, new) = (Stream::default(), id(A), id(B));
+        stream.on_log(&format!("Setting secondary replication ID to {old}, valid up to offset: 11. New replication ID is {new}"));
         assert!(stream.is_prefix(A, 10, B) && !stream.is_prefix(A, 11, B));
-        // It goes back to the older id.
-        stream.observe(&Standing {
-            replid: A,
-            ..standing(10)
-        });
-        stream.observe(&Standing {
-            primary: false,
-            replid: A,
-            previous: Some((B, 10)),
-            ..standing(10)
-        });
-        assert!(!stream.parents.contains_key(&A));
     }
 }

@@ -204,6 +204,7 @@ impl World<'_> {
     fn check_log(&mut self, id: u16, line: &str) {
         let (node, now) = (&self.nodes[usize::from(id)], self.now);
         self.marks.log(line);
+        self.stream.on_log(line);
         self.cluster.mandates.on_log(id, now, line);
         self.write_pauses.on_log(id, now, line);
         self.refusals.on_log(node, now, line);
