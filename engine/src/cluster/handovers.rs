@@ -82,6 +82,7 @@ impl Cluster {
             if *to == from && self.nodes.slots.owner(*slot) == Some(from) {
                 self.nodes.assign(*slot, Some(successor));
                 *to = successor;
+                self.saver.touch(false);
             }
         }
         self.todo.update_state = true;

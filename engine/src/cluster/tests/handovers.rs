@@ -200,6 +200,19 @@ fn a_moved_slot_goes_to_the_replica_of_a_failed_new_owner() {
 }
 
 #[test]
+fn passing_a_handover_on_outdates_nodes_conf() {
+    let mut world = world_with_moved_slot(110, 0);
+    let ids = [1, 4].map(|host| world.id(host));
+    world.order(0, |c, _| {
+        let [failed, successor] = ids.map(|id| c.nodes().find(&id).expect("a member"));
+        let before = c.version();
+        c.reassign_handovers(failed, successor);
+        assert_eq!(c.nodes().slots.owner(7), Some(successor));
+        assert!(c.version() > before);
+    });
+}
+
+#[test]
 fn a_node_that_has_given_its_last_slot_away_becomes_a_replica_whoever_crashes() {
     for (victims, wait_ms) in [(&[0][..], 5), (&[1], 0), (&[1, 0], 200)] {
         let mut world = World::new(3, 120);
