@@ -103,7 +103,9 @@ pub(super) fn check_command(
     if is(flag::NOSCRIPT) && !parts.scripts.unrestricted {
         return fail("ERR This Redis command is not allowed from script");
     }
+    // (One that has written, on a primary that has been demoted since, must not end halfway.)
     if parts.conditions != 0
+        && !running.wrote
         && parts.is(condition::STALE)
         && !parts.config.replica_serve_stale_data
         && !is(flag::STALE)
