@@ -3,6 +3,7 @@
 mod acknowledge;
 mod files;
 mod first_base;
+mod group;
 mod half_closed;
 mod loading;
 mod long_writes;

@@ -1,0 +1,68 @@
+//! The primary of a replication group, whose members the test plays.
+
+use alloc::format;
+
+use super::node::{Node, config};
+use super::replica::acknowledge;
+use crate::persistence::tests::disk::Disk;
+
+/// A new primary. The clients 1 and 2 have begun a replica's handshake.
+fn primary() -> Node {
+    let lines = "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1";
+    let mut node = Node::start(config(lines), Disk::default());
+    for n in [1, 2] {
+        node.join(n);
+        let port = format!("REPLCONF listening-port {}", 7000 + n);
+        assert_eq!(node.send(n, &port), "+OK");
+    }
+    node
+}
+
+/// The `n`th client reports where its data is, and the term that it has promised.
+fn report(node: &mut Node, n: u32, position: &str, group: &str, term: &str) {
+    let text = format!("{position} intact {n:016x} {group} {term}");
+    node.send(n, &format!("REPLCONF GROUP \"{text}\""));
+}
+
+/// Both clients promise the primary's term, synchronise, and acknowledge each step to the new roster.
+fn become_members(node: &mut Node) {
+    let answer = node.send(1, "REPLCONF GROUP -");
+    let mut words = answer[1..].split(' ');
+    let [group, position, term] = [(); 3].map(|()| words.next().unwrap());
+    for n in [1, 2] {
+        report(node, n, position, group, term);
+        node.feed(n, b"PSYNC ? -1\r\n", 0);
+    }
+    node.advance(1500);
+    for n in [1, 2].repeat(5) {
+        let end = node.engine.parts.keyspace.journal.end();
+        acknowledge(node, n, &format!("{end}"));
+    }
+    assert_eq!(node.info("group_members").split(',').count(), 3);
+}
+
+/// An election compares marks. A member that has a write without the mark after it looks no newer than one that lacks the write.
+#[test]
+fn a_write_is_acknowledged_only_with_the_mark_after_it() {
+    let mut node = primary();
+    become_members(&mut node);
+    assert_eq!(node.run("SET k 1"), "");
+    let marked = node.engine.parts.keyspace.journal.data_end();
+    acknowledge(&mut node, 1, &format!("{}", marked - 1));
+    assert_eq!(node.heard(0), "");
+    acknowledge(&mut node, 1, &format!("{marked}"));
+    assert_eq!(node.heard(0), "+OK");
+}
+
+/// It follows that member meanwhile, but its clients take it for the primary: they must not get a replica's stale answers.
+#[test]
+fn a_primary_that_fetches_newer_data_serves_none() {
+    let mut node = primary();
+    let (group, term) = ("000000000000000b", "3.000000000000000c");
+    report(&mut node, 1, &format!("{term}.7"), group, term);
+    assert_eq!(node.info("group_state"), "fetching");
+    for line in ["GET k", "SET k 1"] {
+        let reply = node.run(line);
+        assert!(reply.starts_with("-LOADING"), "{line}: {reply}");
+    }
+}
