@@ -47,3 +47,25 @@ fn a_primary_that_may_have_been_replaced_takes_no_epoch_for_another_shard() {
     world.run(2 * TIMEOUT);
     assert!(epoch(&world, small) > epoch(&world, large));
 }
+
+/// With a new epoch, the old primary would look like the successor of the node that has replaced it.
+#[test]
+fn of_two_primaries_of_a_shard_the_one_with_slots_takes_the_epoch() {
+    for seed in 0..6 {
+        let mut world = World::new(6, seed);
+        world.create(3);
+        world.ledger.claims_unchecked = true;
+        world.partition(&[0]);
+        world.order(0, |c, now| {
+            c.bump_config_epoch(now);
+            c.flush_slots(now, 0).unwrap();
+        });
+        (world.order(3, |c, now| c.failover(now, false, true))).unwrap();
+        let shared = epoch(&world, 3);
+        assert_eq!(epoch(&world, 0), shared);
+        world.heal();
+        world.run(2 * TIMEOUT);
+        assert_eq!(epoch(&world, 0), shared, "seed {seed}");
+        assert_eq!(world.owner(1, 0), Some(3), "seed {seed}");
+    }
+}
