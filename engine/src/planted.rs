@@ -70,6 +70,8 @@ bugs! {
     ElectsOldData,
     /// A script that has written ends halfway when the cluster goes down.
     EndsScriptWhenDown,
+    /// So does one on a primary that is demoted, with `replica-serve-stale-data no`.
+    EndsScriptWhenStale,
     /// Keys are evicted while a script keeps the server busy.
     EvictsDuringScript,
     /// The `volatile-` policies also evict keys without a deadline.

@@ -105,7 +105,7 @@ pub(super) fn check_command(
     }
     // (One that has written, on a primary that has been demoted since, must not end halfway.)
     if parts.conditions != 0
-        && !running.wrote
+        && (!running.wrote || planted::is(Bug::EndsScriptWhenStale))
         && parts.is(condition::STALE)
         && !parts.config.replica_serve_stale_data
         && !is(flag::STALE)
