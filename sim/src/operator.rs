@@ -5,11 +5,16 @@ use crate::network::{EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
 use crate::time::{MS, Micros};
 
+/// How often a command is sent at most, half a second apart.
+const TRIES: u32 = 10;
+
 /// See the module's documentation.
 #[derive(Debug)]
 pub struct Operator {
     host: Host,
     jobs: Vec<Job>,
+    /// The time for which [`Operator::tick`] has last asked.
+    next_tick: Option<Micros>,
 }
 
 #[derive(Debug)]
@@ -27,11 +32,12 @@ impl Operator {
         Operator {
             host,
             jobs: Vec::new(),
+            next_tick: None,
         }
     }
 
-    /// Queues a command. Returns whether the operator was idle and needs a first tick.
-    pub fn add(&mut self, node: u16, line: String) -> bool {
+    /// Queues a command for the next tick.
+    pub fn add(&mut self, node: u16, line: String) {
         self.jobs.push(Job {
             node,
             line,
@@ -39,7 +45,6 @@ impl Operator {
             due: 0,
             tries: 0,
         });
-        self.jobs.len() == 1
     }
 
     /// Drops all commands that are not answered yet. (One that was sent may still be executed.)
@@ -47,7 +52,7 @@ impl Operator {
         self.jobs.clear();
     }
 
-    /// Opens connections that are due; returns when to call again.
+    /// Opens connections that are due; returns when to call again, unless it has asked for that time already.
     pub fn tick(&mut self, now: Micros, net: &mut Network) -> Option<Micros> {
         for job in self.jobs.iter_mut().filter(|job| job.due <= now) {
             if let Some(end) = job.end.take() {
@@ -55,10 +60,12 @@ impl Operator {
             }
             job.tries += 1;
             job.due = now + 500 * MS;
-            job.end = (job.tries <= 10).then(|| net.connect(now, self.host, job.node, CLIENT_PORT));
+            job.end =
+                (job.tries <= TRIES).then(|| net.connect(now, self.host, job.node, CLIENT_PORT));
         }
-        self.jobs.retain(|job| job.end.is_some());
-        self.jobs.iter().map(|job| job.due).min()
+        self.jobs.retain(|job| job.tries <= TRIES);
+        let next = self.jobs.iter().map(|job| job.due).min();
+        next.filter(|_| std::mem::replace(&mut self.next_tick, next) != next)
     }
 
     /// Handles an event of a connection.
@@ -91,5 +98,28 @@ impl Operator {
             }
             Notice::Accepted { .. } | Notice::Writable => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::Kind;
+    use crate::rng::Rng;
+
+    #[test]
+    fn a_command_that_has_failed_is_repeated_although_others_come_between() {
+        let settings = crate::scenario::plan(1, Kind::Always).net;
+        let net = &mut Network::new(2, settings, Rng::from_state(1));
+        let mut operator = Operator::new(1);
+        operator.add(0, "FIRST".into());
+        assert_eq!(operator.tick(0, net), Some(500 * MS));
+        let end = operator.jobs[0].end.expect("it connects");
+        operator.on_notice(MS, net, end, &Notice::Closed { reason: "" });
+        operator.add(0, "SECOND".into());
+        assert_eq!(operator.tick(100 * MS, net), None);
+        assert_eq!(operator.tick(500 * MS, net), Some(600 * MS));
+        let tries = Vec::from_iter(operator.jobs.iter().map(|job| job.tries));
+        assert_eq!(tries, [2, 1]);
     }
 }

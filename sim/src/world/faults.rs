@@ -380,8 +380,7 @@ impl World<'_> {
     }
 
     pub(super) fn operate(&mut self, node: u16, line: String) {
-        if self.operator.add(node, line) {
-            self.queue.push(self.now, Event::Operator);
-        }
+        self.operator.add(node, line);
+        self.queue.push(self.now, Event::Operator);
     }
 }
