@@ -160,6 +160,8 @@ bugs! {
     KeepsCachesAtFlush,
     /// A replica counts its wait after one failure of its primary towards the next one.
     KeepsElection,
+    /// After `CLUSTER RESET`, a node without data is still a member of its replication group.
+    KeepsGroupAtReset,
     /// Harmless: periodic work runs ten times as often.
     KeepsHouseOften,
     /// A primary that starts from a snapshot takes its replication ID for the writes that follow.

@@ -341,7 +341,12 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [_, _, _] => return Err(CommandError::SYNTAX),
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     };
+    let was_primary = !cluster.is_replica();
     cluster.reset(now, hard, keys)?;
+    // (A replica leaves its group when its data is deleted.)
+    if was_primary {
+        (s.parts.replication).reset_group(now, &mut s.parts.keyspace.journal);
+    }
     ok_when_durable(s)
 }
 

@@ -232,6 +232,8 @@ impl Engine {
             }
             Decision::Unpause => self.end_failover_pause(),
             Decision::FlushAll => {
+                // First, so that no file has the group's stamp without its data.
+                (parts.replication).reset_group(now, &mut parts.keyspace.journal);
                 for db in 0..parts.keyspace.store.databases().len() {
                     parts.keyspace.store.flush(db);
                 }

@@ -2,14 +2,14 @@
 
 use alloc::format;
 
-use super::node::{Node, config};
-use super::replica::acknowledge;
+use super::node::{Node, client, config};
+use super::replica::{acknowledge, replica_of};
 use crate::persistence::tests::disk::Disk;
 
 /// A new primary. The clients 1 and 2 have begun a replica's handshake.
-fn primary() -> Node {
-    let lines = "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1";
-    let mut node = Node::start(config(lines), Disk::default());
+fn primary(lines: &str) -> Node {
+    let lines = format!("repl-diskless-sync-delay 0\nmin-replicas-to-ack 1\n{lines}");
+    let mut node = Node::start(config(&lines), Disk::default());
     for n in [1, 2] {
         node.join(n);
         let port = format!("REPLCONF listening-port {}", 7000 + n);
@@ -38,13 +38,14 @@ fn become_members(node: &mut Node) {
         let end = node.engine.parts.keyspace.journal.end();
         acknowledge(node, n, &format!("{end}"));
     }
-    assert_eq!(node.info("group_members").split(',').count(), 3);
+    let members = node.info("group_members");
+    assert_eq!(members.split(',').count(), 3, "{:?}", node.log);
 }
 
 /// An election compares marks. A member that has a write without the mark after it looks no newer than one that lacks the write.
 #[test]
 fn a_write_is_acknowledged_only_with_the_mark_after_it() {
-    let mut node = primary();
+    let mut node = primary("");
     become_members(&mut node);
     assert_eq!(node.run("SET k 1"), "");
     let marked = node.engine.parts.keyspace.journal.data_end();
@@ -57,7 +58,7 @@ fn a_write_is_acknowledged_only_with_the_mark_after_it() {
 /// It follows that member meanwhile, but its clients take it for the primary: they must not get a replica's stale answers.
 #[test]
 fn a_primary_that_fetches_newer_data_serves_none() {
-    let mut node = primary();
+    let mut node = primary("");
     let (group, term) = ("000000000000000b", "3.000000000000000c");
     report(&mut node, 1, &format!("{term}.7"), group, term);
     assert_eq!(node.info("group_state"), "fetching");
@@ -65,4 +66,23 @@ fn a_primary_that_fetches_newer_data_serves_none() {
         let reply = node.run(line);
         assert!(reply.starts_with("-LOADING"), "{line}: {reply}");
     }
+}
+
+/// In its next shard it would wait for ever for the members of the last one.
+#[test]
+fn a_primary_that_is_reset_leaves_its_group() {
+    let mut node = primary("cluster-enabled yes");
+    assert_eq!(node.run("CLUSTER ADDSLOTS 0"), "+OK");
+    become_members(&mut node);
+    let name = node.info("group_myid");
+    for n in [1, 2] {
+        node.lose(client(n));
+    }
+    assert_eq!(node.run("CLUSTER RESET"), "+OK");
+    assert_eq!(node.info("group_members"), "");
+    assert_ne!(node.info("group_myid"), name);
+    assert_eq!(node.run("CLUSTER ADDSLOTS 1"), "+OK");
+    replica_of(&mut node, 5);
+    acknowledge(&mut node, 5, "0");
+    assert_eq!(node.info("group_state"), "leader");
 }

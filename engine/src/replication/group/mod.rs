@@ -317,8 +317,25 @@ impl Replication {
     /// A primary that does not wait for replicas has no group.
     fn end_group(&mut self, journal: &mut Journal) {
         if self.group.me.has_stamp() {
-            leader::append(journal, &Mark::End);
             self.out.warning("This primary does not wait for replicas: from now on a failover can lose acknowledged writes");
+        }
+        self.leave_group(journal);
+    }
+
+    /// `CLUSTER RESET`: this server has left its shard, and its data is gone or about to go. With its stamp it would pass for
+    /// a member that has the group's writes, and a new shard would wait for the members of the old one.
+    pub fn reset_group(&mut self, now: Now, journal: &mut Journal) {
+        if self.is_fetching() {
+            self.unset_primary(now, journal);
+        }
+        if !planted::is(Bug::KeepsGroupAtReset) {
+            self.leave_group(journal);
+        }
+    }
+
+    fn leave_group(&mut self, journal: &mut Journal) {
+        if self.group.me.has_stamp() {
+            leader::append(journal, &Mark::End);
         }
         self.group.me.leave();
         self.group.step_down();
