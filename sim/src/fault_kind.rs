@@ -161,7 +161,9 @@ impl FaultKind {
             Fault::Rot { .. } => Self::BitRot,
             Fault::SlowSync { .. } => Self::SlowSync,
             Fault::Reshard { .. } => Self::Resharding,
-            Fault::Forget { .. } | Fault::Replicate { .. } => Self::Membership,
+            Fault::Forget { .. } | Fault::Dismiss { .. } | Fault::Replicate { .. } => {
+                Self::Membership
+            }
             Fault::Promote { .. } => Self::ReplicaOf,
             Fault::Command { line, .. } => {
                 match line.trim_start_matches("CLUSTER ").split(' ').next() {

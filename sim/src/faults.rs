@@ -240,6 +240,13 @@ pub enum Fault {
         /// How long until the operator introduces it again.
         for_us: u64,
     },
+    /// OP-3: the operator sends `CLUSTER RESET` to a node, if that is a replica, and later takes it back into its shard.
+    Dismiss {
+        /// Which node.
+        node: u16,
+        /// How long until the operator introduces it again.
+        for_us: u64,
+    },
     /// OP-3: the operator tells a replica of a cluster to follow another primary.
     Replicate {
         /// Which node.
@@ -432,6 +439,7 @@ impl Fault {
             | Fault::Rot { node, .. }
             | Fault::SlowSync { node, .. }
             | Fault::Command { node, .. }
+            | Fault::Dismiss { node, .. }
             | Fault::Promote { node } => vec![node],
             Fault::Clog { from, to, .. } | Fault::Throttle { from, to, .. } => vec![from, to],
             Fault::Forget { node, other, .. } => vec![node, other],
@@ -454,6 +462,7 @@ impl Fault {
             | Fault::Wipe { for_us, .. }
             | Fault::Restore { for_us, .. }
             | Fault::Forget { for_us, .. }
+            | Fault::Dismiss { for_us, .. }
             | Fault::Shutdown { for_us, .. }
             | Fault::Upgrade { for_us, .. }
             | Fault::Pause { for_us, .. }

@@ -119,6 +119,7 @@ const COUNTED: &[&str] = &[
     "cluster.cut-off",
     "cluster.failure-judged",
     "cluster.forgotten",
+    "cluster.reset",
     "cluster.stranger",
     "cluster.upgraded",
     "core.served",

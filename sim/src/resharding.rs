@@ -50,7 +50,7 @@ pub fn shard_of(node: u16) -> u16 {
 
 /// Draws the plan of a seed. Its network, disks and clients are those of a world of the kind `cluster`.
 pub fn plan(seed: u64) -> Plan {
-    let mut plan = scenario::plan(seed, Kind::Cluster);
+    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let rng = &mut Rng::new(seed, Concern::Resharding);
     let (keeper, nodes) = match rng.below(10) {
         0..=3 => (Keeper::Disks, SHARDS),
@@ -87,7 +87,7 @@ pub fn plan(seed: u64) -> Plan {
 
 /// Draws a world of the kind `key-by-key`: three shards that lose nothing.
 pub fn key_by_key(seed: u64) -> Plan {
-    let mut plan = scenario::plan(seed, Kind::Cluster);
+    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let rng = &mut Rng::new(seed, Concern::Resharding);
     let (keeper, nodes) = match rng.chance(500) {
         true => (Keeper::Disks, SHARDS),

@@ -64,6 +64,8 @@ pub enum Concern {
     StalledPromotion,
     /// Whether and when the nodes of an older version are upgraded.
     Upgrade,
+    /// Whether and when replicas of a cluster are reset.
+    Resets,
 }
 
 impl Concern {
@@ -94,6 +96,7 @@ impl Concern {
             Concern::BusDamage(n) => (23, n),
             Concern::StalledPromotion => (24, 0),
             Concern::Upgrade => (25, 0),
+            Concern::Resets => (26, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -45,7 +45,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
         Kind::VariedReplicated => varied::replicated(seed),
-        Kind::VariedCluster => varied::cluster(seed),
+        Kind::Cluster => varied::with_resets(basic_plan(seed, kind)),
+        Kind::VariedCluster => varied::with_resets(varied::cluster(seed)),
         _ => basic_plan(seed, kind),
     }
 }
@@ -74,7 +75,7 @@ fn with_extras(mut plan: Plan) -> Plan {
 }
 
 /// Draws a world of a kind that builds on no other.
-fn basic_plan(seed: u64, kind: Kind) -> Plan {
+pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Settings);
     let servers: u16 = match kind {
         Kind::Replicated => rng.range(2, 4) as u16,

@@ -43,6 +43,13 @@ impl Cluster {
         *now = Bound::default();
     }
 
+    /// The node was reset: it is a primary without slots, in any epoch.
+    pub fn on_reset(&mut self, node: u16) {
+        for bound in self.bound.entry(node).or_default() {
+            bound.config = 0;
+        }
+    }
+
     /// Checks a packet that a node sent to a peer.
     pub fn on_packet(
         &mut self,

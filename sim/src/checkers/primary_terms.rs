@@ -159,6 +159,16 @@ impl PrimaryTerms {
         self.nodes[usize::from(node)].handover = pause;
     }
 
+    /// The node's term began with `CLUSTER RESET`, which deletes its data. (A replication group has to make up for that.)
+    pub fn on_reset(&self, history: &mut History, node: u16) {
+        let state = &self.nodes[usize::from(node)];
+        if let Some(term) = state.term.filter(|_| !state.synchronous)
+            && let Some((_, fork)) = &mut history.terms[term as usize].parent
+        {
+            *fork = Fork::Anything;
+        }
+    }
+
     /// The node's process ended. After its restart it may lack the operations of `fork`.
     pub fn gone(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
         let state = &mut self.nodes[usize::from(node)];
@@ -241,6 +251,19 @@ mod tests {
             NO_TERM
         );
         assert_eq!(history.terms[0].end, Some(4));
+    }
+
+    #[test]
+    fn a_reset_excuses_losses_only_outside_a_replication_group() {
+        for (synchronous, fork) in [(false, Fork::Anything), (true, Fork::Nothing)] {
+            let (mut terms, mut history) =
+                (PrimaryTerms::new([synchronous; 2]), History::default());
+            terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+            terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
+            terms.observe(&mut history, 1, 3, &standing(true, b'b', 7));
+            terms.on_reset(&mut history, 1);
+            assert_eq!(history.terms[1].parent, Some((0, fork)));
+        }
     }
 
     #[test]

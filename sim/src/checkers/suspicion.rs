@@ -53,6 +53,7 @@ impl Suspicion {
             Fault::Throttle { .. } => self.separate(Micros::MAX, |a, b| has(a) && has(b)),
             Fault::Slow { node, .. }
             | Fault::Garble { node, .. }
+            | Fault::Dismiss { node, .. }
             | Fault::Forget { other: node, .. } => self.on_absence(node),
             _ => {}
         }

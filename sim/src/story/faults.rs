@@ -114,6 +114,9 @@ impl Fault {
             Fault::Forget { node, other, .. } => {
                 format!("the operator has n{node} forget n{other}")
             }
+            Fault::Dismiss { node, .. } => {
+                format!("the operator resets n{node} and leaves it alone")
+            }
             Fault::Replicate { node, primary } => {
                 format!("the operator tells n{node} to replicate n{primary}")
             }

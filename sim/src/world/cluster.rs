@@ -133,6 +133,15 @@ impl ClusterCheckers {
         }
     }
 
+    /// Of the running nodes that claim this slot, the one with the highest epoch.
+    pub fn newest_owner(&self, slot: u16) -> Option<u16> {
+        let has_slot = |(first, last): (u16, u16)| (first..=last).contains(&slot);
+        (self.views.iter())
+            .filter(|(_, view)| view.own_slots().into_iter().any(has_slot))
+            .max_by_key(|(_, view)| view.probe.config_epoch)
+            .map(|(id, _)| *id)
+    }
+
     /// The node's process ended.
     pub fn gone(&mut self, node: u16) {
         self.bans.gone(node);
@@ -225,7 +234,18 @@ impl World<'_> {
             );
             self.refusals.times.set(id, reason, self.now, holds);
         }
-        if let Some(before) = self.cluster.views.remove(&id) {
+        let is_reset = |before: &mut View| before.members.len() > 1 && view.members.len() == 1;
+        let mut before = self.cluster.views.remove(&id);
+        if let Some(before) = before.take_if(is_reset) {
+            self.marks.hit("cluster.reset");
+            self.terms.on_reset(&mut self.history, id);
+            self.cluster.bans.gone(id);
+            self.cluster.epochs.on_reset(id);
+            self.followed.remove(&id);
+            // The order has reached it after its election, and it had no keys to refuse it for.
+            self.promises_nothing |= before.probe.primary && !before.own_slots().is_empty();
+        }
+        if let Some(before) = before {
             let returned = self
                 .cluster
                 .bans
@@ -234,7 +254,7 @@ impl World<'_> {
             if !before.probe.primary && view.probe.primary {
                 self.check_promotion(id, &standing, &before, &view);
             }
-            if !before.key.is_primary && standing.primary {
+            if !before.key.is_primary && standing.primary && view.members.len() > 1 {
                 let file = || saved_conf(&self.nodes[usize::from(id)]);
                 self.violations
                     .extend(self.cluster.saved.on_promotion(id, self.now, file));

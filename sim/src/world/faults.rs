@@ -6,10 +6,9 @@ use crate::faults::{CLIENTS_BIT, Fault};
 use crate::history::Fork;
 use crate::network::{ConnRef, LinkSettings};
 use crate::node::Node;
-use crate::scenario::{name, number};
+use crate::scenario::name;
 use crate::story::What;
 use crate::time::MS;
-use std::collections::BTreeSet;
 
 impl World<'_> {
     /// Starts the fault with this index.
@@ -84,6 +83,7 @@ impl World<'_> {
                     self.operate(node, format!("CLUSTER FORGET {}", name(other)));
                 }
             }
+            Fault::Dismiss { node, .. } => self.dismiss(node),
             Fault::Replicate { node, primary } => {
                 self.operate(node, format!("CLUSTER REPLICATE {}", name(primary)))
             }
@@ -120,7 +120,7 @@ impl World<'_> {
                 ..
             } => {
                 self.nodes[usize::from(node)].bus_fault = Some((damage, packets));
-                self.has_false_packets |= damage == Damage::Any;
+                self.promises_nothing |= damage == Damage::Any;
             }
             Fault::Stranger { node, .. } => self.admit_stranger(node),
             Fault::Refuse { node, .. } => self.net.refuse(node, true),
@@ -267,6 +267,7 @@ impl World<'_> {
                 self.boot(node);
             }
             Fault::Forget { .. } => self.introduce_forgotten(),
+            Fault::Dismiss { node, .. } => self.readmit(node),
             Fault::Slow { node, .. } => self.nodes[usize::from(node)].slowness = 1,
             Fault::Split { mask, one_way, .. } => self.split(mask, one_way, false),
             Fault::Clog { from, to, .. } => self.net.block(now, from, to, false),
@@ -315,58 +316,6 @@ impl World<'_> {
                 if stopped {
                     self.net.block(self.now, from, to, blocked);
                 }
-            }
-        }
-    }
-
-    /// Has each node meet those that the plan lets it forget, and that it does not know.
-    pub(super) fn introduce_forgotten(&mut self) {
-        let forgotten = self
-            .plan
-            .faults
-            .iter()
-            .filter_map(|(_, fault)| match fault {
-                Fault::Forget { other, .. } => Some(*other),
-                _ => None,
-            });
-        for other in forgotten.collect::<BTreeSet<u16>>() {
-            for node in 0..self.nodes.len() as u16 {
-                let members = self.nodes[usize::from(node)].members();
-                if !members.is_empty()
-                    && !members
-                        .iter()
-                        .any(|member| number(&member.id) == Some(other))
-                {
-                    self.marks.hit("cluster.forgotten");
-                    self.cluster.bans.on_meet(other);
-                    self.operate(
-                        node,
-                        format!(
-                            "CLUSTER MEET {} {}",
-                            crate::node::ip(other),
-                            crate::node::PORT
-                        ),
-                    );
-                }
-            }
-        }
-    }
-
-    /// A node with an outdated view obeys an order to follow a replica. If that has closed a circle, the operator sends the
-    /// node to a primary.
-    pub(super) fn undo_ordered_circles(&mut self) {
-        for (_, fault) in &self.plan.faults {
-            let Fault::Replicate { node, primary } = *fault else {
-                continue;
-            };
-            let follows = |id: &u16| self.nodes[usize::from(*id)].follows();
-            let mut chain = std::iter::successors(Some(primary), follows).take(self.nodes.len());
-            if self.phase == Phase::Converge
-                && follows(&node) == Some(primary)
-                && chain.any(|id| id == node)
-                && let Some(&owner) = self.owners[usize::from(node)].first()
-            {
-                self.operate(node, format!("CLUSTER REPLICATE {}", name(owner)));
             }
         }
     }

@@ -44,6 +44,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 mod apps;
 mod cluster;
 mod faults;
+mod membership;
 mod nodes;
 mod phases;
 mod refusals;
@@ -165,8 +166,8 @@ struct World<'p> {
     marks: Marks,
     violations: Vec<Violation>,
     phase: Phase,
-    /// Packets may have been damaged so that no node can notice it: from then on only panics count.
-    has_false_packets: bool,
+    /// Packets may have been damaged so that no node can notice it, or an owner of slots was reset: from then on only panics count.
+    promises_nothing: bool,
     phase_since: Micros,
     trace: u64,
     events: u64,
@@ -188,6 +189,8 @@ struct World<'p> {
     reported_slots: BTreeSet<u16>,
     /// Nodes whose next process is of the new version.
     upgraded: BTreeSet<u16>,
+    /// Replicas that were told to reset themselves, each with a slot of its shard.
+    dismissed: BTreeMap<u16, u16>,
     /// For each node: the files of its last backup.
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
     story: Recorder,
@@ -359,7 +362,7 @@ impl<'p> World<'p> {
             marks: Marks::default(),
             violations: Vec::new(),
             phase: Phase::Chaos,
-            has_false_packets: false,
+            promises_nothing: false,
             phase_since: 0,
             trace: seed,
             events: 0,
@@ -374,6 +377,7 @@ impl<'p> World<'p> {
             restarted: BTreeMap::new(),
             reported_slots: BTreeSet::new(),
             upgraded: BTreeSet::new(),
+            dismissed: BTreeMap::new(),
             backups: BTreeMap::new(),
             story: Recorder::default(),
         }
@@ -401,7 +405,7 @@ impl<'p> World<'p> {
             self.handle_event(event);
             self.violations.retain(|found| {
                 self.plan.checks(found.invariant)
-                    && (found.invariant == Invariant::NoPanic || !self.has_false_packets)
+                    && (found.invariant == Invariant::NoPanic || !self.promises_nothing)
             });
         }
     }
@@ -524,7 +528,7 @@ impl<'p> World<'p> {
             Event::Boot { node } => self.boot(node),
             Event::Fault { index } => self.start_fault(index),
             Event::EndFault { index } => self.end_fault(self.plan.faults[index as usize].1),
-            Event::Heal if self.has_false_packets => self.enter(Phase::Over),
+            Event::Heal if self.promises_nothing => self.enter(Phase::Over),
             Event::Heal => self.heal(),
             Event::CheckPhase => self.check_phase(),
         }
@@ -588,7 +592,7 @@ impl<'p> World<'p> {
             .flatten();
         let history = excused.as_ref().unwrap_or(&self.history);
         let verdict = match (self.plan.kind, self.plan.durability) {
-            _ if self.plan.drops_keys || self.has_false_packets => linear::Verdict::default(),
+            _ if self.plan.drops_keys || self.promises_nothing => linear::Verdict::default(),
             (Kind::Resharding | Kind::KeyByKey, Durability::All) => {
                 let mut history = history.as_one_term(crate::resharding::shard_of, forwards);
                 history
@@ -610,7 +614,7 @@ impl<'p> World<'p> {
         let mut violations = verdict.violations;
         violations.append(&mut self.violations);
         // (A node may forward to others, also in a minority.)
-        if !forwards && !self.has_false_packets {
+        if !forwards && !self.promises_nothing {
             violations.extend(self.refusals.times.judge(&self.history));
             let needed = |node| self.plan.replicas_to_ack(node);
             violations.extend(self.copies.judge(&self.history, needed));

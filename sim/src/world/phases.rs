@@ -113,7 +113,7 @@ impl World<'_> {
     }
 
     /// Whether all members of the replication group know that the others could go on without any one of them.
-    fn group_can_spare_one(&self) -> bool {
+    pub(super) fn group_can_spare_one(&self) -> bool {
         let mut members = self
             .nodes
             .iter()
@@ -133,7 +133,7 @@ impl World<'_> {
         // An order may take effect late, and a replica that has left its shard is not elected before it has data again.
         let is_ordered_away = |replica: u16| {
             let mut faults = self.plan.faults.iter();
-            faults.any(
+            self.dismissed.contains_key(&replica) || faults.any(
                 |(_, fault)| matches!(fault, Fault::Replicate { node, .. } | Fault::Forget { other: node, .. } if *node == replica),
             )
         };
@@ -239,8 +239,7 @@ impl World<'_> {
             self.enter(Phase::Converge);
         }
         if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
-            self.introduce_forgotten();
-            self.undo_ordered_circles();
+            self.repair_membership();
         }
         // (A synchronous primary answers nobody without its replicas, and these replicas nobody without a primary.)
         let serves_stale_data = self.plan.programs[0]

@@ -1,0 +1,102 @@
+//! OP-3: the operator takes nodes out of a cluster, and brings them back.
+
+use super::{Phase, World};
+use crate::faults::Fault;
+use crate::node::{PORT, ip};
+use crate::scenario::{name, number};
+use std::collections::BTreeSet;
+
+impl World<'_> {
+    /// Resets a replica, unless its replication group cannot do without it.
+    pub(super) fn dismiss(&mut self, id: u16) {
+        let node = &self.nodes[usize::from(id)];
+        if node.program.is_synchronous() && !self.group_can_spare_one() {
+            return;
+        }
+        let (Some(primary), Some(view)) = (node.follows(), node.cluster()) else {
+            return;
+        };
+        if let Some((slot, ..)) = view
+            .slots
+            .iter()
+            .find(|(.., owner)| *owner == name(primary))
+        {
+            self.dismissed.insert(id, *slot);
+            self.operate(id, "CLUSTER RESET".into());
+        }
+    }
+
+    /// Has a node that was reset meet the others, and follow whoever has the slots of its old shard now.
+    pub(super) fn readmit(&mut self, id: u16) {
+        let node = &self.nodes[usize::from(id)];
+        let (Some(&slot), Some(view)) = (self.dismissed.get(&id), node.cluster()) else {
+            return;
+        };
+        let known = Vec::from_iter(node.members().iter().filter_map(|one| number(&one.id)));
+        for other in (0..self.nodes.len() as u16).filter(|other| !known.contains(other)) {
+            self.meet(id, other);
+        }
+        let is_idle = view.primary && view.slots.iter().all(|(.., owner)| *owner != view.my_id);
+        if is_idle && let Some(owner) = self.cluster.newest_owner(slot) {
+            self.operate(id, format!("CLUSTER REPLICATE {}", name(owner)));
+        }
+    }
+
+    /// Repeats what orders that were lost or came too early should have done.
+    pub(super) fn repair_membership(&mut self) {
+        self.introduce_forgotten();
+        for id in Vec::from_iter(self.dismissed.keys().copied()) {
+            self.readmit(id);
+        }
+        self.undo_ordered_circles();
+    }
+
+    /// Has each node meet those that the plan lets it forget, and that it does not know.
+    pub(super) fn introduce_forgotten(&mut self) {
+        let forgotten = self
+            .plan
+            .faults
+            .iter()
+            .filter_map(|(_, fault)| match fault {
+                Fault::Forget { other, .. } => Some(*other),
+                _ => None,
+            });
+        for other in forgotten.collect::<BTreeSet<u16>>() {
+            for node in 0..self.nodes.len() as u16 {
+                let members = self.nodes[usize::from(node)].members();
+                if !members.is_empty()
+                    && !members
+                        .iter()
+                        .any(|member| number(&member.id) == Some(other))
+                {
+                    self.marks.hit("cluster.forgotten");
+                    self.meet(node, other);
+                }
+            }
+        }
+    }
+
+    /// A node with an outdated view obeys an order to follow a replica. If that has closed a circle, the operator sends the
+    /// node to a primary.
+    fn undo_ordered_circles(&mut self) {
+        for (_, fault) in &self.plan.faults {
+            let Fault::Replicate { node, primary } = *fault else {
+                continue;
+            };
+            let follows = |id: &u16| self.nodes[usize::from(*id)].follows();
+            let mut chain = std::iter::successors(Some(primary), follows).take(self.nodes.len());
+            if self.phase == Phase::Converge
+                && follows(&node) == Some(primary)
+                && chain.any(|id| id == node)
+                && let Some(&owner) = self.owners[usize::from(node)].first()
+            {
+                self.operate(node, format!("CLUSTER REPLICATE {}", name(owner)));
+            }
+        }
+    }
+
+    fn meet(&mut self, node: u16, other: u16) {
+        self.cluster.bans.on_meet(other);
+        self.operate(node, format!("CLUSTER MEET {} {PORT}", ip(other)));
+    }
+}
