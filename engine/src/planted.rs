@@ -114,6 +114,8 @@ bugs! {
     GivesUpWhenRefused,
     /// Of two claimants with one epoch, both may give way.
     GivesWayToo,
+    /// A replica of a cluster takes the data of whichever node has the address of its primary.
+    GoesByAddress,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,
     /// While changes are logged, no client passes a suspended transaction or script: a replay differs from its run.

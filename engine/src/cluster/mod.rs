@@ -619,11 +619,15 @@ impl Cluster {
         }
     }
 
+    /// The node that replication was last told to follow.
+    pub(crate) fn followed_node(&self) -> Option<NodeId> {
+        self.replication_target.as_ref().map(|target| target.0)
+    }
+
     /// False while our primary has no address: replication then goes on as before, perhaps with another shard.
     fn replicates_own_shard(&self) -> bool {
         let primary = self.nodes.me().primary.and_then(|key| self.nodes.get(key));
-        let followed = self.replication_target.as_ref().map(|target| target.0);
-        !self.is_replica() || primary.is_some_and(|node| Some(node.id) == followed)
+        !self.is_replica() || primary.is_some_and(|node| Some(node.id) == self.followed_node())
     }
 
     /// Marks nodes.conf as outdated; returns the version that will contain the change.

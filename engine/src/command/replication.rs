@@ -16,7 +16,8 @@ use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
 use crate::planted::{self, Bug};
 use crate::replication::{
-    FailoverRequest, ReplconfReply, Replication, Role, SyncReply, SyncRequest, mark_text,
+    FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
+    mark_text, meant_node,
 };
 use crate::resp::{Output, is_host};
 use crate::store::ItemMeta;
@@ -166,6 +167,15 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         (parts.keyspace.store).set_item_by_name(s.session.db, key, item);
         parts.keyspace.changes += 1;
         return Ok(());
+    }
+    let is_me = |name: &[u8]| {
+        (parts.cluster.as_ref()).is_some_and(|cluster| cluster.nodes().me().id.as_bytes() == name)
+    };
+    if meant_node(args).is_some_and(|name| !is_me(name))
+        && !planted::is(Bug::GoesByAddress)
+        && !planted::is(Bug::ServesForeignReplicas)
+    {
+        return Err(CommandError::fixed(OTHER_NODE));
     }
     if let Some(status) = (parts.replication).group_report(s.now, (conn, &s.session.peer), args) {
         s.session.out.simple(&status.map_err(CommandError::fixed)?);

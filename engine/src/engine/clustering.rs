@@ -219,6 +219,9 @@ impl Engine {
                 parts
                     .replication
                     .set_primary(now, &mut parts.keyspace.journal, &host, port);
+                if let Some(name) = parts.in_cluster().followed_node() {
+                    parts.replication.name_primary(&name.to_string());
+                }
                 // The next command of this turn must already see the new role.
                 parts.update_conditions();
             }

@@ -60,6 +60,7 @@ pub use id::{Ids, ReplId};
 pub use info::{ReplicaRole, Role};
 pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
+pub(crate) use replconf::{OTHER_NODE, meant_node};
 
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
@@ -496,6 +497,13 @@ impl Replication {
         let (_, following, mut cx) = self.split(now, journal);
         if let Some(following) = following {
             following.connect(&mut cx);
+        }
+    }
+
+    /// The primary that was just set is the cluster's node with this name, and no other server at its address.
+    pub(crate) fn name_primary(&mut self, name: &str) {
+        if let Some(following) = &mut self.following {
+            following.means_node = Some([replconf::MEANS_NODE, name].concat());
         }
     }
 

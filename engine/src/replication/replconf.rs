@@ -28,6 +28,19 @@ pub(super) const RDB_CHANNEL: &[u8] = b"rdb-channel-repl";
 /// The same in Valkey's way.
 pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
 
+/// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
+/// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
+pub(super) const MEANS_NODE: &str = "node=";
+/// See [`MEANS_NODE`].
+pub const OTHER_NODE: &str = "NOMASTERLINK Another node has this address now";
+
+/// The name of the cluster's node that a replica's REPLCONF is meant for, if it says so.
+pub fn meant_node<'a>(args: &[&'a [u8]]) -> Option<&'a [u8]> {
+    (args.get(1..)?.chunks_exact(2))
+        .filter(|pair| pair[0].eq_ignore_ascii_case(b"capa"))
+        .find_map(|pair| pair[1].strip_prefix(MEANS_NODE.as_bytes()))
+}
+
 /// The reply to REPLCONF.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReplconfReply {

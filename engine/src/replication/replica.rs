@@ -60,6 +60,8 @@ const MAX_LINE_BYTES: usize = 1024;
 pub(super) struct Following {
     host: String,
     port: u16,
+    /// In a cluster: the capability that names the primary.
+    pub means_node: Option<String>,
     state: State,
     link: Option<ConnId>,
     /// The start of an incomplete line.
@@ -156,6 +158,7 @@ impl Following {
         Following {
             host: host.to_string(),
             port,
+            means_node: None,
             state: State::Connect,
             link: None,
             line: Vec::new(),
@@ -285,6 +288,7 @@ impl Following {
         self.leave(cx);
         self.host = host.to_string();
         self.port = port;
+        self.means_node = None;
         self.synced = false;
         self.avoids_channel = false;
         self.from_data_end = false;

@@ -5,7 +5,7 @@ use crate::replication::failover::Handover;
 use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
 use crate::replication::primary::Serving;
-use crate::replication::replconf::{ALL_HASH_FORMATS, DUAL_CHANNEL, RDB_CHANNEL};
+use crate::replication::replconf::{ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL};
 use crate::replication::{Action, Context};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -39,6 +39,10 @@ impl Following {
             Step::Auth if error => {
                 let line = format!("Unable to AUTH to MASTER: {}", text());
                 return self.retry_later(cx, line);
+            }
+            Step::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {
+                let line = "Another node has the address of our master. Waiting for its new one";
+                return self.retry_later(cx, line.into());
             }
             Step::Port | Step::Ip | Step::Capa if error => {
                 let option = match step {
@@ -84,6 +88,7 @@ impl Following {
         if settings.dual_channel && !self.avoids_channel {
             capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
         }
+        capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);
         steps.push_back(Step::Capa);
         self.send(cx, &VERSION);
@@ -98,6 +103,11 @@ impl Following {
         }
         self.data_end_unknown = false;
         self.state = State::Handshake(steps);
+    }
+
+    /// The words of REPLCONF that say which node we mean, if we know its name.
+    pub(super) fn naming_options(&self) -> impl Iterator<Item = &[u8]> {
+        (self.means_node.iter()).flat_map(|capability| [&b"capa"[..], capability.as_bytes()])
     }
 
     /// The command that authenticates us, if a password is configured.
