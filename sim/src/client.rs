@@ -552,7 +552,7 @@ impl Client {
             [watched, Reply::Nil] if *watched == Reply::ok() => None,
             [watched, Reply::Bulk(text)] if *watched == Reply::ok() => Some(text.clone()),
             _ => {
-                self.on_error_reply(env.history.ops[op].group, node, &got[1]);
+                self.on_error_reply(env.net, env.history.ops[op].group, node, &got[1]);
                 self.finish_operation(env, op, Outcome::Refused(b"not watched".to_vec()), 0);
                 // The WATCH may have been executed. Close, or it would abort a later transaction on this connection.
                 return self.on_connection_end(env, node);
@@ -594,7 +594,7 @@ impl Client {
         let outcome = match (refusal, last) {
             (Some(error), _) => {
                 let asking = error.error_code() == Some(b"ASK");
-                let target = self.on_error_reply(group, node, &error);
+                let target = self.on_error_reply(env.net, group, node, &error);
                 // A transaction sent now would run under another operation's WATCH, and end it.
                 let open = single || !(asking || self.exclusive);
                 if let Some(target) = target.filter(|_| tries < 5 && open) {
@@ -634,7 +634,13 @@ impl Client {
 
     /// Updates the node of a group after an error. Returns the node to try at once, if the error names one (MOVED,
     /// ASK).
-    fn on_error_reply(&mut self, group: u16, node: u16, error: &Reply) -> Option<u16> {
+    fn on_error_reply(
+        &mut self,
+        net: &Network,
+        group: u16,
+        node: u16,
+        error: &Reply,
+    ) -> Option<u16> {
         let Reply::Error(text) = error else {
             return None;
         };
@@ -643,7 +649,7 @@ impl Client {
             Some(b"MOVED" | b"ASK") => {
                 let target = words
                     .nth(1)
-                    .and_then(node_of_address)
+                    .and_then(|address| net.host_at(node_of_address(address)?))
                     .filter(|&to| to < self.settings.nodes)?;
                 if text.starts_with(b"MOVED") {
                     self.group_nodes.insert(group, target);
@@ -770,7 +776,7 @@ fn error_text(reply: &Reply) -> Vec<u8> {
     }
 }
 
-/// Nodes have the addresses 10.0.0.(number + 1).
+/// The node that has this address at first: 10.0.0.(number + 1).
 pub(crate) fn node_of_address(address: &[u8]) -> Option<u16> {
     let text = std::str::from_utf8(address).ok()?;
     let host = text.rsplit_once(':')?.0;

@@ -58,6 +58,8 @@ fault_kinds! {
     Stranger = "NET-12" "stranger",
     /// Packets of the cluster bus are damaged.
     DamagedPackets = "NET-13" "damaged-packets",
+    /// A node returns at another address, which may have been another node's.
+    NewAddress = "NET-14" "new-address",
     /// A process dies.
     Crash = "NODE-1, NODE-3" "crash",
     /// A machine loses power.
@@ -153,6 +155,7 @@ impl FaultKind {
             Fault::Stall { .. } => Self::Stall,
             Fault::Stranger { .. } => Self::Stranger,
             Fault::Garble { .. } => Self::DamagedPackets,
+            Fault::Readdress { .. } => Self::NewAddress,
             Fault::Jump { .. } => Self::ClockJump,
             Fault::Freeze { .. } => Self::FrozenClock,
             Fault::DiskFull { .. } => Self::FullDisk,

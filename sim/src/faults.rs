@@ -149,6 +149,17 @@ pub enum Fault {
         /// How long.
         for_us: u64,
     },
+    /// NET-14: a node of a cluster dies, and returns at another address, unless a node has that.
+    Readdress {
+        /// Which node.
+        node: u16,
+        /// The number of its new address. Each node has its own number at first.
+        address: u16,
+        /// Its machine loses power, so its peers are not notified.
+        power: bool,
+        /// How long it stays down.
+        for_us: u64,
+    },
     /// CLK-2: the wall clock jumps.
     Jump {
         /// Which node.
@@ -431,6 +442,7 @@ impl Fault {
             | Fault::Refuse { node, .. }
             | Fault::Stranger { node, .. }
             | Fault::Garble { node, .. }
+            | Fault::Readdress { node, .. }
             | Fault::Jump { node, .. }
             | Fault::Freeze { node, .. }
             | Fault::DiskFull { node, .. }
@@ -473,6 +485,7 @@ impl Fault {
             | Fault::Refuse { for_us, .. }
             | Fault::Stranger { for_us, .. }
             | Fault::Garble { for_us, .. }
+            | Fault::Readdress { for_us, .. }
             | Fault::Stall { for_us, .. }
             | Fault::Freeze { for_us, .. }
             | Fault::DiskFull { for_us, .. }

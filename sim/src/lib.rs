@@ -23,6 +23,7 @@
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
+//! | [`members`] | nodes of a cluster that are reset, or change their addresses |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
@@ -45,6 +46,7 @@ pub mod full_load;
 pub mod history;
 pub mod layout;
 pub mod marks;
+pub mod members;
 pub mod model;
 pub mod network;
 pub mod node;

@@ -119,6 +119,7 @@ const COUNTED: &[&str] = &[
     "cluster.cut-off",
     "cluster.failure-judged",
     "cluster.forgotten",
+    "cluster.new-address",
     "cluster.reset",
     "cluster.stranger",
     "cluster.upgraded",

@@ -66,6 +66,8 @@ pub enum Concern {
     Upgrade,
     /// Whether and when replicas of a cluster are reset.
     Resets,
+    /// Whether and when nodes of a cluster get other addresses.
+    Addresses,
 }
 
 impl Concern {
@@ -97,6 +99,7 @@ impl Concern {
             Concern::StalledPromotion => (24, 0),
             Concern::Upgrade => (25, 0),
             Concern::Resets => (26, 0),
+            Concern::Addresses => (27, 0),
         };
         kind << 32 | u64::from(index)
     }

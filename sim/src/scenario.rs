@@ -8,6 +8,7 @@ use crate::disk::DiskSettings;
 use crate::faults::{Fault, Menu};
 use crate::full_load;
 use crate::layout::Layout;
+use crate::members::{with_new_addresses, with_resets};
 use crate::network::{Chop, LinkSettings, NetSettings};
 use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
@@ -41,12 +42,12 @@ const CLUSTER_ORDERS: &[&str] = &[
 pub fn plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => full_load::plan(seed),
-        Kind::Resharding => with_extras(resharding::plan(seed)),
+        Kind::Resharding => with_new_addresses(with_extras(resharding::plan(seed))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
         Kind::VariedReplicated => varied::replicated(seed),
-        Kind::Cluster => varied::with_resets(basic_plan(seed, kind)),
-        Kind::VariedCluster => varied::with_resets(varied::cluster(seed)),
+        Kind::Cluster => with_new_addresses(with_resets(basic_plan(seed, kind))),
+        Kind::VariedCluster => with_new_addresses(with_resets(varied::cluster(seed))),
         _ => basic_plan(seed, kind),
     }
 }

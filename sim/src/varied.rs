@@ -459,32 +459,6 @@ fn add_strangers(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
-/// Replicas of a cluster get `CLUSTER RESET`. A replication group loses a member by that, as by a lost disk: so one that may
-/// forget writes in other ways gets none, and another only one.
-pub(crate) fn with_resets(mut plan: Plan) -> Plan {
-    let rng = &mut Rng::new(plan.seed, Concern::Resets);
-    let is_member = |node: &u16| plan.programs[usize::from(*node)].is_synchronous();
-    let members = Vec::from_iter((0..plan.servers()).filter(is_member));
-    let is_durable =
-        |node: &u16| plan.programs[usize::from(*node)].directive("appendfsync") == Some("always");
-    // (The operator who introduces them again would invite a stranger.)
-    let has_stranger =
-        (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Stranger { .. }));
-    let (nodes, count) = match members.is_empty() {
-        true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
-        false if rng.chance(500) && members.iter().all(is_durable) => (members, 1),
-        _ => return plan,
-    };
-    for _ in (0..count).filter(|_| !has_stranger) {
-        // The operator repeats an order for five seconds: none is left when the faults end.
-        let at = rng.range(SEC, plan.chaos_until - 6 * SEC);
-        let (node, for_us) = (*rng.pick(&nodes), rng.log_range(20 * MS, 4 * SEC));
-        plan.faults.push((at, Fault::Dismiss { node, for_us }));
-    }
-    plan.faults.sort_by_key(|(at, _)| *at);
-    plan
-}
-
 fn add_app(plan: &mut Plan, job: Job, pause_us: u64) {
     plan.apps.push(AppPlan { job, pause_us });
 }

@@ -222,6 +222,7 @@ fn clusters_of_many_shapes_recover() {
         "cache.invalidated",
         "cluster.epoch-collision",
         "cluster.forgotten",
+        "cluster.new-address",
         "cluster.reset",
         "cluster.stranger",
         "disk.restored",

@@ -326,7 +326,7 @@ impl Application for CachingClient {
             _ => session.connection.on_notice(env, end, notice),
         };
         let goes_on = received.replies.into_iter().all(|(reply, _)| {
-            self.next_node = moved_to(&reply);
+            self.next_node = moved_to(env.net, &reply);
             self.next_node.is_none() && session.on_reply(env, &self.reads, reply)
         });
         if !goes_on || received.is_closed {

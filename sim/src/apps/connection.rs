@@ -4,7 +4,7 @@ use super::Context;
 use crate::checkers::{Invariant, Violation};
 use crate::client::{CLIENT_PORT, node_of_address};
 use crate::history::Stamp;
-use crate::network::{EndRef, Host, Notice};
+use crate::network::{EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
 
 /// Sends commands, and parses replies and pushes (P1).
@@ -105,15 +105,12 @@ impl Connection {
 }
 
 /// The node that a `MOVED` error names.
-pub(super) fn moved_to(reply: &Reply) -> Option<u16> {
+pub(super) fn moved_to(net: &Network, reply: &Reply) -> Option<u16> {
     let Reply::Error(text) = reply else {
         return None;
     };
-    node_of_address(
-        text.strip_prefix(b"MOVED ")?
-            .rsplit(|byte| *byte == b' ')
-            .next()?,
-    )
+    let mut words = text.strip_prefix(b"MOVED ")?.rsplit(|byte| *byte == b' ');
+    net.host_at(node_of_address(words.next()?)?)
 }
 
 /// Whether a push has landed inside a reply.

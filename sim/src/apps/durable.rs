@@ -106,7 +106,9 @@ impl DurableWriter {
                 }
             }
             _ => {
-                let named = replies.first().and_then(|(reply, _)| moved_to(reply));
+                let named = replies
+                    .first()
+                    .and_then(|(reply, _)| moved_to(env.net, reply));
                 self.primary = named.unwrap_or(self.rng.below(self.nodes.into()) as u16);
             }
         }

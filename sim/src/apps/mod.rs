@@ -338,7 +338,7 @@ impl App {
                 _ if error.is_killed_script() => env.marks.hit("script.killed"),
                 _ => {}
             }
-            match connection::moved_to(error) {
+            match connection::moved_to(env.net, error) {
                 Some(node) => self.primary = node,
                 None if request.is_audit() => {}
                 None => self.primary = self.any_node(),

@@ -195,6 +195,8 @@ pub struct Network {
 
 #[derive(Clone, Debug)]
 struct HostState {
+    /// Its address, as the number of the host that has that at first.
+    address: u16,
     up: bool,
     refusing: bool,
     ports: Vec<u16>,
@@ -240,14 +242,12 @@ impl Network {
         Network {
             settings,
             rng,
-            hosts: vec![
-                HostState {
-                    up: true,
-                    refusing: false,
-                    ports: Vec::new()
-                };
-                hosts
-            ],
+            hosts: Vec::from_iter((0..hosts as u16).map(|address| HostState {
+                address,
+                up: true,
+                refusing: false,
+                ports: Vec::new(),
+            })),
             links: vec![
                 Link {
                     settings: settings.link,
@@ -263,6 +263,23 @@ impl Network {
             schedule: Vec::new(),
             server_closed: Vec::new(),
         }
+    }
+
+    /// The number of a host's address. At first it is the host's own.
+    pub fn address_of(&self, host: Host) -> u16 {
+        self.hosts[usize::from(host)].address
+    }
+
+    /// The host that has the address with this number.
+    pub fn host_at(&self, address: u16) -> Option<Host> {
+        let index = self.hosts.iter().position(|host| host.address == address);
+        index.map(|index| index as Host)
+    }
+
+    /// Gives a machine that is down an address that no other one has.
+    pub fn set_address(&mut self, host: Host, address: u16) {
+        debug_assert_eq!(self.host_at(address), None);
+        self.hosts[usize::from(host)].address = address;
     }
 
     /// A process on `host` listens on these ports.

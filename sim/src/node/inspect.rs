@@ -1,8 +1,8 @@
 //! What checkers and reports can see of a node. Nothing here changes it.
 
 use super::process::Process;
-use super::{Node, host_of};
-use crate::network::{EndRef, Host};
+use super::{Node, number_of};
+use crate::network::{EndRef, Host, Network};
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::time::Micros;
 use reprise_engine::config::AppendFsync;
@@ -49,7 +49,7 @@ impl Node {
             return None;
         };
         let (host, _) = engine.sentinel_primary(crate::client::PRIMARY_NAME.as_bytes())?;
-        host_of(&host)
+        number_of(&host)
     }
 
     /// Overdue work of the engine at a time of the world: expired keys, memory to free.
@@ -99,10 +99,10 @@ impl Node {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.lacks_quorum())
     }
 
-    /// The node that it follows, if it is a replica.
-    pub fn follows(&self) -> Option<Host> {
+    /// The node at the address that it follows, if it is a replica.
+    pub fn follows(&self, net: &Network) -> Option<Host> {
         match &self.process {
-            Some(Process::Engine(engine)) => host_of(engine.followed_server()?.0),
+            Some(Process::Engine(engine)) => net.host_at(number_of(engine.followed_server()?.0)?),
             Some(Process::Toy(_)) | None => None,
         }
     }

@@ -313,7 +313,7 @@ impl Node {
                 } else {
                     Listener::Tcp
                 };
-                let (peer, local) = (address(peer, peer_port), address(self.id, port));
+                let (peer, local) = (address(net, peer, peer_port), address(net, self.id, port));
                 self.inbox.push(Input::Accepted {
                     conn,
                     listener,
@@ -324,7 +324,7 @@ impl Node {
             Notice::Connected => {
                 if let (Some(&conn), Some(peer)) = (self.conns.get(&end), net.peer_host(end)) {
                     let (port, own_port) = net.ports(end);
-                    let (local, peer) = (address(self.id, own_port), address(peer, port));
+                    let (local, peer) = (address(net, self.id, own_port), address(net, peer, port));
                     self.inbox.push(Input::Connected { conn, local, peer });
                 }
             }
@@ -544,8 +544,9 @@ impl Node {
         match effect {
             Effect::Connect {
                 conn, host, port, ..
-            } => match host_of(&host) {
-                Some(host) => {
+            } => match number_of(&host) {
+                Some(address) => {
+                    let host = machine.net.host_at(address).unwrap_or(Host::MAX);
                     let end = machine.net.connect(at, self.id, host, port);
                     self.conns.insert(end, conn);
                     self.ends.insert(conn, end);
@@ -624,8 +625,8 @@ impl Node {
     }
 }
 
-/// The host of an address; hosts are numbered from 10.0.0.1.
-fn host_of(host: &str) -> Option<Host> {
+/// The number of an address; they are counted from 10.0.0.1.
+fn number_of(host: &str) -> Option<u16> {
     let address: Ipv4Addr = host.parse().ok()?;
     let [10, 0, high, low] = address.octets() else {
         return None;
@@ -642,12 +643,12 @@ pub fn has_command(command: &str) -> bool {
         .is_some()
 }
 
-/// A host's IP address.
-pub fn ip(host: Host) -> Ipv4Addr {
-    let [high, low] = (host + 1).to_be_bytes();
+/// The address with this number: at first, that of the host with this number.
+pub fn ip(number: u16) -> Ipv4Addr {
+    let [high, low] = (number + 1).to_be_bytes();
     Ipv4Addr::new(10, 0, high, low)
 }
 
-fn address(host: Host, port: u16) -> Address {
-    Address::Ip(SocketAddr::new(IpAddr::V4(ip(host)), port))
+fn address(net: &Network, host: Host, port: u16) -> Address {
+    Address::Ip(SocketAddr::new(IpAddr::V4(ip(net.address_of(host))), port))
 }

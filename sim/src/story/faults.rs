@@ -109,6 +109,12 @@ impl Fault {
             Fault::Reshard { group, .. } => {
                 format!("the operator orders the slot of {{g{group}}} to move")
             }
+            Fault::Readdress { node, address, .. } => {
+                format!(
+                    "n{node} gets the address {} and is down",
+                    crate::node::ip(address)
+                )
+            }
             Fault::Backup { node } => format!("the operator makes a backup of n{node}"),
             Fault::Restore { node, .. } => format!("n{node} gets its backup back and is down"),
             Fault::Forget { node, other, .. } => {

@@ -234,6 +234,10 @@ impl World<'_> {
             );
             self.refusals.times.set(id, reason, self.now, holds);
         }
+        // (Its role in replication does not change while its new primary has no address.)
+        if !standing.loading && !view.probe.primary {
+            self.refusals.times.end(id, Reason::Rejoining, self.now);
+        }
         let is_reset = |before: &mut View| before.members.len() > 1 && view.members.len() == 1;
         let mut before = self.cluster.views.remove(&id);
         if let Some(before) = before.take_if(is_reset) {

@@ -79,7 +79,7 @@ impl World<'_> {
             }
             Fault::Restore { node, .. } => self.restore(node),
             Fault::Forget { node, other, .. } => {
-                if self.nodes[usize::from(other)].follows().is_some() {
+                if self.nodes[usize::from(other)].follows(&self.net).is_some() {
                     self.operate(node, format!("CLUSTER FORGET {}", name(other)));
                 }
             }
@@ -123,6 +123,12 @@ impl World<'_> {
                 self.promises_nothing |= damage == Damage::Any;
             }
             Fault::Stranger { node, .. } => self.admit_stranger(node),
+            Fault::Readdress {
+                node,
+                address,
+                power,
+                ..
+            } => self.readdress(node, address, power),
             Fault::Refuse { node, .. } => self.net.refuse(node, true),
             Fault::Reset { .. } => connection
                 .into_iter()
@@ -184,6 +190,19 @@ impl World<'_> {
                 self.promote(node);
             }
         }
+    }
+
+    /// Kills a node and gives it another address, if that is free.
+    fn readdress(&mut self, node: u16, address: u16, power: bool) {
+        if self.net.host_at(address).is_some() {
+            return;
+        }
+        if self.nodes[usize::from(node)].running() {
+            let fork = self.fork_at_death(node);
+            self.kill(node, power, fork);
+        }
+        self.net.set_address(node, address);
+        self.marks.hit("cluster.new-address");
     }
 
     /// Kills a node and replaces its data files by those of its backup.
@@ -258,9 +277,10 @@ impl World<'_> {
                 self.boot(node);
             }
             Fault::CrashAll { .. } => (0..self.nodes.len() as u16).for_each(|node| self.boot(node)),
-            Fault::Wipe { node, .. } | Fault::Restore { node, .. } | Fault::Rot { node, .. } => {
-                self.boot(node)
-            }
+            Fault::Wipe { node, .. }
+            | Fault::Readdress { node, .. }
+            | Fault::Restore { node, .. }
+            | Fault::Rot { node, .. } => self.boot(node),
             Fault::Shutdown { node, .. } | Fault::Upgrade { node, .. } => {
                 // If it still runs, its shutdown is slow, or a disk error has ended it.
                 self.shutting_down.remove(&node);

@@ -13,7 +13,7 @@ impl World<'_> {
         if node.program.is_synchronous() && !self.group_can_spare_one() {
             return;
         }
-        let (Some(primary), Some(view)) = (node.follows(), node.cluster()) else {
+        let (Some(primary), Some(view)) = (node.follows(&self.net), node.cluster()) else {
             return;
         };
         if let Some((slot, ..)) = view
@@ -83,7 +83,7 @@ impl World<'_> {
             let Fault::Replicate { node, primary } = *fault else {
                 continue;
             };
-            let follows = |id: &u16| self.nodes[usize::from(*id)].follows();
+            let follows = |id: &u16| self.nodes[usize::from(*id)].follows(&self.net);
             let mut chain = std::iter::successors(Some(primary), follows).take(self.nodes.len());
             if self.phase == Phase::Converge
                 && follows(&node) == Some(primary)
@@ -97,6 +97,7 @@ impl World<'_> {
 
     fn meet(&mut self, node: u16, other: u16) {
         self.cluster.bans.on_meet(other);
-        self.operate(node, format!("CLUSTER MEET {} {PORT}", ip(other)));
+        let address = ip(self.net.address_of(other));
+        self.operate(node, format!("CLUSTER MEET {address} {PORT}"));
     }
 }

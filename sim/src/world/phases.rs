@@ -127,6 +127,12 @@ impl World<'_> {
         }
         let mut without = kept_away.clone();
         without.insert(id);
+        // Nodes that have changed their addresses find each other through one that has not.
+        let has_moved = |node: &u16| self.net.address_of(*node) != *node;
+        let mut rest = (0..self.nodes.len() as u16).filter(|node| !without.contains(node));
+        if rest.all(|node| has_moved(&node)) {
+            return false;
+        }
         let keeps_majority = |owners: &BTreeSet<u16>| {
             owners.is_empty() || owners.difference(&without).count() > owners.len() / 2
         };
@@ -147,7 +153,7 @@ impl World<'_> {
                     && !self.nodes[usize::from(*replica)].shutdown_requested
                     && at + 8 * SEC > self.now
                     // (It may have been told to follow another primary meanwhile.)
-                    && self.nodes[usize::from(*replica)].follows() == Some(owner)
+                    && self.nodes[usize::from(*replica)].follows(&self.net) == Some(owner)
                     && self.terms.last_primary(replid, &self.history) == Some(owner)
             })
         };
@@ -330,12 +336,12 @@ impl World<'_> {
             return false;
         }
         // A cluster has no chains of replicas.
-        let follows = |id: u16| self.nodes.get(usize::from(id))?.follows();
+        let follows = |id: u16| self.nodes.get(usize::from(id))?.follows(&self.net);
         if !views.is_empty()
             && self
                 .nodes
                 .iter()
-                .any(|node| node.follows().and_then(follows).is_some())
+                .any(|node| node.follows(&self.net).and_then(follows).is_some())
         {
             return false;
         }

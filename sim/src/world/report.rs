@@ -4,6 +4,7 @@ use super::World;
 use super::slot_table::{self, Column};
 use crate::checkers::cluster::Cluster;
 use crate::history::Outcome as Fate;
+use crate::network::Network;
 use crate::node::Node;
 use crate::story::{Role, State, What};
 use std::fmt::Write;
@@ -20,7 +21,7 @@ impl World<'_> {
     pub(super) fn tell_state(&mut self, id: u16) {
         if self.options.story {
             self.story
-                .on_state(self.now, id, state(&self.nodes[usize::from(id)]));
+                .on_state(self.now, id, state(&self.nodes[usize::from(id)], &self.net));
         }
     }
 
@@ -48,7 +49,7 @@ impl World<'_> {
         let columns: Vec<Column> = self.nodes.iter().filter_map(column).collect();
         lines.extend(slot_table::lines(&columns));
         for node in &self.nodes {
-            let mut line = format!("n{} is {}", node.id, state(node));
+            let mut line = format!("n{} is {}", node.id, state(node, &self.net));
             if let Some(standing) = node.standing() {
                 let id = standing.replid[..8].escape_ascii();
                 let _ = write!(line, ", at offset {} of {id}…", standing.offset);
@@ -70,7 +71,7 @@ impl World<'_> {
     }
 }
 
-fn state(node: &Node) -> State {
+fn state(node: &Node, net: &Network) -> State {
     let view = node.cluster();
     let (role, detail) = match node.standing() {
         _ if node.is_stranger() => (Role::Down, Some("while a stranger has its address".into())),
@@ -101,7 +102,8 @@ fn state(node: &Node) -> State {
             };
             (
                 Role::Replica,
-                node.follows().map(|primary| format!("of n{primary}{link}")),
+                node.follows(net)
+                    .map(|primary| format!("of n{primary}{link}")),
             )
         }
     };

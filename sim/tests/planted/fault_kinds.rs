@@ -31,6 +31,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         Stall => (HandsOverEarly, Kind::Cluster, with_stalled_handovers, &[Failover]),
         Stranger => (LosesAddressForEver, Kind::VariedCluster, unchanged, &[]),
         DamagedPackets => (TrustsGossipCount, Kind::VariedCluster, unchanged, &[]),
+        NewAddress => (GoesByAddress, Kind::Cluster, with_passed_address, &[]),
         Crash => (RefusesCutLog, Kind::Always, with_slow_disks, &[]),
         PowerFailure => (ForgetsSync, Kind::Always, unchanged, &[]),
         Pause => (IgnoresOversleeping, Kind::Always, with_short_lives, &[Pipelining]),

@@ -408,3 +408,17 @@ pub fn with_writes_beyond_the_output_limit(plan: &mut Plan) {
     };
     plan.set_operations(&Vec::from_iter((0..400).map(set)));
 }
+
+/// A primary stays away until it is replaced, and another one restarts at its address.
+pub fn with_passed_address(plan: &mut Plan) {
+    let readdress = |node, address, for_us| Fault::Readdress {
+        node,
+        address,
+        power: false,
+        for_us,
+    };
+    plan.faults = vec![
+        (3 * SEC, readdress(0, 100, 6 * SEC)),
+        (3 * SEC + MS, readdress(1, 0, 50 * MS)),
+    ];
+}

@@ -1,0 +1,86 @@
+//! Draws what happens to the members of a cluster: replicas are reset, and nodes return at other addresses.
+
+use crate::faults::Fault;
+use crate::node::{PORT, ip};
+use crate::plan::Plan;
+use crate::rng::{Concern, Rng};
+use crate::time::{MS, SEC};
+
+/// The addresses that no host has at first.
+const SPARE_ADDRESSES: [u16; 2] = [100, 101];
+
+/// Replicas of a cluster get `CLUSTER RESET`. A replication group loses a member by that, as by a lost disk: so one that may
+/// forget writes in other ways gets none, and another only one.
+pub fn with_resets(mut plan: Plan) -> Plan {
+    let rng = &mut Rng::new(plan.seed, Concern::Resets);
+    let is_member = |node: &u16| plan.programs[usize::from(*node)].is_synchronous();
+    let members = Vec::from_iter((0..plan.servers()).filter(is_member));
+    let is_durable =
+        |node: &u16| plan.programs[usize::from(*node)].directive("appendfsync") == Some("always");
+    // (The operator who introduces them again would invite a stranger.)
+    let has_stranger =
+        (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Stranger { .. }));
+    let (nodes, count) = match members.is_empty() {
+        true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
+        false if rng.chance(500) && members.iter().all(is_durable) => (members, 1),
+        _ => return plan,
+    };
+    for _ in (0..count).filter(|_| !has_stranger) {
+        // The operator repeats an order for five seconds: none is left when the faults end.
+        let at = rng.range(SEC, plan.chaos_until - 6 * SEC);
+        let (node, for_us) = (*rng.pick(&nodes), rng.log_range(20 * MS, 4 * SEC));
+        plan.faults.push((at, Fault::Dismiss { node, for_us }));
+    }
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
+/// Nodes die and return at other addresses, as pods do. Often a second node takes the address that the first has left.
+/// Without `cluster-seeds` they can find each other only through a node that has stayed, so one does.
+pub fn with_new_addresses(mut plan: Plan) -> Plan {
+    let rng = &mut Rng::new(plan.seed, Concern::Addresses);
+    if !rng.chance(150) {
+        return plan;
+    }
+    let mut movers = Vec::from_iter(0..plan.servers());
+    let (mut addresses, mut free) = (movers.clone(), SPARE_ADDRESSES.to_vec());
+    // (With seeds, a stranger and a node that was removed would join.)
+    let has_outsider = plan.faults.iter().any(|(_, fault)| {
+        matches!(
+            fault,
+            Fault::Stranger { .. } | Fault::Forget { .. } | Fault::Dismiss { .. }
+        )
+    });
+    if rng.chance(400) && !has_outsider {
+        let seeds = addresses.iter().chain(&free);
+        let seeds = Vec::from_iter(seeds.map(|address| format!("{}:{PORT}", ip(*address))));
+        plan.configure("cluster-seeds", &seeds.join(" "));
+    } else {
+        movers.swap_remove(rng.below(movers.len() as u64) as usize);
+    }
+    let every_us = rng.log_range(500 * MS, 8 * SEC);
+    let mut at = 2 * SEC + rng.exponential(every_us);
+    while at < plan.chaos_until {
+        let node = *rng.pick(&movers);
+        // (The last one is that which was left last.)
+        let address = free.remove(usize::from(rng.chance(700)));
+        free.push(std::mem::replace(
+            &mut addresses[usize::from(node)],
+            address,
+        ));
+        let for_us = rng.log_range(20 * MS, 8 * SEC);
+        let fault = Fault::Readdress {
+            node,
+            address,
+            power: rng.chance(300),
+            for_us,
+        };
+        plan.faults.push((at, fault));
+        at += 1 + match rng.chance(500) {
+            true => rng.below(for_us.min(SEC)),
+            false => rng.exponential(every_us),
+        };
+    }
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
