@@ -148,6 +148,8 @@ bugs! {
     IgnoresShortWritesToNodes,
     /// The runtime reports a failed sync as done.
     IgnoresSyncErrors,
+    /// Sentinels that name different primaries in one epoch each keep their own.
+    IgnoresTiedPrimary,
     /// A Sentinel that has stood still trusts its timers.
     IgnoresTilt,
     /// The runtime reports a write that fails with EIO as done.

@@ -8,10 +8,11 @@
 //!            name ',' ip ',' port ',' config epoch                       the primary, in its view
 //! ```
 //!
-//! Of two views the one with the higher config epoch is right. A message has the epochs of the last version of the
-//! configuration file that is durable: what a crash could take back is not told.
+//! Of two views the one with the higher config epoch is right, and in one epoch that with the higher address. A message
+//! has the epochs of the last version of the configuration file that is durable: what a crash could take back is not told.
 
-use super::group::GroupId;
+use super::address::Address;
+use super::group::{Group, GroupId};
 use super::instance::InstanceId;
 use super::links::Question;
 use super::reply::Reply;
@@ -65,7 +66,7 @@ fn parse(text: &str) -> Option<Hello<'_>> {
 impl Sentinel {
     /// What a hello message may say once the present state is durable.
     pub(super) fn claims(&self) -> Claims {
-        let claim = |(id, group): (&GroupId, &super::group::Group)| {
+        let claim = |(id, group): (&GroupId, &Group)| {
             let address = self.current_address(group)?;
             let host = self.shown(address).to_string();
             Some((*id, (host, address.port, group.config_epoch)))
@@ -211,7 +212,7 @@ impl Sentinel {
     }
 
     /// A sentinel has a new address, in all groups.
-    fn move_sentinel(&mut self, known: InstanceId, name: &str, address: super::address::Address) {
+    fn move_sentinel(&mut self, known: InstanceId, name: &str, address: Address) {
         let mut others = 0;
         let groups: alloc::vec::Vec<_> = self.groups.keys().copied().collect();
         for group in groups {
@@ -244,11 +245,12 @@ impl Sentinel {
         let Ok(address) = self.address(host, port) else {
             return;
         };
+        let wins_tie = self.wins_tie(id, &address, hello.config_epoch);
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };
         let is_heeded = planted::is(Bug::HeedsOldNews) && group.config_epoch > hello.config_epoch;
-        if group.config_epoch >= hello.config_epoch && !is_heeded {
+        if group.config_epoch >= hello.config_epoch && !wins_tie && !is_heeded {
             return;
         }
         group.config_epoch = hello.config_epoch;
@@ -269,6 +271,29 @@ impl Sentinel {
         } else if overtaken {
             self.give_up(id, "-failover-abort-not-elected");
         }
+    }
+
+    /// A forced failover takes its epoch without a vote, so another failover may have the same. Then the primary with the
+    /// higher address stays: otherwise each side would demote the other's for ever.
+    fn wins_tie(&self, id: GroupId, theirs: &Address, epoch: u64) -> bool {
+        let is_tie = |group: &&Group| epoch > 0 && epoch == group.config_epoch;
+        let Some(group) = self.groups.get(&id).filter(is_tie) else {
+            return false;
+        };
+        // (Only addresses that we have resolved: two names may stand for one server.)
+        let replicas = group
+            .replicas
+            .iter()
+            .filter_map(|id| self.instances.get(id));
+        let theirs = replicas
+            .map(|replica| &replica.address)
+            .find(|known| known.is(theirs));
+        theirs
+            .zip(self.current_address(group))
+            .is_some_and(|(theirs, ours)| {
+                !ours.ip.is_empty() && (&theirs.ip, theirs.port) > (&ours.ip, ours.port)
+            })
+            && !planted::is(Bug::IgnoresTiedPrimary)
     }
 }
 
