@@ -152,6 +152,8 @@ bugs! {
     IgnoresTiedPrimary,
     /// A Sentinel that has stood still trusts its timers.
     IgnoresTilt,
+    /// Sentinels take a primary's replicas for outdated if they lost their links when it became a replica.
+    IgnoresTimeAsReplica,
     /// The runtime reports a write that fails with EIO as done.
     IgnoresWriteErrors,
     /// Clients stay blocked on keys when their primary becomes a replica.

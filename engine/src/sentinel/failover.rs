@@ -9,7 +9,7 @@
 
 use super::election::DESYNC_MS;
 use super::group::GroupId;
-use super::instance::{Instance, InstanceId};
+use super::instance::{Instance, InstanceId, Kind};
 use super::links::Question;
 use super::{Refused, Sentinel};
 use crate::planted::{self, Bug};
@@ -304,6 +304,14 @@ impl Sentinel {
             true => primary.down_since_ms.map_or(0, |at| self.elapsed(at)),
             false => 0,
         };
+        // One that has become a replica counts as down only much later, and its replicas may have lost it at once.
+        let demoted_ms = match primary.server.role {
+            Kind::Replica if !planted::is(Bug::IgnoresTimeAsReplica) => {
+                self.elapsed(primary.server.role_ms)
+            }
+            _ => 0,
+        };
+        let down_ms = down_ms.max(demoted_ms);
         let link_down_max_ms = down_ms.saturating_add(group.down_after_ms.saturating_mul(10));
         let info_age_max_ms = match primary.down {
             true => self.periods.ping * 5,

@@ -3,7 +3,7 @@
 use super::Sentinel;
 use super::group::GroupId;
 use super::instance::{InstanceId, Kind};
-use super::links::{LinkId, Question};
+use super::links::{Channel, LinkId, Question};
 use super::reply::Reply;
 
 /// INFO is asked so often if something is happening to a replica.
@@ -39,7 +39,7 @@ impl Sentinel {
         let period = self.ping_period(instance.group);
         let info_due = instance.is_server()
             && !link.awaits(id, Question::Info)
-            && (instance.server.info_ms)
+            && (self.current_info_ms(id))
                 .is_none_or(|at| self.elapsed(at) > self.info_period(instance.group, id));
         let ping_due = self.elapsed(link.answered_ms) > period
             && link
@@ -56,6 +56,13 @@ impl Sentinel {
         if greet_due {
             self.greet(id);
         }
+    }
+
+    /// When a server last sent INFO, unless that was on an earlier connection: it may have restarted in another role since.
+    pub(super) fn current_info_ms(&self, id: InstanceId) -> Option<u64> {
+        let since_ms = self.link_of(id)?.connected_since_ms(Channel::Commands)?;
+        let info_ms = self.instances.get(&id)?.server.info_ms;
+        info_ms.filter(|at| *at > since_ms)
     }
 
     /// INFO is asked more often of replicas during a failover, and of those that have lost their primary: they may be

@@ -148,7 +148,7 @@ impl Sentinel {
             primary.server.role == Kind::Primary
                 && !primary.down
                 && !group.down
-                && primary.server.info_ms.is_some_and(fresh)
+                && self.current_info_ms(group.primary).is_some_and(fresh)
         })
     }
 

@@ -44,6 +44,25 @@ fn the_old_primary_returns_as_a_replica() {
     assert_eq!(primaries.count(), 1);
 }
 
+/// Its file could not be rewritten. The old primary must not be told to follow it: each would follow the other.
+#[test]
+fn a_promoted_server_that_restarts_as_a_replica_gets_no_replicas() {
+    let mut world = World::new(3, 2);
+    world.run(5000);
+    world.kill_server(0);
+    world.until(10_000, |world| world.agree_on(1));
+    // So the restart comes after an INFO of the new primary, and before the one that would have the old one demoted.
+    world.run(3000);
+    world.revive_server(0);
+    world.run(8000);
+    world.kill_server(1);
+    world.servers[1].primary = Some((world.servers[0].ip.clone(), 6379));
+    world.revive_server(1);
+    world.until(60_000, |world| world.agree_on(0));
+    let mut orders = world.servers[0].orders.iter();
+    assert!(orders.all(|(_, to)| to == "NO ONE"), "{}", world.logs());
+}
+
 /// A replica that no sentinel knew follows the old primary when that returns.
 #[test]
 fn replicas_of_the_old_primary_follow_the_new_one() {
