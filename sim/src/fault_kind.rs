@@ -169,6 +169,7 @@ impl FaultKind {
             }
             Fault::Promote { .. } => Self::ReplicaOf,
             Fault::Command { line, .. } => {
+                let line = line.trim_start_matches("SENTINEL ");
                 match line.trim_start_matches("CLUSTER ").split(' ').next() {
                     Some("FAILOVER") => Self::Failover,
                     Some("CANCELSLOTMIGRATIONS" | "DRAIN" | "MIGRATION") => Self::Resharding,

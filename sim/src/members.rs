@@ -5,13 +5,22 @@ use crate::node::{PORT, ip};
 use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, SEC};
+use std::collections::BTreeSet;
 
 /// The addresses that no host has at first.
 const SPARE_ADDRESSES: [u16; 2] = [100, 101];
 
+/// Adds either, both or none to the plan of a cluster.
+pub fn vary(mut plan: Plan) -> Plan {
+    add_resets(&mut plan);
+    add_new_addresses(&mut plan);
+    plan.faults.sort_by_key(|(at, _)| *at);
+    plan
+}
+
 /// Replicas of a cluster get `CLUSTER RESET`. A replication group loses a member by that, as by a lost disk: so one that may
 /// forget writes in other ways gets none, and another only one.
-pub fn with_resets(mut plan: Plan) -> Plan {
+fn add_resets(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Resets);
     let is_member = |node: &u16| plan.programs[usize::from(*node)].is_synchronous();
     let members = Vec::from_iter((0..plan.servers()).filter(is_member));
@@ -23,7 +32,7 @@ pub fn with_resets(mut plan: Plan) -> Plan {
     let (nodes, count) = match members.is_empty() {
         true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
         false if rng.chance(500) && members.iter().all(is_durable) => (members, 1),
-        _ => return plan,
+        _ => return,
     };
     for _ in (0..count).filter(|_| !has_stranger) {
         // The operator repeats an order for five seconds: none is left when the faults end.
@@ -31,16 +40,14 @@ pub fn with_resets(mut plan: Plan) -> Plan {
         let (node, for_us) = (*rng.pick(&nodes), rng.log_range(20 * MS, 4 * SEC));
         plan.faults.push((at, Fault::Dismiss { node, for_us }));
     }
-    plan.faults.sort_by_key(|(at, _)| *at);
-    plan
 }
 
 /// Nodes die and return at other addresses, as pods do. Often a second node takes the address that the first has left.
 /// Without `cluster-seeds` they can find each other only through a node that has stayed, so one does.
-pub fn with_new_addresses(mut plan: Plan) -> Plan {
+fn add_new_addresses(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Addresses);
     if !rng.chance(150) {
-        return plan;
+        return;
     }
     let mut movers = Vec::from_iter(0..plan.servers());
     let (mut addresses, mut free) = (movers.clone(), SPARE_ADDRESSES.to_vec());
@@ -56,7 +63,14 @@ pub fn with_new_addresses(mut plan: Plan) -> Plan {
         let seeds = Vec::from_iter(seeds.map(|address| format!("{}:{PORT}", ip(*address))));
         plan.configure("cluster-seeds", &seeds.join(" "));
     } else {
-        movers.swap_remove(rng.below(movers.len() as u64) as usize);
+        // (Who meets a stranger at a node's address forgets that address.)
+        let stranger_at = plan.faults.iter().find_map(|(_, fault)| match fault {
+            Fault::Stranger { node, .. } => Some(*node),
+            _ => None,
+        });
+        let known = Vec::from_iter(movers.iter().filter(|node| Some(**node) != stranger_at));
+        let stays = **rng.pick(&known);
+        movers.retain(|node| *node != stays);
     }
     let every_us = rng.log_range(500 * MS, 8 * SEC);
     let mut at = 2 * SEC + rng.exponential(every_us);
@@ -81,6 +95,16 @@ pub fn with_new_addresses(mut plan: Plan) -> Plan {
             false => rng.exponential(every_us),
         };
     }
-    plan.faults.sort_by_key(|(at, _)| *at);
-    plan
+}
+
+/// Whether the nodes that are not `away` can find each other without seeds.
+pub fn leaves_a_known_address(plan: &Plan, away: &BTreeSet<u16>) -> bool {
+    let (mut has_movers, mut unknown) = (false, away.clone());
+    for (_, fault) in &plan.faults {
+        if let Fault::Readdress { node, .. } | Fault::Stranger { node, .. } = *fault {
+            has_movers |= matches!(fault, Fault::Readdress { .. });
+            unknown.insert(node);
+        }
+    }
+    !has_movers || unknown.len() < plan.servers().into()
 }

@@ -68,6 +68,10 @@ pub enum Concern {
     Resets,
     /// Whether and when nodes of a cluster get other addresses.
     Addresses,
+    /// Whether and when Sentinels are told to fail over.
+    OrderedFailovers,
+    /// Whether a stranger comes to a cluster that is not of the varied kind.
+    Strangers,
 }
 
 impl Concern {
@@ -100,6 +104,8 @@ impl Concern {
             Concern::Upgrade => (25, 0),
             Concern::Resets => (26, 0),
             Concern::Addresses => (27, 0),
+            Concern::OrderedFailovers => (28, 0),
+            Concern::Strangers => (29, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -5,10 +5,10 @@
 
 use crate::client::{ClientSettings, PRIMARY_NAME};
 use crate::disk::DiskSettings;
-use crate::faults::{Fault, Menu};
+use crate::faults::{Fault, Line, Menu};
 use crate::full_load;
 use crate::layout::Layout;
-use crate::members::{with_new_addresses, with_resets};
+use crate::members;
 use crate::network::{Chop, LinkSettings, NetSettings};
 use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
@@ -42,14 +42,23 @@ const CLUSTER_ORDERS: &[&str] = &[
 pub fn plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => full_load::plan(seed),
-        Kind::Resharding => with_new_addresses(with_extras(resharding::plan(seed))),
+        Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
         Kind::VariedReplicated => varied::replicated(seed),
-        Kind::Cluster => with_new_addresses(with_resets(basic_plan(seed, kind))),
-        Kind::VariedCluster => with_new_addresses(with_resets(varied::cluster(seed))),
+        Kind::Cluster => members::vary(with_strangers(basic_plan(seed, kind))),
+        Kind::VariedCluster => members::vary(varied::cluster(seed)),
         _ => basic_plan(seed, kind),
     }
+}
+
+/// For clusters that are not of the varied kind, which has strangers more often.
+fn with_strangers(mut plan: Plan) -> Plan {
+    let rng = &mut Rng::new(plan.seed, Concern::Strangers);
+    if rng.chance(300) {
+        varied::add_strangers(&mut plan, rng);
+    }
+    plan
 }
 
 /// Adds some of the variations: disks of any node fill up or fail, in a quarter of the worlds; rare settings; and applications.
@@ -203,6 +212,11 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
     );
     if kind == Kind::Sentinel {
         faults.extend(stalled_promotion(seed, servers, warm_until));
+        faults.extend(ordered_failovers(
+            seed,
+            servers..nodes,
+            warm_until..chaos_until,
+        ));
     }
     let plain_nodes = plain_nodes(seed, kind);
     faults.extend(rolling_upgrade(seed, &plain_nodes, warm_until..chaos_until));
@@ -255,6 +269,34 @@ fn stalled_promotion(seed: u64, servers: u16, at: Micros) -> Vec<(Micros, Fault)
     };
     let pauses = (1..servers).map(|node| (paused_at, Fault::Pause { node, for_us }));
     pauses.chain([(at, crash)]).collect()
+}
+
+/// In some worlds operators tell Sentinels to fail over, also two of them at about the same time.
+fn ordered_failovers(
+    seed: u64,
+    sentinels: Range<u16>,
+    during: Range<Micros>,
+) -> Vec<(Micros, Fault)> {
+    const LINES: [Line; 2] = [
+        "SENTINEL FAILOVER mymaster",
+        "SENTINEL FAILOVER mymaster COORDINATED",
+    ];
+    let rng = &mut Rng::new(seed, Concern::OrderedFailovers);
+    let mut faults = Vec::new();
+    let count = if rng.chance(250) {
+        rng.log_range(1, 6)
+    } else {
+        0
+    };
+    for _ in 0..count {
+        let at = rng.range(during.start, during.end - 1);
+        for _ in 0..1 + u32::from(rng.chance(300)) {
+            let node = rng.range(sentinels.start.into(), u64::from(sentinels.end) - 1) as u16;
+            let line = *rng.pick(&LINES);
+            faults.push((at + rng.below(20 * MS), Fault::Command { node, line }));
+        }
+    }
+    faults
 }
 
 /// In a quarter of the clusters about half of the nodes are of an older version.

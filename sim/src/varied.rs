@@ -445,7 +445,7 @@ fn add_slow_snapshots(plan: &mut Plan, rng: &mut Rng) {
         .extend([(at, errors), (at + rng.range(SEC / 2, SEC), crash)]);
 }
 
-fn add_strangers(plan: &mut Plan, rng: &mut Rng) {
+pub(crate) fn add_strangers(plan: &mut Plan, rng: &mut Rng) {
     // (The operator who introduces forgotten nodes again would invite the stranger.)
     let meets = plan.programs[0]
         .directive("cluster-blacklist-ttl")

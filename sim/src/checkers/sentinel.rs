@@ -26,6 +26,9 @@ pub struct Sentinels {
     announced: BTreeMap<(u16, EndRef), u64>,
     /// For each Sentinel: the highest config epoch that its earlier processes have announced.
     bound: BTreeMap<u16, u64>,
+    /// The Sentinels that have just got an order to fail over, and those whose latest failover had one.
+    told: BTreeSet<u16>,
+    obeying: BTreeSet<u16>,
 }
 
 impl Sentinels {
@@ -48,6 +51,21 @@ impl Sentinels {
         let own = self.announced.iter().filter(|((from, _), _)| *from == node);
         self.bound
             .insert(node, own.map(|(_, epoch)| *epoch).max().unwrap_or(0));
+    }
+
+    /// A Sentinel has logged a line. With an operator's order it needs neither witnesses nor votes.
+    pub fn on_log(&mut self, node: u16, line: &str) {
+        if line.starts_with("Executing user requested FAILOVER") {
+            self.told.insert(node);
+        } else if line.starts_with("+try-failover") {
+            self.obeying.remove(&node);
+            self.obeying.extend(self.told.take(&node));
+        }
+    }
+
+    /// Whether the latest failover of a Sentinel was ordered.
+    pub fn obeys_order(&self, node: u16) -> bool {
+        self.obeying.contains(&node)
     }
 
     /// Reads what a Sentinel sends to another node.
@@ -142,13 +160,16 @@ impl Sentinels {
             self.witnesses.get(&node).map_or(0, BTreeSet::len),
             self.ids.len(),
         );
-        (others < all / 2).then(|| {
+        (others < all / 2 && !self.obeys_order(node)).then(|| {
             let text = format!("node {node} begins a failover, but only {others} others of {all} have ever told it that the primary is down");
             (Invariant::SentinelQuorum, text)
         })
     }
 
     fn promotes(&mut self, node: u16) -> Option<(Invariant, String)> {
+        if self.obeys_order(node) {
+            return None;
+        }
         let Some(&epoch) = self.candidates.get(&node) else {
             let text = format!("node {node} promotes a replica though it never asked for votes");
             return Some((Invariant::SentinelMajority, text));
@@ -231,6 +252,19 @@ mod tests {
         );
         assert_eq!(send(checker, [6, 5], asks("6")), None);
         assert_eq!(send(checker, [6, 1], promotes()), minority);
+    }
+
+    #[test]
+    fn an_order_excuses_one_failover_of_one_sentinel() {
+        let checker = &mut three();
+        let promotes = || request(&["SLAVEOF", "NO", "ONE"]);
+        let minority = Some(Invariant::SentinelMajority);
+        checker.on_log(4, "Executing user requested FAILOVER of 'primary'");
+        checker.on_log(4, "+try-failover master primary");
+        assert_eq!(send(checker, [4, 1], promotes()), None);
+        assert_eq!(send(checker, [5, 1], promotes()), minority);
+        checker.on_log(4, "+try-failover master primary");
+        assert_eq!(send(checker, [4, 1], promotes()), minority);
     }
 
     #[test]

@@ -213,7 +213,10 @@ impl World<'_> {
         self.violations
             .extend(self.aborted_syncs[usize::from(id)].on_log(id, now, line));
         if let Some((tilt, choice)) = self.watchers.get_mut(&id) {
-            self.violations.extend(tilt.on_log(id, now, line));
+            self.sentinels.on_log(id, line);
+            let is_ordered = line.starts_with("+try-failover") && self.sentinels.obeys_order(id);
+            self.violations
+                .extend(tilt.on_log(id, now, line).filter(|_| !is_ordered));
             self.violations
                 .extend(choice.on_log(id, now, line, |end| node.has_connection(end)));
         }

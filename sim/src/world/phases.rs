@@ -127,10 +127,7 @@ impl World<'_> {
         }
         let mut without = kept_away.clone();
         without.insert(id);
-        // Nodes that have changed their addresses find each other through one that has not.
-        let has_moved = |node: &u16| self.net.address_of(*node) != *node;
-        let mut rest = (0..self.nodes.len() as u16).filter(|node| !without.contains(node));
-        if rest.all(|node| has_moved(&node)) {
+        if !crate::members::leaves_a_known_address(self.plan, &without) {
             return false;
         }
         let keeps_majority = |owners: &BTreeSet<u16>| {
