@@ -2,6 +2,7 @@
 //! promotes a replica (S2), its config epoch (S3), and on whose word it begins a failover (S4).
 
 use super::{Invariant, Violation};
+use crate::client::node_of_address;
 use crate::network::EndRef;
 use crate::resp::{self, Reply};
 use crate::time::Micros;
@@ -29,6 +30,8 @@ pub struct Sentinels {
     /// The Sentinels that have just got an order to fail over, and those whose latest failover had one.
     told: BTreeSet<u16>,
     obeying: BTreeSet<u16>,
+    /// The servers that some Sentinel has found as replicas.
+    found: BTreeSet<u16>,
 }
 
 impl Sentinels {
@@ -60,7 +63,15 @@ impl Sentinels {
         } else if line.starts_with("+try-failover") {
             self.obeying.remove(&node);
             self.obeying.extend(self.told.take(&node));
+        } else if let Some(rest) = line.strip_prefix("+slave slave ") {
+            let address = rest.split(' ').next().unwrap_or(rest);
+            self.found.extend(node_of_address(address.as_bytes()));
         }
+    }
+
+    /// Whether any Sentinel has ever found this server as a replica.
+    pub fn have_found(&self, server: u16) -> bool {
+        self.found.contains(&server)
     }
 
     /// Whether the latest failover of a Sentinel was ordered.

@@ -1,8 +1,8 @@
-//! OP-3: the operator takes nodes out of a cluster, and brings them back.
+//! OP-3: the operator takes nodes out of a cluster, and brings back those that are left out.
 
 use super::{Phase, World};
 use crate::faults::Fault;
-use crate::node::{PORT, ip};
+use crate::node::{Node, PORT, ip};
 use crate::scenario::{name, number};
 use std::collections::BTreeSet;
 
@@ -49,6 +49,26 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
+        self.redirect_unwatched_replicas();
+    }
+
+    /// Sentinels find replicas only at a primary. One that they have missed stays with its old primary, and its replication
+    /// group waits for it: the operator sends it to the new one.
+    fn redirect_unwatched_replicas(&mut self) {
+        let Some(primary) = self.nodes.iter().find_map(Node::named_primary) else {
+            return;
+        };
+        let follows = |id: u16| self.nodes[usize::from(id)].follows(&self.net);
+        let is_left = |id: &u16| {
+            !self.sentinels.have_found(*id)
+                && *id != primary
+                && follows(*id).is_some_and(|upstream| {
+                    upstream != primary && follows(upstream) == Some(primary)
+                })
+        };
+        for id in Vec::from_iter((0..self.plan.servers()).filter(is_left)) {
+            self.operate(id, format!("REPLICAOF {} {PORT}", ip(primary)));
+        }
     }
 
     /// Has each node meet those that the plan lets it forget, and that it does not know.
