@@ -8,12 +8,12 @@
 //!            name ',' ip ',' port ',' config epoch                       the primary, in its view
 //! ```
 //!
-//! Of two views the one with the higher config epoch is right, and in one epoch that with the higher address. A message
-//! has the epochs of the last version of the configuration file that is durable: what a crash could take back is not told.
+//! Of two views the one with the higher config epoch is right. A message has the epochs of the last version of the
+//! configuration file that is durable: what a crash could take back is not told.
 
 use super::address::Address;
 use super::group::{Group, GroupId};
-use super::instance::InstanceId;
+use super::instance::{Instance, InstanceId, Kind};
 use super::links::Question;
 use super::reply::Reply;
 use super::{Refused, Sentinel};
@@ -273,26 +273,25 @@ impl Sentinel {
         }
     }
 
-    /// A forced failover takes its epoch without a vote, so another failover may have the same. Then the primary with the
-    /// higher address stays: otherwise each side would demote the other's for ever.
+    /// A forced failover takes its epoch without a vote, so another failover may have the same. Each side would demote the
+    /// other's primary for ever. So the one that works as a primary stays; if both do, that with the higher address.
     fn wins_tie(&self, id: GroupId, theirs: &Address, epoch: u64) -> bool {
         let is_tie = |group: &&Group| epoch > 0 && epoch == group.config_epoch;
         let Some(group) = self.groups.get(&id).filter(is_tie) else {
             return false;
         };
-        // (Only addresses that we have resolved: two names may stand for one server.)
-        let replicas = group
-            .replicas
-            .iter()
-            .filter_map(|id| self.instances.get(id));
-        let theirs = replicas
-            .map(|replica| &replica.address)
-            .find(|known| known.is(theirs));
-        theirs
-            .zip(self.current_address(group))
-            .is_some_and(|(theirs, ours)| {
-                !ours.ip.is_empty() && (&theirs.ip, theirs.port) > (&ours.ip, ours.port)
-            })
+        // (Only a server that we know: two names may stand for one.)
+        let mut replicas = (group.replicas.iter()).filter_map(|id| self.instances.get(id));
+        let theirs = replicas.find(|replica| replica.address.is(theirs));
+        let Some((theirs, ours)) = theirs.zip(self.instances.get(&group.primary)) else {
+            return false;
+        };
+        let works = |one: &Instance| !one.down && one.server.role == Kind::Primary;
+        let [place, own_place] = [theirs, ours].map(|one| (&one.address.ip, one.address.port));
+        // (While we reconfigure replicas, we still watch the old primary.)
+        group.failover.is_none()
+            && works(theirs)
+            && (!works(ours) || place > own_place)
             && !planted::is(Bug::IgnoresTiedPrimary)
     }
 }

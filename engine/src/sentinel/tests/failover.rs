@@ -63,6 +63,36 @@ fn a_promoted_server_that_restarts_as_a_replica_gets_no_replicas() {
     assert!(orders.all(|(_, to)| to == "NO ONE"), "{}", world.logs());
 }
 
+/// As after somebody has written an old address into its file. The epoch alone does not say who is right.
+#[test]
+fn a_sentinel_that_names_a_replica_in_the_same_epoch_gives_way() {
+    for (right, wrong) in [(1, 2), (2, 1)] {
+        let mut world = World::new(3, 3);
+        world.servers[right].offset = 100;
+        world.run(16_000);
+        world.kill_server(0);
+        world.until(10_000, |world| world.agree_on(right));
+        world.run(20_000);
+        world.kill(0);
+        let [right_ip, wrong_ip] = [right, wrong].map(|n| world.servers[n].ip.clone());
+        for word in world.hosts[0]
+            .file
+            .iter_mut()
+            .flat_map(|line| &mut line.words)
+        {
+            if *word == right_ip.as_bytes() {
+                *word = wrong_ip.clone().into_bytes();
+            } else if *word == wrong_ip.as_bytes() {
+                *word = right_ip.clone().into_bytes();
+            }
+        }
+        world.start(0);
+        assert!(!world.agree_on(right));
+        world.until(6000, |world| world.agree_on(right));
+        assert_eq!(world.leaders.len(), 1, "{}", world.logs());
+    }
+}
+
 /// A replica that no sentinel knew follows the old primary when that returns.
 #[test]
 fn replicas_of_the_old_primary_follow_the_new_one() {
