@@ -25,7 +25,7 @@ pub struct Voters {
 #[derive(Debug)]
 struct Request {
     packet: Packet,
-    /// Why the voter must refuse, if it has had a reason all the time.
+    /// Why the voter must refuse, if it has had this reason all the time.
     objection: Option<&'static str>,
 }
 
@@ -68,8 +68,9 @@ impl Voters {
     pub fn on_view(&mut self, node: u16, known: Knowledge<'_>) {
         let own = self.requests.range_mut((node, 0, 0)..(node + 1, 0, 0));
         for ((_, candidate, _), request) in own {
-            let still = |_| objection(known, self.slots_move, *candidate, &request.packet);
-            request.objection = request.objection.and_then(still);
+            // (Between two reasons there may have been none, in the middle of a turn.)
+            let now = objection(known, self.slots_move, *candidate, &request.packet);
+            request.objection = request.objection.filter(|before| Some(*before) == now);
         }
     }
 }
@@ -81,8 +82,10 @@ fn objection(
     request: &Packet,
 ) -> Option<&'static str> {
     let member = |id: &str| members.iter().find(|member| member.id == id);
+    // (The candidate itself may have won already: a late vote for it changes nothing.)
     let is_newer = |(first, last, owner): &(u16, u16, String)| {
-        member(owner).is_some_and(|owner| owner.config_epoch > request.config_epoch)
+        *owner != name(candidate)
+            && member(owner).is_some_and(|owner| owner.config_epoch > request.config_epoch)
             && (*first..=*last).any(|slot| request.claims(slot))
     };
     if !slots_move && view.slots.iter().any(is_newer) {
@@ -154,6 +157,8 @@ mod tests {
     #[test]
     fn one_view_between_request_and_vote_is_enough() {
         assert!(may_vote(&[(2, false), (2, true), (3, true)], false, 7));
-        assert!(!may_vote(&[(2, false), (3, true)], false, 7));
+        assert!(!may_vote(&[(3, false), (3, true)], false, 7));
+        // It may have heard of the failure, voted, and heard of the winner in one turn.
+        assert!(may_vote(&[(2, false), (3, true)], false, 7));
     }
 }
