@@ -3,6 +3,8 @@
 //! A string that has none, because a Redis command wrote it, has the flags 0 and a version that is a hash of its key
 //! and value.
 
+use alloc::vec::Vec;
+use core::ops::Range;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::context::{Data, Text};
@@ -16,6 +18,9 @@ use crate::value::number::ItoaBuffer;
 
 /// Larger times are Unix times.
 const RELATIVE_MAX_S: i32 = 30 * 24 * 60 * 60;
+
+/// The highest bit of a version that is a hash: below 2⁶³ for clients with signed numbers, and above all versions from the clock.
+pub(crate) const HASHED_VERSION: u64 = 1 << 62;
 
 /// The expiry, in Unix milliseconds, that a time of the protocol means.
 pub(crate) fn deadline(now: Now, time: i32) -> Option<u64> {
@@ -79,10 +84,45 @@ pub(crate) fn text<'a>(d: &'a Data<'_>, place: Place) -> Text<'a> {
 pub(crate) fn meta(d: &Data<'_>, place: Place) -> ItemMeta {
     let entry = d.keyspace.store.entry(d.db, place);
     entry.item().unwrap_or_else(|| ItemMeta {
-        // Below 2⁶³ for clients with signed numbers, and above all versions from the clock.
-        cas: xxh3_64_with_seed(&text(d, place), xxh3_64(entry.key())) >> 2 | 1 << 62,
+        cas: xxh3_64_with_seed(&text(d, place), xxh3_64(entry.key())) >> 2 | HASHED_VERSION,
         ..ItemMeta::default()
     })
+}
+
+/// An item before a Redis command edits a part of its value, which takes its metadata away.
+pub(crate) struct Before {
+    meta: ItemMeta,
+    len: usize,
+    part: Range<usize>,
+    bytes: Vec<u8>,
+}
+
+impl Before {
+    /// `None` if the string at this place is no item.
+    #[inline]
+    pub fn edit(d: &Data<'_>, place: Place, part: Range<usize>) -> Option<Before> {
+        let meta = d.keyspace.store.entry(d.db, place).item()?;
+        let text = text(d, place);
+        let part = part.start.min(text.len())..part.end.min(text.len());
+        Some(Before {
+            meta,
+            len: text.len(),
+            bytes: text[part.clone()].to_vec(),
+            part,
+        })
+    }
+
+    /// Gives the metadata back if the edit has changed nothing.
+    #[cold]
+    pub fn restore_if_unchanged(self, d: &mut Data<'_>, key: Key<'_>) {
+        let is_same = |place: &Place| {
+            let text = text(d, *place);
+            text.len() == self.len && text[self.part] == self.bytes
+        };
+        if let Some(place) = d.keyspace.store.find(d.db, key).filter(is_same) {
+            d.keyspace.store.set_item(d.db, key, place, self.meta);
+        }
+    }
 }
 
 /// The expiry of the key at a place.

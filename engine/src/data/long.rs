@@ -470,8 +470,12 @@ fn copy_string(d: &mut Data<'_>, key: Key<'_>, place: Place, units: usize) -> bo
     /// A copy of so many steps is made at once: writers would rather not queue up behind other long writes.
     const STEPS_AT_ONCE: usize = 4;
     if let Some(copy) = prepared_string(d, &[key.bytes]) {
-        let copy = Object::Str(copy.into());
-        d.keyspace.store.replace_object(d.db, key, place, copy);
+        let store = &mut d.keyspace.store;
+        let item = store.entry(d.db, place).item();
+        store.replace_object(d.db, key, place, Object::Str(copy.into()));
+        if let Some(item) = item {
+            store.set_item(d.db, key, place, item);
+        }
         return true;
     }
     let copy = async |sources: &[&[u8]], pace: &mut Pace| {

@@ -10,6 +10,7 @@ use super::access;
 use super::blocks::Blocks;
 use super::context::{Data, Overdue, Text};
 use super::error::{CommandError, Outcome};
+use super::item;
 use super::keyspace::deletion;
 use super::long;
 use super::pace::BYTES_PER_UNIT;
@@ -419,7 +420,25 @@ fn reserve(bytes: &mut TextMut<'_>, len: usize) {
 }
 
 /// Like [`edit`], but the caller reports the change.
+///
+/// An item of memcached that stays the same keeps its flags and version: replicas may not hear of such an edit.
 pub(crate) fn edit_without_notifying(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    found: Option<Place>,
+    len: usize,
+    changed: Range<usize>,
+    change: impl FnOnce(&mut TextMut<'_>),
+) -> usize {
+    let before = found.and_then(|place| item::Before::edit(d, place, changed.clone()));
+    let len = edit_bytes(d, key, found, len, changed, change);
+    if let Some(before) = before {
+        before.restore_if_unchanged(d, key);
+    }
+    len
+}
+
+fn edit_bytes(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,

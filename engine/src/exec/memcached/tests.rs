@@ -66,6 +66,10 @@ fn flags_and_version_follow_a_key_until_redis_changes_its_value() {
             ("EXPIRE k 9", "k", true),
             ("RENAME k other", "other", true),
             ("COPY k other", "other", true),
+            ("SETBIT k 0 0", "k", true),
+            ("BITFIELD k SET u1 0 0", "k", true),
+            ("SETBIT k 0 1", "k", false),
+            ("BITFIELD k SET u1 9999 0", "k", false),
             ("APPEND k 1", "k", false),
             ("SETRANGE k 0 6", "k", false),
             ("SET k 6", "k", false),
@@ -79,6 +83,18 @@ fn flags_and_version_follow_a_key_until_redis_changes_its_value() {
             assert!(keeps || reply.starts_with("HD f0 c"), "{command}: {reply}");
         }
     }
+}
+
+#[test]
+fn an_item_that_is_copied_for_an_edit_without_effect_keeps_its_flags() {
+    let e = &mut connect(engine_with(Config {
+        long_command_step: 10,
+        ..Config::default()
+    }));
+    ask(e, &format!("ms k 99000 F3|{}|", "x".repeat(99_000)));
+    run(e, "COPY k sharer");
+    assert_eq!(run(e, "BITFIELD k SET u1 0 0"), "*1 :0");
+    assert_eq!(ask(e, "mg k f|"), "HD f3|");
 }
 
 #[test]
