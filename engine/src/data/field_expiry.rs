@@ -269,6 +269,8 @@ pub(crate) fn hgetdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let found = collection::find::<Hash>(d, key)?;
     let fields = parse_only_fields(&args[2..])?;
+    // (Replicas delete all that it names.)
+    let found = delete_expired_fields(d, key, found, fields.iter().copied());
     let before = d.due_before();
     d.out.array(fields.len());
     let Some(place) = found else {

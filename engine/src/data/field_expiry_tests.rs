@@ -239,6 +239,7 @@ fn expired_fields_are_hidden_then_deleted() {
         ("HRANDFIELD h -2", "*2 $1 b $1 b", "HDEL h a"),
         ("HRANDFIELD one", "$-1", "HDEL one x"),
         ("HDEL h a", ":1", "HDEL h a"),
+        ("HGETDEL h FIELDS 1 a", "*1 $-1", "HDEL h a"),
     ] {
         let mut e = engine();
         check(&mut e, 0, before);
