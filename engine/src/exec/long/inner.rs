@@ -59,7 +59,10 @@ pub(crate) fn is_plain(session: &Session) -> bool {
 #[inline]
 pub(crate) fn can_be_repeated(command: &Command) -> bool {
     match command.handler {
-        Handler::Data(_) => command.flags & flag::READONLY != 0,
+        // (`PFCOUNT` stores its result.)
+        Handler::Data(_) => {
+            command.flags & (flag::READONLY | flag::MAY_REPLICATE) == flag::READONLY
+        }
         _ => matches!(command.name, "echo" | "ping" | "select" | "time"),
     }
 }

@@ -132,7 +132,7 @@ fn a_prepared_result_is_not_computed_again() {
 #[test]
 fn what_has_had_an_effect_is_not_repeated() {
     let store = "SUNIONSTORE d s t";
-    for first in ["INCR k1", "PUBLISH news hello", "FLUSHDB"] {
+    for first in ["INCR k1", "PUBLISH news hello", "FLUSHDB", "PFCOUNT p"] {
         for request in [transaction, script].map(|of| of(&[first, store, "ECHO end"])) {
             let mut e = filled(10, 200);
             let begun = ask(&mut e, conn(), &request);
