@@ -224,7 +224,7 @@ impl Zoo {
             ids.push(id);
         }
         let deleted: Vec<String> = ids.iter().filter(|_| self.below(5) == 0).cloned().collect();
-        // (Commands do not preserve deleted entries that are pending, in Redis neither.)
+        // (The commands of Redis do not preserve deleted entries that are pending.)
         if self.kept == Kept::AsCommands {
             self.shorten(out, key, &deleted);
         }

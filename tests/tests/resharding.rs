@@ -175,7 +175,10 @@ fn values_arrive_as_they_are() {
     for conn in &mut conns {
         assert_eq!(conn.cmd(&["EVAL", script, "0"]), Value::NullBulk);
         conn.ok("XGROUP CREATE events group 0");
-        conn.ok("XREADGROUP GROUP group reader COUNT 5 STREAMS events >");
+        conn.ok("XREADGROUP GROUP group reader COUNT 20000 STREAMS events >");
+        // These stay pending.
+        conn.ok("XTRIM events MINID 3");
+        conn.ok("XDEL events 5-1");
     }
     order(source, "0 16383", target);
     while slots_of(source) > 0 {

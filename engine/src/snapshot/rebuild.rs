@@ -13,8 +13,9 @@
 //!
 //! As for a snapshot, the store is walked in steps, and a large value is written in many steps from a shared reference
 //! to its state at the beginning. [`CommandWriter::take`] returns only whole commands. Redis has no commands for some
-//! data, which is lost: times of last use, when consumers were last seen, pending entries whose stream entry was
-//! deleted.
+//! data, which is lost: times of last use, and when consumers were last seen.
+
+mod stream;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -34,9 +35,9 @@ use crate::value::list::{End, List};
 use crate::value::long_text::{Held, LongText};
 use crate::value::number::{write_f64, write_i64};
 use crate::value::set::Set;
-use crate::value::stream::{Name, Stream, StreamId};
 use crate::value::vector::VectorSet;
 use crate::value::zset::ZSet;
+use stream::StreamJob;
 
 /// Approximate number of bytes written in one step.
 const STEP_BYTES: usize = 32 * 1024;
@@ -81,40 +82,6 @@ pub(super) enum JobValue {
     Vectors(Rc<VectorSet>, Box<VectorDump>),
     /// With the rank of the next member.
     ZSet(ZSet, usize),
-}
-
-/// ```text
-/// XADD key id field value…                                for each entry; if there is none:
-/// XADD key MAXLEN 0 last-id x y
-/// XSETID key last-id ENTRIESADDED n MAXDELETEDID id
-/// XGROUP CREATE key group last-id ENTRIESREAD n           for each group; then for its consumers
-/// XGROUP CREATECONSUMER key group consumer
-/// XCLAIM key group consumer 0 id TIME ms RETRYCOUNT n JUSTID FORCE      and for what is pending
-/// XNACK key group FAIL IDS 1 id RETRYCOUNT n FORCE                      without a consumer
-/// XCFGSET key IDMP-DURATION seconds IDMP-MAXSIZE count                  if messages are remembered
-/// XIDMPRECORD key producer message id                                   for each whose entry exists
-/// ```
-pub(super) struct StreamJob {
-    stream: Rc<Stream>,
-    at: StreamPart,
-}
-
-/// The part of a stream to write next.
-enum StreamPart {
-    /// The entries, beginning with this one.
-    Entries(StreamId),
-    Counters,
-    /// The group after this one.
-    Group(Option<Name>),
-    /// The consumers of this group after this one.
-    Consumers(Name, Option<Name>),
-    /// The pending entries of this group after this one.
-    Pending(Name, Option<StreamId>),
-    /// The released entries of this group from this position on.
-    Released(Name, u64),
-    /// The messages of the producer after this one.
-    Messages(Option<Name>),
-    End,
 }
 
 impl CommandWriter {
@@ -241,10 +208,7 @@ impl JobValue {
             Object::Hash(hash) => JobValue::Hash(hash.clone(), Position::default()),
             Object::List(list) => JobValue::List(Rc::clone(list), 0),
             Object::Set(set) => JobValue::Set(set.clone(), Position::default()),
-            Object::Stream(stream) => JobValue::Stream(StreamJob {
-                stream: Rc::clone(stream),
-                at: StreamPart::Entries(StreamId::MIN),
-            }),
+            Object::Stream(stream) => JobValue::Stream(StreamJob::new(Rc::clone(stream))),
             Object::Vectors(set) => {
                 JobValue::Vectors(Rc::clone(set), Box::new(VectorDump::new(true)))
             }
@@ -265,7 +229,7 @@ impl JobValue {
         });
     }
 
-    /// Writes the next commands; returns true at the end.
+    /// Writes the next commands, if any; returns true at the end.
     pub(super) fn step(&mut self, out: &mut Vec<u8>, key: &[u8]) -> bool {
         match self {
             JobValue::Hash(hash, at) => match hash.as_table() {
@@ -372,162 +336,6 @@ fn write_pairs(out: &mut Vec<u8>, key: &[u8], hash: &Hash, pairs: &[(&[u8], &[u8
             let words: [&[u8]; 6] = [b"HPEXPIREAT", key, time.as_bytes(), b"FIELDS", b"1", field];
             write_command(out, &words);
         }
-    }
-}
-
-impl StreamJob {
-    fn step(&mut self, out: &mut Vec<u8>, key: &[u8]) -> bool {
-        let entries = &self.stream.entries;
-        let groups = &self.stream.groups;
-        self.at = match mem::replace(&mut self.at, StreamPart::End) {
-            StreamPart::Entries(from) => {
-                let mut next = None;
-                for (count, entry) in entries.range(from, StreamId::MAX).enumerate() {
-                    if count == MAX_PER_COMMAND {
-                        next = Some(entry.id);
-                        break;
-                    }
-                    let id = entry.id.text();
-                    let mut args = CommandBuilder::new(b"XADD", key);
-                    args.push(&id);
-                    for (field, value) in entry.pairs() {
-                        args.push(&field.text());
-                        args.push(&value.text());
-                    }
-                    args.write(out);
-                }
-                next.map_or(StreamPart::Counters, StreamPart::Entries)
-            }
-            StreamPart::Counters => {
-                if entries.is_empty() {
-                    let some = StreamId { ms: 0, seq: 1 };
-                    let id = entries.last_id.max(some).text();
-                    write_command(out, &[b"XADD", key, b"MAXLEN", b"0", &id, b"x", b"y"]);
-                }
-                let added = format!("{}", entries.entries_added);
-                let (last, deleted) = (entries.last_id.text(), entries.max_deleted_id.text());
-                let head: [&[u8]; 3] = [b"XSETID", key, &last];
-                let tail: [&[u8]; 4] =
-                    [b"ENTRIESADDED", added.as_bytes(), b"MAXDELETEDID", &deleted];
-                write_command(out, &[&head[..], &tail[..]].concat());
-                StreamPart::Group(None)
-            }
-            StreamPart::Group(after) => {
-                let next = match &after {
-                    None => groups.iter().next(),
-                    Some(name) => groups.iter_after(name).next(),
-                };
-                match next {
-                    None => {
-                        if let Some(idempotency) = &self.stream.idempotency {
-                            let seconds = format!("{}", idempotency.duration_s);
-                            let count = format!("{}", idempotency.max_size);
-                            let head: [&[u8]; 2] = [b"XCFGSET", key];
-                            let tail: [&[u8]; 4] = [
-                                b"IDMP-DURATION",
-                                seconds.as_bytes(),
-                                b"IDMP-MAXSIZE",
-                                count.as_bytes(),
-                            ];
-                            write_command(out, &[&head[..], &tail[..]].concat());
-                        }
-                        StreamPart::Messages(None)
-                    }
-                    Some((name, group)) => {
-                        let (last, read) =
-                            (group.last_id.text(), format!("{}", group.entries_read));
-                        let head: [&[u8]; 5] = [b"XGROUP", b"CREATE", key, name, &last];
-                        let tail: [&[u8]; 2] = [b"ENTRIESREAD", read.as_bytes()];
-                        write_command(out, &[&head[..], &tail[..]].concat());
-                        StreamPart::Consumers(Rc::clone(name), None)
-                    }
-                }
-            }
-            StreamPart::Consumers(name, after) => {
-                let Some(group) = groups.get(&name) else {
-                    return true;
-                };
-                let consumers = match &after {
-                    None => group.consumers().iter(),
-                    Some(consumer) => group.consumers().iter_after(consumer),
-                };
-                let mut last = None;
-                for (consumer, _) in consumers.take(MAX_PER_COMMAND) {
-                    write_command(out, &[b"XGROUP", b"CREATECONSUMER", key, &name, consumer]);
-                    last = Some(Rc::clone(consumer));
-                }
-                match last {
-                    None => StreamPart::Pending(name, None),
-                    last => StreamPart::Consumers(name, last),
-                }
-            }
-            StreamPart::Pending(name, after) => {
-                let Some(group) = groups.get(&name) else {
-                    return true;
-                };
-                let pending = match &after {
-                    None => group.pending().iter(),
-                    Some(id) => group.pending().iter_after(id),
-                };
-                let mut last = None;
-                for (id, pending) in pending.take(MAX_PER_COMMAND) {
-                    last = Some(*id);
-                    let Some(owner) = pending.owner() else {
-                        continue;
-                    };
-                    let time = format!("{}", pending.delivered_ms());
-                    let count = format!("{}", pending.deliveries);
-                    let text = id.text();
-                    let head: [&[u8]; 6] = [b"XCLAIM", key, &name, owner, b"0", &text];
-                    let (time, count) = (time.as_bytes(), count.as_bytes());
-                    let tail: [&[u8]; 6] =
-                        [b"TIME", time, b"RETRYCOUNT", count, b"JUSTID", b"FORCE"];
-                    write_command(out, &[head, tail].concat());
-                }
-                match last {
-                    None => StreamPart::Released(name, 0),
-                    last => StreamPart::Pending(name, last),
-                }
-            }
-            StreamPart::Released(name, from) => {
-                let Some(group) = groups.get(&name) else {
-                    return true;
-                };
-                let mut next = None;
-                for (at, id) in group.released_from(from).take(MAX_PER_COMMAND) {
-                    next = Some(at + 1);
-                    let deliveries = group.pending().get(&id).map_or(0, |p| p.deliveries);
-                    let (id, count) = (id.text(), format!("{deliveries}"));
-                    let head: [&[u8]; 7] = [b"XNACK", key, &name, b"FAIL", b"IDS", b"1", &id];
-                    let tail: [&[u8]; 3] = [b"RETRYCOUNT", count.as_bytes(), b"FORCE"];
-                    write_command(out, &[&head[..], &tail[..]].concat());
-                }
-                match next {
-                    None => StreamPart::Group(Some(name)),
-                    Some(next) => StreamPart::Released(name, next),
-                }
-            }
-            StreamPart::Messages(after) => {
-                let idempotency = self.stream.idempotency.as_deref();
-                let next =
-                    idempotency.and_then(|all| Some((all, all.producer_after(after.as_ref())?.0)));
-                match next {
-                    None => StreamPart::End,
-                    Some((idempotency, producer)) => {
-                        for (message, id) in idempotency.messages(producer) {
-                            if entries.get(id).is_some() {
-                                let words: [&[u8]; 5] =
-                                    [b"XIDMPRECORD", key, producer, message, &id.text()];
-                                write_command(out, &words);
-                            }
-                        }
-                        StreamPart::Messages(Some(producer.clone()))
-                    }
-                }
-            }
-            StreamPart::End => StreamPart::End,
-        };
-        matches!(self.at, StreamPart::End)
     }
 }
 

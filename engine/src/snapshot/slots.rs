@@ -18,13 +18,12 @@ use crate::resp::write_command;
 use crate::store::{EntryRef, Object, SLOT_SHIFT, Store, ValueRef};
 use crate::value::number::ItoaBuffer;
 use crate::value::slot::{SLOTS, slot_of};
-use crate::value::stream::Stream;
 
 /// A value with more memory than this is written in many commands, so that neither side is busy for long.
 const LARGE_BYTES: usize = 32 << 10;
 
-/// Pending entries of a stream that are looked up, at most, to find out whether commands can rebuild it.
-const PENDING_CHECKED_MAX: usize = 10_000;
+/// A step in a large value that only looks for something counts as so many bytes.
+const SEARCH_BYTES: usize = 2 << 10;
 
 enum Piece {
     Commands(Vec<u8>),
@@ -80,9 +79,7 @@ impl Queue {
         match entry.value() {
             ValueRef::Inline(bytes) => self.write(db, |out| set(out, bytes)),
             ValueRef::Int(n) => self.write(db, |out| set(out, &ItoaBuffer::new(n))),
-            ValueRef::Object(object)
-                if object.content_bytes() > LARGE_BYTES && can_rebuild(object) =>
-            {
+            ValueRef::Object(object) if object.content_bytes() > LARGE_BYTES => {
                 self.write(db, |_| {});
                 let value = Piece::Value(JobValue::of(object), key.to_vec(), deadline);
                 self.pieces.push_back(value);
@@ -95,19 +92,6 @@ impl Queue {
                 });
             }
         }
-    }
-}
-
-/// Whether commands can rebuild a value. None makes an entry of a stream pending that has been deleted.
-fn can_rebuild(object: &Object) -> bool {
-    let has_all_pending = |stream: &Stream| {
-        let pending = stream.groups.iter().flat_map(|(_, g)| g.pending().iter());
-        (pending.enumerate())
-            .all(|(n, (id, _))| n < PENDING_CHECKED_MAX && stream.entries.get(*id).is_some())
-    };
-    match object {
-        Object::Stream(stream) => has_all_pending(stream),
-        _ => true,
     }
 }
 
@@ -173,11 +157,12 @@ impl SlotCopy {
             && self.stale.is_empty()
     }
 
-    /// Takes the next commands: about so many bytes, or fewer if that makes the copy complete. All commands up to
-    /// the journal's end must have been handled.
+    /// Takes the next commands: about so many bytes, or fewer if that is as much work or makes the copy complete. All
+    /// commands up to the journal's end must have been handled.
     pub fn take(&mut self, store: &mut Store, config: &Config, bytes: usize) -> Vec<u8> {
-        let mut out = Vec::new();
-        while out.len() < bytes && !self.is_complete(store) {
+        let (mut out, mut searches) = (Vec::new(), 0);
+        while out.len() + searches * SEARCH_BYTES < bytes && !self.is_complete(store) {
+            let before = out.len();
             match self.queue.pieces.pop_front() {
                 Some(Piece::Commands(commands)) => {
                     self.queue.bytes -= commands.len();
@@ -188,7 +173,10 @@ impl SlotCopy {
                         write_pexpireat(&mut out, &key, deadline);
                         value.discard(store);
                     }
-                    false => (self.queue.pieces).push_front(Piece::Value(value, key, deadline)),
+                    false => {
+                        searches += usize::from(out.len() == before);
+                        (self.queue.pieces).push_front(Piece::Value(value, key, deadline));
+                    }
                 },
                 None if self.next.0 < store.databases().len() => self.walk(store, config),
                 None => self.write_stale(store, config),

@@ -273,8 +273,10 @@ impl Export {
         }
         let bytes = BATCH_BYTES + self.copy.waiting_bytes().min(CHANGES_MAX_BYTES);
         let batch = (self.copy).take(&mut parts.keyspace.store, &parts.config, bytes);
+        // (Each answer is followed by the next batch.)
+        let has_more = !batch.is_empty() || !self.copy.is_complete(&parts.keyspace.store);
         // (The target gives up on a source that is silent.)
-        if !batch.is_empty() || now.mono_us - self.sent_us > parts.patience_us() / 4 {
+        if has_more || now.mono_us - self.sent_us > parts.patience_us() / 4 {
             self.send(parts, now, Request::Data, &[b"DATA", &batch]);
         }
     }
