@@ -3,9 +3,8 @@
 //! A change survives a crash once [`Cluster::durable`] has reached [`Cluster::version`]; the caller may delay the
 //! reply until then. Subcommands that move slots need only [`Cluster::epoch_version`].
 
-use super::bus::{Body, Kind};
 use super::marks::{Mark, Step};
-use super::node::{Flags, NodeId, NodeKey};
+use super::node::{NodeId, NodeKey};
 use super::slots::SlotSet;
 use super::{Cluster, Decision};
 use crate::resp::error_text;
@@ -15,7 +14,6 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use bytes::Bytes;
 use core::net::IpAddr;
 
 /// The error reply of a refused subcommand, without the leading minus.
@@ -444,43 +442,6 @@ impl Cluster {
         let id = NodeId::random(&mut self.rng);
         self.nodes.rename(self.nodes.my_key(), id);
         self.log(LogLevel::Notice, format!("Node hard reset, now I'm {id}"));
-    }
-
-    /// PUBLISH and SPUBLISH: sends the message to all nodes, or to those of our shard.
-    pub fn publish(&mut self, channel: &[u8], message: &[u8], sharded: bool) {
-        let kind = if sharded {
-            Kind::PublishShard
-        } else {
-            Kind::Publish
-        };
-        let Some(packet) = self.durable_packet(Body::Publish {
-            sharded,
-            channel,
-            message,
-        }) else {
-            return;
-        };
-        if sharded {
-            self.send_to_shard(kind, &packet);
-        } else {
-            self.broadcast(kind, &packet);
-        }
-    }
-
-    fn send_to_shard(&mut self, kind: Kind, packet: &Bytes) {
-        let Some(primary) = self.nodes.primary_of(self.nodes.my_key()) else {
-            return;
-        };
-        let members: Vec<NodeKey> = core::iter::once(primary)
-            .chain(self.nodes.node(primary).replicas.iter().copied())
-            .collect();
-        let skip = Flags::MYSELF.with(Flags::HANDSHAKE);
-        for key in members {
-            let node = self.nodes.node(key);
-            if let Some(conn) = node.link.filter(|_| !node.flags.any(skip)) {
-                self.send(conn, kind, packet.clone());
-            }
-        }
     }
 
     /// After loading the data: takes slots that have keys but no owner, and marks those of other nodes as importing,

@@ -32,6 +32,8 @@ pub struct Link {
     pub told_shard: bool,
     /// Bytes that were not sent yet at the last report.
     pub unsent: u64,
+    /// Whether a packet has arrived. One from another node than `node` ends the link.
+    pub(super) has_answered: bool,
     received: Vec<u8>,
     /// A few packets that wait until the link is open.
     waiting: Vec<(Kind, Bytes)>,
@@ -59,6 +61,7 @@ impl Link {
             local,
             told_shard: false,
             unsent: 0,
+            has_answered: false,
             received: Vec::new(),
             waiting: Vec::new(),
         }
@@ -210,6 +213,9 @@ impl Cluster {
                 }
                 Ok(Some(len)) if len <= rest.len() => {
                     self.on_frame(now, conn, &rest[..len]);
+                    if let Some(link) = self.links.get_mut(&conn) {
+                        link.has_answered = true;
+                    }
                     rest = &rest[len..];
                 }
                 Ok(_) => break,

@@ -47,6 +47,7 @@ pub mod ledger;
 mod link;
 mod manual;
 pub mod marks;
+mod messages;
 mod migration;
 mod moves;
 mod neighbours;

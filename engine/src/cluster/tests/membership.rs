@@ -359,6 +359,37 @@ fn published_messages_reach_all_nodes_or_the_shard() {
     );
 }
 
+#[test]
+fn a_node_at_the_old_address_of_another_gets_a_message_once() {
+    for knows_who_is_there in [true, false] {
+        let mut world = World::formed(3, 17);
+        let [heir, gone] = [1, 2].map(|host| world.id(host));
+        world.crash(2);
+        world.order(0, |c, now| {
+            let [heir, gone] = [heir, gone].map(|id| c.nodes.find(&id).unwrap());
+            c.nodes.node_mut(gone).ip = c.nodes.node(heir).ip.clone();
+            for key in [gone, heir]
+                .into_iter()
+                .take(if knows_who_is_there { 1 } else { 2 })
+            {
+                c.nodes
+                    .node(key)
+                    .link
+                    .into_iter()
+                    .for_each(|conn| c.close(conn));
+                c.connect(now, key);
+            }
+            c.publish(b"news", b"hello", false);
+        });
+        world.run(50);
+        let is_message = |decision: &&Decision| matches!(decision, Decision::Publish { .. });
+        assert_eq!(
+            world.hosts[1].decisions.iter().filter(is_message).count(),
+            1
+        );
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
