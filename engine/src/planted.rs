@@ -102,6 +102,8 @@ bugs! {
     ForgetsOpenSlots,
     /// The promise to a replication group is never synced.
     ForgetsPromise,
+    /// A primary with a `nodes.conf` from its time as a replica goes on following its own replica.
+    ForgetsPromotionForEver,
     /// After a full synchronisation a replica applies the stream to database 0.
     ForgetsSelectedDb,
     /// Data files are never synced.

@@ -142,7 +142,9 @@ impl FaultKind {
             Fault::Crash { power: true, .. } => Self::PowerFailure,
             Fault::CrashAll { .. } => Self::Blackout,
             Fault::Wipe { .. } => Self::LostDisk,
-            Fault::Backup { .. } | Fault::Restore { .. } => Self::OldBackup,
+            Fault::Backup { .. } | Fault::Restore { .. } | Fault::RollBack { .. } => {
+                Self::OldBackup
+            }
             Fault::Shutdown { .. } => Self::Sigterm,
             Fault::Upgrade { .. } => Self::MixedVersions,
             Fault::Pause { .. } => Self::Pause,

@@ -53,6 +53,13 @@ pub enum Fault {
         /// How long it stays down.
         for_us: u64,
     },
+    /// NODE-5: the same, but `nodes.conf` goes back, too, as with a snapshot of the whole volume.
+    RollBack {
+        /// Which node.
+        node: u16,
+        /// How long it stays down.
+        for_us: u64,
+    },
     /// NODE-8: SIGTERM under load, then a restart.
     Shutdown {
         /// Which node.
@@ -435,6 +442,7 @@ impl Fault {
             | Fault::Wipe { node, .. }
             | Fault::Backup { node }
             | Fault::Restore { node, .. }
+            | Fault::RollBack { node, .. }
             | Fault::Shutdown { node, .. }
             | Fault::Upgrade { node, .. }
             | Fault::Pause { node, .. }
@@ -473,6 +481,7 @@ impl Fault {
             | Fault::CrashAll { for_us }
             | Fault::Wipe { for_us, .. }
             | Fault::Restore { for_us, .. }
+            | Fault::RollBack { for_us, .. }
             | Fault::Forget { for_us, .. }
             | Fault::Dismiss { for_us, .. }
             | Fault::Shutdown { for_us, .. }

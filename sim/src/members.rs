@@ -1,7 +1,7 @@
-//! Draws what happens to the members of a cluster: replicas are reset, and nodes return at other addresses.
+//! Draws what happens to the members of a cluster: replicas are reset, and nodes return at other addresses or with older disks.
 
 use crate::faults::Fault;
-use crate::node::{PORT, ip};
+use crate::node::{PORT, Program, ip};
 use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, SEC};
@@ -10,10 +10,11 @@ use std::collections::BTreeSet;
 /// The addresses that no host has at first.
 const SPARE_ADDRESSES: [u16; 2] = [100, 101];
 
-/// Adds either, both or none to the plan of a cluster.
+/// Adds some of these, or none, to the plan of a cluster.
 pub fn vary(mut plan: Plan) -> Plan {
     add_resets(&mut plan);
     add_new_addresses(&mut plan);
+    add_rollback(&mut plan);
     plan.faults.sort_by_key(|(at, _)| *at);
     plan
 }
@@ -39,6 +40,40 @@ fn add_resets(plan: &mut Plan) {
         let at = rng.range(SEC, plan.chaos_until - 6 * SEC);
         let (node, for_us) = (*rng.pick(&nodes), rng.log_range(20 * MS, 4 * SEC));
         plan.faults.push((at, Fault::Dismiss { node, for_us }));
+    }
+}
+
+/// A node gets an earlier snapshot of its whole volume, often from before a failover of its shard. Only in a cluster whose
+/// shards and addresses stay as they are, and that may lose writes.
+fn add_rollback(plan: &mut Plan) {
+    let rng = &mut Rng::new(plan.seed, Concern::Rollbacks);
+    let changes_members = plan.faults.iter().any(|(_, fault)| {
+        use Fault::{Dismiss, Forget, Readdress, Replicate};
+        matches!(
+            fault,
+            Dismiss { .. } | Forget { .. } | Readdress { .. } | Replicate { .. }
+        )
+    });
+    let is_lossless = plan.programs.iter().any(Program::is_synchronous);
+    if !rng.chance(200) || changes_members || is_lossless || plan.kind.moves_slots() {
+        return;
+    }
+    plan.configure("cluster-allow-replica-migration", "no");
+    let node = rng.below(plan.servers().into()) as u16;
+    let saved = rng.range(SEC, plan.chaos_until / 2);
+    let (at, for_us) = (
+        rng.range(saved, plan.chaos_until),
+        rng.log_range(5 * MS, 4 * SEC),
+    );
+    plan.faults.extend([
+        (saved, Fault::Backup { node }),
+        (at, Fault::RollBack { node, for_us }),
+    ]);
+    for _ in 0..rng.below(6) {
+        let other = rng.below(plan.servers().into()) as u16;
+        let (node, line) = (*rng.pick(&[node, other, other]), "CLUSTER FAILOVER");
+        plan.faults
+            .push((rng.range(saved, at), Fault::Command { node, line }));
     }
 }
 

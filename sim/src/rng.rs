@@ -72,6 +72,14 @@ pub enum Concern {
     OrderedFailovers,
     /// Whether a stranger comes to a cluster that is not of the varied kind.
     Strangers,
+    /// Whether there are clients with random commands, and how fast they are.
+    RandomCommands,
+    /// Whether there are a publisher and subscribers.
+    Messages,
+    /// Volumes that are put back to an earlier state.
+    Rollbacks,
+    /// `SENTINEL RESET` and `SET`.
+    SentinelOrders,
 }
 
 impl Concern {
@@ -106,6 +114,10 @@ impl Concern {
             Concern::Addresses => (27, 0),
             Concern::OrderedFailovers => (28, 0),
             Concern::Strangers => (29, 0),
+            Concern::RandomCommands => (30, 0),
+            Concern::Messages => (31, 0),
+            Concern::Rollbacks => (32, 0),
+            Concern::SentinelOrders => (33, 0),
         };
         kind << 32 | u64::from(index)
     }

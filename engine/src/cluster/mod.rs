@@ -55,6 +55,7 @@ pub mod node;
 pub mod nodes;
 mod peers;
 mod receive;
+mod rollback;
 mod route;
 mod seeds;
 mod settings;

@@ -191,6 +191,7 @@ impl Cluster {
         if ping.kind == Kind::Pong && self.links.get(&conn).is_some_and(|link| !link.inbound) {
             self.on_pong(now, sender);
         }
+        self.recall_promotion(now, sender, ping.header);
         if !self.is_late(now, sender, ping.header) {
             self.update_role(sender, ping.header);
             self.on_slots(sender, ping.header);

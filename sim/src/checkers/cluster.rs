@@ -50,6 +50,12 @@ impl Cluster {
         }
     }
 
+    /// The node has got an older `nodes.conf`: nothing binds it.
+    pub fn on_rollback(&mut self, node: u16) {
+        self.bound.remove(&node);
+        self.votes.retain(|(voter, _), _| *voter != node);
+    }
+
     /// Checks a packet that a node sent to a peer.
     pub fn on_packet(
         &mut self,

@@ -47,6 +47,14 @@ impl SavedEpochs {
         self.demand(node, at, needed, file)
     }
 
+    /// A node has started with this `nodes.conf`, and has warned that it cannot sync it.
+    pub fn on_unsynced_start(&mut self, node: u16, file: &[u8]) {
+        self.saved
+            .entry(node)
+            .or_default()
+            .raise(&String::from_utf8_lossy(file));
+    }
+
     /// A replica has become a primary in its own view, in this epoch or a later one.
     pub fn on_victory(&mut self, node: u16, epoch: u64) {
         self.victories.insert(node, epoch);

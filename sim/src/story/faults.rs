@@ -116,6 +116,9 @@ impl Fault {
                 )
             }
             Fault::Backup { node } => format!("the operator makes a backup of n{node}"),
+            Fault::RollBack { node, .. } => {
+                format!("n{node} gets its backup back, with nodes.conf, and is down")
+            }
             Fault::Restore { node, .. } => format!("n{node} gets its backup back and is down"),
             Fault::Forget { node, other, .. } => {
                 format!("the operator has n{node} forget n{other}")

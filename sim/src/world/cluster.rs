@@ -29,9 +29,9 @@ pub(super) struct ClusterCheckers {
     pub bans: Bans,
     pub bus: bus::Reader,
     pub mandates: Mandates,
+    pub saved: SavedEpochs,
     pub suspicion: Suspicion,
     epochs: Cluster,
-    saved: SavedEpochs,
     elections: Elections,
     voters: Voters,
     descent: Descent,
@@ -140,6 +140,12 @@ impl ClusterCheckers {
             .filter(|(_, view)| view.own_slots().into_iter().any(has_slot))
             .max_by_key(|(_, view)| view.probe.config_epoch)
             .map(|(id, _)| *id)
+    }
+
+    /// The node has got an older `nodes.conf`: it has forgotten epochs and votes, and may use them again.
+    pub fn on_rollback(&mut self, node: u16) {
+        self.epochs.on_rollback(node);
+        self.has_unelected_epochs = true;
     }
 
     /// The node's process ended.

@@ -77,7 +77,8 @@ impl World<'_> {
                     self.backups.insert(node, disk.durable_image());
                 }
             }
-            Fault::Restore { node, .. } => self.restore(node),
+            Fault::Restore { node, .. } => self.restore(node, false),
+            Fault::RollBack { node, .. } => self.restore(node, true),
             Fault::Forget { node, other, .. } => {
                 if self.nodes[usize::from(other)].follows(&self.net).is_some() {
                     self.operate(node, format!("CLUSTER FORGET {}", name(other)));
@@ -205,15 +206,19 @@ impl World<'_> {
         self.marks.hit("cluster.new-address");
     }
 
-    /// Kills a node and replaces its data files by those of its backup.
-    fn restore(&mut self, node: u16) {
+    /// Kills a node and replaces its data files, or all, by those of its backup.
+    fn restore(&mut self, node: u16, is_whole: bool) {
         let Some(mut image) = self.backups.get(&node).cloned() else {
             return;
         };
         self.kill(node, true, Fork::Anything);
         let disk = &mut self.nodes[usize::from(node)].disk;
-        // With an older one, it would forget its votes.
-        image.extend(disk.durable_image().remove_entry("nodes.conf"));
+        if is_whole {
+            self.cluster.on_rollback(node);
+            self.marks.hit("disk.rolled-back");
+        } else {
+            image.extend(disk.durable_image().remove_entry("nodes.conf"));
+        }
         disk.restore(&image);
         disk.forget_corruption();
         self.marks.hit("disk.restored");
@@ -280,6 +285,7 @@ impl World<'_> {
             Fault::Wipe { node, .. }
             | Fault::Readdress { node, .. }
             | Fault::Restore { node, .. }
+            | Fault::RollBack { node, .. }
             | Fault::Rot { node, .. } => self.boot(node),
             Fault::Shutdown { node, .. } | Fault::Upgrade { node, .. } => {
                 // If it still runs, its shutdown is slow, or a disk error has ended it.

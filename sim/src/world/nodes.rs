@@ -231,6 +231,11 @@ impl World<'_> {
             self.violations
                 .push(Violation::new(Invariant::EqualReplicas, now, text));
         }
+        if line.starts_with("Could not sync the directory of the configuration")
+            && let Some(file) = node.disk.visible_image().get("nodes.conf")
+        {
+            self.cluster.saved.on_unsynced_start(id, file);
+        }
         if line.starts_with("Starting a failover election") {
             self.check_candidacy(id);
         }

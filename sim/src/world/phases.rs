@@ -84,6 +84,8 @@ impl World<'_> {
                 .filter(|&id| id != self.intended_primary)
                 .collect(),
             Kind::Synchronous if self.group_can_spare_one() => [self.intended_primary].into(),
+            // A node with an older `nodes.conf` may need a particular replica to remind it.
+            _ if self.marks.of("disk.rolled-back") > 0 => BTreeSet::new(),
             Kind::Cluster | Kind::VariedCluster => {
                 // Views differ, and may lack a recent failover: a node counts as an owner if it owns slots in any view.
                 let owners: BTreeSet<u16> = self.owners.iter().flatten().copied().collect();

@@ -1,0 +1,39 @@
+//! A primary that restarts with a `nodes.conf` from its time as a replica, and so follows one of its own replicas.
+//!
+//! The others would take its slots from it, and nobody stands for election for slots without an owner. But its replicas
+//! repeat its claim in their packets. From these it learns what it has forgotten.
+
+use super::Cluster;
+use super::bus::Header;
+use super::node::NodeKey;
+use super::slots::SlotSet;
+use crate::planted::{self, Bug};
+use crate::{LogLevel, Now};
+use alloc::format;
+
+impl Cluster {
+    /// Replaces our primary, if the sender follows us under a newer claim to its slots than it has itself.
+    pub(super) fn recall_promotion(&mut self, now: Now, sender: NodeKey, header: &Header<'_>) {
+        let followed = self.nodes.me().primary;
+        let Some(primary) = followed.filter(|_| header.primary == Some(self.my_id())) else {
+            return;
+        };
+        let (node, epoch) = (self.nodes.node(primary), header.config_epoch);
+        if !node.votes() || epoch <= node.config_epoch || planted::is(Bug::ForgetsPromotionForEver)
+        {
+            return;
+        }
+        // (A sender that has heard us call ourselves a replica names no slots any more.)
+        let slots = SlotSet::from_bitmap(header.slots);
+        if slots.overlaps(&node.slots) || slots.is_empty() && sender == primary {
+            let text = format!(
+                "Taking over the master: nodes.conf is outdated. {} knows me as its master in epoch {epoch}.",
+                header.sender
+            );
+            self.log(LogLevel::Warning, text);
+            self.nodes.me_mut().config_epoch = epoch;
+            self.reset_manual();
+            self.replace_primary(now);
+        }
+    }
+}
