@@ -212,11 +212,9 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
     );
     if kind == Kind::Sentinel {
         faults.extend(stalled_promotion(seed, servers, warm_until));
-        faults.extend(ordered_failovers(
-            seed,
-            servers..nodes,
-            warm_until..chaos_until,
-        ));
+        for orders in [ordered_failovers, sentinel_orders] {
+            faults.extend(orders(seed, servers..nodes, warm_until..chaos_until));
+        }
     }
     let plain_nodes = plain_nodes(seed, kind);
     faults.extend(rolling_upgrade(seed, &plain_nodes, warm_until..chaos_until));
@@ -297,6 +295,38 @@ fn ordered_failovers(
         }
     }
     faults
+}
+
+/// In some worlds operators reset Sentinels, or change their settings.
+fn sentinel_orders(
+    seed: u64,
+    sentinels: Range<u16>,
+    during: Range<Micros>,
+) -> Vec<(Micros, Fault)> {
+    const LINES: [Line; 7] = [
+        "SENTINEL FLUSHCONFIG",
+        "SENTINEL RESET mymaster",
+        "SENTINEL RESET mymaster",
+        "SENTINEL RESET *",
+        "SENTINEL SET mymaster down-after-milliseconds 700",
+        "SENTINEL SET mymaster failover-timeout 2000",
+        "SENTINEL SET mymaster parallel-syncs 3",
+    ];
+    let rng = &mut Rng::new(seed, Concern::SentinelOrders);
+    let count = if rng.chance(200) {
+        rng.log_range(1, 30)
+    } else {
+        0
+    };
+    let draw = |_| {
+        let node = rng.range(sentinels.start.into(), u64::from(sentinels.end) - 1) as u16;
+        let line = *rng.pick(&LINES);
+        (
+            rng.range(during.start, during.end - 1),
+            Fault::Command { node, line },
+        )
+    };
+    (0..count).map(draw).collect()
 }
 
 /// In a quarter of the clusters about half of the nodes are of an older version.

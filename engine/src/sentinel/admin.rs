@@ -5,6 +5,7 @@
 use super::conf::{canonical, yes_or_no};
 use super::group::GroupId;
 use super::{Refused, Sentinel, Simulated};
+use crate::planted::{self, Bug};
 use crate::resp::is_one_line;
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
@@ -98,6 +99,16 @@ impl Sentinel {
         let matching = groups.filter(|(_, g)| glob_match(pattern, g.name.as_bytes(), false));
         let matching: Vec<GroupId> = matching.map(|(id, _)| *id).collect();
         for id in &matching {
+            // A promotion stands: the group has its epoch already, so no other sentinel could correct us.
+            let failover = self
+                .groups
+                .get(id)
+                .and_then(|group| group.failover.as_ref());
+            let promoted =
+                failover.and_then(|failover| self.instances.get(&failover.new_primary()?));
+            if let Some(new) = promoted.filter(|_| !planted::is(Bug::ResetsToOldPrimary)) {
+                self.switch_primary(*id, new.address.clone());
+            }
             let primary = self.groups.get(id).map(|group| group.primary);
             let address = primary.and_then(|id| self.instances.get(&id));
             if let Some(address) = address.map(|primary| primary.address.clone()) {

@@ -348,7 +348,7 @@ impl World<'_> {
 
     pub(super) fn promote(&mut self, node: u16) {
         self.operate(node, "REPLICAOF NO ONE".into());
-        for other in (0..self.nodes.len() as u16).filter(|other| *other != node) {
+        for other in (0..self.plan.servers()).filter(|other| *other != node) {
             let line = format!("REPLICAOF {} {}", crate::node::ip(node), crate::node::PORT);
             self.operate(other, line);
         }

@@ -4,7 +4,11 @@ use super::{Phase, World};
 use crate::faults::Fault;
 use crate::node::{Node, PORT, ip};
 use crate::scenario::{name, number};
+use crate::time::{Micros, SEC};
 use std::collections::BTreeSet;
+
+/// How long the operator waits for Sentinels that were reset.
+const PATIENCE_US: Micros = 21 * SEC;
 
 impl World<'_> {
     /// Resets a replica, unless its replication group cannot do without it.
@@ -50,6 +54,23 @@ impl World<'_> {
         }
         self.undo_ordered_circles();
         self.redirect_unwatched_replicas();
+        self.restore_forgotten_servers();
+    }
+
+    /// `SENTINEL RESET` forgets the servers that are away, or follow another primary. When the Sentinels have had their time, the
+    /// operator gives the group the primary that most of them name.
+    fn restore_forgotten_servers(&mut self) {
+        let is_reset = |(_, fault): &(_, Fault)| matches!(fault, Fault::Command { line, .. } if line.starts_with("SENTINEL RESET"));
+        let is_due = (self.now - self.plan.chaos_until).is_multiple_of(PATIENCE_US)
+            && self.now > self.plan.chaos_until;
+        if !is_due || self.phase == Phase::Restart || !self.plan.faults.iter().any(is_reset) {
+            return;
+        }
+        let named = Vec::from_iter(self.nodes.iter().filter_map(Node::named_primary));
+        let count = |one: &&u16| named.iter().filter(|other| other == one).count();
+        if let Some(&primary) = named.iter().max_by_key(count) {
+            self.promote(primary);
+        }
     }
 
     /// Sentinels find replicas only at a primary. One that they have missed stays with its old primary, and its replication
