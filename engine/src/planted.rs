@@ -158,6 +158,8 @@ bugs! {
     IgnoresTimeAsReplica,
     /// The runtime reports a write that fails with EIO as done.
     IgnoresWriteErrors,
+    /// A message that goes over the bus is sent to replicas, too.
+    JournalsBusMessages,
     /// Clients stay blocked on keys when their primary becomes a replica.
     KeepsBlockedAtDemotion,
     /// Clients stay blocked on keys of a slot that has moved to another shard.
@@ -188,6 +190,8 @@ bugs! {
     KeepsRehearsals,
     /// The timer for the retry of a failed write stays due while a sync is under way.
     KeepsRetryTimer,
+    /// Subscribers of a sharded channel are not told when its slot leaves the shard.
+    KeepsShardChannels,
     /// After a full synchronisation, a replica reports the synced offset of its old history.
     KeepsSyncedOffset,
     /// SCRIPT KILL also ends a script that has written.
@@ -210,6 +214,8 @@ bugs! {
     MixesUpTransactions,
     /// A migration does not pass on the writes to keys that it has copied.
     MovesWithoutChanges,
+    /// A collection whose slot moves loses its deadline.
+    MovesWithoutDeadline,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
     PausesBriefly,
     /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.

@@ -4,10 +4,11 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
+use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::exec::parts::condition;
 use crate::face::Now;
-use crate::store::{Object, ValueRef};
+use crate::store::{ItemMeta, Object, ValueRef};
 
 /// A node's role and replication state. Cheap to get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +56,7 @@ pub struct DumpedKey {
     pub db: u32,
     /// The key.
     pub key: Vec<u8>,
-    /// A digest of type and value, independent of the encoding.
+    /// A digest of type, value and what memcached keeps with that, independent of the encoding.
     pub digest: [u8; 20],
     /// When it expires, in Unix milliseconds.
     pub expires_ms: Option<u64>,
@@ -203,7 +204,7 @@ impl Engine {
                     keys.push(DumpedKey {
                         db,
                         key: entry.key().to_vec(),
-                        digest: digest(entry.value()),
+                        digest: with_item(digest(entry.value()), entry.item()),
                         expires_ms: entry.deadline(),
                     });
                 });
@@ -211,6 +212,23 @@ impl Engine {
         }
         keys.sort();
         keys
+    }
+
+    /// The code of its function libraries.
+    pub fn libraries(&self) -> impl Iterator<Item = &[u8]> {
+        self.parts.keyspace.store.functions()
+    }
+
+    /// When the first field of a hash expires, in Unix milliseconds.
+    pub fn first_field_deadline(&self, db: usize, key: &[u8]) -> Option<u64> {
+        let store = &self.parts.keyspace.store;
+        match store
+            .entry(db, store.find(db, store.hasher().key(key))?)
+            .value()
+        {
+            ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
+            _ => None,
+        }
     }
 
     /// In cluster mode: a number that grows whenever slots, roles or epochs change in its view. Cheap to get.
@@ -260,6 +278,12 @@ impl Engine {
                 .collect(),
         })
     }
+}
+
+fn with_item(digest: [u8; 20], item: Option<ItemMeta>) -> [u8; 20] {
+    // (A string of Redis gets metadata on the server that lets a client renew it, and only there.)
+    let item = item.filter(|item| item.cas < HASHED_VERSION || item.stale);
+    item.map_or(digest, |item| of_parts(&digest, [item.text().as_bytes()]))
 }
 
 fn digest(value: ValueRef<'_>) -> [u8; 20] {
@@ -316,7 +340,8 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
         ValueRef::Object(Object::ZSet(set)) => {
             let mut sum = of_parts(b"zset", []);
             for (member, score) in set.iter() {
-                let pair = of_parts(b"pair", [&text(member)[..], &score.to_le_bytes()]);
+                // (As in Redis, a listpack does not keep the sign of zero.)
+                let pair = of_parts(b"pair", [&text(member)[..], &(score + 0.0).to_le_bytes()]);
                 sum.iter_mut()
                     .zip(pair)
                     .for_each(|(sum, byte)| *sum ^= byte);
@@ -326,8 +351,8 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
     }
 }
 
-/// The digest of a stream, without what is not replicated: when consumers were last seen and active, and the groups'
-/// counters of read entries (Redis does not replicate them either).
+/// The digest of a stream, without what may differ on replicas, as in Redis: all times, and so which messages of producers are
+/// still remembered, and the numbers of deliveries.
 fn stream_digest(stream: &crate::value::stream::Stream) -> [u8; 20] {
     let mut sum = [0; 20];
     let mut add = |part: &[u8]| sum = of_parts(&sum, [part]);
@@ -344,9 +369,16 @@ fn stream_digest(stream: &crate::value::stream::Stream) -> [u8; 20] {
             add(&text(value));
         }
     }
+    let unused = crate::value::stream::Idempotency::default();
+    let remembered = stream.idempotency.as_deref().unwrap_or(&unused);
+    add(&remembered.duration_s.to_le_bytes());
+    add(&remembered.max_size.to_le_bytes());
     for (name, group) in stream.groups.iter() {
         add(name);
         add(&group.last_id.to_bytes());
+        add(&group.entries_read.to_le_bytes());
+        group.consumers().iter().for_each(|(name, _)| add(name));
+        group.released().for_each(|id| add(&id.to_bytes()));
         for (id, pending) in group.pending().iter() {
             add(&id.to_bytes());
             add(pending.owner_text());

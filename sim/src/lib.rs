@@ -48,6 +48,7 @@ pub mod layout;
 pub mod marks;
 pub mod members;
 pub mod model;
+pub mod more_clients;
 pub mod network;
 pub mod node;
 pub mod operator;

@@ -9,6 +9,7 @@ use crate::faults::{Fault, Line, Menu};
 use crate::full_load;
 use crate::layout::Layout;
 use crate::members;
+use crate::more_clients;
 use crate::network::{Chop, LinkSettings, NetSettings};
 use crate::node::{self, Program};
 use crate::plan::{ClientPlan, Durability, Kind, Plan};
@@ -40,8 +41,9 @@ const CLUSTER_ORDERS: &[&str] = &[
 
 /// Draws the plan of a seed.
 pub fn plan(seed: u64, kind: Kind) -> Plan {
-    match kind {
-        Kind::FullLoad => full_load::plan(seed),
+    let plan = match kind {
+        Kind::FullLoad => return full_load::plan(seed),
+        Kind::Toy => return basic_plan(seed, kind),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
@@ -49,7 +51,8 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         Kind::Cluster => members::vary(with_strangers(basic_plan(seed, kind))),
         Kind::VariedCluster => members::vary(varied::cluster(seed)),
         _ => basic_plan(seed, kind),
-    }
+    };
+    more_clients::add(plan)
 }
 
 /// For clusters that are not of the varied kind, which has strangers more often.

@@ -68,7 +68,7 @@ const VOLATILE_POLICIES: &[&str] = &[
 /// Draws a primary with its replicas.
 pub fn replicated(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Variety);
-    let mut plan = scenario::plan(seed, Kind::Replicated);
+    let mut plan = scenario::basic_plan(seed, Kind::Replicated);
     plan.kind = Kind::VariedReplicated;
     vary(&mut plan, Kind::Replicated, rng);
     add_orders(&mut plan, rng, 500, &["FAILOVER TIMEOUT 1000"]);

@@ -54,6 +54,7 @@ fn appendfsync_always_loses_no_acknowledged_write() {
         "disk.rot-found",
         "rehearsal.begun",
         "rehearsal.ended",
+        "seals.audited",
     ];
     check_worlds(Kind::Always, 400, &marks);
 }
@@ -138,6 +139,7 @@ fn slots_move_and_nothing_is_lost() {
         "group.fetched",
         "migration.asked-in-vain",
         "migration.cancelled",
+        "pubsub.slot-left",
         "migration.drained",
         "migration.failed",
         "migration.rebalanced",

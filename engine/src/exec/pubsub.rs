@@ -10,6 +10,7 @@ use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::face::{ConnId, Now};
+use crate::planted::{self, Bug};
 use crate::resp::{Output, Push};
 use crate::value::glob::glob_match;
 
@@ -125,6 +126,9 @@ fn publish_to(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> usize {
 }
 
 fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
+    if planted::is(Bug::JournalsBusMessages) && s.parts.cluster.is_some() {
+        s.parts.keyspace.effects.also(s.session.db, args);
+    }
     match &mut s.parts.cluster {
         Some(cluster) => cluster.publish(args[1], args[2], sharded),
         // The append-only file gets PUBLISH as well, where it has no effect.
@@ -305,6 +309,9 @@ pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
 
 /// Ends the subscriptions to sharded channels whose slots have moved to other nodes, and tells the subscribers.
 pub(crate) fn drop_shard_channels(parts: &mut Parts, is_lost: impl Fn(&[u8]) -> bool) {
+    if planted::is(Bug::KeepsShardChannels) {
+        return;
+    }
     for name in parts.sessions.channels.shard_channels(is_lost) {
         let conns: Vec<ConnId> = parts
             .sessions

@@ -2,6 +2,8 @@
 
 use super::cache::CachingClient;
 use super::durable::DurableWriter;
+use super::messages::Messages;
+use super::random::RandomClient;
 use super::slot_mover::SlotMover;
 use super::{App, AppPlan, Context, Job};
 use crate::network::{EndRef, Host, Notice};
@@ -44,7 +46,11 @@ pub trait Application {
 pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        Job::Messages => Box::new(Messages::new(plan, world, host, rng)),
         Job::MoveSlots => Box::new(SlotMover::new(plan, world, host, rng)),
+        Job::RandomCommands | Job::SealedCommands => {
+            Box::new(RandomClient::new(plan, world, host, rng))
+        }
         Job::WaitForDisks => Box::new(DurableWriter::new(plan, world, host, rng)),
         _ => Box::new(App::new(plan, world, host, rng)),
     }

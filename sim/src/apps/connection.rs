@@ -13,6 +13,8 @@ pub(super) struct Connection {
     pub node: u16,
     end: EndRef,
     is_open: bool,
+    /// Otherwise all that arrives is dropped.
+    speaks_resp: bool,
     unsent: Vec<u8>,
     unparsed: Vec<u8>,
 }
@@ -28,10 +30,15 @@ pub(super) struct Received {
 
 impl Connection {
     pub fn open(env: &mut Context<'_>, host: Host, node: u16) -> Connection {
+        Connection::open_at(env, host, node, CLIENT_PORT)
+    }
+
+    pub fn open_at(env: &mut Context<'_>, host: Host, node: u16, port: u16) -> Connection {
         Connection {
             node,
-            end: env.net.connect(env.now, host, node, CLIENT_PORT),
+            end: env.net.connect(env.now, host, node, port),
             is_open: false,
+            speaks_resp: port == CLIENT_PORT,
             unsent: Vec::new(),
             unparsed: Vec::new(),
         }
@@ -49,6 +56,12 @@ impl Connection {
     /// Sends a command, as soon as the connection is open.
     pub fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
         resp::encode_request(&mut self.unsent, argv);
+        self.flush(env);
+    }
+
+    /// Sends bytes, as soon as the connection is open.
+    pub fn send_bytes(&mut self, env: &mut Context<'_>, bytes: &[u8]) {
+        self.unsent.extend_from_slice(bytes);
         self.flush(env);
     }
 
@@ -79,6 +92,9 @@ impl Connection {
         let (earlier, stamps) = (self.unparsed.len(), env.net.stamps(self.end));
         self.unparsed.extend_from_slice(env.net.readable(self.end));
         env.net.consume(self.end, self.unparsed.len() - earlier);
+        if !self.speaks_resp {
+            self.unparsed.clear();
+        }
         let (mut replies, mut at) = (Vec::new(), 0);
         loop {
             match resp::parse(&self.unparsed[at..]) {

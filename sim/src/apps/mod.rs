@@ -9,7 +9,9 @@ mod bank;
 mod cache;
 mod connection;
 mod durable;
+mod messages;
 mod queue;
+mod random;
 mod slot_mover;
 mod tickets;
 
@@ -58,6 +60,12 @@ pub enum Job {
     LongBank,
     /// As `Bank`, in a database of its own.
     BankElsewhere,
+    /// Sends random commands over all types: alone, in transactions and scripts, and in memcached's protocol.
+    RandomCommands,
+    /// Sends random writes in a script that seals each key, and checks the seals.
+    SealedCommands,
+    /// Publishes numbers, and subscribes to them on any nodes.
+    Messages,
 }
 
 /// One application of a plan.

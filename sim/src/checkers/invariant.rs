@@ -119,6 +119,10 @@ invariants! {
     FreshCache = "A3" "fresh-cache" Safety,
     /// What is handed out in batches is neither lost nor doubled.
     Tickets = "A4" "tickets" Safety,
+    /// Data of any type changes only by commands.
+    Seals = "A5" "seals" Safety,
+    /// No subscriber gets a message twice.
+    Messages = "A6" "messages" Safety,
     /// After the faults the rest serves every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.

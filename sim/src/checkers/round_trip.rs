@@ -4,7 +4,7 @@ use super::{Invariant, Violation, difference};
 use crate::probe::DumpedKey;
 use crate::time::Micros;
 
-/// Compares the dumps before and after the restart. Keys that have expired since may be missing.
+/// Compares the dumps before and after the restart. Keys that have expired since may be missing, or lack a field.
 pub fn compare(
     node: u16,
     at: Micros,
@@ -12,7 +12,14 @@ pub fn compare(
     before: &[DumpedKey],
     after: &[DumpedKey],
 ) -> Option<Violation> {
-    let alive = |key: &&DumpedKey| key.expires_ms.is_none_or(|expires| expires > unix_ms);
+    let has_expired = |key: &DumpedKey| key.expires_ms.is_some_and(|expires| expires <= unix_ms);
+    let expired = Vec::from_iter(
+        before
+            .iter()
+            .filter(|key| has_expired(key))
+            .map(|key| (key.db, &key.key)),
+    );
+    let alive = |key: &&DumpedKey| !has_expired(key) && !expired.contains(&(key.db, &key.key));
     let [before, after] =
         [before, after].map(|dump| dump.iter().filter(alive).cloned().collect::<Vec<_>>());
     if before == after {

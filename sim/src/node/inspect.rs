@@ -70,6 +70,32 @@ impl Node {
         }
     }
 
+    /// What its replicas and its files must have: the [keys](Node::dump), and the function libraries as keys of one more database.
+    ///
+    /// A hash counts as expiring with its first field.
+    pub fn content(&self) -> Option<Vec<DumpedKey>> {
+        let (mut keys, Some(Process::Engine(engine))) = (self.dump()?, &self.process) else {
+            return None;
+        };
+        for key in &mut keys {
+            if let Some(first) = engine.first_field_deadline(key.db as usize, &key.key) {
+                let own = key.expires_ms.unwrap_or(u64::MAX);
+                key.digest[..8]
+                    .iter_mut()
+                    .zip(own.to_le_bytes())
+                    .for_each(|(sum, byte)| *sum ^= byte);
+                key.expires_ms = Some(first.min(own));
+            }
+        }
+        keys.extend(engine.libraries().map(|code| DumpedKey {
+            db: u32::MAX,
+            key: code.into(),
+            digest: Default::default(),
+            expires_ms: None,
+        }));
+        Some(keys)
+    }
+
     /// Whether it has this key, be it expired or not.
     pub fn stores(&self, key: &[u8]) -> bool {
         matches!(&self.process, Some(Process::Engine(engine)) if engine.stores(key))
@@ -113,6 +139,16 @@ impl Node {
             Some(Process::Engine(engine)) if !self.is_stranger() => engine.cluster_probe(),
             _ => None,
         }
+    }
+
+    /// Whether it is the primary of this slot by its own view. Outside a cluster, any node may be.
+    pub fn owns(&self, slot: u16) -> bool {
+        self.cluster().is_none_or(|view| {
+            let mut ranges = view.slots.iter();
+            ranges.any(|(first, last, owner)| {
+                (*first..=*last).contains(&slot) && *owner == view.my_id
+            })
+        })
     }
 
     /// A number that grows with each change of its view of the cluster, if it is in one.

@@ -36,6 +36,8 @@ use std::sync::{LazyLock, OnceLock};
 pub const PORT: u16 = crate::client::CLIENT_PORT;
 /// The port of the cluster bus.
 pub const BUS_PORT: u16 = PORT + 10_000;
+/// The port for memcached's clients.
+pub const MEMCACHED_PORT: u16 = 11_211;
 
 /// Finds the command that changes a server's role.
 static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("REPLICAOF"));
@@ -245,7 +247,7 @@ impl Node {
         self.ran = ActiveTime::begin(now);
         (self.shutdown_requested, self.shutdown_failed) = (false, false);
         self.log_is_switched = false;
-        net.listen(self.id, &[PORT, BUS_PORT]);
+        net.listen(self.id, &[PORT, BUS_PORT, MEMCACHED_PORT]);
     }
 
     /// Drops the process and its memory. The caller informs disk and network.
@@ -308,10 +310,10 @@ impl Node {
                 let conn = ConnId::accepted(slot, self.serial);
                 self.conns.insert(end, conn);
                 self.ends.insert(conn, end);
-                let listener = if port == BUS_PORT {
-                    Listener::Bus
-                } else {
-                    Listener::Tcp
+                let listener = match port {
+                    BUS_PORT => Listener::Bus,
+                    MEMCACHED_PORT => Listener::Memcached,
+                    _ => Listener::Tcp,
                 };
                 let (peer, local) = (address(net, peer, peer_port), address(net, self.id, port));
                 self.inbox.push(Input::Accepted {

@@ -46,17 +46,12 @@ impl World<'_> {
 
 /// Whether this is the node that would get the queue's next number, and it has none.
 fn has_empty_queue(node: &Node) -> bool {
-    let slot = slot_of(QUEUE.as_bytes());
-    let is_owner = node.cluster().is_none_or(|view| {
-        let mut ranges = view.slots.iter();
-        ranges.any(|(first, last, owner)| (*first..=*last).contains(&slot) && *owner == view.my_id)
-    });
     let is_empty = |keys: Vec<crate::probe::DumpedKey>| {
         !keys
             .iter()
             .any(|key| key.db == 0 && key.key == QUEUE.as_bytes())
     };
-    is_owner
+    node.owns(slot_of(QUEUE.as_bytes()))
         && node.standing().is_some_and(|standing| standing.primary)
         && node.dump().is_some_and(is_empty)
 }

@@ -282,7 +282,7 @@ impl World<'_> {
         }
         let node = &self.nodes[usize::from(id)];
         let is_compared = waited_for || Replication::compares(&standing);
-        let Some(dump) = is_compared.then(|| node.dump()).flatten() else {
+        let Some(dump) = is_compared.then(|| node.content()).flatten() else {
             return;
         };
         self.violations
@@ -470,7 +470,7 @@ impl World<'_> {
             // (The next migration may begin at any time.)
             let evicts = node.program.directive("maxmemory").is_some();
             let is_quiet = self.phase == Phase::Restart && !self.plan.kind.moves_slots() && !evicts;
-            let dump = node.dump().filter(|_| is_quiet);
+            let dump = node.content().filter(|_| is_quiet);
             self.shutting_down.insert(id, dump);
             self.schedule_node(id);
         }

@@ -360,7 +360,7 @@ impl World<'_> {
         }
         for id in 0..self.nodes.len() as u16 {
             let node = &self.nodes[usize::from(id)];
-            if let (Some(standing), Some(dump)) = (node.standing(), node.dump()) {
+            if let (Some(standing), Some(dump)) = (node.standing(), node.content()) {
                 self.violations
                     .extend(self.replication.sample(id, self.now, &standing, &dump));
             }

@@ -56,6 +56,8 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         Queue => (EvictsLastingKeys, Kind::Always, with_tight_memory),
         FreshCache => (KeepsCachesAtExpiry, Kind::Always, with_expiring_key),
         Tickets => (ForgetsDraftedEffect, Kind::Always, with_tickets_alone),
+        Seals => (MovesWithoutDeadline, Kind::Resharding, with_seals_alone),
+        Messages => (JournalsBusMessages, Kind::Cluster, with_messages_alone),
         CoreServes => (WantsAllVotes, Kind::Cluster, unchanged),
         Convergence => (LeavesOldPrimary, Kind::Sentinel, unchanged),
         RequestsEnd => (KeepsBlockedAtDemotion, Kind::VariedReplicated, unchanged),

@@ -171,6 +171,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::KeepsListeners, Kind::Always, 20, unchanged),
         (Bug::KeepsRehearsals, Kind::Always, 30, with_script_debugger),
         (
+            Bug::KeepsShardChannels,
+            Kind::Resharding,
+            30,
+            with_messages_alone,
+        ),
+        (
             Bug::KillsWritingScripts,
             Kind::VariedReplicated,
             200,

@@ -378,6 +378,21 @@ pub fn with_tickets_alone(plan: &mut Plan) {
     };
 }
 
+/// The only client writes keys with seals.
+pub fn with_seals_alone(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    plan.apps = vec![AppPlan {
+        job: Job::SealedCommands,
+        pause_us: 50 * MS,
+    }];
+}
+
+/// The only clients are a publisher and its subscribers.
+pub fn with_messages_alone(plan: &mut Plan) {
+    with_seals_alone(plan);
+    plan.apps[0].job = Job::Messages;
+}
+
 /// All writes go to another database than the first.
 pub fn with_bank_elsewhere(plan: &mut Plan) {
     plan.set_operations(&[]);
