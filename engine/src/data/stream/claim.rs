@@ -47,6 +47,8 @@ struct Claim<'a> {
     owner: Name,
     /// Whether the consumer has got an entry.
     assigned: bool,
+    /// Whether a claim was journalled, which includes the group's last ID.
+    has_journalled: bool,
     /// The number of changes so far.
     changes: u64,
 }
@@ -54,6 +56,7 @@ struct Claim<'a> {
 impl Claim<'_> {
     fn journal(&mut self, group: &Group, id: StreamId, pending: &Pending) {
         self.changes += 1;
+        self.has_journalled = true;
         let last_id = group.last_id;
         journal_claim(self.effects, self.db, self.names, last_id, id, pending);
     }
@@ -232,6 +235,7 @@ pub(crate) fn xclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 force: o.force,
                 owner,
                 assigned: false,
+                has_journalled: false,
                 changes: 0,
             };
             reply_counted(out, |body| {
@@ -240,8 +244,7 @@ pub(crate) fn xclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                     .filter(|id| matches!(claim.entry(body, entries, group, **id), Claimed::Yes));
                 hits.count()
             });
-            // Journalled claims include the group's last ID; without any, journal it separately.
-            if moved && claim.changes == 0 {
+            if moved && !claim.has_journalled {
                 let (last_id, read) = (group.last_id, group.entries_read);
                 journal_position(claim.effects, db, claim.names, last_id, read);
                 claim.changes += 1;
@@ -319,6 +322,7 @@ pub(crate) fn xautoclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             force: false,
             owner,
             assigned: false,
+            has_journalled: false,
             changes: 0,
         };
         claim_from(

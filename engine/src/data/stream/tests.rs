@@ -369,3 +369,20 @@ fn clients_blocked_longest_are_served_first() {
     .collect();
     assert_eq!(served, ["w4", "w2", "w1"], "{log}");
 }
+
+#[test]
+fn a_last_id_is_journalled_also_if_the_claim_only_drops_a_released_entry() {
+    let mut e = engine_after(&[
+        "XADD s 1 f v",
+        "XGROUP CREATE s g 0",
+        "XREADGROUP GROUP g c STREAMS s >",
+        "XNACK s g FAIL IDS 1 1-0",
+        "XDEL s 1",
+    ]);
+    let effects = effects_of(&mut e, "XCLAIM s g c 0 1-0 LASTID 5");
+    let position = "XGROUP SETID s g 5-0 ENTRIESREAD 1";
+    assert!(
+        effects.iter().any(|effect| effect == position),
+        "{effects:?}"
+    );
+}
