@@ -4,6 +4,7 @@ use super::{Event, Phase, World, mix_bytes};
 use crate::checkers::primary_terms::NO_TERM;
 use crate::checkers::replication::Replication;
 use crate::checkers::{Invariant, Violation, round_trip};
+use crate::faults::Fault;
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
 use crate::node::{BUS_PORT, NodeContext, Program, TurnResult};
@@ -235,6 +236,15 @@ impl World<'_> {
             && let Some(file) = node.disk.visible_image().get("nodes.conf")
         {
             self.cluster.saved.on_unsynced_start(id, file);
+        }
+        let is_rolled_back =
+            |(_, fault): &(_, Fault)| matches!(fault, Fault::RollBack { node, .. } if *node == id);
+        if line.contains("nodes.conf is outdated") && !self.plan.faults.iter().any(is_rolled_back) {
+            let text = format!(
+                "n{id} takes slots without an election, although it has forgotten none: {line}"
+            );
+            self.violations
+                .push(Violation::new(Invariant::ElectedByMajority, now, text));
         }
         if line.starts_with("Starting a failover election") {
             self.check_candidacy(id);
