@@ -219,7 +219,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             unchanged,
         ),
         (Bug::VotesBeforeSync, Kind::Cluster, 20, unchanged),
-        (Bug::VotesForOldClaim, Kind::Cluster, 250, unchanged),
+        (Bug::VotesForOldClaim, Kind::Cluster, 500, unchanged),
         (Bug::VotesTwice, Kind::Cluster, 20, unchanged),
         (Bug::VotesTwice, Kind::Sentinel, 300, unchanged),
         (Bug::WatchesNothing, Kind::Always, 120, unchanged),

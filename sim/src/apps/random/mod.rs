@@ -6,6 +6,8 @@
 mod grammar;
 mod patterns;
 mod seal;
+#[cfg(test)]
+mod tests;
 
 use super::connection::{Connection, moved_to};
 use super::{AppPlan, Application, Context, Job, TIMEOUT_US, words};

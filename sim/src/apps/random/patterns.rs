@@ -102,7 +102,7 @@ pub const WRITES: &[&str] = &[
     r"(ZADD @@names [0 $member]|ZREMRANGEBYLEX @@names \[m<0..4> \(m<3..9>|ZRANGESTORE @z @@names \[m + BYLEX)",
     "GEOADD @g (NX|XX||) (CH|) [$place $member]",
     "(GEORADIUS @g $place|GEORADIUSBYMEMBER @g m<0..9>) <9..400> km (COUNT <1..9> (ANY|)|) (STORE @g|STOREDIST @z)",
-    "GEOSEARCHSTORE (@g|@z) @g FROMLONLAT $place (BYRADIUS <9..400> km|BYBOX <9..900> <9..900> km|BYPOLYGON 3 $place $place $place) (DESC|) (COUNT <1..9> (ANY|)|) (STOREDIST|)",
+    "GEOSEARCHSTORE (@g|@z) @g (FROMLONLAT $place (BYRADIUS <9..400>|BYBOX <9..900> <9..900>) km|BYPOLYGON 3 $place $place $place) (DESC|) (COUNT <1..9> (ANY|)|) (STOREDIST|)",
 
     // (No group is told that it has read more than was added: as in Redis, only replicas would correct that.)
     "XADD @x <1..3>-* [f<0..1> $value]",
@@ -180,97 +180,3 @@ pub const MEMCACHED: &[&str] = &[
     "mg (@s|@n) v (N$seconds|T$seconds|R30|)",
     "ms (@s|@n) 2 F<0..99> (T$seconds|) (M(A|P|E|R|S)|MA N$seconds|) (C<1..99> I|E<1..99>||)\r\n<10..99>",
 ];
-
-#[cfg(test)]
-mod tests {
-    use super::super::grammar::Grammar;
-    use super::*;
-    use crate::resp::{self, Reply};
-    use crate::rng::Rng;
-    use reprise_engine::command::table::{Index, flag};
-    use reprise_engine::config::Config;
-    use reprise_engine::{Address, ConnId, Engine, Input, Listener, Now};
-    use std::collections::BTreeSet;
-
-    /// Scripts of the patterns call the first two; operators and the nodes themselves send the others.
-    const NOT_SENT: [&str; 9] = [
-        "flushdb",
-        "restore",
-        "cluster|flushslot",
-        "cluster|import-from",
-        "cluster|transfer",
-        "flushall",
-        "function|restore",
-        "migrate",
-        "restore-asking",
-    ];
-
-    /// The reply to a command in a transaction, where it does not block.
-    fn ask(engine: &mut Engine, conn: ConnId, now: Now, words: &[String]) -> Reply {
-        let mut bytes = b"MULTI\r\n".to_vec();
-        resp::encode_request(&mut bytes, words);
-        bytes.extend(b"EXEC\r\n");
-        let reads = [(conn, &bytes[..])];
-        let mut turn = engine.receive(&reads);
-        while turn.step(now) {}
-        drop(turn);
-        let output = Vec::from_iter(engine.output(conn).flatten().copied());
-        engine.sent(conn, output.len());
-        let last = output.strip_prefix(b"+OK\r\n+QUEUED\r\n*1\r\n");
-        let last = last.unwrap_or_else(|| panic!("{words:?}: {}", output.escape_ascii()));
-        resp::parse(last).unwrap().unwrap().0
-    }
-
-    #[test]
-    fn every_write_command_is_drawn_and_succeeds() {
-        let (now, conn) = (
-            Now {
-                unix_us: 1 << 50,
-                ..Now::default()
-            },
-            ConnId::accepted(0, 0),
-        );
-        let config = Config {
-            long_command_step: 0,
-            ..Config::default()
-        };
-        let engine = &mut Engine::new(config, [0; 32], now);
-        let [peer, local] = [1, 2].map(|port| Address::Ip(([127, 0, 0, 1], port).into()));
-        let listener = Listener::Tcp;
-        engine.handle(
-            now,
-            Input::Accepted {
-                conn,
-                listener,
-                peer,
-                local,
-            },
-        );
-        let mut grammar = Grammar {
-            rng: &mut Rng::from_state(1),
-            prefix: "k",
-            unix_ms: now.unix_ms(),
-            expires: true,
-        };
-        let (patterns, mut succeeded) = ([WRITES, OTHER_WRITES, READS].concat(), BTreeSet::new());
-        for round in 0..20_000 {
-            if round % 1000 == 0 {
-                ask(engine, conn, now, &["FLUSHALL".into()]);
-            }
-            let pattern = *grammar.rng.pick(&patterns);
-            let words = grammar.draw(pattern);
-            match ask(engine, conn, now, &words) {
-                Reply::Error(text) => assert!(!text.starts_with(b"ERR syntax"), "{words:?}"),
-                _ => succeeded.extend(
-                    [1, 2].map(|count| words[..count.min(words.len())].join("|").to_lowercase()),
-                ),
-            }
-        }
-        let index = Index::default();
-        let writes = (index.all().iter()).filter(|command| command.flags & flag::WRITE != 0);
-        let missing = writes
-            .map(|command| command.name)
-            .filter(|name| !succeeded.contains(*name));
-        assert_eq!(BTreeSet::from_iter(missing), NOT_SENT.into());
-    }
-}
