@@ -3,6 +3,7 @@
 //! A change survives a crash once [`Cluster::durable`] has reached [`Cluster::version`]; the caller may delay the
 //! reply until then. Subcommands that move slots need only [`Cluster::epoch_version`].
 
+use super::bus::MessageFlags;
 use super::marks::{Mark, Step};
 use super::node::{NodeId, NodeKey};
 use super::slots::SlotSet;
@@ -256,8 +257,18 @@ impl Cluster {
             // Announce the slot as soon as a crash cannot undo this (KB-16).
             let version = self.touch(true);
             self.defer(version, super::deferred::Deferred::Pong);
+            if self.has_foreign_primaries() {
+                // The operator tells them next, and our packets must not deny the slot after that (KB-126).
+                self.epoch_version = version;
+            }
         }
         self.save_lazily(now)
+    }
+
+    /// Whether some primary may be a Redis or Valkey.
+    fn has_foreign_primaries(&self) -> bool {
+        (self.nodes.iter())
+            .any(|(_, node)| node.is_primary() && !node.has_said(MessageFlags::REPRISE))
     }
 
     /// Whether to ignore CLUSTER SETSLOT NODE on a replica. redis-cli sends it to all nodes that were primaries when

@@ -503,7 +503,8 @@ impl Cluster {
     }
 
     /// The version that must be durable before a command that moves slots is answered, so that no epoch is taken
-    /// twice, and no slot moves on before we have claimed it. The slots themselves are safe earlier (see `handovers`).
+    /// twice, and no slot moves on, or is named as ours to a Redis, before we have claimed it. The slots themselves are
+    /// safe earlier (see `handovers`).
     pub fn epoch_version(&self) -> u64 {
         self.epoch_version
     }

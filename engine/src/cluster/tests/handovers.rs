@@ -281,6 +281,28 @@ fn a_slot_moves_on_only_after_its_new_owner_has_claimed_it() {
     assert!(world.ledger.last_claimed(one, 8));
 }
 
+/// KB-126.
+#[test]
+fn a_redis_is_told_of_a_move_only_after_the_new_owner_has_claimed_the_slot() {
+    for is_mixed in [false, true] {
+        let mut world = World::new(3, 132);
+        world.hosts[2].poses_as_redis = is_mixed;
+        world.create(3);
+        world.hosts[1].disk.slow_ms = 50;
+        let one = world.id(1);
+        let answers = |w: &World| w.c(1).durable() >= w.c(1).epoch_version();
+        // Only the first needs a new epoch.
+        for slot in [7, 8] {
+            world.open_slot(slot, 0, 1);
+            world
+                .order(1, |c, now| c.set_slot_node(now, slot, one.as_bytes(), 0))
+                .unwrap();
+            world.until(TIMEOUT, "SETSLOT is answered", answers);
+        }
+        assert_eq!(world.ledger.last_claimed(one, 8), is_mixed);
+    }
+}
+
 /// `to` claims all slots of `from`, as at the end of a migration.
 pub(super) fn take_all_slots(world: &mut World, from: usize, to: usize) {
     let slots = world.c(from).nodes().me().slots.clone();
