@@ -2,8 +2,9 @@
 
 use super::Cluster;
 use super::bus::{Body, Kind};
-use super::node::{Flags, Node, NodeKey};
+use super::node::{Flags, NodeKey};
 use crate::ConnId;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 impl Cluster {
@@ -16,19 +17,15 @@ impl Cluster {
         }) else {
             return;
         };
-        let (kind, receivers): (Kind, Vec<NodeKey>) = match sharded {
-            true => (Kind::PublishShard, self.shard_members().collect()),
+        let (kind, conns) = match sharded {
+            true => (Kind::PublishShard, self.links_to(self.shard_members())),
             false => (
                 Kind::Publish,
-                self.nodes.iter().map(|(key, _)| key).collect(),
+                self.links_to(self.nodes.iter().map(|(key, _)| key)),
             ),
         };
-        for &key in &receivers {
-            if let Some(conn) = self.link_for_messages(key)
-                && !self.may_reach_another(key, &receivers)
-            {
-                self.send(conn, kind, packet.clone());
-            }
+        for conn in conns {
+            self.send(conn, kind, packet.clone());
         }
     }
 
@@ -38,23 +35,26 @@ impl Cluster {
         (primary.into_iter()).chain(replicas.into_iter().flatten().copied())
     }
 
-    fn link_for_messages(&self, key: NodeKey) -> Option<ConnId> {
-        let node = self.nodes.node(key);
-        node.link
-            .filter(|_| !node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE)))
-    }
-
-    /// Whether the link to a node may lead to another receiver, which has taken its address and would get the message twice.
-    fn may_reach_another(&self, key: NodeKey, receivers: &[NodeKey]) -> bool {
-        let has_answered = |conn| self.links.get(&conn).is_some_and(|link| link.has_answered);
-        if self.link_for_messages(key).is_some_and(has_answered) {
-            return false;
+    /// The links to these members, but for those that may lead to one of them twice: a link that has not answered
+    /// yet may end at a node that has taken over the address.
+    fn links_to(&self, receivers: impl Iterator<Item = NodeKey>) -> Vec<ConnId> {
+        let mut proven = Vec::new();
+        let mut unproven = BTreeMap::new();
+        for node in receivers.map(|key| self.nodes.node(key)) {
+            let is_member = !node.flags.any(Flags::MYSELF.with(Flags::HANDSHAKE));
+            let Some(conn) = node.link.filter(|_| is_member) else {
+                continue;
+            };
+            let address = (node.bus_port, &node.ip);
+            if self.links.get(&conn).is_some_and(|link| link.has_answered) {
+                proven.push((address, conn));
+            } else {
+                unproven.entry(address).or_insert(conn);
+            }
         }
-        let is_at = |one: &Node, other: &Node| one.bus_port == other.bus_port && one.ip == other.ip;
-        receivers.iter().any(|&other| {
-            is_at(self.nodes.node(other), self.nodes.node(key))
-                && (self.link_for_messages(other))
-                    .is_some_and(|conn| has_answered(conn) || other < key)
-        })
+        for (address, _) in &proven {
+            unproven.remove(address);
+        }
+        (proven.into_iter().chain(unproven).map(|(_, conn)| conn)).collect()
     }
 }
