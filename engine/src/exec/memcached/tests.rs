@@ -86,6 +86,18 @@ fn flags_and_version_follow_a_key_until_redis_changes_its_value() {
 }
 
 #[test]
+fn a_hyperloglog_keeps_its_version_until_pfadd_changes_it() {
+    let e = &mut connect(engine());
+    run(e, "PFADD k a");
+    ask(e, "ms k 0 MA||");
+    let version = ask(e, "mg k c|");
+    assert_eq!(run(e, "PFADD k a"), ":0");
+    assert_eq!(ask(e, "mg k c|"), version);
+    assert_eq!(run(e, "PFADD k b"), ":1");
+    assert_ne!(ask(e, "mg k c|"), version);
+}
+
+#[test]
 fn an_item_that_is_copied_for_an_edit_without_effect_keeps_its_flags() {
     let e = &mut connect(engine_with(Config {
         long_command_step: 10,
