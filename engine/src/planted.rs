@@ -222,6 +222,8 @@ bugs! {
     ReadsMovingSlots,
     /// A server does not start if its append-only file ends in the middle of a command.
     RefusesCutLog,
+    /// With `replica-serve-stale-data no`, a member refuses its data to the candidate that needs it.
+    RefusesFetchWhenStale,
     /// Commands are refused until eviction has made the data fit.
     RefusesWhileEvicting,
     /// A server does not start if its append-only file ends in zeros.

@@ -60,6 +60,13 @@ pub(super) fn are_open(parts: &Parts, session: &Session) -> bool {
     session.alerts == 0 && !parts.is(!condition::HELD_REPLIES)
 }
 
+/// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
+fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
+    command.name == "psync"
+        && parts.replication.fetches(session.conn)
+        && !planted::is(Bug::RefusesFetchWhenStale)
+}
+
 #[inline(never)]
 fn check_all(
     parts: &mut Parts,
@@ -169,6 +176,7 @@ fn check_all(
         if parts.is(condition::STALE)
             && !parts.config.replica_serve_stale_data
             && lacks(flag::STALE)
+            && !is_fetch(parts, session, command)
             && !planted::is(Bug::ServesStaleData)
         {
             return refuse(

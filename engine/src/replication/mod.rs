@@ -276,10 +276,10 @@ impl Replication {
             let error = "NOMASTERLINK Can't SYNC while failing over";
             return SyncReply::Error(error.into());
         }
+        let fetches = self.fetches(request.conn);
         let (serving, following, mut cx) = self.split(now, journal);
         let report =
             (serving.replconf.get(&request.conn)).and_then(|options| options.report.as_ref());
-        let fetches = report == Some(&group::Report::Fetch);
         if following.as_ref().is_some_and(|f| !f.is_connected()) && !fetches {
             let error = "NOMASTERLINK Can't SYNC while not connected with my master";
             return SyncReply::Error(error.into());
@@ -288,6 +288,12 @@ impl Replication {
             return SyncReply::Error(group::NOT_NOW.into());
         }
         serving.sync(&mut cx, request)
+    }
+
+    /// Whether a client is the candidate of our replication group, and has announced that it fetches our data.
+    pub(crate) fn fetches(&self, conn: ConnId) -> bool {
+        (self.serving.replconf.get(&conn))
+            .is_some_and(|options| options.report == Some(group::Report::Fetch))
     }
 
     /// Whether a client has announced a port, as a replica does. Those that only fetch a snapshot announce none.

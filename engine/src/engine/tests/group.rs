@@ -68,6 +68,24 @@ fn a_primary_that_fetches_newer_data_serves_none() {
     }
 }
 
+/// The member has no link, or a failing disk; the others may be gone.
+#[test]
+fn a_candidate_fetches_from_a_member_that_refuses_ping() {
+    for (code, goes_on) in [("MASTERDOWN", true), ("MISCONF", true), ("LOADING", false)] {
+        let mut node = primary("");
+        let (group, term) = ("000000000000000b", "3.000000000000000c");
+        report(&mut node, 1, &format!("{term}.7"), group, term);
+        let conn = node.connected();
+        node.sent(conn);
+        node.receive(conn, format!("-{code} not now\r\n").as_bytes());
+        assert_eq!(
+            node.logged("replication can continue") == 1,
+            goes_on,
+            "{code}"
+        );
+    }
+}
+
 /// In its next shard it would wait for ever for the members of the last one.
 #[test]
 fn a_primary_that_is_reset_leaves_its_group() {

@@ -27,7 +27,7 @@ impl Following {
         let text = || String::from_utf8_lossy(line);
         let error = line.first() == Some(&b'-');
         match step {
-            Step::Ping if !is_pong(line) => {
+            Step::Ping if !(is_pong(line) || cx.group.is_fetching() && has_data(line)) => {
                 let line = format!("Error reply to PING from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
@@ -269,6 +269,11 @@ impl Following {
             self.send_ack_with(cx, Some(probe));
         }
     }
+}
+
+/// Whether a server that refuses PING with this error can still give its data to a candidate.
+fn has_data(line: &[u8]) -> bool {
+    line.starts_with(b"-MASTERDOWN") || line.starts_with(b"-MISCONF")
 }
 
 /// Whether a reply to PING allows the handshake to continue: any status reply, or an error that asks for a password.
