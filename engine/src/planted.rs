@@ -192,6 +192,8 @@ bugs! {
     KeepsRetryTimer,
     /// Subscribers of a sharded channel are not told when its slot leaves the shard.
     KeepsShardChannels,
+    /// A migration never ends while its source has fewer replicas than `min-replicas-to-write`.
+    KeepsSlotsWithoutReplicas,
     /// After a full synchronisation, a replica reports the synced offset of its old history.
     KeepsSyncedOffset,
     /// SCRIPT KILL also ends a script that has written.

@@ -215,7 +215,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let slot = slot(args[2])?;
-    if !moves::leads(s.parts, now) {
+    if !moves::leads(s.parts) {
         // This node may have been replaced, and would take an epoch above that of its successor.
         return Err(CommandError::fixed(
             "NOREPLICAS Not enough good replicas to write.",

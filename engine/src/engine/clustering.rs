@@ -105,7 +105,7 @@ impl Engine {
         scripting::remember_slots(&mut self.parts);
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
-        let (view, data) = (self.parts.view(now), moves::data_state(&self.parts, now));
+        let (view, data) = (self.parts.view(now), moves::data_state(&self.parts));
         if let Some(cluster) = &mut self.parts.cluster {
             cluster.set_data_state(data);
             event(cluster, view);

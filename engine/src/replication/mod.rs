@@ -392,6 +392,11 @@ impl Replication {
         self.following.is_some() || enough_good && self.can_be_acknowledged()
     }
 
+    /// Whether `min-replicas-to-ack` by itself allows writes.
+    pub(crate) fn has_quorum(&self) -> bool {
+        self.following.is_some() || self.can_be_acknowledged()
+    }
+
     /// While `hold` is true, nothing of our own (PING, REPLCONF GETACK) is added to the stream, so that its end does
     /// not move during a manual failover.
     pub fn hold_stream(&mut self, hold: bool) {

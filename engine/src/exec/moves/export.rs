@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::reports::{CANCELLED, Progress};
-use super::{Order, Step, is_primary, is_safe, journal_ledger, note, records, working};
+use super::{Order, Step, is_primary, is_safe, journal_ledger, leads, note, records, working};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
@@ -285,7 +285,11 @@ impl Export {
     fn on_complete(&mut self, parts: &mut Parts, now: Now, order: &Order) {
         match self.phase {
             Phase::Copying if parts.in_cluster().contender(&order.slots).is_some() => {}
-            Phase::Copying if parts.replication.writes_allowed(now) => {
+            Phase::Copying
+                if planted::is(Bug::KeepsSlotsWithoutReplicas)
+                    && !parts.replication.writes_allowed(now) => {}
+            // (`min-replicas-to-write` is no reason to wait: the keys are safer on the target.)
+            Phase::Copying if leads(parts) => {
                 let cluster = parts.in_cluster_mut();
                 cluster.set_offer(order.id, Some(Offer::Open));
                 cluster.ledger_mut().add(Record {

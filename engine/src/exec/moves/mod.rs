@@ -212,8 +212,8 @@ fn is_primary(parts: &Parts) -> bool {
 
 /// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
 /// replicas follow it.
-pub(crate) fn leads(parts: &Parts, now: Now) -> bool {
-    parts.config.min_replicas_to_ack == 0 || parts.replication.writes_allowed(now)
+pub(crate) fn leads(parts: &Parts) -> bool {
+    parts.config.min_replicas_to_ack == 0 || parts.replication.has_quorum()
 }
 
 /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
@@ -222,10 +222,10 @@ fn has_group(parts: &Parts) -> bool {
 }
 
 /// What the cluster has to know about the data.
-pub(crate) fn data_state(parts: &Parts, now: Now) -> DataState {
+pub(crate) fn data_state(parts: &Parts) -> DataState {
     match parts.is(condition::LOADING) {
         true => DataState::Loading,
-        false if leads(parts, now) => DataState::Current,
+        false if leads(parts) => DataState::Current,
         false => DataState::Unconfirmed,
     }
 }

@@ -289,7 +289,7 @@ pub(super) fn hand_over(
 pub(super) fn advance(parts: &mut Parts, now: Now) {
     let mut watches = core::mem::take(&mut parts.moves.watches);
     if is_primary(parts) {
-        if !leads(parts, now) {
+        if !leads(parts) {
             // A primary that does not lead its replication group yet may have an outdated ledger.
             parts.moves.watches = watches;
             return end_moves_if_replaced(parts, now);

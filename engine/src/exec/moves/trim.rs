@@ -68,12 +68,8 @@ pub(super) fn hide(parts: &mut Parts) {
 }
 
 /// Deletes some keys; true if there are more that can be deleted now.
-pub(crate) fn trim_step(parts: &mut Parts, now: Now) -> bool {
-    if parts.moves.trimming.is_empty()
-        || must_rest(parts)
-        || !is_primary(parts)
-        || !leads(parts, now)
-    {
+pub(crate) fn trim_step(parts: &mut Parts) -> bool {
+    if parts.moves.trimming.is_empty() || must_rest(parts) || !is_primary(parts) || !leads(parts) {
         return false;
     }
     let mut left = STEP_KEYS;
