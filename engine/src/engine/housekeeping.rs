@@ -101,7 +101,8 @@ impl Engine {
             let Some(session) = parts.sessions.clients.get_mut(conn) else {
                 continue;
             };
-            if limits::idle(session, &parts.config, now) {
+            // (A replica is silent while it waits for its snapshot to begin, or for an election.)
+            if limits::idle(session, &parts.config, now) && !parts.replication.is_server(conn) {
                 parts.sessions.clients.doom(conn);
                 parts.log(LogLevel::Verbose, "Closing idle client");
             } else if limits::overrun(session, &parts.config, now) {

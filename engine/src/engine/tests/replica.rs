@@ -512,6 +512,20 @@ pub fn hello(node: &mut Node, n: u32) {
     node.feed(n, b"PSYNC ? -1\r\n", 0);
 }
 
+/// With Valkey's two connections, the first says nothing until the snapshot has begun on the second.
+#[test]
+fn a_replica_that_waits_for_its_snapshot_is_not_closed_as_idle() {
+    let lines = "timeout 1\ndual-channel-replication-enabled yes";
+    let mut node = Node::start(config(lines), Disk::default());
+    node.join(1);
+    node.join(2);
+    node.send(1, "REPLCONF listening-port 7001 capa eof capa dual-channel");
+    assert_eq!(node.send(1, "PSYNC ? -1"), "+DUALCHANNELSYNC");
+    node.advance(4000);
+    let is_open = |n| node.engine.parts.sessions.clients.get(client(n)).is_some();
+    assert_eq!([1, 2].map(is_open), [true, false]);
+}
+
 /// Redis and Valkey have different formats for hashes whose fields expire. A replica that reads both gets the format
 /// of our files.
 #[test]
