@@ -280,19 +280,21 @@ impl Sentinel {
         let Some(group) = self.groups.get(&id).filter(is_tie) else {
             return false;
         };
-        // (Only a server that we know: two names may stand for one.)
-        let mut replicas = (group.replicas.iter()).filter_map(|id| self.instances.get(id));
-        let theirs = replicas.find(|replica| replica.address.is(theirs));
-        let Some((theirs, ours)) = theirs.zip(self.instances.get(&group.primary)) else {
+        // (While we reconfigure replicas, we still watch the old primary.)
+        let is_open = group.failover.is_none() && !planted::is(Bug::IgnoresTiedPrimary);
+        let Some(ours) = self.instances.get(&group.primary).filter(|_| is_open) else {
             return false;
+        };
+        let mut replicas = (group.replicas.iter()).filter_map(|id| self.instances.get(id));
+        let Some(theirs) = replicas.find(|replica| replica.address.is(theirs)) else {
+            // An unknown address may be another name of ours, but not if ours follows it.
+            let followed = ours.server.primary.as_ref();
+            return ours.server.role == Kind::Replica
+                && followed.is_some_and(|(host, port)| self.is_at(theirs, host, *port));
         };
         let works = |one: &Instance| !one.down && one.server.role == Kind::Primary;
         let [place, own_place] = [theirs, ours].map(|one| (&one.address.ip, one.address.port));
-        // (While we reconfigure replicas, we still watch the old primary.)
-        group.failover.is_none()
-            && works(theirs)
-            && (!works(ours) || place > own_place)
-            && !planted::is(Bug::IgnoresTiedPrimary)
+        works(theirs) && (!works(ours) || place > own_place)
     }
 }
 

@@ -66,7 +66,7 @@ fn a_promoted_server_that_restarts_as_a_replica_gets_no_replicas() {
 /// As after somebody has written an old address into its file. The epoch alone does not say who is right.
 #[test]
 fn a_sentinel_that_names_a_replica_in_the_same_epoch_gives_way() {
-    for (right, wrong) in [(1, 2), (2, 1)] {
+    for (right, wrong, knows_right) in [(1, 2, true), (2, 1, true), (1, 2, false)] {
         let mut world = World::new(3, 3);
         world.servers[right].offset = 100;
         world.run(16_000);
@@ -86,6 +86,8 @@ fn a_sentinel_that_names_a_replica_in_the_same_epoch_gives_way() {
                 *word = right_ip.clone().into_bytes();
             }
         }
+        let right_ip = right_ip.into_bytes();
+        (world.hosts[0].file).retain(|line| knows_right || !line.words.contains(&right_ip));
         world.start(0);
         assert!(!world.agree_on(right));
         world.until(6000, |world| world.agree_on(right));
