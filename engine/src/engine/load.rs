@@ -209,6 +209,8 @@ impl Engine {
         };
         match self.parts.index.find_original(words[0]) {
             None => self.parts.persistence.reject_command(words[0]),
+            // These were meant for replicas. A client that subscribes while we load must not get them again.
+            Some((_, command)) if matches!(command.name, "publish" | "spublish") => {}
             command => {
                 let request = Request {
                     args: &words,

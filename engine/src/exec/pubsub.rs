@@ -131,7 +131,7 @@ fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
     }
     match &mut s.parts.cluster {
         Some(cluster) => cluster.publish(args[1], args[2], sharded),
-        // The append-only file gets PUBLISH as well, where it has no effect.
+        // The append-only file gets PUBLISH as well; it is skipped when that is loaded.
         None if s.parts.replication.wants_journal() => {
             s.parts.keyspace.effects.also(s.session.db, args)
         }

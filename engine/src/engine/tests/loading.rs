@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::node::{Node, config};
+use super::replica::replica_of;
 use crate::persistence::tests::disk::{Disk, Loss};
 
 /// A snapshot of two strings with another value between them, of type `kind`.
@@ -92,6 +93,25 @@ fn the_append_only_file_can_be_switched_while_loading() {
         let found = if to == "yes" { "$1 4" } else { "$-1" };
         assert_eq!(node.run("MGET a d"), format!("*2 $1 1 {found}"));
     }
+}
+
+/// The log has what the replicas got, and clients may subscribe before it is loaded.
+#[test]
+fn loading_publishes_no_message_again() {
+    let settings = "appendonly yes\nrepl-diskless-sync-delay 0";
+    let mut node = Node::start(config(settings), Disk::default());
+    replica_of(&mut node, 1);
+    for line in ["SET a 1", "SET b 1", "PUBLISH news old", "SET c 1"] {
+        node.run(line);
+    }
+    let slowly = config("appendonly yes\nkey-load-delay 1000000");
+    let mut node = node.restart_as(slowly, Loss::Nothing, 1);
+    node.join(1);
+    node.send(1, "SUBSCRIBE news");
+    assert_eq!(node.info("loading"), "1");
+    node.advance(20_000);
+    assert_eq!(node.run("PUBLISH news new"), ":1");
+    assert_eq!(node.heard(1), "*3 $7 message $4 news $3 new");
 }
 
 /// DEBUG RELOAD replaces the functions, too.
