@@ -131,17 +131,23 @@ impl Engine {
         true
     }
 
+    /// Whether expired keys are loaded, too. On a replica the primary deletes them. After a reload they expire
+    /// as usual, so that our replicas and the append-only file hear of it.
+    fn keeps_expired(&self) -> bool {
+        self.parts.is(condition::REPLICA) || self.reload.as_ref().is_some_and(Reload::is_journalled)
+    }
+
     /// Inserts the next keys if they have short string values; returns how many.
     fn load_plain_keys(&mut self, now: Now) -> usize {
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
+        let keeps_expired = self.keeps_expired();
         let parts = &mut self.parts;
-        let replica = parts.is(condition::REPLICA);
         let (base, keys) = parts.persistence.plain_keys();
         let count = keys.len();
         if count == 0 {
             return 0;
         }
-        let rules = rules(&parts.config, now, base || replica, replace_existing);
+        let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
         let before = self.applier.expired.len();
         let outcome = self
             .applier
@@ -161,9 +167,9 @@ impl Engine {
             };
         }
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
+        let keeps_expired = self.keeps_expired();
         let parts = &mut self.parts;
-        let replica = parts.is(condition::REPLICA);
-        let rules = rules(&parts.config, now, base || replica, replace_existing);
+        let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
         let before = self.applier.expired.len();
         let is_fatal = matches!(event, Event::SelectDb(_));
         let mut outcome = self.applier.apply(&mut parts.keyspace.store, event, &rules);

@@ -11,6 +11,7 @@
 use core::mem;
 
 use super::Engine;
+use super::snapshot::Reader;
 use crate::exec::libraries;
 use crate::exec::parts::condition;
 use crate::exec::requests::ReloadSource;
@@ -25,6 +26,7 @@ pub(crate) struct Reload {
     stage: Stage,
     /// The old data, if it is to be replaced rather than merged.
     old: Option<Store>,
+    is_journalled: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,6 +41,11 @@ enum Stage {
 }
 
 impl Reload {
+    /// Whether replicas or the append-only file follow the server's writes.
+    pub fn is_journalled(&self) -> bool {
+        self.is_journalled
+    }
+
     /// Whether keys of the file replace existing ones.
     pub fn replaces_existing(&self) -> bool {
         matches!(self.source, ReloadSource::Snapshot { merge: true, .. })
@@ -53,6 +60,7 @@ impl Engine {
             source,
             stage: Stage::Wait,
             old: None,
+            is_journalled: self.parts.keyspace.effects.wanted,
         });
     }
 
@@ -66,7 +74,11 @@ impl Engine {
         let Some(Reload { source, stage, .. }) = self.reload else {
             return;
         };
-        let busy = self.snapshot_under_way();
+        if stage == Stage::Wait {
+            // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
+            self.run_persistence_actions(now);
+        }
+        let busy = !self.may_begin_snapshot(Reader::File);
         let persistence = &mut self.parts.persistence;
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}

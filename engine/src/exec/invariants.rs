@@ -48,7 +48,8 @@ impl Parts {
             assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
             let monitors = self.sessions.monitors.contains(&session.conn);
             assert_eq!(monitors, session.is(alert::MONITORS));
-            if session.is(alert::REPLICA) && !session.is(alert::CLOSING) {
+            // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
+            if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !self.debug.reloading {
                 assert!(self.replication.is_replica(session.conn));
             }
         }

@@ -39,6 +39,37 @@ fn replica_gets_no_file_of_an_earlier_save() {
     }
 }
 
+/// The same for DEBUG RELOAD: it sets the data aside only when its own snapshot is complete.
+#[test]
+fn a_reload_during_a_save_keeps_the_data() {
+    let mut node = Node::start(config(""), Disk::default());
+    node.run("SET a 1");
+    node.hold = true;
+    node.run("BGSAVE");
+    node.run("DEBUG RELOAD");
+    for _ in 0..100 {
+        node.turn();
+        node.settle();
+        node.answer_one();
+    }
+    assert_eq!(node.heard(0), "+OK");
+    assert_eq!(node.run("GET a"), "$1 1");
+}
+
+/// Else the log would continue the old value, and its deadline would take the new one.
+#[test]
+fn a_key_that_expires_during_a_reload_is_deleted_in_the_log() {
+    let mut node = Node::start(config("appendonly yes"), Disk::default());
+    for line in ["DEBUG SET-ACTIVE-EXPIRE 0", "RPUSH l old", "PEXPIRE l 10"] {
+        node.run(line);
+    }
+    node.advance(20);
+    assert_eq!(node.run("DEBUG RELOAD"), "+OK");
+    assert_eq!(node.run("RPUSH l new"), ":1");
+    node.advance(3000);
+    assert_eq!(node.restart(Loss::All, 0).run("LRANGE l 0 -1"), "*1 $3 new");
+}
+
 /// The same for SAVE: it replies when its own snapshot is complete.
 #[test]
 fn save_replies_after_its_own_snapshot() {
