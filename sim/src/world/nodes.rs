@@ -461,8 +461,9 @@ impl World<'_> {
             self.violations
                 .push(Violation::new(Invariant::CleanRestart, self.now, text));
         }
-        // A supervisor or the operator restarts it (see also `end_fault`).
-        let wait = if self.phase == Phase::Chaos {
+        // A supervisor or the operator restarts it (see also `end_fault`): not at once, if it cannot even load its files.
+        let cannot_start = !orderly && standing.loading && !found_corruption;
+        let wait = if self.phase == Phase::Chaos || cannot_start {
             SEC
         } else {
             10 * MS

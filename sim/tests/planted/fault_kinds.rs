@@ -4,7 +4,6 @@
 use crate::stages::*;
 use crate::{broken, is_chosen, take_turn};
 use reprise_engine::planted::Bug;
-use reprise_sim::apps::Job;
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::plan::Kind;
 use reprise_sim::scenario;
@@ -85,8 +84,6 @@ fn find(fault: FaultKind) -> Result<usize, String> {
     };
     let plans = (1..SEEDS_MAX).filter_map(|seed| {
         let mut plan = scenario::plan(seed, kind);
-        // (With a bug a server may fail to start thousands of times, and would load all their commands each time.)
-        (plan.apps).retain(|app| !matches!(app.job, Job::RandomCommands | Job::SealedCommands));
         stage(&mut plan);
         (switches.only.iter().all(|fault| fault.is_in(&plan))).then_some(plan)
     });
