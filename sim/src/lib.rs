@@ -24,6 +24,7 @@
 //! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`members`] | nodes of a cluster that are reset, or change their addresses |
+//! | [`more_clients`], [`tuning`] | further clients, settings and orders, for worlds of any kind |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
@@ -71,6 +72,7 @@ pub mod swarm;
 pub mod switches;
 pub mod time;
 pub mod toy;
+pub mod tuning;
 pub mod varied;
 pub mod workload;
 pub mod world;

@@ -9,11 +9,12 @@ use crate::layout::Layout;
 use crate::network::NetSettings;
 use crate::node::{self, Program};
 use crate::switches::Switches;
-use crate::time::Micros;
+use crate::time::{MS, Micros};
 use crate::workload::{Act, Planned};
 use reprise_engine::planted::Bug;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 /// Kinds of worlds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -226,16 +227,27 @@ impl Plan {
 
     /// The fewest replicas that a node's replies wait for at any time.
     pub fn replicas_to_ack(&self, node: u16) -> usize {
+        *self.range_of(node, "min-replicas-to-ack", 0).start() as usize
+    }
+
+    /// The shortest and the longest `cluster-node-timeout` of any node at any time.
+    pub fn node_timeouts(&self) -> RangeInclusive<Micros> {
+        let ms = self.range_of(0, "cluster-node-timeout", 15_000);
+        ms.start() * MS..=ms.end() * MS
+    }
+
+    /// The values of a numeric directive: that with which a node starts, and those that any node is ordered to set.
+    fn range_of(&self, node: u16, name: &str, default: u64) -> RangeInclusive<u64> {
+        let configured = self.programs[usize::from(node)].directive(name);
+        let first = (configured.and_then(|value| value.parse().ok())).unwrap_or(default);
         let ordered = self.faults.iter().filter_map(|(_, fault)| match fault {
-            Fault::Command { line, .. } => line.strip_prefix("CONFIG SET min-replicas-to-ack "),
+            Fault::Command { line, .. } => line.strip_prefix("CONFIG SET ")?.strip_prefix(name),
             _ => None,
         });
-        let configured = self.programs[usize::from(node)].directive("min-replicas-to-ack");
-        let counts = ordered.chain([configured.unwrap_or("0")]);
-        counts
-            .filter_map(|count| count.parse().ok())
-            .min()
-            .unwrap_or(0)
+        let values = ordered.filter_map(|value| value.trim().parse().ok());
+        values.fold(first..=first, |range, value: u64| {
+            value.min(*range.start())..=value.max(*range.end())
+        })
     }
 
     /// Gives all servers a directive.

@@ -97,6 +97,10 @@ pub fn key_by_key(seed: u64) -> Plan {
     directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
     plan.kind = Kind::KeyByKey;
     set_shards(&mut plan, nodes, directives);
+    let versions = &mut Rng::new(seed, Concern::Versions);
+    if versions.chance(200) {
+        plan.plain_nodes = (0..nodes).filter(|_| versions.chance(300)).collect();
+    }
     plan.durability = Durability::All;
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
     // (For failovers to meet open slots, many must be open for long.)

@@ -80,6 +80,10 @@ pub enum Concern {
     Rollbacks,
     /// `SENTINEL RESET` and `SET`.
     SentinelOrders,
+    /// One of the things that operators tune, by its number.
+    Tuning(u16),
+    /// One of the variations that other kinds have from the varied ones, by its number.
+    LentVariation(u16),
 }
 
 impl Concern {
@@ -118,6 +122,8 @@ impl Concern {
             Concern::Messages => (31, 0),
             Concern::Rollbacks => (32, 0),
             Concern::SentinelOrders => (33, 0),
+            Concern::Tuning(n) => (34, n),
+            Concern::LentVariation(n) => (35, n),
         };
         kind << 32 | u64::from(index)
     }

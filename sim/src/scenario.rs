@@ -16,6 +16,7 @@ use crate::plan::{ClientPlan, Durability, Kind, Plan};
 use crate::resharding;
 use crate::rng::{Concern, Rng};
 use crate::time::{MS, Micros, SEC};
+use crate::tuning;
 use crate::varied;
 use crate::workload::Mix;
 use std::ops::Range;
@@ -52,7 +53,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         Kind::VariedCluster => members::vary(varied::cluster(seed)),
         _ => basic_plan(seed, kind),
     };
-    more_clients::add(plan)
+    tuning::add(more_clients::add(plan))
 }
 
 /// For clusters that are not of the varied kind, which has strangers more often.
@@ -64,7 +65,7 @@ fn with_strangers(mut plan: Plan) -> Plan {
     plan
 }
 
-/// Adds some of the variations: disks of any node fill up or fail, in a quarter of the worlds; rare settings; and applications.
+/// Adds some of the variations: disks of any node fill up or fail, in a quarter of the worlds; rare settings; applications; and more.
 fn with_extras(mut plan: Plan) -> Plan {
     let rng = &mut Rng::new(plan.seed, Concern::Variety);
     if rng.chance(250) {
@@ -83,7 +84,7 @@ fn with_extras(mut plan: Plan) -> Plan {
     if plan.kind != Kind::KeyByKey && rng.chance(300) {
         varied::add_applications(&mut plan, rng);
     }
-    plan.faults.sort_by_key(|(at, _)| *at);
+    varied::lent::add(&mut plan);
     plan
 }
 

@@ -4,11 +4,14 @@
 //! They begin as a world of the plain kind. All that they add is drawn from streams of its own, and each addition is
 //! left out of many worlds.
 
+pub(crate) mod lent;
+
 use crate::apps::{AppPlan, Job};
 use crate::bus_damage::Damage;
 use crate::faults::{CLIENTS_BIT, Fault, Line, Menu};
 use crate::layout::Layout;
 use crate::plan::{Durability, Kind, Plan};
+use crate::resharding;
 use crate::rng::{Concern, Rng};
 use crate::scenario;
 use crate::time::{MS, SEC};
@@ -73,17 +76,7 @@ pub fn replicated(seed: u64) -> Plan {
     vary(&mut plan, Kind::Replicated, rng);
     add_orders(&mut plan, rng, 500, &["FAILOVER TIMEOUT 1000"]);
     if rng.chance(100) {
-        let (limit, policy) = (
-            format!("{}kb", rng.log_range(100, 400)),
-            *rng.pick(POLICIES),
-        );
-        plan.configure("maxmemory", &limit);
-        plan.configure("maxmemory-policy", policy);
-        for client in &mut plan.clients {
-            client.settings.large = client.settings.large.max(20_000);
-        }
-        (plan.drops_keys, plan.acl_client) = (true, false);
-        plan.apps.clear();
+        add_eviction(&mut plan, rng);
     }
     if rng.chance(200) {
         plan.configure("repl-backlog-size", "16kb");
@@ -233,6 +226,32 @@ pub(crate) fn add_applications(plan: &mut Plan, rng: &mut Rng) {
     }
 }
 
+/// Adds something to a plan.
+pub(crate) type Variation = fn(&mut Plan, &mut Rng);
+
+/// Adds each variation to so many plans in a thousand. Each has the random stream of its number.
+pub(crate) fn draw(plan: &mut Plan, stream: fn(u16) -> Concern, variations: &[(u64, Variation)]) {
+    for (number, (per_mille, variation)) in (0..).zip(variations) {
+        let rng = &mut Rng::new(plan.seed, stream(number));
+        if rng.chance(*per_mille) {
+            variation(plan, rng);
+        }
+    }
+    plan.faults.sort_by_key(|(at, _)| *at);
+}
+
+/// `maxmemory` with a policy that may evict any key.
+fn add_eviction(plan: &mut Plan, rng: &mut Rng) {
+    let limit = format!("{}kb", rng.log_range(100, 400));
+    plan.configure("maxmemory", &limit);
+    plan.configure("maxmemory-policy", rng.pick::<&str>(POLICIES));
+    for client in &mut plan.clients {
+        client.settings.large = client.settings.large.max(20_000);
+    }
+    (plan.drops_keys, plan.acl_client) = (true, false);
+    plan.apps.retain(|app| app.job == Job::MoveSlots);
+}
+
 /// A part of the bank, the producer and two consumers.
 fn add_bank_and_queue(plan: &mut Plan, rng: &mut Rng) {
     for job in [Job::Bank, Job::Produce, Job::Consume, Job::Consume] {
@@ -375,7 +394,8 @@ pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
 
 /// Directives that decide when a node refuses to serve, or to stand for election.
 fn add_refusals(plan: &mut Plan, rng: &mut Rng) {
-    if !rng.chance(300) {
+    // (A node that forwards a command does not know why another refuses it.)
+    if !rng.chance(300) || resharding::forwards(plan) {
         return;
     }
     // (They do not expect these errors.)
@@ -483,7 +503,7 @@ fn add(
     true
 }
 
-fn add_orders(plan: &mut Plan, rng: &mut Rng, per_mille: u64, lines: &[Line]) -> bool {
+pub(crate) fn add_orders(plan: &mut Plan, rng: &mut Rng, per_mille: u64, lines: &[Line]) -> bool {
     let nodes = plan.servers();
     add(plan, rng, per_mille, |rng| {
         vec![Fault::Command {

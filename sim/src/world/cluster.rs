@@ -1,7 +1,6 @@
 //! Shows the checkers of a cluster what its nodes send, and their views when these change.
 
 use super::World;
-use super::nodes::node_timeout;
 use super::refusals::PAUSE_US;
 use crate::bus::{self, Packet};
 use crate::checkers::bans::Bans;
@@ -28,6 +27,7 @@ const ORDER_US: Micros = 6 * SEC;
 pub(super) struct ClusterCheckers {
     pub bans: Bans,
     pub bus: bus::Reader,
+    pub longest_node_timeout: Micros,
     pub mandates: Mandates,
     pub saved: SavedEpochs,
     pub suspicion: Suspicion,
@@ -121,7 +121,8 @@ impl ClusterCheckers {
             bans: Bans::default(),
             bus: bus::Reader::default(),
             mandates: Mandates::default(),
-            suspicion: Suspicion::new(plan.servers(), node_timeout(&plan.programs[0])),
+            suspicion: Suspicion::new(plan.servers(), *plan.node_timeouts().start()),
+            longest_node_timeout: *plan.node_timeouts().end(),
             epochs: Cluster::default(),
             saved: SavedEpochs::default(),
             elections: Elections::default(),
@@ -301,7 +302,7 @@ impl World<'_> {
         let factor = program.directive("cluster-replica-validity-factor");
         let factor: u64 = factor.and_then(|factor| factor.parse().ok()).unwrap_or(10);
         // The period of pings, and the time until the failure was agreed, do not count.
-        let max_age = SEC + (factor + 1) * node_timeout(program);
+        let max_age = SEC + (factor + 1) * self.cluster.longest_node_timeout;
         if let Some(candidacy) = self.cluster.candidacies.get(&id) {
             let rank = rank(node, &node.members());
             self.violations

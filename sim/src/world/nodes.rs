@@ -7,7 +7,7 @@ use crate::checkers::{Invariant, Violation, round_trip};
 use crate::faults::Fault;
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
-use crate::node::{BUS_PORT, NodeContext, Program, TurnResult};
+use crate::node::{BUS_PORT, NodeContext, TurnResult};
 use crate::plan::Durability;
 use crate::probe::Standing;
 use crate::story::What;
@@ -486,10 +486,4 @@ impl World<'_> {
             self.schedule_node(id);
         }
     }
-}
-
-/// `cluster-node-timeout`, in microseconds.
-pub(super) fn node_timeout(program: &Program) -> Micros {
-    let ms = program.directive("cluster-node-timeout");
-    ms.and_then(|ms| ms.parse().ok()).unwrap_or(15_000) * MS
 }

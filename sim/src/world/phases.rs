@@ -7,7 +7,6 @@
 //! Restart    all nodes are shut down gracefully, and come back with the same data          (D3)
 //! ```
 
-use super::nodes::node_timeout;
 use super::{Event, Phase, World};
 use crate::checkers::cluster::Cluster;
 use crate::checkers::{Invariant, Violation};
@@ -287,9 +286,10 @@ impl World<'_> {
             }
         }
         let limit = match self.phase {
-            // 15 node timeouts for contested elections, and time for clients to find the new primaries.
             Phase::Core if self.plan.kind.is_synchronous() => self.plan.recovery_us,
-            Phase::Core => 15 * node_timeout(&self.plan.programs[0]).min(2 * SEC) + 15 * SEC,
+            Phase::Core if self.plan.layout.is_none() => 45 * SEC,
+            // 15 node timeouts for contested elections, and time for clients to find the new primaries.
+            Phase::Core => 15 * self.cluster.longest_node_timeout + 15 * SEC,
             _ => self.plan.recovery_us,
         };
         if self.phase_since + limit < now && self.phase != Phase::Over {

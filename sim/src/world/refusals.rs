@@ -1,7 +1,6 @@
 //! Finds the times in which a node must refuse operations.
 
 use super::World;
-use super::nodes::node_timeout;
 use crate::checkers::minority::{Minority, Position};
 use crate::checkers::refusals::{Reason, Refusals};
 use crate::checkers::replica_lag::ReplicaLag;
@@ -116,7 +115,7 @@ impl World<'_> {
             return;
         };
         let (refuses_from, times) = (
-            since + node_timeout(&node.program) + SEC,
+            since + self.cluster.longest_node_timeout + SEC,
             &mut self.refusals.times,
         );
         times.add(id, Reason::Minority, refuses_from..now);

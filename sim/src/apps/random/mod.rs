@@ -36,6 +36,7 @@ pub(super) struct RandomClient {
     host: Host,
     nodes: u16,
     in_cluster: bool,
+    has_databases: bool,
     until: Micros,
     rng: Rng,
     /// The writes that it draws most often: a few types get large values and rare sequences in each world.
@@ -66,6 +67,8 @@ impl RandomClient {
             host,
             nodes: world.servers(),
             in_cluster: world.layout.is_some(),
+            has_databases: world.layout.is_none()
+                || world.programs[0].directive("cluster-databases").is_some(),
             until: world.chaos_until,
             favourites: from.take(rng.range(4, 25) as usize).copied().collect(),
             rng,
@@ -131,7 +134,7 @@ impl RandomClient {
             }
             _ => {}
         }
-        if self.rng.chance(100) && !self.in_cluster {
+        if self.rng.chance(100) && self.has_databases {
             commands.insert(0, words("SELECT 5"));
         }
         if self.rng.chance(300) {
