@@ -236,8 +236,6 @@ bugs! {
     RepeatsScripts,
     /// The same for a transaction.
     RepeatsTransactions,
-    /// `SENTINEL RESET` after a promotion goes back to the old primary, and keeps the new epoch.
-    ResetsToOldPrimary,
     /// After failures, the first base of an append-only file is tried again only after minutes.
     RetriesFirstBaseLate,
     /// A script may write while writes are paused.

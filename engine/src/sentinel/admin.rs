@@ -5,7 +5,6 @@
 use super::conf::{canonical, yes_or_no};
 use super::group::GroupId;
 use super::{Refused, Sentinel, Simulated};
-use crate::planted::{self, Bug};
 use crate::resp::is_one_line;
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
@@ -99,14 +98,14 @@ impl Sentinel {
         let matching = groups.filter(|(_, g)| glob_match(pattern, g.name.as_bytes(), false));
         let matching: Vec<GroupId> = matching.map(|(id, _)| *id).collect();
         for id in &matching {
-            // A promotion stands: the group has its epoch already, so no other sentinel could correct us.
+            // A promotion stands: the group has its epoch already, so other sentinels may be unable to correct us.
             let failover = self
                 .groups
                 .get(id)
                 .and_then(|group| group.failover.as_ref());
             let promoted =
                 failover.and_then(|failover| self.instances.get(&failover.new_primary()?));
-            if let Some(new) = promoted.filter(|_| !planted::is(Bug::ResetsToOldPrimary)) {
+            if let Some(new) = promoted {
                 self.switch_primary(*id, new.address.clone());
             }
             let primary = self.groups.get(id).map(|group| group.primary);

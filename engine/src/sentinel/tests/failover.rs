@@ -63,6 +63,26 @@ fn a_promoted_server_that_restarts_as_a_replica_gets_no_replicas() {
     assert!(orders.all(|(_, to)| to == "NO ONE"), "{}", world.logs());
 }
 
+#[test]
+fn a_reset_after_a_promotion_keeps_the_new_primary() {
+    let mut world = World::new(3, 3);
+    world.servers[1].offset = 100;
+    world.servers[2].sync_ms = 3000;
+    world.run(16_000);
+    world.kill_server(0);
+    world.until(10_000, |world| world.count("+promoted-slave") == 1);
+    assert_eq!(world.count("+failover-end"), 0);
+    let now = world.now();
+    for sentinel in world.hosts.iter_mut().filter_map(|h| h.sentinel.as_mut()) {
+        if sentinel.primary_address(b"main").unwrap().0 == world.servers[1].ip {
+            sentinel.reset(now, b"main");
+            let (ip, _) = sentinel.primary_address(b"main").unwrap();
+            return assert_eq!(ip, world.servers[1].ip);
+        }
+    }
+    panic!("nobody names the promoted replica: {}", world.logs());
+}
+
 /// As after somebody has written an old address into its file. The epoch alone does not say who is right.
 #[test]
 fn a_sentinel_that_names_a_replica_in_the_same_epoch_gives_way() {
