@@ -42,9 +42,17 @@ const CLUSTER_ORDERS: &[&str] = &[
 
 /// Draws the plan of a seed.
 pub fn plan(seed: u64, kind: Kind) -> Plan {
-    let plan = match kind {
-        Kind::FullLoad => return full_load::plan(seed),
-        Kind::Toy => return basic_plan(seed, kind),
+    let plan = own_plan(seed, kind);
+    match kind {
+        Kind::FullLoad | Kind::Toy => plan,
+        _ => tuning::add(more_clients::add(plan)),
+    }
+}
+
+/// The same, without the clients and the tuning that worlds of any kind may have.
+pub fn own_plan(seed: u64, kind: Kind) -> Plan {
+    match kind {
+        Kind::FullLoad => full_load::plan(seed),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
@@ -52,8 +60,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
         Kind::Cluster => members::vary(with_strangers(basic_plan(seed, kind))),
         Kind::VariedCluster => members::vary(varied::cluster(seed)),
         _ => basic_plan(seed, kind),
-    };
-    tuning::add(more_clients::add(plan))
+    }
 }
 
 /// For clusters that are not of the varied kind, which has strangers more often.

@@ -83,7 +83,8 @@ fn find(fault: FaultKind) -> Result<usize, String> {
         ..Switches::default()
     };
     let plans = (1..SEEDS_MAX).filter_map(|seed| {
-        let mut plan = scenario::plan(seed, kind);
+        // (Long replies to random commands, or a delayed synchronisation, can do what a fault does.)
+        let mut plan = scenario::own_plan(seed, kind);
         stage(&mut plan);
         (switches.only.iter().all(|fault| fault.is_in(&plan))).then_some(plan)
     });
