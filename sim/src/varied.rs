@@ -394,8 +394,8 @@ pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
 
 /// Directives that decide when a node refuses to serve, or to stand for election.
 fn add_refusals(plan: &mut Plan, rng: &mut Rng) {
-    // (A node that forwards a command does not know why another refuses it.)
-    if !rng.chance(300) || resharding::forwards(plan) {
+    // (A node that forwards a command does not know why another refuses it, and `MIGRATE` might never succeed.)
+    if !rng.chance(300) || resharding::forwards(plan) || plan.kind == Kind::KeyByKey {
         return;
     }
     // (They do not expect these errors.)
