@@ -17,7 +17,7 @@ const EVERYTHING: Options = Options {
 
 /// A cluster that loses a primary for long enough that its replica is elected.
 fn failover() -> Plan {
-    let mut plan = scenario::plan(1, Kind::Cluster);
+    let mut plan = scenario::own_plan(1, Kind::Cluster);
     plan.layout = Some(Layout {
         primaries: 3,
         replicas_of: vec![0, 1, 2],
