@@ -1,10 +1,12 @@
 //! Slots that an operator moved from this node to another one, until the new owner claims them.
 //!
 //! `SETSLOT … NODE` is answered at once on both sides of a move: a reshard sends thousands of these commands, one
-//! after the other, and must not wait for the disk each time. (Only beside nodes of Redis does the target wait.) To keep the slot's ownership safe from crashes, the old
+//! after the other, and must not wait for the disk each time. To keep the slot's ownership safe from crashes, the old
 //! owner remembers it until the new owner claims it in a packet; and a node claims only what is durable. If the new
 //! owner has lost the command in a crash, the old one repeats it with an UPDATE about the new owner itself. (Redis
 //! ignores that; then the result is as after a power failure of Redis nodes.)
+//!
+//! Only in a cluster with nodes of Redis does the target wait until it has claimed the slot: see KB-126.
 //!
 //! In nodes.conf such a slot is the new owner's, and marked as migrating to it. It must not be ours there: we may have
 //! taken a higher epoch than the new owner's since, and after a restart our claim would make it delete the keys.
