@@ -141,9 +141,7 @@ impl Engine {
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
     pub(super) fn evict_some(&mut self, now: Now, most: usize) -> bool {
         let parts = &mut self.parts;
-        parts.is(condition::MAXMEMORY)
-            && !parts.is(condition::LOADING)
-            && evict::evict(parts, now, most, 0) == Room::Evicting
+        parts.is(condition::MAXMEMORY) && evict::evict(parts, now, most, 0) == Room::Evicting
     }
 
     /// Whether this server may delete expired keys and fields now: not on a replica, while paused or in import mode.

@@ -134,9 +134,10 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
     if limit == 0 || begun_at <= limit {
         return Room::Enough;
     }
-    // The replication offset must not change during a failover, and a replica's data is its primary's.
+    // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
+    // file that is being loaded relies on its beginning.
     let follows = parts.is(condition::REPLICA) && parts.config.replica_ignore_maxmemory;
-    if parts.is(condition::PAUSED) || follows {
+    if parts.is(condition::PAUSED | condition::LOADING) || follows {
         return Room::Enough;
     }
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.

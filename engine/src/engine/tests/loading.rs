@@ -95,6 +95,23 @@ fn the_append_only_file_can_be_switched_while_loading() {
     }
 }
 
+/// Requests come while the file is loaded. The rest of it would continue keys that are gone.
+#[test]
+fn nothing_is_evicted_while_loading() {
+    let mut node = Node::start(config("appendonly yes"), Disk::default());
+    for n in 0..20 {
+        node.run(&format!("SET k{n} v"));
+    }
+    let slowly =
+        "appendonly yes\nkey-load-delay 1000000\nmaxmemory 1\nmaxmemory-policy allkeys-random";
+    let mut node = node.restart_as(config(slowly), Loss::Nothing, 1);
+    node.advance(10_000);
+    assert_eq!(node.info("loading"), "1");
+    assert_eq!(node.info("evicted_keys"), "0");
+    node.advance(20_000);
+    assert_eq!(node.info("evicted_keys"), "20");
+}
+
 /// The log has what the replicas got, and clients may subscribe before it is loaded.
 #[test]
 fn loading_publishes_no_message_again() {
