@@ -1,4 +1,4 @@
-//! The variations that come to worlds whose servers lose nothing, or whose slots move: all that leave them their promises.
+//! The variations that come to worlds whose servers lose nothing, or whose slots move.
 
 use super::{
     DESTRUCTIVE, HARMLESS, Variation, add_app, add_caches, add_damaged_packets, add_eviction,
