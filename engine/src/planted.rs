@@ -60,6 +60,8 @@ bugs! {
     CountsUnsyncedReplicas,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
+    /// The leader of a replication group deletes the keys of slots that a second primary of the group owns.
+    DeletesRivalsKeys,
     /// The beginning of a request is lost if its rest comes with a later read.
     DropsHalfRequests,
     /// Requests that arrive behind a blocked command are lost.
@@ -206,6 +208,8 @@ bugs! {
     LeadsWithoutMajority,
     /// A candidate leads its replication group without asking the members.
     LeadsWithoutQuorum,
+    /// A replication group that has two primaries keeps both.
+    LeavesGroupSplit,
     /// `CONFIG SET appendonly yes` does nothing.
     LeavesLogOff,
     /// A Sentinel does not demote the old primary that returns after a failover.

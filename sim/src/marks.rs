@@ -58,6 +58,7 @@ const LOGS: &[(&str, &str)] = &[
     ("group.fetched", "The newer data has been fetched"),
     ("group.gave-up", "that were never acknowledged"),
     ("group.no-quorum", "No data is served"),
+    ("group.reunited", "is a second primary of this"),
     ("keys.import-completed", "Completing the import of slots"),
     ("keys.import-defended", "was imported already"),
     ("keys.import-inherited", "are still moving from"),

@@ -133,15 +133,22 @@ impl Cluster {
         !nodes.any(|node| (node.failed() || node.suspected()) && is_member(node))
     }
 
-    /// The slots of other primaries of our shard. There are some after two elections with different maps.
-    pub(crate) fn slots_of_siblings(&self) -> impl Iterator<Item = u16> {
+    /// The other primaries of our shard. There are some after two elections with different maps.
+    pub(crate) fn sibling_primaries(&self) -> impl Iterator<Item = &Node> {
         let (me, shard) = (self.nodes.my_key(), Some(self.my_shard()));
         (self.nodes.iter())
-            .filter(move |(key, node)| *key != me && node.votes() && node.shard == shard)
-            .flat_map(|(_, node)| node.slots.iter())
+            .filter(move |(key, node)| *key != me && node.is_primary() && node.shard == shard)
+            .map(|(_, node)| node)
     }
 
-    /// Claims slots that this shard has taken, under the highest epoch.
+    /// The slots of those primaries.
+    pub(crate) fn slots_of_siblings(&self) -> SlotSet {
+        let mut slots = SlotSet::new();
+        (self.sibling_primaries()).for_each(|node| slots.unite(&node.slots));
+        slots
+    }
+
+    /// Claims slots whose keys this shard has, under the highest epoch.
     pub fn take_slots(&mut self, now: Now, slots: &SlotSet) {
         let me = self.nodes.my_key();
         self.nodes.assign_all(slots, Some(me));

@@ -53,6 +53,7 @@ mod tests;
 pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
+pub(crate) use group::GROUP_QUESTION;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) use group::fuzz::round_trips;
 pub use group::{mark_command, mark_text};

@@ -9,7 +9,7 @@ use smallvec::SmallVec;
 use super::export::changes_keys;
 use super::records::Watch;
 use super::reports::{self, CANCELLED, Progress, Report};
-use super::{Caller, OK, Order, is_primary, is_safe, journal_ledger, note, trim};
+use super::{Caller, OK, Order, is_primary, is_safe, journal_ledger, note, slots_of_rivals, trim};
 use crate::client::{Blocked, Session};
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
@@ -68,6 +68,11 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
     {
         return Err(refusal(
             "The target does not know the source as the owner of the slots",
+        ));
+    }
+    if order.slots.overlaps(&slots_of_rivals(parts)) {
+        return Err(refusal(
+            "The source and the target are of one replication group",
         ));
     }
     let is_known = |report: &Report| !report.is_running();

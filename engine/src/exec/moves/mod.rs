@@ -20,6 +20,7 @@ pub(crate) mod import;
 pub(crate) mod rebalance;
 mod records;
 pub(crate) mod reports;
+mod reunion;
 mod trim;
 
 use alloc::boxed::Box;
@@ -36,6 +37,7 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::cluster::{Cluster, DataState, ledger};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::planted::{self, Bug};
 use crate::random::Random;
 use by_keys::ByKeys;
 use export::Export;
@@ -55,6 +57,7 @@ pub struct Moves {
     watches: BTreeMap<NodeId, records::Watch>,
     /// Slots of other shards whose keys are being deleted.
     trimming: SlotSet,
+    rivals: Vec<reunion::Rival>,
     pub(crate) reports: Reports,
     pub(crate) rebalancer: rebalance::Rebalancer,
     /// The versions of the ledger and of the cluster's state when the records were last looked at.
@@ -142,6 +145,7 @@ impl Moves {
             imports: Vec::new(),
             watches: BTreeMap::new(),
             trimming: SlotSet::new(),
+            rivals: Vec::new(),
             reports: Reports::default(),
             rebalancer: rebalance::Rebalancer::default(),
             seen: None,
@@ -219,6 +223,14 @@ pub(crate) fn leads(parts: &Parts) -> bool {
 /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
 fn has_group(parts: &Parts) -> bool {
     parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0
+}
+
+/// The slots of other primaries of our replication group. Their keys here may be the only ones that are up to date.
+fn slots_of_rivals(parts: &Parts) -> SlotSet {
+    match has_group(parts) && !planted::is(Bug::DeletesRivalsKeys) {
+        true => parts.in_cluster().slots_of_siblings(),
+        false => SlotSet::new(),
+    }
 }
 
 /// What the cluster has to know about the data.
@@ -316,6 +328,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     let is_period = now.mono_us >= parts.moves.next_period_us;
     if is_period {
         parts.moves.next_period_us = now.mono_us + PERIOD_US / 2;
+        reunion::advance(parts, now);
     }
     if is_period || parts.moves.rebalancer.is_busy() {
         rebalance::advance(parts, now);

@@ -13,7 +13,7 @@
 use alloc::vec::Vec;
 
 use super::reports;
-use super::{has_group, import, is_primary, is_safe, journal_ledger, leads, trim};
+use super::{has_group, import, is_primary, is_safe, journal_ledger, leads, slots_of_rivals, trim};
 use crate::client::Blocked;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
@@ -137,6 +137,7 @@ impl Watch {
         // Slots that we have just taken may have been lost to their old owner's claim, not to the target's.
         let mut ours = parts.in_cluster().ledger().slots_in(Stage::Taken);
         ours.unite(&parts.in_cluster().nodes().me().slots);
+        ours.unite(&slots_of_rivals(parts));
         if !record.slots.overlaps(&ours) {
             self.end_question(parts, now);
             if self.calm_since_us.is_none() {

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{is_primary, leads, must_rest};
+use super::{is_primary, leads, must_rest, slots_of_rivals};
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
@@ -38,8 +38,11 @@ pub(super) fn trim_split_shard(parts: &mut Parts, now: Now) {
             && !parts.moves.trimming.contains(*slot)
             && !cluster.shard_slots().contains(*slot)
     };
-    let mut slots = SlotSet::new();
-    slots.extend(cluster.slots_of_siblings().filter(is_left_over));
+    let slots: SlotSet = cluster
+        .slots_of_siblings()
+        .iter()
+        .filter(is_left_over)
+        .collect();
     if slots.is_empty() {
         return;
     }
@@ -74,9 +77,11 @@ pub(crate) fn trim_step(parts: &mut Parts) -> bool {
     }
     let mut left = STEP_KEYS;
     let slots: Vec<u16> = parts.moves.trimming.iter().take(left).collect();
+    let of_rivals = slots_of_rivals(parts);
     for slot in slots {
         let cluster = parts.in_cluster();
         let is_wanted = cluster.shard_slots().contains(slot)
+            || of_rivals.contains(slot)
             || cluster.ledger().has_taken(slot)
             || cluster.is_open(slot)
             || planted::is(Bug::KeepsMovedKeys);

@@ -21,6 +21,7 @@ mod promise;
 mod stamp;
 
 pub(super) use member::Next;
+pub use message::GROUP_QUESTION;
 pub(super) use message::{GROUP, Offer, Report};
 pub(super) use stamp::parse;
 pub use stamp::{mark_command, mark_text};
@@ -33,6 +34,7 @@ use crate::{Address, ConnId, DiskError, DiskReply, DiskRequest, Now};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use core::fmt::{self, Write};
 use leader::{Candidate, Leader, Source, member_of};
 use member::Membership;
@@ -254,6 +256,12 @@ impl Replication {
             _ => 0,
         };
         stamp.rosters().map(spare).min().unwrap_or(0)
+    }
+
+    /// How new our data is beside that of a primary with this answer to [`GROUP_QUESTION`]; `None` unless it is of our group.
+    pub(crate) fn compare_with_member(&self, answer: &[u8]) -> Option<Ordering> {
+        let (ours, theirs) = (self.group.me.stamp.as_ref()?, parse::<Answer>(answer).ok()?);
+        (ours.group == theirs.group).then(|| ours.position.cmp(&theirs.position))
     }
 
     /// Whether this server is to be a primary, but follows one of its replicas until it has that one's newer data.

@@ -1,0 +1,117 @@
+//! A replication group that elections have left with two primaries gets one again.
+//!
+//! Only one of them can lead, so the other's slots would never be served. But any member may own any of the group's slots:
+//! it serves them only with all that was acknowledged. So the one with the newer data claims the slots of the other, which
+//! then follows it. It asks for the other's group first: a node with the shard's name may have data of its own.
+
+use alloc::format;
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+
+use super::{has_group, is_primary};
+use crate::cluster::bus::MessageFlags;
+use crate::cluster::node::{Node, NodeId};
+use crate::exec::calls::Peer;
+use crate::exec::parts::Parts;
+use crate::face::{ConnId, LogLevel, Now};
+use crate::planted::{self, Bug};
+use crate::replication::GROUP_QUESTION;
+use crate::resp::RawReply;
+
+/// Another primary of this shard.
+#[derive(Debug)]
+pub(super) struct Rival {
+    id: NodeId,
+    /// When it is asked, or its answer is given up, in monotonic microseconds.
+    due_us: u64,
+    question: Option<ConnId>,
+}
+
+/// Asks each rival that has stayed for a node timeout. (Most follow their successor as soon as they hear of it.)
+pub(super) fn advance(parts: &mut Parts, now: Now) {
+    let (ids, due_us) = (rivals(parts, now), next_due_us(parts, now));
+    let mut rivals = core::mem::take(&mut parts.moves.rivals);
+    for mut gone in rivals.extract_if(.., |rival| !ids.contains(&rival.id)) {
+        gone.end_question(parts, now);
+    }
+    for id in ids {
+        match rivals.iter_mut().find(|rival| rival.id == id) {
+            Some(rival) => rival.advance(parts, now),
+            None => rivals.push(Rival {
+                id,
+                due_us,
+                question: None,
+            }),
+        }
+    }
+    parts.moves.rivals = rivals;
+}
+
+/// The primaries of our shard that will not follow us by themselves, if our map of slots is up to date.
+fn rivals(parts: &Parts, now: Now) -> Vec<NodeId> {
+    let cluster = parts.in_cluster();
+    if !has_group(parts) || !is_primary(parts) || !cluster.is_settled(now) {
+        return Vec::new();
+    }
+    let stays = |node: &&Node| {
+        node.has_said(MessageFlags::REPRISE)
+            && (node.votes() || node.config_epoch >= cluster.nodes().me().config_epoch)
+            && !planted::is(Bug::LeavesGroupSplit)
+    };
+    let siblings = cluster.sibling_primaries();
+    siblings.filter(stays).map(|node| node.id).collect()
+}
+
+fn next_due_us(parts: &Parts, now: Now) -> u64 {
+    now.mono_us.saturating_add(parts.patience_us())
+}
+
+impl Rival {
+    fn advance(&mut self, parts: &mut Parts, now: Now) {
+        let is_due = now.mono_us >= self.due_us;
+        let Some(call) = self.question else {
+            let node = parts.in_cluster().node_named(self.id);
+            if let Some(peer) = node.filter(|_| is_due).map(Peer::of) {
+                let call = parts.call(peer);
+                parts.calls.send(call, &GROUP_QUESTION);
+                (self.question, self.due_us) = (Some(call), next_due_us(parts, now));
+            }
+            return;
+        };
+        match parts.calls.success(call) {
+            Ok(None) if !is_due => return,
+            Ok(Some(reply)) => self.on_answer(parts, now, RawReply(&reply)),
+            Ok(None) | Err(_) => {}
+        }
+        self.end_question(parts, now);
+    }
+
+    fn on_answer(&self, parts: &mut Parts, now: Now, reply: RawReply<'_>) {
+        let cluster = parts.in_cluster();
+        let ours = (reply.text()).and_then(|text| parts.replication.compare_with_member(text));
+        let prevails = ours.map(|ours| ours.then(self.id.cmp(&cluster.nodes().me().id)));
+        let Some(node) = cluster.node_named(self.id) else {
+            return;
+        };
+        if prevails != Some(Ordering::Greater) {
+            return;
+        }
+        // What it no longer claims has gone to another shard.
+        let mut slots = node.slots.clone();
+        slots.subtract(&cluster.nodes().slots.unclaimed);
+        let text = format!(
+            "Node {} is a second primary of this replication group: claiming its {} slots",
+            self.id,
+            slots.len()
+        );
+        parts.log(LogLevel::Warning, text);
+        parts.in_cluster_mut().take_slots(now, &slots);
+    }
+
+    fn end_question(&mut self, parts: &mut Parts, now: Now) {
+        if let Some(call) = self.question.take() {
+            parts.calls.close(call);
+            self.due_us = next_due_us(parts, now);
+        }
+    }
+}
