@@ -123,7 +123,7 @@ impl Cluster {
         self.mark_failed(now, key);
     }
 
-    fn mark_failed(&mut self, now: Now, key: NodeKey) {
+    pub(super) fn mark_failed(&mut self, now: Now, key: NodeKey) {
         let node = self.nodes.node_mut(key);
         node.flags.clear(Flags::PFAIL);
         node.flags.set(Flags::FAIL);
@@ -157,6 +157,8 @@ impl Cluster {
             node.flags.clear(Flags::FAIL);
             let text = format!("Clear FAIL state for node {}: {why}", node.shown());
             self.log(LogLevel::Notice, text);
+            // An election ends at once: the node may fail again before the next periodic run.
+            self.todo.failover = true;
         } else {
             return;
         }

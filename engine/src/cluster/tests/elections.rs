@@ -50,6 +50,25 @@ fn a_replica_that_cannot_win_takes_no_epoch() {
     world.until(TIMEOUT, "it wins at once", |w| w.is_primary(3));
 }
 
+#[test]
+fn the_wait_begins_anew_however_briefly_the_primary_was_back() {
+    let mut world = World::new(6, 52);
+    world.create(3);
+    world.cut_one_way(2, 3);
+    world.crash(0);
+    world.run(5 * TIMEOUT);
+    let waits = |w: &World| w.log_text().matches("Start of election delayed").count();
+    let (before, primary) = (waits(&world), world.c(3).nodes.me().primary.unwrap());
+    world.order(3, |cluster, now| {
+        cluster.on_node_alive(now, primary);
+        cluster.settle(now);
+        cluster.mark_failed(now, primary);
+        cluster.settle(now);
+    });
+    assert!(world.logged(3, "Clear FAIL state"));
+    assert_eq!(waits(&world), before + 1);
+}
+
 /// Three primaries with two replicas each, which do not migrate.
 fn three_by_three(shard_failover: bool) -> World {
     let mut world = World::new(9, 8);
