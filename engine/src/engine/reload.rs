@@ -78,7 +78,7 @@ impl Engine {
             // Process the end of an earlier save first, so that it is not mistaken for the end of ours.
             self.run_persistence_actions(now);
         }
-        let busy = !self.may_begin_snapshot(Reader::File);
+        let busy = !self.may_begin_snapshot(Reader::File) || self.shutdown.is_some();
         let persistence = &mut self.parts.persistence;
         match stage {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}

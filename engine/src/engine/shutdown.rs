@@ -200,6 +200,8 @@ impl Engine {
                 self.fail_shutdown(NO_FIRST_BASE)
             }
             Stage::FirstBase => {}
+            // While the data is loaded anew it cannot be saved, and its last file may not be complete.
+            Stage::Save if self.reload_uses_files() && !wish.nosave => {}
             Stage::Save => {
                 if !self.saves_at(wish) {
                     self.abort_background_save();

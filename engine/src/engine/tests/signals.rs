@@ -1,4 +1,4 @@
-//! A supervisor sends SIGTERM once: the server must exit with its data, whatever replication is doing.
+//! A supervisor sends SIGTERM once: the server must exit with its data, whatever it is doing.
 
 use alloc::format;
 
@@ -133,4 +133,27 @@ fn writes_wait_for_the_disk_after_a_shutdown_whose_last_note_could_not_be_writte
     assert_eq!(node.run("SET k w"), "+OK");
     node.advance(3000);
     assert_eq!(node.restart(Loss::All, 0).run("GET k"), "$1 w");
+}
+
+#[test]
+fn a_server_exits_with_its_data_at_any_point_of_a_reload() {
+    for (signal_is_first, answers) in (0..40).map(|n| (n % 2 == 0, n / 2)) {
+        let mut node = Node::start(config("save 3600 1"), Disk::default());
+        node.run("SET k v");
+        node.hold = true;
+        if signal_is_first {
+            terminate(&mut node);
+            work(&mut node, answers);
+        }
+        if node.exited.is_none() {
+            node.run("DEBUG RELOAD");
+        }
+        if !signal_is_first {
+            work(&mut node, answers);
+            terminate(&mut node);
+        }
+        wait_for_exit(&mut node);
+        let mut node = node.restart(Loss::All, 0);
+        assert_eq!(node.run("GET k"), "$1 v", "{signal_is_first} {answers}");
+    }
 }
