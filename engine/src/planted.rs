@@ -226,6 +226,8 @@ bugs! {
     PausesBriefly,
     /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.
     ReadsMovingSlots,
+    /// A replica's change log lacks the flags and versions of memcached's items.
+    RecordsNoItems,
     /// A server does not start if its append-only file ends in the middle of a command.
     RefusesCutLog,
     /// With `replica-serve-stale-data no`, a member refuses its data to the candidate that needs it.

@@ -165,6 +165,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
         (parts.keyspace.store).set_item_by_name(s.session.db, key, item);
+        parts.keyspace.effects.log_only(s.session.db, args);
         parts.keyspace.changes += 1;
         return Ok(());
     }

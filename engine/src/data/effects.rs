@@ -84,6 +84,17 @@ impl Effects {
         self.commands.push((db, bytes, self.audience));
     }
 
+    /// Adds a command to the change log that has changed data, although it is no write.
+    pub(crate) fn log_only(&mut self, db: usize, args: &[&[u8]]) {
+        if let Some(log) = self
+            .log
+            .as_mut()
+            .filter(|_| !planted::is(Bug::RecordsNoItems))
+        {
+            log.add(db, Cause::Request, args, None);
+        }
+    }
+
     /// Collects the effects of a [draft](super::draft), if anybody would read them now.
     pub(crate) fn draft(&self) -> Effects {
         Effects {
