@@ -151,6 +151,8 @@ invariants! {
     Cleanup = "T4" "cleanup" Liveness,
     /// Two runs of one plan are the same.
     Determinism = "X1" "determinism" Determinism,
+    /// A snapshot and the changes after it give the data that the server has.
+    Recording = "X2" "recording" Safety,
 }
 
 impl Invariant {

@@ -18,6 +18,7 @@ pub mod mandates;
 pub mod minority;
 pub mod primary_terms;
 pub mod progress;
+pub mod recording;
 pub mod refusals;
 pub mod replica_lag;
 pub mod replication;

@@ -5,6 +5,7 @@ use super::{Node, number_of};
 use crate::network::{EndRef, Host, Network};
 use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
 use crate::time::Micros;
+use reprise_engine::Engine;
 use reprise_engine::config::AppendFsync;
 use std::ops::Range;
 
@@ -62,38 +63,21 @@ impl Node {
 
     /// All keys, in order; `None` in the middle of a script or transaction.
     pub fn dump(&self) -> Option<Vec<DumpedKey>> {
+        self.whole_data().map(Engine::dump)
+    }
+
+    /// What its replicas and its files must have; `None` like its [keys](Node::dump).
+    pub fn content(&self) -> Option<Vec<DumpedKey>> {
+        self.whole_data().map(content_of)
+    }
+
+    fn whole_data(&self) -> Option<&Engine> {
         match &self.process {
             Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {
-                Some(engine.dump())
+                Some(engine)
             }
             _ => None,
         }
-    }
-
-    /// What its replicas and its files must have: the [keys](Node::dump), and the function libraries as keys of one more database.
-    ///
-    /// A hash counts as expiring with its first field.
-    pub fn content(&self) -> Option<Vec<DumpedKey>> {
-        let (mut keys, Some(Process::Engine(engine))) = (self.dump()?, &self.process) else {
-            return None;
-        };
-        for key in &mut keys {
-            if let Some(first) = engine.first_field_deadline(key.db as usize, &key.key) {
-                let own = key.expires_ms.unwrap_or(u64::MAX);
-                key.digest[..8]
-                    .iter_mut()
-                    .zip(own.to_le_bytes())
-                    .for_each(|(sum, byte)| *sum ^= byte);
-                key.expires_ms = Some(first.min(own));
-            }
-        }
-        keys.extend(engine.libraries().map(|code| DumpedKey {
-            db: u32::MAX,
-            key: code.into(),
-            digest: Default::default(),
-            expires_ms: None,
-        }));
-        Some(keys)
     }
 
     /// Whether it has this key, be it expired or not.
@@ -180,4 +164,26 @@ impl Node {
             engine.invariants();
         }
     }
+}
+
+/// An engine's keys, and its function libraries as keys of one more database. A hash counts as expiring with its first field.
+pub(crate) fn content_of(engine: &Engine) -> Vec<DumpedKey> {
+    let mut keys = engine.dump();
+    for key in &mut keys {
+        if let Some(first) = engine.first_field_deadline(key.db as usize, &key.key) {
+            let own = key.expires_ms.unwrap_or(u64::MAX);
+            key.digest[..8]
+                .iter_mut()
+                .zip(own.to_le_bytes())
+                .for_each(|(sum, byte)| *sum ^= byte);
+            key.expires_ms = Some(first.min(own));
+        }
+    }
+    keys.extend(engine.libraries().map(|code| DumpedKey {
+        db: u32::MAX,
+        key: code.into(),
+        digest: Default::default(),
+        expires_ms: None,
+    }));
+    keys
 }

@@ -7,9 +7,11 @@ mod inspect;
 mod process;
 mod program;
 
+pub(crate) use inspect::content_of;
 pub use program::{CONFIG_FILE, Program, config_text};
 
 use crate::bus_damage::{Damage, DamagedBus};
+use crate::checkers::recording::Recording;
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
@@ -91,6 +93,9 @@ pub struct Node {
     pub log: VecDeque<String>,
     /// Its engines keep a change log and go in single steps, as in the player of a recording.
     pub replays: bool,
+    /// How the recording of its process has turned out to be wrong, if the world has not judged that yet.
+    pub wrong_recording: Option<String>,
+    recording: Option<Box<Recording>>,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
@@ -169,6 +174,8 @@ impl Node {
             log_is_switched: false,
             log: VecDeque::new(),
             replays: false,
+            wrong_recording: None,
+            recording: None,
             sentinels: 0..0,
             plain_nodes: Vec::new(),
             plain_links: BTreeMap::new(),
@@ -237,6 +244,8 @@ impl Node {
             program => {
                 let files = self.disk.visible_image();
                 let config = program.config(files.get(CONFIG_FILE).map(|text| &text[..]), seed[0]);
+                let rng = || Rng::from_state(self.seeds.next_u64());
+                self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
                 let mut engine = Box::new(Engine::new(config, seed, local));
                 engine.log_changes(self.replays);
                 Process::Engine(engine)
@@ -253,6 +262,7 @@ impl Node {
     /// Drops the process and its memory. The caller informs disk and network.
     pub fn stop(&mut self) {
         self.process = None;
+        self.recording = None;
         self.inbox.clear();
         self.readable.clear();
         self.closed.clear();
@@ -355,7 +365,9 @@ impl Node {
             return TurnResult::Alive;
         };
         let turned = self.turn(&mut process, machine);
-        self.deadline = process.deadline();
+        let pause_us = self.recording.as_ref().and_then(|r| r.pause_us());
+        let next_step = pause_us.map(|us| self.clock.now(self.busy_until).mono_us + us);
+        self.deadline = process.deadline().into_iter().chain(next_step).min();
         if self.log_is_switched
             && matches!(&process, Process::Engine(engine) if engine.has_whole_log())
         {
@@ -451,6 +463,12 @@ impl Node {
                 );
                 machine.net.close(at, end);
             }
+        }
+        if let (Some(recording), Process::Engine(engine)) = (&mut self.recording, &mut *process)
+            && let Err(why) = recording.update(engine, self.clock.now(at))
+        {
+            engine.abort_checkpoint();
+            (self.wrong_recording, self.recording) = (Some(why), None);
         }
         let turned = self.drain(process, machine, at);
         self.busy_until = at;

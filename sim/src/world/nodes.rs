@@ -162,6 +162,10 @@ impl World<'_> {
                 self.refusals.on_replica_heard(node, now, Some(end));
             }
         }
+        if let Some(why) = node.wrong_recording.take() {
+            let text = format!("the recording of n{id} is wrong: {why}");
+            found = found.or(Some(Violation::new(Invariant::Recording, now, text)));
+        }
         let boot = node.boots;
         lines.iter().for_each(|line| self.check_log(id, line));
         self.violations.extend(found.or(seen));

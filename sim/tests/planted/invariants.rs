@@ -72,6 +72,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         MemoryLimit => (EvictsTooLate, Kind::FullLoad, unchanged),
         Cleanup => (FreesNothing, Kind::FullLoad, unchanged),
         Determinism => (HeedsChangeLog, Kind::VariedReplicated, run_twice),
+        Recording => (RecordsNoItems, Kind::Replicated, with_recorded_random_commands),
     }
 }
 

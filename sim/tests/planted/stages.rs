@@ -387,6 +387,13 @@ pub fn with_seals_alone(plan: &mut Plan) {
     }];
 }
 
+/// The only client sends random commands, and all servers are recorded.
+pub fn with_recorded_random_commands(plan: &mut Plan) {
+    with_seals_alone(plan);
+    plan.apps[0].job = Job::RandomCommands;
+    plan.configure("record", "yes");
+}
+
 /// The only clients are a publisher and its subscribers.
 pub fn with_messages_alone(plan: &mut Plan) {
     with_seals_alone(plan);
