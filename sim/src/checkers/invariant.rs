@@ -107,7 +107,7 @@ invariants! {
     SentinelEpochs = "S3" "sentinel-epochs" Safety,
     /// A Sentinel begins a failover only if a quorum has found the primary down.
     SentinelQuorum = "S4" "sentinel-quorum" Safety,
-    /// A Sentinel promotes the working replica with the newest data.
+    /// A Sentinel promotes the working replica with the best priority, then with the newest data.
     SentinelChoice = "S5" "sentinel-choice" Safety,
     /// A Sentinel that has stood still only watches for a time.
     Tilt = "S6" "tilt" Safety,

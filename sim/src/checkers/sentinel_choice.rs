@@ -1,4 +1,4 @@
-//! S5: a Sentinel promotes no replica with older data than another one that it knows to work.
+//! S5: a Sentinel promotes no replica with a worse priority, or else older data, than another one that it knows to work.
 //!
 //! The checker reads the replies to `INFO` as the Sentinel gets them. In doubt it takes a replica for unfit.
 
@@ -7,6 +7,7 @@ use crate::client::node_of_address;
 use crate::network::EndRef;
 use crate::resp::{self, Reply};
 use crate::time::{Micros, SEC};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A Sentinel trusts a report, and a replica without a link, for at least five seconds.
@@ -26,9 +27,12 @@ pub struct SentinelChoice {
 struct Report {
     at: Micros,
     /// `None` unless it is a replica.
-    offset: Option<u64>,
+    merit: Option<Merit>,
     has_recent_link: bool,
 }
+
+/// A replica's priority and offset. The greater one is to be promoted.
+type Merit = (Reverse<i64>, u64);
 
 impl SentinelChoice {
     /// It has read these bytes from a server.
@@ -62,18 +66,20 @@ impl SentinelChoice {
             ["+switch-master", ..] => self.reports.clear(),
             ["+selected-slave", "slave", address, .., host, port] => {
                 let (chosen, primary) = (server(address)?, server(&format!("{host}:{port}"))?);
-                let offset = self
+                let merit = self
                     .reports
                     .get(&chosen)?
                     .iter()
-                    .map(|report| report.offset)
+                    .map(|report| report.merit)
                     .max()??;
                 let others = self.reports.keys().filter(|other| **other != primary);
                 let mut fit = others
-                    .filter_map(|other| Some((other, self.offset_if_fit(*other, at, &is_open)?)));
-                let (better, newer) = fit.find(|(_, other)| *other > offset)?;
+                    .filter_map(|other| Some((other, self.merit_if_fit(*other, at, &is_open)?)));
+                let (better, (Reverse(its_priority), its_offset)) =
+                    fit.find(|(_, other)| *other > merit)?;
+                let (Reverse(priority), offset) = merit;
                 let text = format!(
-                    "n{node} promotes n{chosen} at offset {offset}, although n{better} has told it of {newer}"
+                    "n{node} promotes n{chosen} with priority {priority} at offset {offset}, although n{better} has told it of {its_priority} and {its_offset}"
                 );
                 return Some(Violation::new(Invariant::SentinelChoice, at, text));
             }
@@ -82,13 +88,13 @@ impl SentinelChoice {
         None
     }
 
-    /// The offset of a replica that could have been chosen in this turn, whichever of its reports was the last then.
-    fn offset_if_fit(
+    /// The merit of a replica that could have been chosen in this turn, whichever of its reports was the last then.
+    fn merit_if_fit(
         &self,
         server: u16,
         now: Micros,
         is_open: impl Fn(EndRef) -> bool,
-    ) -> Option<u64> {
+    ) -> Option<Merit> {
         // One is for commands, the other for hello messages.
         let open =
             (self.connections.iter()).filter(|(end, (peer, _))| *peer == server && is_open(**end));
@@ -97,12 +103,12 @@ impl SentinelChoice {
         }
         let reports = self.reports.get(&server)?;
         let possible = &reports[..1 + usize::from(reports[0].at == now)];
-        let offset = |report: &Report| {
+        let merit = |report: &Report| {
             report
-                .offset
+                .merit
                 .filter(|_| report.has_recent_link && report.at + RECENT_S * SEC > now)
         };
-        possible.iter().map(offset).min()?
+        possible.iter().map(merit).min()?
     }
 }
 
@@ -114,9 +120,10 @@ impl Report {
             std::str::from_utf8(digits).ok()?.parse::<i64>().ok()
         };
         let down_s = number("master_link_down_since_seconds:").unwrap_or(0);
+        let priority = Reverse(number("slave_priority:").unwrap_or(100));
         Report {
             at,
-            offset: number("slave_repl_offset:").map(i64::unsigned_abs),
+            merit: number("slave_repl_offset:").map(|offset| (priority, offset.unsigned_abs())),
             has_recent_link: u64::try_from(down_s).is_ok_and(|s| s <= RECENT_S),
         }
     }
@@ -148,6 +155,14 @@ mod tests {
         choice.on_log(4, SEC, event, |_| true);
         let line = "+selected-slave slave 10.0.0.2:6379 10.0.0.2 6379 @ mymaster 10.0.0.1 6379";
         choice.on_log(4, at_s * SEC, line, |_| is_open).is_none()
+    }
+
+    #[test]
+    fn the_priority_comes_before_the_data() {
+        let info =
+            |offset, priority| format!("slave_repl_offset:{offset}\r\nslave_priority:{priority}");
+        assert!(may_choose(&info(60, 200), "", 2, true));
+        assert!(!may_choose(&info(40, 50), "", 2, true));
     }
 
     #[test]
