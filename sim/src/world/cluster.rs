@@ -19,6 +19,7 @@ use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
 use crate::time::{Micros, SEC};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 /// A little more than the time for which a replica follows an order to take over.
 const ORDER_US: Micros = 6 * SEC;
@@ -27,7 +28,7 @@ const ORDER_US: Micros = 6 * SEC;
 pub(super) struct ClusterCheckers {
     pub bans: Bans,
     pub bus: bus::Reader,
-    pub longest_node_timeout: Micros,
+    pub node_timeouts: RangeInclusive<Micros>,
     pub mandates: Mandates,
     pub saved: SavedEpochs,
     pub suspicion: Suspicion,
@@ -122,7 +123,7 @@ impl ClusterCheckers {
             bus: bus::Reader::default(),
             mandates: Mandates::default(),
             suspicion: Suspicion::new(plan.servers(), *plan.node_timeouts().start()),
-            longest_node_timeout: *plan.node_timeouts().end(),
+            node_timeouts: plan.node_timeouts(),
             epochs: Cluster::default(),
             saved: SavedEpochs::default(),
             elections: Elections::default(),
@@ -302,7 +303,7 @@ impl World<'_> {
         let factor = program.directive("cluster-replica-validity-factor");
         let factor: u64 = factor.and_then(|factor| factor.parse().ok()).unwrap_or(10);
         // The period of pings, and the time until the failure was agreed, do not count.
-        let max_age = SEC + (factor + 1) * self.cluster.longest_node_timeout;
+        let max_age = SEC + (factor + 1) * self.cluster.node_timeouts.end();
         if let Some(candidacy) = self.cluster.candidacies.get(&id) {
             let rank = rank(node, &node.members());
             self.violations

@@ -289,7 +289,7 @@ impl World<'_> {
             Phase::Core if self.plan.kind.is_synchronous() => self.plan.recovery_us,
             Phase::Core if self.plan.layout.is_none() => 45 * SEC,
             // 15 node timeouts for contested elections, and time for clients to find the new primaries.
-            Phase::Core => 15 * self.cluster.longest_node_timeout + 15 * SEC,
+            Phase::Core => 15 * self.cluster.node_timeouts.end() + 15 * SEC,
             _ => self.plan.recovery_us,
         };
         if self.phase_since + limit < now && self.phase != Phase::Over {

@@ -15,8 +15,8 @@ pub(super) const PAUSE_US: Micros = 4_990 * MS;
 /// The same for `FAILOVER`, by the shortest timeout that worlds give it.
 const SHORT_PAUSE_US: Micros = 495 * MS;
 
-/// How long a primary of a cluster waits after its start or after a minority: two seconds, which may count from its last
-/// periodic run before.
+/// How long a primary of a cluster waits after its start or after a minority: two seconds (after a minority, no more than
+/// the node timeout), which may count from its last periodic run before.
 const REJOIN_US: Micros = 1_800 * MS;
 
 /// The times in which nodes must refuse operations, and what is followed to find them.
@@ -115,12 +115,13 @@ impl World<'_> {
             return;
         };
         let (refuses_from, times) = (
-            since + self.cluster.longest_node_timeout + SEC,
+            since + self.cluster.node_timeouts.end() + SEC,
             &mut self.refusals.times,
         );
         times.add(id, Reason::Minority, refuses_from..now);
         if refuses_from < now && primary {
-            times.add(id, Reason::Rejoining, now..now + REJOIN_US);
+            let wait_us = REJOIN_US.min(self.cluster.node_timeouts.start() - 200 * MS);
+            times.add(id, Reason::Rejoining, now..now + wait_us);
         }
     }
 
