@@ -79,8 +79,7 @@ pub fn replicated(seed: u64) -> Plan {
         add_eviction(&mut plan, rng);
     }
     if rng.chance(200) {
-        plan.configure("repl-backlog-size", "16kb");
-        plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
+        add_small_buffers(&mut plan, rng);
     }
     add_variations(&mut plan);
     if rng.chance(300) && plan.programs[0].directive("maxmemory").is_none() {
@@ -202,16 +201,27 @@ fn vary(plan: &mut Plan, base: Kind, rng: &mut Rng) {
     plan.acl_client &= !plan.drops_keys;
     add_bank_and_queue(plan, rng);
     if rng.chance(300) {
-        let from = rng.range(SEC, plan.chaos_until);
-        let silence = from..from + rng.range(2, 10) * SEC;
-        let mut operations = plan.operations();
-        operations.retain(|op| !silence.contains(&op.at_us));
-        plan.set_operations(&operations);
-        (plan.acl_client, plan.script_debug_client) = (false, false);
-        plan.apps
-            .iter_mut()
-            .for_each(|app| app.pause_us = app.pause_us.max(2 * SEC));
+        add_silence(plan, rng);
     }
+}
+
+/// For some seconds the ordinary clients send nothing, and the applications little.
+fn add_silence(plan: &mut Plan, rng: &mut Rng) {
+    let from = rng.range(SEC, plan.chaos_until);
+    let silence = from..from + rng.range(2, 10) * SEC;
+    let mut operations = plan.operations();
+    operations.retain(|op| !silence.contains(&op.at_us));
+    plan.set_operations(&operations);
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.apps
+        .iter_mut()
+        .for_each(|app| app.pause_us = app.pause_us.max(2 * SEC));
+}
+
+/// Replicas that fall behind lose their connection, and need a full synchronisation.
+fn add_small_buffers(plan: &mut Plan, _: &mut Rng) {
+    plan.configure("repl-backlog-size", "16kb");
+    plan.configure("client-output-buffer-limit", "replica 16kb 0 0");
 }
 
 /// For worlds of other kinds: a part of the applications that keep their keys in one slot.

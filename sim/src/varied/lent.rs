@@ -2,16 +2,19 @@
 
 use super::{
     DESTRUCTIVE, HARMLESS, Variation, add_app, add_caches, add_damaged_packets, add_eviction,
-    add_memory_limit, add_orders, add_refusals, add_slow_snapshots, add_waitaof, draw,
+    add_memory_limit, add_orders, add_refusals, add_silence, add_slow_snapshots, add_small_buffers,
+    add_waitaof, draw,
 };
 use crate::apps::Job;
+use crate::faults::Fault;
 use crate::plan::{Kind, Plan};
+use crate::resharding::SHARDS;
 use crate::rng::{Concern, Rng};
 use crate::time::MS;
 
 /// Adds some of them, or none. (Most draw once more whether they come.)
 pub(crate) fn add(plan: &mut Plan) {
-    let variations: [(u64, Variation); 12] = [
+    let variations: [(u64, Variation); 16] = [
         (200, add_harmless_orders),
         (250, add_caches),
         (250, add_waitaof),
@@ -24,6 +27,10 @@ pub(crate) fn add(plan: &mut Plan) {
         (100, add_save_points),
         (200, add_forced_failovers),
         (200, add_databases),
+        (100, add_silence),
+        (100, add_small_buffers),
+        (100, add_more_copies),
+        (50, add_second_primary),
     ];
     draw(plan, Concern::LentVariation, &variations);
 }
@@ -39,6 +46,31 @@ fn add_forced_failovers(plan: &mut Plan, rng: &mut Rng) {
         let lines = ["CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"];
         let count = rng.range(1, 2) as usize;
         add_orders(plan, rng, 1000, &lines[..count]);
+    }
+}
+
+/// Just before the chaos, the first replica of the first group takes over with a map that lacks some of its shard's slots.
+/// Its primary keeps those, as it would after an election that has crossed a migration.
+fn add_second_primary(plan: &mut Plan, rng: &mut Rng) {
+    if plan.layout.is_some() && plan.programs[0].is_synchronous() && plan.plain_nodes.is_empty() {
+        let line = *rng.pick(&[
+            "CLUSTER DELSLOTS 0; CLUSTER FAILOVER TAKEOVER",
+            "CLUSTER DELSLOTSRANGE 0 3000; CLUSTER FAILOVER TAKEOVER",
+        ]);
+        (plan.faults).push((900 * MS, Fault::Command { node: SHARDS, line }));
+    }
+}
+
+/// Operators change on single servers for how many replicas a reply waits.
+fn add_more_copies(plan: &mut Plan, rng: &mut Rng) {
+    let shards = plan.layout.as_ref().map_or(1, |layout| layout.primaries);
+    // (There members are reset, which a group cannot spare if it waits for all.)
+    if plan.kind != Kind::Resharding && plan.servers() >= 3 * shards {
+        let lines = [
+            "CONFIG SET min-replicas-to-ack 1",
+            "CONFIG SET min-replicas-to-ack 2",
+        ];
+        add_orders(plan, rng, 1000, &lines);
     }
 }
 

@@ -243,19 +243,25 @@ impl World<'_> {
 
     /// Whether this is a promotion after which nothing is promised: see `docs/replication.md`.
     fn begins_second_group(&self, fault: Fault) -> bool {
+        let is_stranger = |node: &&Node| {
+            let files = node.disk.durable_image();
+            node.program.is_synchronous()
+                && !files.keys().any(|path| path.starts_with("replication-"))
+        };
         match fault {
             Fault::Promote { node }
             | Fault::Command {
                 node,
                 line: "REPLICAOF NO ONE",
             } => {
-                let is_stranger = |node: &&Node| {
-                    let files = node.disk.durable_image();
-                    node.program.is_synchronous()
-                        && !files.keys().any(|path| path.starts_with("replication-"))
-                };
                 is_stranger(&&self.nodes[usize::from(node)])
                     && self.nodes.iter().filter(is_stranger).count() > 1
+            }
+            // (With only some of the slots, it stays a second primary, unless it is of a group that has had a leader.)
+            Fault::Command { node, line } if line.starts_with("CLUSTER DELSLOTS") => {
+                let replica = &self.nodes[usize::from(node)];
+                let primary = replica.follows(&self.net).map(usize::from);
+                is_stranger(&replica) || primary.is_none_or(|id| self.nodes[id].lacks_quorum())
             }
             _ => false,
         }
