@@ -7,15 +7,18 @@ use crate::rng::{Concern, Rng};
 use crate::time::MS;
 
 /// Limits under which small values have the encodings of large ones. Each server has some of its own.
-const ENCODINGS: [(&str, &str); 8] = [
+const ENCODINGS: [(&str, &str); 11] = [
     ("hash-max-listpack-entries", "3"),
     ("hash-max-listpack-value", "8"),
     ("list-compress-depth", "1"),
     ("list-max-listpack-size", "2"),
     ("set-max-intset-entries", "3"),
     ("set-max-listpack-entries", "3"),
+    ("set-max-listpack-value", "4"),
+    ("stream-node-max-bytes", "64"),
     ("stream-node-max-entries", "2"),
     ("zset-max-listpack-entries", "3"),
+    ("zset-max-listpack-value", "4"),
 ];
 
 /// Adds either, both or none.

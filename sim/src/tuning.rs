@@ -1,7 +1,7 @@
 //! Draws what operators tune on single servers: limits, timeouts and passwords, and orders that they give in trouble.
 
 use crate::checkers::Invariant;
-use crate::faults::Line;
+use crate::faults::{Fault, Line};
 use crate::node::Program;
 use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
@@ -11,21 +11,34 @@ use crate::varied::{self, Variation, add_orders};
 const SETTINGS: &[(&str, &str)] = &[
     ("active-expire-effort", "10"),
     ("aof-rewrite-incremental-fsync", "no"),
+    ("cluster-allow-pubsubshard-when-down", "no"),
+    ("cluster-announce-bus-port", "16379"),
+    ("cluster-announce-hostname", "node.example"),
     ("cluster-announce-human-nodename", "somebody"),
+    ("cluster-announce-port", "6379"),
+    ("cluster-compatibility-sample-ratio", "100"),
+    ("cluster-drop-foreign-keys", "yes"),
+    ("cluster-ping-interval", "200"),
+    ("cluster-slot-migration-log-max-len", "0"),
     ("cluster-slot-migration-write-pause-timeout", "200"),
     ("cluster-slot-stats-enabled", "yes"),
-    ("hz", "1"),
-    ("hz", "100"),
+    ("commandlog-reply-larger-than", "1"),
+    ("commandlog-request-larger-than", "1"),
+    ("hash-seed", "fixed"),
     ("key-memory-histograms", "yes"),
     ("lazyfree-lazy-eviction", "yes"),
     ("lazyfree-lazy-expire", "yes"),
     ("lazyfree-lazy-server-del", "yes"),
-    ("lazyfree-lazy-user-del", "yes"),
-    ("lazyfree-lazy-user-flush", "yes"),
-    ("lookahead", "1"),
+    ("loading-process-events-interval-bytes", "1024"),
+    ("maxmemory-samples", "1"),
+    ("propagation-error-behavior", "panic"),
+    ("rdb-compatibility", "valkey"),
+    ("rdb-save-incremental-fsync", "no"),
     ("repl-diskless-sync-delay", "3"),
-    ("replica-lazy-flush", "yes"),
+    ("replica-announce-port", "6379"),
+    ("replica-priority", "50"),
     ("sanitize-dump-payload", "yes"),
+    ("shutdown-on-sigterm", "save"),
     ("shutdown-timeout", "0"),
 ];
 /// Limits that end connections, but must spare those between servers.
@@ -39,6 +52,7 @@ const INTERVENTIONS: &[Line] = &[
     "BGSAVE CANCEL",
     "CLIENT KILL TYPE normal",
     "CLIENT KILL TYPE pubsub",
+    "CLIENT KILL USER default",
     "CLUSTER SAVECONFIG",
     // (The name of n0.)
     "DEBUG CLUSTERLINK KILL all 0000000000000000000000000000000000000abc",
@@ -47,7 +61,20 @@ const INTERVENTIONS: &[Line] = &[
     "HOTKEYS START METRICS 2 CPU NET",
     "MEMORY PURGE",
 ];
+/// What monitoring asks of servers, in whatever state they are. A server refuses what is meant for other kinds.
+const QUESTIONS: &[Line] = &[
+    "CLIENT LIST; CLIENT INFO; ACL LOG; PUBSUB CHANNELS; PUBSUB SHARDCHANNELS",
+    "INFO everything; ROLE; LASTSAVE; DBSIZE; LATENCY DOCTOR; SLOWLOG GET",
+    "MEMORY STATS; MEMORY DOCTOR; FUNCTION STATS; FUNCTION LIST; FUNCTION DUMP",
+    "MONITOR",
+    "PING; CLUSTER INFO; CLUSTER NODES; CLUSTER SHARDS; CLUSTER SLOTS; CLUSTER LINKS",
+    "PING; CLUSTER GETSLOTMIGRATIONS; CLUSTER MIGRATION STATUS ALL; CLUSTER SLOT-STATS ORDERBY key-count",
+    "PING; RANDOMKEY; KEYS *; SCAN 0 COUNT 1000; CLUSTER GETKEYSINSLOT 1196 100",
+    "PING; SENTINEL MASTERS; SENTINEL REPLICAS mymaster; SENTINEL SENTINELS mymaster; SENTINEL CKQUORUM mymaster",
+];
 const NODE_TIMEOUTS: &[Line] = &[
+    "CONFIG SET cluster-node-timeout 500",
+    "CONFIG SET cluster-node-timeout 1000",
     "CONFIG SET cluster-node-timeout 2000",
     "CONFIG SET cluster-node-timeout 3000",
     "CONFIG SET cluster-node-timeout 8000",
@@ -55,13 +82,15 @@ const NODE_TIMEOUTS: &[Line] = &[
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 6] = [
+    let variations: [(u64, Variation); 8] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
         (150, add_interventions),
         (100, add_node_timeouts),
         (50, add_epoch_bumps),
+        (150, add_recordings),
+        (100, add_monitoring),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -80,6 +109,28 @@ fn give_each_some(plan: &mut Plan, rng: &mut Rng, settings: &[(&'static str, &st
         if let Program::Engine(directives) = program {
             let own = settings.iter().filter(|_| rng.chance(300));
             directives.extend(own.map(|(name, value)| (*name, value.to_string())));
+        }
+    }
+}
+
+/// Sentinels are asked, too.
+fn add_monitoring(plan: &mut Plan, rng: &mut Rng) {
+    for _ in 0..rng.log_range(10, 300) {
+        let (node, line) = (
+            rng.below(plan.programs.len() as u64) as u16,
+            *rng.pick(QUESTIONS),
+        );
+        let at = rng.range(1, plan.chaos_until - 1);
+        plan.faults.push((at, Fault::Command { node, line }));
+    }
+}
+
+fn add_recordings(plan: &mut Plan, rng: &mut Rng) {
+    for program in &mut plan.programs {
+        if let Program::Engine(directives) = program
+            && rng.chance(700)
+        {
+            directives.push(("record", "yes".into()));
         }
     }
 }
