@@ -36,7 +36,7 @@ impl Operator {
         }
     }
 
-    /// Queues a command for the next tick. Several, separated by `; `, go as a pipeline, and the first reply counts.
+    /// Queues a command for the next tick. Several, separated by ` ; `, go as a pipeline, and the first reply counts.
     pub fn add(&mut self, node: u16, line: String) {
         self.jobs.push(Job {
             node,
@@ -79,7 +79,7 @@ impl Operator {
         match notice {
             Notice::Connected => {
                 let mut bytes = Vec::new();
-                for command in self.jobs[index].line.split("; ") {
+                for command in self.jobs[index].line.split(" ; ") {
                     resp::encode_request(&mut bytes, &Vec::from_iter(command.split(' ')));
                 }
                 net.send(now, end, &bytes, 0);

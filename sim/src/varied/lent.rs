@@ -54,8 +54,8 @@ fn add_forced_failovers(plan: &mut Plan, rng: &mut Rng) {
 fn add_second_primary(plan: &mut Plan, rng: &mut Rng) {
     if plan.layout.is_some() && plan.programs[0].is_synchronous() && plan.plain_nodes.is_empty() {
         let line = *rng.pick(&[
-            "CLUSTER DELSLOTS 0; CLUSTER FAILOVER TAKEOVER",
-            "CLUSTER DELSLOTSRANGE 0 3000; CLUSTER FAILOVER TAKEOVER",
+            "CLUSTER DELSLOTS 0 ; CLUSTER FAILOVER TAKEOVER",
+            "CLUSTER DELSLOTSRANGE 0 3000 ; CLUSTER FAILOVER TAKEOVER",
         ]);
         (plan.faults).push((900 * MS, Fault::Command { node: SHARDS, line }));
     }
