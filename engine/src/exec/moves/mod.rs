@@ -57,6 +57,7 @@ pub struct Moves {
     watches: BTreeMap<NodeId, records::Watch>,
     /// Slots of other shards whose keys are being deleted.
     trimming: SlotSet,
+    /// Other primaries of this shard, which are asked for their replication group.
     rivals: Vec<reunion::Rival>,
     pub(crate) reports: Reports,
     pub(crate) rebalancer: rebalance::Rebalancer,
@@ -225,7 +226,8 @@ fn has_group(parts: &Parts) -> bool {
     parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0
 }
 
-/// The slots of other primaries of our replication group. Their keys here may be the only ones that are up to date.
+/// In a replication group: the slots of other primaries of our shard. Their keys here may be the only ones that are up to
+/// date. (For keeping keys, the name of the shard is proof enough.)
 fn slots_of_rivals(parts: &Parts) -> SlotSet {
     match has_group(parts) && !planted::is(Bug::DeletesRivalsKeys) {
         true => parts.in_cluster().slots_of_siblings(),

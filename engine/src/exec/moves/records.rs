@@ -134,7 +134,8 @@ impl Watch {
 
     /// Finds out what has become of a record `offered`. Returns whether it is still needed.
     fn resolve(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
-        // Slots that we have just taken may have been lost to their old owner's claim, not to the target's.
+        // Slots that we have just taken may have been lost to their old owner's claim, not to the target's. Those of a rival
+        // may become ours.
         let mut ours = parts.in_cluster().ledger().slots_in(Stage::Taken);
         ours.unite(&parts.in_cluster().nodes().me().slots);
         ours.unite(&slots_of_rivals(parts));
