@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::node::{Node, client, config};
+use super::replica::{acknowledge, replica_of};
 use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
@@ -46,6 +47,18 @@ impl Pair {
             self.node.receive(self.link, pong);
             self.node.advance(100);
         }
+    }
+
+    /// Answers if the node has asked the other primary for its replication group. Returns whether it has.
+    fn answer_group_question(&mut self, answer: &str) -> bool {
+        while let Some(conn) = self.node.asked_for.pop_front() {
+            self.node.open(conn);
+            if self.node.sent(conn).ends_with(b"$1\r\n-\r\n") {
+                self.node.receive(conn, answer.as_bytes());
+                return true;
+            }
+        }
+        false
     }
 
     /// Whether the node has keys in a slot, hidden or not.
@@ -140,5 +153,34 @@ fn keys_are_deleted_whose_slot_another_primary_of_the_shard_has() {
             .node
             .logged("Deleting 1 keys in 1 slots that another primary");
         assert_eq!(lines, usize::from(!is_kept));
+    }
+}
+
+/// A node may have the shard's name and data of its own, which it would lose as a replica.
+#[test]
+fn the_slots_of_another_primary_of_the_shard_are_claimed_only_if_it_is_of_the_group() {
+    for is_member in [true, false] {
+        let mut pair = Pair::new("repl-diskless-sync-delay 0\nmin-replicas-to-ack 1");
+        replica_of(&mut pair.node, 1);
+        acknowledge(&mut pair.node, 1, "0");
+        assert_eq!(pair.node.info("group_state"), "leader");
+        pair.node.join(2);
+        let ours = pair.node.send(2, "REPLCONF GROUP -");
+        let group = match is_member {
+            true => &ours[1..17],
+            false => "000000000000000b",
+        };
+        let shard = pair.node.run("CLUSTER MYSHARDID");
+        let pong = claim(OTHER, "8000-16383", 1, &shard[shard.len() - 40..]);
+        let is_asked = (0..100).any(|_| {
+            pair.answer_for(100, &pong);
+            pair.answer_group_question(&format!("+{group} 0.0000000000000000.0\r\n"))
+        });
+        assert!(is_asked);
+        pair.answer_for(100, &pong);
+        let claims = pair
+            .node
+            .logged("is a second primary of this replication group");
+        assert_eq!(claims, usize::from(is_member));
     }
 }
