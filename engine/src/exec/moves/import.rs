@@ -71,9 +71,7 @@ pub(crate) fn begin(s: &mut Server<'_>, order: Order) -> Outcome {
         ));
     }
     if order.slots.overlaps(&slots_of_rivals(parts)) {
-        return Err(refusal(
-            "The source and the target are of one replication group",
-        ));
+        return Err(refusal("The source and the target are of one shard"));
     }
     let is_known = |report: &Report| !report.is_running();
     if parts.moves.imports.iter().any(is_busy)
