@@ -221,6 +221,17 @@ fn multi_key_commands_during_slot_migration() {
     }
 }
 
+#[test]
+fn a_targets_error_is_passed_on_with_one_prefix() {
+    let mut node = node(true, "");
+    let push = format!("CLUSTER PEER PUSH {} {OTHER} 5", "4".repeat(40));
+    assert_eq!(node.run(&push), "");
+    let call = node.called_with("IMPORTING");
+    node.receive(call, b"-ERR not now\r\n");
+    let reply = node.heard(0);
+    assert!(reply.starts_with("-ERR not now."), "{reply}");
+}
+
 /// The DUMP payload of `{a}here`.
 fn dumped(node: &mut Node) -> Vec<u8> {
     node.feed(0, b"DUMP {a}here\r\n", 0);

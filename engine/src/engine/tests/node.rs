@@ -185,6 +185,17 @@ impl Node {
         panic!("it asks for no connection: {:?}", self.log);
     }
 
+    /// Establishes the requested connections, until the server sends this word on one.
+    pub fn called_with(&mut self, word: &str) -> ConnId {
+        for _ in 0..20 {
+            let conn = self.connected();
+            if String::from_utf8_lossy(&self.sent(conn)).contains(word) {
+                return conn;
+            }
+        }
+        panic!("it sends no {word}: {:?}", self.log);
+    }
+
     /// Establishes a requested connection.
     pub fn open(&mut self, conn: ConnId) {
         let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());

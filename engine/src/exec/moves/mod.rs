@@ -124,16 +124,22 @@ impl Caller {
     /// Answers the command for which it is [blocked](Blocked::Cluster), with a reply in RESP or an error.
     pub fn answer(self, parts: &mut Parts, reply: Result<&[u8], &str>) {
         let session = parts.sessions.clients.get_mut(self.conn);
-        let waits =
-            |s: &&mut Session| s.id == self.id && s.blocked.as_deref() == Some(&Blocked::Cluster);
-        match (session.filter(waits), reply) {
+        match (session.filter(|session| self.waits_in(session)), reply) {
             (None, _) => {}
             (Some(session), Ok(reply)) => {
                 session.out.raw(reply);
                 parts.unblock(self.conn);
             }
-            (Some(_), Err(why)) => parts.fail(self.conn, format!("ERR {why}")),
+            (Some(_), Err(why)) => {
+                // (It may be another node's error.)
+                let why = why.strip_prefix("ERR ").unwrap_or(why);
+                parts.fail(self.conn, format!("ERR {why}"));
+            }
         }
+    }
+
+    fn waits_in(self, session: &Session) -> bool {
+        session.id == self.id && session.blocked.as_deref() == Some(&Blocked::Cluster)
     }
 }
 
