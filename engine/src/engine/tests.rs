@@ -5,6 +5,7 @@ mod files;
 mod first_base;
 mod group;
 mod half_closed;
+mod key_import;
 mod loading;
 mod long_writes;
 mod migration;

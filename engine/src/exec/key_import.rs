@@ -111,7 +111,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
         match result {
             Ok(()) => {
                 parts.log(LogLevel::Notice, format!("{count} keys were imported"));
-                (import.caller).answer(parts, Ok(format!(":{count}\r\n").as_bytes()));
+                import.caller.acknowledge_writes(parts, count);
             }
             Err(why) => {
                 let text = format!("The import has stopped after {count} keys: {why}");

@@ -233,7 +233,7 @@ fn a_targets_error_is_passed_on_with_one_prefix() {
 }
 
 /// The DUMP payload of `{a}here`.
-fn dumped(node: &mut Node) -> Vec<u8> {
+pub fn dumped(node: &mut Node) -> Vec<u8> {
     node.feed(0, b"DUMP {a}here\r\n", 0);
     node.settle();
     let reply = node.sent(client(0));

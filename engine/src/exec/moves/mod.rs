@@ -30,6 +30,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::calls::Peer;
+use super::execute::finish_reply;
 use super::parts::{Parts, condition};
 use crate::client::{Blocked, Session};
 use crate::cluster::bus::MessageFlags;
@@ -135,6 +136,22 @@ impl Caller {
                 let why = why.strip_prefix("ERR ").unwrap_or(why);
                 parts.fail(self.conn, format!("ERR {why}"));
             }
+        }
+    }
+
+    /// Answers with the number of keys that were written for it. As after any write, the reply may wait for the disk and
+    /// for replicas, and so does a `WAIT` that follows.
+    pub fn acknowledge_writes(self, parts: &mut Parts, count: u64) {
+        let clients = &mut parts.sessions.clients;
+        if (clients.get(self.conn)).is_some_and(|session| self.waits_in(session))
+            && let Some(mut session) = clients.take(self.conn)
+        {
+            let start = session.out.position();
+            session.out.int(count as i64);
+            session.last_offset = parts.keyspace.journal.end();
+            finish_reply(parts, &mut session, start);
+            parts.sessions.clients.put(session);
+            parts.unblock(self.conn);
         }
     }
 

@@ -1,0 +1,74 @@
+//! `CLUSTER IMPORT-FROM` a server that the test plays.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::migration::{dumped, node};
+use super::node::Node;
+use super::replica::{acknowledge, replica_of};
+use crate::face::ConnId;
+
+/// Begins an import, whose last `SCAN` finds the key `{a}new`.
+fn begin(node: &mut Node) -> ConnId {
+    assert_eq!(node.run("CLUSTER IMPORT-FROM 10.0.0.1 7000"), "");
+    let call = node.called_with("SCAN");
+    node.receive(call, b"*2\r\n$1\r\n0\r\n*1\r\n$6\r\n{a}new\r\n");
+    call
+}
+
+/// The other server's replies to `PTTL` and `DUMP`.
+fn key() -> Vec<u8> {
+    let mut node = node(true, "");
+    node.run("SET {a}here 1");
+    let payload = dumped(&mut node);
+    let head = format!(":-1\r\n${}\r\n", payload.len());
+    [head.as_bytes(), &payload, b"\r\n"].concat()
+}
+
+/// Acknowledges all that the replica, client 1, has been sent.
+fn catch_up(node: &mut Node) {
+    let end = node.engine.parts.keyspace.journal.end();
+    acknowledge(node, 1, &format!("{end}"));
+}
+
+/// A primary with a replica that has all its data.
+fn with_replica(settings: &str) -> Node {
+    let mut node = node(true, &format!("repl-diskless-sync-delay 0\n{settings}"));
+    replica_of(&mut node, 1);
+    catch_up(&mut node);
+    catch_up(&mut node);
+    node
+}
+
+#[test]
+fn the_reply_waits_for_the_disk() {
+    let mut node = node(true, "appendonly yes\nappendfsync always");
+    let call = begin(&mut node);
+    node.hold = true;
+    node.receive(call, &key());
+    assert_eq!(node.heard(0), "");
+    node.hold = false;
+    node.advance(10);
+    assert_eq!(node.heard(0), ":1");
+}
+
+#[test]
+fn the_reply_waits_for_replicas() {
+    let mut node = with_replica("min-replicas-to-ack 1");
+    let call = begin(&mut node);
+    node.receive(call, &key());
+    assert_eq!(node.heard(0), "");
+    catch_up(&mut node);
+    assert_eq!(node.heard(0), ":1");
+}
+
+#[test]
+fn wait_counts_only_replicas_that_have_the_keys() {
+    let mut node = with_replica("");
+    let call = begin(&mut node);
+    node.receive(call, &key());
+    assert_eq!(node.heard(0), ":1");
+    assert_eq!(node.run("WAIT 1 0"), "");
+    catch_up(&mut node);
+    assert_eq!(node.heard(0), ":1");
+}
