@@ -14,6 +14,7 @@ use super::execute::{self, Request};
 use super::moves::{Caller, must_rest};
 use super::parts::{Parts, Server, condition};
 use crate::client::{Blocked, Session};
+use crate::cluster::slots::SlotSet;
 use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::face::{ConnId, LogLevel, Now};
@@ -29,6 +30,8 @@ pub(crate) struct KeyImport {
     call: ConnId,
     session: Box<Session>,
     replaces: bool,
+    /// This node's slots when it began.
+    slots: SlotSet,
     /// The keys whose time to live and value were asked for, the last one first, and then the next SCAN, unless it is
     /// over.
     keys: Vec<Vec<u8>>,
@@ -85,6 +88,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         call,
         session,
         replaces,
+        slots: s.parts.in_cluster().shard_slots().clone(),
         keys: Vec::new(),
         scans: true,
         ttl_ms: None,
@@ -128,6 +132,10 @@ impl KeyImport {
         if !self.caller.is_connected(parts) {
             return Err("its client has left".into());
         }
+        // The keys of a slot that changes hands could be passed over by both of its owners.
+        if parts.is(condition::REPLICA) || parts.in_cluster().nodes().me().slots != self.slots {
+            return Err("this node's slots have changed".into());
+        }
         while self.scans || !self.keys.is_empty() {
             let Some(reply) = parts.calls.success(self.call)? else {
                 let is_silent = now.mono_us - self.heard_us > parts.patience_us();
@@ -163,7 +171,7 @@ impl KeyImport {
         let mut commands = Vec::new();
         for key in keys.elements() {
             let key = key.text()?;
-            if parts.in_cluster().shard_slots().contains(slot_of(key)) {
+            if self.slots.contains(slot_of(key)) {
                 write_command(&mut commands, &[b"PTTL", key]);
                 write_command(&mut commands, &[b"DUMP", key]);
                 self.keys.push(key.to_vec());
@@ -189,9 +197,8 @@ impl KeyImport {
         payload: &[u8],
     ) -> Result<(), String> {
         let (cluster, slot) = (parts.in_cluster(), slot_of(key));
-        let is_ours = cluster.nodes().me().slots.contains(slot) && !parts.is(condition::REPLICA);
-        if !is_ours || cluster.is_open(slot) || cluster.offer_of(slot) != Offer::Open {
-            return Err(format!("slot {slot} is moving, or has moved"));
+        if cluster.is_open(slot) || cluster.offer_of(slot) != Offer::Open {
+            return Err(format!("slot {slot} is moving"));
         }
         if let Some(gate) = parts.persistence.write_gate() {
             return Err(gate.message());

@@ -72,3 +72,20 @@ fn wait_counts_only_replicas_that_have_the_keys() {
     catch_up(&mut node);
     assert_eq!(node.heard(0), ":1");
 }
+
+/// The import on the slot's other owner may have passed its keys, or may pass them yet.
+#[test]
+fn it_fails_if_a_slot_goes_or_comes() {
+    for (before, meanwhile) in [("PING", "DELSLOTS"), ("CLUSTER DELSLOTS 15495", "ADDSLOTS")] {
+        let mut node = node(true, "cluster-require-full-coverage no");
+        node.join(1);
+        node.send(1, before);
+        assert_eq!(node.run("CLUSTER IMPORT-FROM 10.0.0.1 7000"), "");
+        let call = node.called_with("SCAN");
+        node.receive(call, b"*2\r\n$1\r\n7\r\n*0\r\n");
+        assert_eq!(node.send(1, &format!("CLUSTER {meanwhile} 15495")), "+OK");
+        node.receive(call, b"*2\r\n$1\r\n0\r\n*0\r\n");
+        let reply = node.heard(0);
+        assert!(reply.contains("slots have changed"), "{meanwhile}: {reply}");
+    }
+}
