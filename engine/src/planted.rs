@@ -62,6 +62,8 @@ bugs! {
     DeadlinesAsSpans,
     /// The leader of a replication group deletes the keys of slots that a second primary of the group owns.
     DeletesRivalsKeys,
+    /// `cluster-drop-foreign-keys` deletes keys of slots that only the ledger knows to be coming.
+    DropsArrivingKeys,
     /// The beginning of a request is lost if its rest comes with a later read.
     DropsHalfRequests,
     /// Requests that arrive behind a blocked command are lost.

@@ -152,6 +152,11 @@ impl Ledger {
         self.marks.iter().find(|mark| mark.slots.contains(slot))
     }
 
+    /// Whether a record or a mark has a slot.
+    pub(crate) fn mentions(&self, slot: u16) -> bool {
+        self.of_slot(slot).is_some() || self.mark_of(slot).is_some()
+    }
+
     /// Replaces the mark of a slot.
     pub fn mark(&mut self, slot: u16, step: Step, peer: NodeId) {
         self.unmark(slot);

@@ -15,6 +15,7 @@ use crate::cluster::{
 use crate::config::{self, Config};
 use crate::exec::{blocking, moves, pubsub, scripting};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
+use crate::planted::{self, Bug};
 use crate::random::Random;
 
 /// Connection numbers of the cluster begin here; replication uses those below.
@@ -336,9 +337,13 @@ impl Engine {
         if self.parts.config.cluster_drop_foreign_keys {
             let cluster = self.parts.in_cluster();
             let is_foreign = |slot: &mut u16| {
+                // The ledger is as new as the keys; nodes.conf may be older.
+                let is_moving =
+                    cluster.ledger().mentions(*slot) && !planted::is(Bug::DropsArrivingKeys);
                 cluster.is_served(*slot)
                     && !cluster.shard_slots().contains(*slot)
                     && !cluster.is_open(*slot)
+                    && !is_moving
             };
             let foreign: Vec<u16> = slots.extract_if(.., is_foreign).collect();
             let keys: usize = foreign.iter().map(|slot| store.slot_size(*slot)).sum();

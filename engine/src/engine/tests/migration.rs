@@ -10,7 +10,7 @@ use crate::cluster::bus::{self, Body, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, Input, Listener};
-use crate::persistence::tests::disk::Disk;
+use crate::persistence::tests::disk::{Disk, Loss};
 
 const OTHER: &str = "1111111111111111111111111111111111111111";
 const ME: &str = "2222222222222222222222222222222222222222";
@@ -218,6 +218,29 @@ fn multi_key_commands_during_slot_migration() {
         }
         target.now = later(target.now, 60);
         talk(&mut target, TARGET);
+    }
+}
+
+/// The node crashes before `nodes.conf` has anything of the move.
+#[test]
+fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
+    let by_keys = [
+        format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}"),
+        "ASKING".into(),
+    ];
+    let begin = format!("CLUSTER TRANSFER BEGIN {} {OTHER} 15495", "4".repeat(40));
+    for commands in [by_keys, [begin, "CLUSTER TRANSFER TAKE".into()]] {
+        let settings = "appendonly yes\nappendfsync always\ncluster-drop-foreign-keys yes";
+        let mut node = node(false, settings);
+        let conf = node.disk.content("nodes.conf").unwrap().to_vec();
+        for command in commands.iter().map(String::as_str).chain(["SET {a}new 1"]) {
+            assert_eq!(node.run(command), "+OK", "{command}");
+        }
+        node.disk.put("nodes.conf", &conf);
+        let mut node = node.restart(Loss::All, 0);
+        node.advance(500);
+        let keys = node.engine.parts.keyspace.store.slot_size(15495);
+        assert_eq!((keys, node.logged("Deleting")), (1, 0), "{commands:?}");
     }
 }
 
