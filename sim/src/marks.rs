@@ -9,6 +9,8 @@ use std::sync::LazyLock;
 
 /// A mark, and a part of the log line that stands for it.
 const LOGS: &[(&str, &str)] = &[
+    ("acks.resumed", "Replicas acknowledge writes again"),
+    ("acks.timed-out", "replies do not wait for them until"),
     ("aof.error-solved", "AOF write error looks solved"),
     ("aof.refused-write", "Error writing to the AOF file"),
     (
@@ -54,6 +56,7 @@ const LOGS: &[(&str, &str)] = &[
         "failover.rejected",
         "Failover target rejected psync request",
     ),
+    ("group.ended", "from now on a failover can lose"),
     ("group.fetch-failed", "The newer data could not be fetched"),
     ("group.fetched", "The newer data has been fetched"),
     ("group.gave-up", "that were never acknowledged"),
@@ -78,6 +81,7 @@ const LOGS: &[(&str, &str)] = &[
     ("migration.drained", " drain "),
     ("migration.failed", "has failed: "),
     ("migration.rebalanced", "Rebalancing: move"),
+    ("migration.replica-assigned", "Rebalancing: replicate"),
     ("migration.succeeded", "has succeeded after"),
     ("psync.accepted", "Partial resynchronization request from"),
     ("psync.new-id", "Master replication ID changed to"),
@@ -96,6 +100,7 @@ const LOGS: &[(&str, &str)] = &[
     ("sentinel.reconfigured-replica", "+fix-slave-config"),
     ("sentinel.returned-primary", "+convert-to-slave"),
     ("sentinel.tilt", "+tilt"),
+    ("shutdown.aborted", "Shutdown manually aborted"),
     ("sync.last-replica-dropped", "last replica dropped"),
     ("sync.snapshot-failed", "BGSAVE child returned an error"),
     ("vote.denied.config", "> reqEpoch ("),

@@ -227,7 +227,10 @@ impl Plan {
 
     /// The fewest replicas that a node's replies wait for at any time.
     pub fn replicas_to_ack(&self, node: u16) -> usize {
-        *self.range_of(node, "min-replicas-to-ack", 0).start() as usize
+        match self.programs[usize::from(node)].is_synchronous() {
+            true => *self.range_of(node, "min-replicas-to-ack", 0).start() as usize,
+            false => 0,
+        }
     }
 
     /// The shortest and the longest `cluster-node-timeout` of any node at any time.

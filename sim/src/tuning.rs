@@ -3,8 +3,10 @@
 use crate::checkers::Invariant;
 use crate::faults::{Fault, Line};
 use crate::node::Program;
-use crate::plan::Plan;
+use crate::plan::{Durability, Kind, Plan};
+use crate::resharding::SHARDS;
 use crate::rng::{Concern, Rng};
+use crate::time::{MS, SEC};
 use crate::varied::{self, Variation, add_orders};
 
 /// Directives that change no promise. Each server has some of its own.
@@ -80,9 +82,20 @@ const NODE_TIMEOUTS: &[Line] = &[
     "CONFIG SET cluster-node-timeout 8000",
 ];
 
+const ACK_TIMEOUTS: &[Line] = &[
+    "CONFIG SET min-replicas-ack-timeout 1",
+    "CONFIG SET min-replicas-ack-timeout 1000",
+    "CONFIG SET min-replicas-ack-timeout 50",
+    "CONFIG SET min-replicas-to-ack 1",
+    "CONFIG SET min-replicas-to-ack 2",
+];
+const BEGIN_GROUP: Line = "CONFIG SET min-replicas-to-ack 1";
+/// The way out of a replication group that has no quorum.
+pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
+
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 8] = [
+    let variations: [(u64, Variation); 13] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -91,6 +104,11 @@ pub fn add(mut plan: Plan) -> Plan {
         (50, add_epoch_bumps),
         (150, add_recordings),
         (100, add_monitoring),
+        (100, add_aborted_shutdowns),
+        (100, add_ack_timeouts),
+        (100, add_passing_groups),
+        (100, add_passive_replicas),
+        (500, add_assigned_replicas),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -161,5 +179,82 @@ fn add_epoch_bumps(plan: &mut Plan, rng: &mut Rng) {
         add_orders(plan, rng, 1000, &["CLUSTER BUMPEPOCH"]);
         let unchecked = [Invariant::OneOwner, Invariant::ElectedByMajority];
         plan.switches.unchecked.extend(unchecked);
+    }
+}
+
+/// `SHUTDOWN ABORT` comes at any stage of a shutdown. Often a crash follows, which finds the files as that has left them.
+fn add_aborted_shutdowns(plan: &mut Plan, rng: &mut Rng) {
+    for _ in 0..rng.log_range(1, 20) {
+        let node = rng.below(plan.servers().into()) as u16;
+        let (at, for_us) = (rng.range(SEC, plan.chaos_until), rng.log_range(MS, SEC));
+        let (aborted, line) = (at + rng.log_range(100, 100 * MS) - MS, "SHUTDOWN ABORT");
+        plan.faults.extend([
+            (at, Fault::Shutdown { node, for_us }),
+            (aborted, Fault::Command { node, line }),
+        ]);
+        if rng.chance(300) {
+            let crash = Fault::Crash {
+                node,
+                power: rng.chance(500),
+                after: 0,
+                for_us,
+            };
+            plan.faults.push((aborted + rng.log_range(MS, SEC), crash));
+        }
+    }
+}
+
+/// Whether there are replicas, and no server is configured to wait for them.
+fn is_asynchronous(plan: &Plan) -> bool {
+    let primaries = plan.layout.as_ref().map_or(1, |layout| layout.primaries);
+    let waits = |program: &Program| program.directive("min-replicas-to-ack").is_some();
+    plan.servers() > primaries && !plan.programs.iter().any(waits)
+}
+
+/// Replies wait for replicas, but not for long. That promises no more than asynchronous replication.
+fn add_ack_timeouts(plan: &mut Plan, rng: &mut Rng) {
+    if is_asynchronous(plan) {
+        let timeout = rng.log_range(1, 500).to_string();
+        plan.configure("min-replicas-to-ack", "1");
+        plan.configure("min-replicas-ack-timeout", &timeout);
+        add_orders(plan, rng, 500, ACK_TIMEOUTS);
+    }
+}
+
+/// Operators begin and end replication groups on running servers, on one or on all. A server that restarts does not wait
+/// for replicas. After the faults, the operator ends all groups.
+fn add_passing_groups(plan: &mut Plan, rng: &mut Rng) {
+    if !is_asynchronous(plan) {
+        return;
+    }
+    for _ in 0..rng.log_range(1, 10) {
+        let (begin, per_mille) = (rng.range(SEC, plan.chaos_until), *rng.pick(&[500, 1000]));
+        let end = begin + rng.log_range(MS, 8 * SEC);
+        for node in 0..plan.servers() {
+            if rng.chance(per_mille) {
+                let orders = [(begin, BEGIN_GROUP), (end, END_GROUP)];
+                (plan.faults).extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
+            }
+        }
+    }
+}
+
+/// Some nodes take over only when they are told to.
+fn add_passive_replicas(plan: &mut Plan, rng: &mut Rng) {
+    give_each_some(plan, rng, &[("cluster-replica-no-failover", "yes")]);
+}
+
+/// A primary that was drained, or a node that was reset, may be made a replica in any shard. Only where writes may be lost.
+fn add_assigned_replicas(plan: &mut Plan, rng: &mut Rng) {
+    if plan.kind == Kind::Resharding && plan.durability == Durability::Nothing {
+        plan.configure("cluster-rebalance", "slots");
+        plan.configure("cluster-rebalance-rate", "100000");
+        plan.configure("cluster-rebalance-replicas", "2");
+        let (node, at) = (rng.below(SHARDS.into()) as u16, rng.range(SEC, 3 * SEC));
+        let orders = [
+            (at, "CLUSTER DRAIN"),
+            (at + 4 * SEC, "CLUSTER DRAIN CANCEL"),
+        ];
+        (plan.faults).extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
     }
 }

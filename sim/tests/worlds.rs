@@ -55,6 +55,7 @@ fn appendfsync_always_loses_no_acknowledged_write() {
         "rehearsal.begun",
         "rehearsal.ended",
         "seals.audited",
+        "shutdown.aborted",
     ];
     check_worlds(Kind::Always, 400, &marks);
 }
@@ -85,12 +86,14 @@ fn snapshots_restore_an_earlier_state() {
 #[test]
 fn failover_loses_only_writes_not_yet_replicated() {
     let marks = [
+        "acks.resumed",
         "acl.expelled",
         "acl.refused",
         "acl.refused-after-waiting",
         "acl.refused-in-exec",
         "core.served",
         "disk.wiped",
+        "group.ended",
         "link.cached-primary",
         "psync.accepted",
         "psync.no-backlog",

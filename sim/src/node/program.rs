@@ -28,9 +28,15 @@ impl Program {
         found.map(|(_, value)| value.as_str())
     }
 
-    /// Whether it is a server whose replies wait for replicas.
+    /// Whether it is a server whose replies wait for replicas, without a time limit.
     pub fn is_synchronous(&self) -> bool {
         self.directive("min-replicas-to-ack").is_some()
+            && self.directive("min-replicas-ack-timeout").is_none()
+    }
+
+    /// Whether it is a node of a cluster that takes over only when it is told to.
+    pub fn is_passive(&self) -> bool {
+        self.directive("cluster-replica-no-failover").is_some()
     }
 
     /// The configuration of a new process: that of the file which an earlier one has rewritten, or else the directives.

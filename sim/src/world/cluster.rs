@@ -13,7 +13,8 @@ use crate::checkers::refusals::Reason;
 use crate::checkers::saved_epochs::SavedEpochs;
 use crate::checkers::suspicion::Suspicion;
 use crate::checkers::voters::{Knowledge, Voters};
-use crate::node::Node;
+use crate::checkers::{Invariant, Violation};
+use crate::node::{Node, Program};
 use crate::plan::Plan;
 use crate::probe::{ClusterProbe, MemberProbe, Standing};
 use crate::scenario::number;
@@ -229,7 +230,7 @@ impl World<'_> {
         };
         let primary = view.me().and_then(|me| me.follows.as_deref());
         let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
-        candidacy.on_view(self.now, failed, rank(node, &view.members));
+        candidacy.on_view(self.now, failed, rank(self.plan, node, &view.members));
         self.cluster.voters.on_view(id, view.knowledge());
         if node
             .program
@@ -296,6 +297,10 @@ impl World<'_> {
         let (program, turn) = (&node.program, node.last_turn(self.now));
         let is_ordered =
             (self.cluster.mandates.ordered_at(id)).is_some_and(|at| turn.start < at + ORDER_US);
+        if !is_ordered && program.is_passive() {
+            let text = format!("n{id} stands although it has cluster-replica-no-failover");
+            return (self.violations).push(Violation::new(Invariant::Candidacy, self.now, text));
+        }
         // (A shard may have begun to elect before its primary counted as failed.)
         if is_ordered || program.directive("cluster-shard-failover").is_some() {
             return;
@@ -305,7 +310,7 @@ impl World<'_> {
         // The period of pings, and the time until the failure was agreed, do not count.
         let max_age = SEC + (factor + 1) * self.cluster.node_timeouts.end();
         if let Some(candidacy) = self.cluster.candidacies.get(&id) {
-            let rank = rank(node, &node.members());
+            let rank = rank(self.plan, node, &node.members());
             self.violations
                 .extend(candidacy.judge(id, turn.end, rank, max_age));
         }
@@ -355,12 +360,16 @@ impl World<'_> {
     }
 }
 
-/// How many siblings of a replica have told it of newer data than its own.
-fn rank(node: &Node, members: &[MemberProbe]) -> u64 {
+/// How many siblings of a replica, of those that may stand, have told it of newer data than its own.
+fn rank(plan: &Plan, node: &Node, members: &[MemberProbe]) -> u64 {
     let is_me = |member: &&MemberProbe| number(&member.id) == Some(node.id);
     let primary = members.iter().find(is_me).map(|me| &me.follows);
     let offset = node.standing().unwrap_or_default().offset;
-    let others = members.iter().filter(|member| !is_me(member));
+    let is_passive = |member: &MemberProbe| {
+        let program = number(&member.id).and_then(|id| plan.programs.get(usize::from(id)));
+        program.is_some_and(Program::is_passive)
+    };
+    let others = (members.iter()).filter(|member| !is_me(member) && !is_passive(member));
     others
         .filter(|other| Some(&other.follows) == primary && other.offset > offset)
         .count() as u64

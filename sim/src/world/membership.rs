@@ -5,6 +5,7 @@ use crate::faults::Fault;
 use crate::node::{Node, PORT, ip};
 use crate::scenario::{name, number};
 use crate::time::{Micros, SEC};
+use crate::tuning::END_GROUP;
 use std::collections::BTreeSet;
 
 /// How long the operator waits for Sentinels that were reset.
@@ -55,6 +56,15 @@ impl World<'_> {
         self.undo_ordered_circles();
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
+        self.end_passing_groups();
+    }
+
+    /// Ends the replication groups that orders have begun.
+    fn end_passing_groups(&mut self) {
+        let ends = |(_, fault): &(_, Fault)| matches!(fault, Fault::Command { line, .. } if *line == END_GROUP);
+        if self.phase != Phase::Restart && self.plan.faults.iter().any(ends) {
+            (0..self.plan.servers()).for_each(|id| self.operate(id, END_GROUP.into()));
+        }
     }
 
     /// `SENTINEL RESET` forgets the servers that are away, or follow another primary. When the Sentinels have had their time, the

@@ -149,6 +149,7 @@ impl World<'_> {
                         .standing()
                         .is_some_and(|standing| standing.replid == *replid)
                     && !self.nodes[usize::from(*replica)].shutdown_requested
+                    && !self.nodes[usize::from(*replica)].program.is_passive()
                     && at + 8 * SEC > self.now
                     // (It may have been told to follow another primary meanwhile.)
                     && self.nodes[usize::from(*replica)].follows(&self.net) == Some(owner)
