@@ -224,6 +224,8 @@ bugs! {
     MovesWithoutChanges,
     /// A collection whose slot moves loses its deadline.
     MovesWithoutDeadline,
+    /// A replica obeys another's request to pause for `CLUSTER FAILOVER`, and takes it for an order to itself.
+    PausesAsReplica,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
     PausesBriefly,
     /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.

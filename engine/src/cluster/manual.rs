@@ -87,14 +87,11 @@ impl Cluster {
         }
     }
 
-    /// One of our replicas asks us to pause writes.
+    /// One of our replicas asks us to pause writes. It may not know yet that we are a replica ourselves.
     pub(super) fn on_mfstart(&mut self, now: Now, replica: NodeKey) {
         let me = self.nodes.my_key();
-        if self
-            .nodes
-            .get(replica)
-            .is_none_or(|node| node.primary != Some(me))
-        {
+        let is_ours = (self.nodes.get(replica)).is_some_and(|node| node.primary == Some(me));
+        if !is_ours || self.is_replica() && !planted::is(Bug::PausesAsReplica) {
             return;
         }
         self.reset_manual();

@@ -316,6 +316,22 @@ fn a_manual_failover_goes_on_when_a_silent_primary_is_still_paused() {
     world.until(1000, "the replica takes over", |w| w.writable(3, 0));
 }
 
+/// If it did, it would take its new primary's next pause for the answer to an order of its own.
+#[test]
+fn a_replica_does_not_pause_for_one_that_has_missed_its_demotion() {
+    let mut world = World::with_two_replicas(2);
+    (0..4).for_each(|from| world.cut_one_way(from, 4));
+    world
+        .order(3, |c, now| c.failover(now, true, true))
+        .unwrap();
+    world.until(500, "it is demoted", |w| !w.is_primary(0));
+    world
+        .order(4, |c, now| c.failover(now, false, false))
+        .unwrap();
+    world.run(200);
+    assert!(!world.hosts[0].paused);
+}
+
 #[test]
 fn a_manual_failover_without_an_answer_is_aborted() {
     let mut world = world_with_cluster(2);
