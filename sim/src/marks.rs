@@ -156,6 +156,7 @@ const COUNTED: &[&str] = &[
     "queue.replicas-awaited",
     "queue.timed-out",
     "queue.unblocked",
+    "recording.compared",
     "rehearsal.begun",
     "rehearsal.ended",
     "script.busy",

@@ -52,6 +52,7 @@ fn appendfsync_always_loses_no_acknowledged_write() {
         "disk.error",
         "disk.read-failed",
         "disk.rot-found",
+        "recording.compared",
         "rehearsal.begun",
         "rehearsal.ended",
         "seals.audited",

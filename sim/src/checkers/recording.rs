@@ -30,6 +30,8 @@ pub struct Recording {
     next: Option<NextFile>,
     /// When the next file is to begin, in monotonic microseconds.
     due_us: u64,
+    /// The data was found equal since [`Recording::take_compared`].
+    has_compared: bool,
 }
 
 /// A file whose snapshot is not complete.
@@ -53,7 +55,13 @@ impl Recording {
             player: None,
             next: None,
             due_us: 0,
+            has_compared: false,
         }
+    }
+
+    /// Whether the data was compared since the last call.
+    pub fn take_compared(&mut self) -> bool {
+        std::mem::take(&mut self.has_compared)
     }
 
     /// In how many microseconds it wants a turn, if it does.
@@ -80,7 +88,7 @@ impl Recording {
         if let Some(player) = &mut self.player {
             player.play(&changes, now)?;
             if begins || !changes.is_empty() && self.rng.chance(COMPARED) {
-                player.compare(engine)?;
+                self.has_compared |= player.compare(engine)?;
             }
         }
         if pauses {
@@ -120,7 +128,7 @@ impl Recording {
                     decoder: Decoder::default(),
                 });
                 player.play(&next.changes, now)?;
-                player.compare(engine)?;
+                self.has_compared |= player.compare(engine)?;
                 self.due_us = now.mono_us + self.rng.log_range(100 * MS, 20 * SEC);
             }
             Checkpoint::Aborted => {}
@@ -143,10 +151,10 @@ impl Player {
         Ok(())
     }
 
-    /// Passes while the server's data is not whole.
-    fn compare(&self, server: &Engine) -> Result<(), String> {
+    /// Returns whether it could compare: not while the server's data is not whole.
+    fn compare(&self, server: &Engine) -> Result<bool, String> {
         if !server.is_between_changes() || server.is_suspended() || server.standing().loading {
-            return Ok(());
+            return Ok(false);
         }
         let [live, played] = [server, &self.engine].map(content_of);
         if live != played {
@@ -154,7 +162,7 @@ impl Player {
             return Err(format!("it differs in {keys}"));
         }
         match server.digest() == self.engine.digest() {
-            true => Ok(()),
+            true => Ok(true),
             false => Err("it has another digest".into()),
         }
     }

@@ -95,7 +95,8 @@ pub struct Node {
     pub replays: bool,
     /// How the recording of its process has turned out to be wrong, if the world has not judged that yet.
     pub wrong_recording: Option<String>,
-    recording: Option<Box<Recording>>,
+    /// With `record yes`: its checker.
+    pub recording: Option<Box<Recording>>,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.

@@ -162,6 +162,9 @@ impl World<'_> {
                 self.refusals.on_replica_heard(node, now, Some(end));
             }
         }
+        if (node.recording.as_mut()).is_some_and(|recording| recording.take_compared()) {
+            self.marks.hit("recording.compared");
+        }
         if let Some(why) = node.wrong_recording.take() {
             let text = format!("the recording of n{id} is wrong: {why}");
             found = found.or(Some(Violation::new(Invariant::Recording, now, text)));
