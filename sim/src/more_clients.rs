@@ -7,7 +7,7 @@ use crate::rng::{Concern, Rng};
 use crate::time::MS;
 
 /// Limits under which small values have the encodings of large ones. Each server has some of its own.
-const ENCODINGS: [(&str, &str); 11] = [
+pub(crate) const ENCODINGS: [(&str, &str); 11] = [
     ("hash-max-listpack-entries", "3"),
     ("hash-max-listpack-value", "8"),
     ("list-compress-depth", "1"),

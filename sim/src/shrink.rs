@@ -6,13 +6,18 @@
 
 use crate::checkers::Violation;
 use crate::network::Chop;
+use crate::node::Program;
 use crate::plan::{Kind, Plan};
 use crate::story::What;
 use crate::time::{MS, Micros};
 use crate::workload::Act;
 use crate::world::{self, Options};
+use crate::{more_clients, tuning, varied};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
+
+/// A directive and its value.
+type Setting = (&'static str, &'static str);
 
 /// When shrinking stops, at the latest.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +54,7 @@ pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Viol
         );
         search.remove_groups();
         search.minimise(Plan::operations, Plan::set_operations);
+        search.minimise(optional_settings, keep_settings);
         if search.best == before {
             if search.tries_other_seeds {
                 return (search.best, search.violation);
@@ -221,6 +227,35 @@ fn pin_times(plan: &mut Plan) {
     plan.set_operations(&operations);
 }
 
+/// The directives in a plan that change no promise. Without another one, the invariant might break for that reason.
+fn optional_settings(plan: &Plan) -> Vec<Setting> {
+    let is_used = |(name, value): &Setting| {
+        (plan.programs.iter()).any(|program| program.directive(name) == Some(value))
+    };
+    all_optional_settings().filter(is_used).collect()
+}
+
+/// Takes all other optional settings from all servers.
+fn keep_settings(plan: &mut Plan, kept: &[Setting]) {
+    let mut dropped = optional_settings(plan);
+    dropped.retain(|setting| !kept.contains(setting));
+    for program in &mut plan.programs {
+        if let Program::Engine(directives) = program {
+            directives.retain(|(name, value)| !dropped.iter().any(|one| *one == (*name, value)));
+        }
+    }
+}
+
+fn all_optional_settings() -> impl Iterator<Item = Setting> {
+    let lists = [
+        &more_clients::ENCODINGS[..],
+        tuning::LIMITS,
+        tuning::SETTINGS,
+        varied::SETTINGS,
+    ];
+    lists.into_iter().flatten().copied()
+}
+
 fn end_chaos(plan: &mut Plan, at: Micros) {
     let end = plan.chaos_until.min(at);
     plan.chaos_until = end;
@@ -266,7 +301,6 @@ fn remove_last_node(plan: &mut Plan) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::node::Program;
     use crate::plan::TimedOperation;
     use crate::toy::ToyBug;
     use crate::workload::Verb;
@@ -327,6 +361,18 @@ mod tests {
             "{times:?}"
         );
         assert_eq!(trace(&plan), before);
+    }
+
+    #[test]
+    fn settings_are_taken_away_but_none_that_a_promise_needs() {
+        let mut plan = scenario::basic_plan(1, Kind::Always);
+        let mut expected = plan.clone();
+        expected.configure("hash-seed", "fixed");
+        plan.configure("timeout", "2");
+        plan.configure("hash-seed", "fixed");
+        plan.configure("rdbcompression", "no");
+        keep_settings(&mut plan, &[("hash-seed", "fixed")]);
+        assert_eq!(plan.programs, expected.programs);
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::time::{MS, SEC};
 use crate::varied::{self, Variation, add_orders};
 
 /// Directives that change no promise. Each server has some of its own.
-const SETTINGS: &[(&str, &str)] = &[
+pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("active-expire-effort", "10"),
     ("aof-rewrite-incremental-fsync", "no"),
     ("cluster-allow-pubsubshard-when-down", "no"),
@@ -44,7 +44,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("shutdown-timeout", "0"),
 ];
 /// Limits that end connections, but must spare those between servers.
-const LIMITS: &[(&str, &str)] = &[
+pub(crate) const LIMITS: &[(&str, &str)] = &[
     ("cluster-link-sendbuf-limit", "16kb"),
     ("maxmemory-clients", "400kb"),
     ("repl-timeout", "4"),

@@ -46,7 +46,7 @@ const RARE: &[Line] = &[
     "SAVE",
 ];
 /// Directives that change how servers work, but not what they promise.
-const SETTINGS: &[(&str, &str)] = &[
+pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("aof-timestamp-enabled", "yes"),
     ("auto-aof-rewrite-min-size", "1kb"),
     ("key-load-delay", "5000"),
