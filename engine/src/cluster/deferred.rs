@@ -66,7 +66,7 @@ impl Cluster {
                     }
                 }
                 Deferred::Vote { candidate, packet } => {
-                    if let Some(conn) = self.nodes.get(candidate).and_then(|node| node.link) {
+                    if let Some(conn) = self.link_for_vote(candidate) {
                         self.send(conn, Kind::AuthAck, packet);
                     }
                 }

@@ -13,7 +13,7 @@ use super::slots::SlotSet;
 use super::state::LEASE_SLACK_MS;
 use super::{Cluster, NodeId, View};
 use crate::planted::{self, Bug};
-use crate::{LogLevel, Now};
+use crate::{ConnId, LogLevel, Now};
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
@@ -502,7 +502,7 @@ impl Cluster {
             Some(_) if is_trial => {}
             None if is_trial => {
                 let packet = self.flagged_packet(MessageFlags::TRIAL, Body::AuthAck);
-                if let Some((conn, packet)) = self.nodes.node(candidate).link.zip(packet) {
+                if let Some((conn, packet)) = self.link_for_vote(candidate).zip(packet) {
                     self.send(conn, Kind::AuthAck, packet);
                 }
             }
@@ -515,6 +515,15 @@ impl Cluster {
             }
             None => self.vote(now, candidate),
         }
+    }
+
+    /// A vote does not name its candidate, so whoever gets it counts it. Our own link may end at a node that has taken over
+    /// the address, until it has answered; then the candidate's link is used.
+    pub(super) fn link_for_vote(&self, candidate: NodeKey) -> Option<ConnId> {
+        let node = self.nodes.get(candidate)?;
+        let has_answered =
+            |conn: &ConnId| self.links.get(conn).is_some_and(|link| link.has_answered);
+        node.link.filter(has_answered).or(node.inbound)
     }
 
     fn vote(&mut self, now: Now, candidate: NodeKey) {

@@ -2,6 +2,8 @@
 
 use super::world::{TIMEOUT, World};
 use super::*;
+use crate::cluster::bus::Body;
+use crate::cluster::deferred::Deferred;
 use alloc::vec::Vec;
 
 #[test]
@@ -48,6 +50,25 @@ fn a_replica_that_cannot_win_takes_no_epoch() {
     assert_eq!(world.c(1).epochs(), epochs);
     world.heal();
     world.until(TIMEOUT, "it wins at once", |w| w.is_primary(3));
+}
+
+#[test]
+fn a_vote_is_not_sent_to_whoever_has_the_candidates_address() {
+    let mut world = World::with_two_replicas(1);
+    let id = world.id(3);
+    world.order(1, |c, now| {
+        let candidate = c.nodes.find(&id).unwrap();
+        let node = c.nodes.node(candidate);
+        let (ours, theirs) = (node.link.unwrap(), node.inbound.unwrap());
+        for (has_answered, expected) in [(true, ours), (false, theirs)] {
+            c.links.get_mut(&ours).unwrap().has_answered = has_answered;
+            let packet = c.durable_packet(Body::AuthAck).unwrap();
+            c.defer(0, Deferred::Vote { candidate, packet });
+            c.run_deferred(now);
+            let sent = c.poll_action();
+            assert!(matches!(sent, Some(Action::Send { conn, .. }) if conn == expected));
+        }
+    });
 }
 
 #[test]
