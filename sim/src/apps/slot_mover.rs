@@ -47,6 +47,8 @@ enum Step {
     Migrating,
     ListKeys,
     Migrate(Vec<String>),
+    /// After the faults: the target has reached its `maxmemory`, and the move would stay open for ever.
+    MakeRoom,
     AssignOnTarget,
     AssignOnSource,
     /// From here on no crash can open the slot again.
@@ -107,10 +109,14 @@ impl SlotMover {
             _ if says("ERR I'm already the owner") || says("ERR I'm not the owner") => {
                 Step::AssignOnTarget
             }
+            _ if says("ERR Target instance replied with error: OOM") && env.now >= self.until => {
+                Step::MakeRoom
+            }
             (_, None | Some(Reply::Error(_))) => {
                 self.wake_at = Some(env.now + 100 * MS + self.rng.exponential(4 * self.pause_us));
                 Step::Importing
             }
+            (Step::MakeRoom, _) => Step::Importing,
             (Step::Importing, _) => Step::Migrating,
             (Step::ListKeys, Some(Reply::Array(keys))) if !keys.is_empty() => {
                 Step::Migrate(keys.iter().map(crate::history::show).collect())
@@ -164,6 +170,7 @@ impl Move {
                     format!("MIGRATE {ip} {port}  0 {ms}{replace} KEYS {keys}"),
                 )
             }
+            Step::MakeRoom => (target, "CONFIG SET maxmemory 0".into()),
             Step::AssignOnTarget => (target, set("NODE", target)),
             Step::AssignOnSource => (source, set("NODE", target)),
             Step::SaveOnTarget => (target, "CLUSTER SAVECONFIG".into()),
