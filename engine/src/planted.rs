@@ -48,6 +48,8 @@ bugs! {
     ClaimsUnsafeSlots,
     /// Every PSYNC is answered with a partial resynchronisation, whatever the replica's history.
     ContinuesAnything,
+    /// A restarted replica appends its primary's stream to a file in which another database is selected.
+    ContinuesWithoutSelect,
     /// A primary that has been replaced takes its successor's epoch, and keeps its slots.
     CopiesRivalEpoch,
     /// WAIT counts all replicas that are online, however far behind they are.

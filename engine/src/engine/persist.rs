@@ -12,6 +12,7 @@ use crate::exec::parts::{Parts, condition};
 use crate::exec::requests::Wish;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
+use crate::planted::{self, Bug};
 use crate::rdb::Origin;
 use crate::replication::{Filter, RdbInfo, ReplId};
 
@@ -224,6 +225,10 @@ impl Engine {
                     offset,
                 },
             );
+            let exists = (stream_db as usize) < parts.keyspace.store.databases().len();
+            if exists && !planted::is(Bug::ContinuesWithoutSelect) {
+                parts.persistence.inherit_db(stream_db);
+            }
         }
         if parts
             .keyspace

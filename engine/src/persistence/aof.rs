@@ -147,6 +147,9 @@ pub(super) struct Aof {
     pub strays: BTreeSet<String>,
     pub figures: Figures,
     pub scheduled: bool,
+    /// The database in which the loaded replication history goes on. A primary that continues it sends no SELECT, so an
+    /// increment begins with this one if the journal knows of none.
+    pub inherited_db: Option<u32>,
     appender: Option<Appender>,
     chain: Option<(Purpose, Chain<Step>)>,
     /// A chain whose directory sync failed and must be retried.
@@ -202,6 +205,7 @@ impl Aof {
             strays: BTreeSet::new(),
             figures: Figures::default(),
             scheduled: false,
+            inherited_db: None,
             appender: None,
             chain: None,
             retry: None,

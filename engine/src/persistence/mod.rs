@@ -417,6 +417,11 @@ impl Persistence {
             .map_or(&self.replication, |load| &load.facts.replication)
     }
 
+    /// Before [`open`](Persistence::open): the loaded history may be continued by a stream that has this database selected.
+    pub(crate) fn inherit_db(&mut self, db: u32) {
+        self.aof.inherited_db = Some(db);
+    }
+
     /// Opens the append-only file if it is on. Call it at startup after [`Action::Loaded`]. `journal_offset` is where
     /// the journal will continue. [`Action::Ready`] or [`Action::LoadFailed`] follows.
     pub fn open(&mut self, now: Now, journal_offset: u64, changes: u64) {

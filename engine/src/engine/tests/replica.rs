@@ -58,6 +58,41 @@ fn offset(node: &mut Node) -> u64 {
     node.info("slave_repl_offset").parse().unwrap()
 }
 
+/// The stream that continues has no SELECT, and a rewrite has left an increment without one.
+#[test]
+fn a_restarted_replica_logs_the_stream_in_its_database() {
+    let restart = |mut node: Node| {
+        node.run("SHUTDOWN");
+        node.advance(100);
+        assert_eq!(node.exited, Some(0));
+        node.restart(Loss::All, 0)
+    };
+    for (preamble, db) in [("yes", 3), ("no", 0)] {
+        let lines =
+            format!("replicaof 10.0.0.9 7000\nappendonly yes\naof-use-rdb-preamble {preamble}");
+        let mut node = Node::start(config(&lines), Disk::default());
+        let conn = synchronised(
+            &mut node,
+            0,
+            &payloads(&snapshot(&["SELECT 5", "SET a 1"]))[0],
+        );
+        node.advance(500);
+        node.receive(
+            conn,
+            format!("*2\r\n$6\r\nSELECT\r\n$1\r\n{db}\r\n").as_bytes(),
+        );
+        node.run("BGREWRITEAOF");
+        node.advance(500);
+        let mut node = restart(node);
+        let (conn, _) = asked(&mut node);
+        node.receive(conn, b"+CONTINUE\r\n");
+        node.receive(conn, b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n");
+        let mut node = restart(node);
+        node.run(&format!("SELECT {db}"));
+        assert_eq!(node.run("GET k"), "$1 v", "{preamble}");
+    }
+}
+
 /// A link by SYNC would have no offsets for as long as it lasts.
 #[test]
 fn only_a_lasting_refusal_of_psync_is_followed_by_sync() {

@@ -91,7 +91,7 @@ impl Aof {
                 let name = path.rsplit('/').next().unwrap_or_default();
                 let verb = if created { "Creating" } else { "Opening" };
                 outbox.notice(format!("{verb} AOF incr file {name} on server start"));
-                let mut appender = Appender::new(file, path, len, offset, None, now);
+                let mut appender = Appender::new(file, path, len, offset, self.inherited_db, now);
                 appender.follows = before_last;
                 self.appender = Some(appender);
                 self.manifest = target;
@@ -170,7 +170,7 @@ impl Aof {
         let follows = self.appender.as_ref().and_then(Appender::before_next);
         let last_sync_ms = self.appender.as_ref().map(|old| old.last_sync_ms);
         self.close_appender(outbox);
-        let mut appender = Appender::new(file, path, 0, at, db, now);
+        let mut appender = Appender::new(file, path, 0, at, db.or(self.inherited_db), now);
         appender.follows = follows;
         // Bytes journaled since `at` have been waiting for a sync already.
         appender.last_sync_ms = last_sync_ms.unwrap_or(appender.last_sync_ms);
