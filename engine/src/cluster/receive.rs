@@ -412,6 +412,10 @@ impl Cluster {
             });
             self.reassign_handovers(sender, winner);
         }
+        if self.nodes.me().primary == Some(sender) {
+            // We are about to follow it into another shard.
+            self.drop_channels(self.shard_slots().iter().collect());
+        }
         self.nodes.unassign_all(sender);
     }
 

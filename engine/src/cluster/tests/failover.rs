@@ -455,6 +455,22 @@ fn a_former_primary_hands_over_only_its_own_slots() {
     });
 }
 
+/// We have missed that our primary was replaced, and hear of it only when it has gone to another shard.
+#[test]
+fn a_replica_that_follows_its_primary_into_another_shard_ends_its_subscriptions() {
+    let mut world = World::with_two_replicas(3);
+    let ids = [0, 1].map(|host| world.id(host));
+    let left = world.order(3, |c, now| {
+        let [former, named] = ids.map(|id| c.nodes.find(&id).unwrap());
+        let (left, slots) = (c.shard_slots().clone(), c.nodes.node(named).slots.clone());
+        hear_of_successor(c, now, [former, named], &slots);
+        assert_eq!(c.nodes.me().primary, Some(named));
+        left
+    });
+    let slots = left.iter().collect();
+    assert!(world.decided(3, &Decision::DropShardChannels { slots }));
+}
+
 /// A failover between two replicas, and a packet that the winner sent before it.
 struct LatePacket {
     world: World,
