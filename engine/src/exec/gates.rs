@@ -159,7 +159,10 @@ fn check_all(
         if parts.is(condition::FETCHING) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
-        if writes && parts.is(condition::MIN_REPLICAS) && !parts.replication.writes_allowed(now) {
+        if writes
+            && parts.is(condition::MIN_REPLICAS)
+            && lacks_replicas(parts, now, command, request)
+        {
             return refuse("NOREPLICAS Not enough good replicas to write.");
         }
         if session.goes_elsewhere
@@ -231,6 +234,14 @@ fn check_all(
         return Later;
     }
     Pass
+}
+
+/// Whether a write is refused for lack of replicas.
+fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<'_>) -> bool {
+    // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
+    let is_question =
+        || command.name == "cluster|transfer" && request.args[2].eq_ignore_ascii_case(b"outcome");
+    !parts.replication.writes_allowed(now) && !(is_question() && parts.replication.has_quorum())
 }
 
 /// Whether a RESP2 client may send the command while it is subscribed to a channel.

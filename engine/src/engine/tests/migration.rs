@@ -245,6 +245,18 @@ fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
 }
 
 #[test]
+fn a_target_that_refuses_writes_says_whether_it_has_taken_slots() {
+    let outcome = format!("CLUSTER TRANSFER OUTCOME {} 15495", "4".repeat(40));
+    let mut target = node(false, "min-replicas-to-write 1");
+    assert_eq!(target.run(&outcome), "+DROPPED");
+    let begin = format!("CLUSTER TRANSFER BEGIN {} {OTHER} 15495", "5".repeat(40));
+    assert!(target.run(&begin).starts_with("-NOREPLICAS"));
+    // Without its quorum it may have been replaced.
+    let mut target = node(false, "min-replicas-to-ack 1");
+    assert!(target.run(&outcome).starts_with("-NOREPLICAS"));
+}
+
+#[test]
 fn a_targets_error_is_passed_on_with_one_prefix() {
     let mut node = node(true, "");
     let push = format!("CLUSTER PEER PUSH {} {OTHER} 5", "4".repeat(40));
