@@ -184,3 +184,15 @@ fn the_slots_of_another_primary_of_the_shard_are_claimed_only_if_it_is_of_the_gr
         assert_eq!(claims, usize::from(is_member));
     }
 }
+
+/// The node has found the offer in its files, and has no quorum to ask about it.
+#[test]
+fn a_command_waits_for_an_offered_slot_only_while_the_node_owns_it() {
+    let mut pair = Pair::new("min-replicas-to-ack 1");
+    let ledger = pair.node.engine.parts.in_cluster_mut().ledger_mut();
+    assert!(ledger.load(format!("offered {MIGRATION} {OTHER} 3300").as_bytes()));
+    pair.answer_for(200, &claim(OTHER, "8000-16383", 1, OTHER));
+    assert_eq!(pair.node.run("SSUBSCRIBE {b}"), "");
+    pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
+    assert_eq!(pair.node.heard(0), "-MOVED 3300 127.0.0.1:1");
+}

@@ -58,6 +58,8 @@ pub struct Moves {
     watches: BTreeMap<NodeId, records::Watch>,
     /// Slots of other shards whose keys are being deleted.
     trimming: SlotSet,
+    /// Our slots that were offered when the records were last looked at.
+    offered: SlotSet,
     /// Other primaries of this shard, which are asked for their replication group.
     rivals: Vec<reunion::Rival>,
     pub(crate) reports: Reports,
@@ -169,6 +171,7 @@ impl Moves {
             imports: Vec::new(),
             watches: BTreeMap::new(),
             trimming: SlotSet::new(),
+            offered: SlotSet::new(),
             rivals: Vec::new(),
             reports: Reports::default(),
             rebalancer: rebalance::Rebalancer::default(),
@@ -372,6 +375,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     let waits = parts.moves.watches.values().any(records::Watch::waits);
     if is_period || waits || versions(parts) != parts.moves.seen {
         records::advance(parts, now);
+        records::notice_ended_offers(parts);
         trim::hide(parts);
         parts.moves.seen = versions(parts);
     }

@@ -269,6 +269,21 @@ fn release_clients(parts: &mut Parts, now: Now) {
     }
 }
 
+/// Commands also wait for an offer that nobody watches, on a primary that does not lead its replication group yet. It ends
+/// when this node loses the slots, or fetches a newer ledger.
+pub(super) fn notice_ended_offers(parts: &mut Parts) {
+    let cluster = parts.in_cluster();
+    if cluster.ledger().records().is_empty() && parts.moves.offered.is_empty() {
+        return;
+    }
+    let mut offered = cluster.ledger().slots_in(Stage::Offered);
+    offered.intersect(&cluster.nodes().me().slots);
+    if !parts.moves.offered.is_subset(&offered) {
+        parts.unblock_all(&Blocked::Paused, |_| {});
+    }
+    parts.moves.offered = offered;
+}
+
 /// An export has sent TAKE at `since_us`, and ends. `taker` has answered it, if anybody has.
 pub(super) fn hand_over(
     parts: &mut Parts,
