@@ -162,9 +162,10 @@ impl World<'_> {
         if owners.contains(&id) && self.plan.faults.iter().any(forgets_it) {
             return false;
         }
-        // With a low one, the data of its replicas may be too old by now.
+        // With a low one, the data of its replicas may be too old by now; or by the time that patient voters agree.
         let factor = self.plan.programs[0].directive("cluster-replica-validity-factor");
-        if owners.contains(&id) && factor.is_some() {
+        let timeouts = &self.cluster.node_timeouts;
+        if owners.contains(&id) && (factor.is_some() || *timeouts.end() > 6 * timeouts.start()) {
             return false;
         }
         let lost = without.intersection(owners);
