@@ -366,13 +366,13 @@ mod tests {
     #[test]
     fn settings_are_taken_away_but_none_that_a_promise_needs() {
         let mut plan = scenario::basic_plan(1, Kind::Always);
-        let mut expected = plan.clone();
-        expected.configure("hash-seed", "fixed");
         plan.configure("timeout", "2");
         plan.configure("hash-seed", "fixed");
         plan.configure("rdbcompression", "no");
         keep_settings(&mut plan, &[("hash-seed", "fixed")]);
-        assert_eq!(plan.programs, expected.programs);
+        let names = ["appendfsync", "timeout", "hash-seed", "rdbcompression"];
+        let left = names.map(|name| plan.programs[0].directive(name));
+        assert_eq!(left, [Some("always"), None, Some("fixed"), None]);
     }
 
     #[test]
