@@ -241,7 +241,7 @@ fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<
     // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
     let is_question =
         || command.name == "cluster|transfer" && request.args[2].eq_ignore_ascii_case(b"outcome");
-    !parts.replication.writes_allowed(now) && !(is_question() && parts.replication.has_quorum())
+    !(parts.replication.writes_allowed(now) || is_question() && parts.replication.has_quorum())
 }
 
 /// Whether a RESP2 client may send the command while it is subscribed to a channel.
