@@ -62,6 +62,8 @@ bugs! {
     CountsUnsyncedReplicas,
     /// Deadlines are journalled as relative times.
     DeadlinesAsSpans,
+    /// A primary deletes the keys of slots that it has lost, without knowing the shard of their new owner.
+    DeletesOnHearsay,
     /// The leader of a replication group deletes the keys of slots that a second primary of the group owns.
     DeletesRivalsKeys,
     /// `cluster-drop-foreign-keys` deletes keys of slots that only the ledger knows to be coming.

@@ -163,7 +163,9 @@ impl Cluster {
         if is_first && former.is_some() && former == my_primary && !ours.is_empty() {
             self.note_replacement(claim.node, &ours);
         }
-        self.after_claim(claim, claimed, ours, lost);
+        if self.after_claim(claim, claimed, ours) {
+            self.give_up_keys(claim.node, is_first, lost);
+        }
     }
 
     /// Notes which of its slots a node has given up, while their new owner is not known yet.
@@ -226,7 +228,8 @@ impl Cluster {
             || self.has_handed_over(slot, claim.node, claim.epoch)
     }
 
-    fn after_claim(&mut self, claim: &Claim<'_>, claimed: usize, ours: Vec<u16>, lost: Vec<u16>) {
+    /// Returns false if we follow another node now.
+    fn after_claim(&mut self, claim: &Claim<'_>, claimed: usize, ours: Vec<u16>) -> bool {
         let me = self.nodes.my_key();
         let shard = self.nodes.primary_of(me);
         let emptied = shard
@@ -244,20 +247,15 @@ impl Cluster {
             // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
             let leaves = self.settings.allow_replica_migration || may_replace && !self.is_replica();
             if replaces || leaves && self.may_leave_for(claim.node, &ours) {
-                return self.follow_successor(claim.node);
+                self.follow_successor(claim.node);
+                return false;
             }
             self.possible_successor = Some(claim.node).filter(|_| may_replace && !leaves);
         }
         if !ours.is_empty() {
             self.decide(Decision::DropShardChannels { slots: ours });
         }
-        if self.leave_sub_replica() {
-            return;
-        }
-        // A node that has replaced us may yet take our data for the newest of the shard.
-        if !lost.is_empty() && !self.are_of_one_shard(me, claim.node) {
-            self.decide(Decision::DeleteSlotKeys { slots: lost });
-        }
+        !self.leave_sub_replica()
     }
 
     /// Follows the sender of a ping, if it has taken our shard's last slots, and now turns out to have been elected.
@@ -350,6 +348,7 @@ impl Cluster {
         self.drop_channels(left.iter().collect());
         self.join_shard();
         self.possible_successor = None;
+        self.kept_slots = SlotSet::new();
         self.election.reset();
         self.reset_manual();
         self.todo.update_state = true;

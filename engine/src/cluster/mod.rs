@@ -45,6 +45,7 @@ mod handovers;
 mod imported;
 pub mod ledger;
 mod link;
+mod lost_slots;
 mod manual;
 pub mod marks;
 mod messages;
@@ -140,6 +141,8 @@ pub struct Cluster {
     /// On a replica with `cluster-allow-replica-migration no`: the node that has taken our shard's last slots, until
     /// we know its shard.
     possible_successor: Option<NodeKey>,
+    /// Slots that we have lost, and whose keys stay until their owner has named its shard.
+    kept_slots: slots::SlotSet,
     /// The node that replication was last told to follow, with its address; `None`: it was told that we are a primary.
     replication_target: Option<(NodeId, String, u16)>,
     todo: Todo,
@@ -214,6 +217,7 @@ impl Cluster {
             view: View::default(),
             data_origin: election::DataOrigin::default(),
             possible_successor: None,
+            kept_slots: slots::SlotSet::new(),
             replication_target: None,
             todo: Todo::default(),
             cron: cron::Cron::new(now),

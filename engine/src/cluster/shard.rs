@@ -20,8 +20,8 @@ impl Cluster {
         me.shard.unwrap_or(me.id)
     }
 
-    /// The shard extension of a ping. Nodes that have announced their own shard always get it. Others get it only with
-    /// our first PONG on a link that they opened, to find out whether they support it: by then they know us.
+    /// The shard extension of a ping. Nodes of Reprise and those that have announced their own shard always get it. Others
+    /// get it only with our first PONG on a link that they opened, to find out whether they support it: by then they know us.
     pub(super) fn shard_extension(
         &mut self,
         conn: ConnId,
@@ -43,7 +43,7 @@ impl Cluster {
         let understood = link
             .node
             .and_then(|key| self.nodes.get(key))
-            .is_some_and(|node| node.shard.is_some());
+            .is_some_and(|node| node.shard.is_some() || node.has_said(MessageFlags::REPRISE));
         let first = kind == Kind::Pong && link.inbound && !link.told_shard;
         link.told_shard |= first;
         (understood || first).then_some(Extension::Shard(shard))

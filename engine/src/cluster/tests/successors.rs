@@ -2,6 +2,7 @@
 
 use super::handovers::take_all_slots;
 use super::world::{TIMEOUT, World};
+use crate::cluster::Decision;
 
 /// Three primaries, whose replicas are 3, 4 and 5, then 6, 7 and 8, and stay where they are put.
 fn without_replica_migration(hosts: usize, seed: u64) -> World {
@@ -136,4 +137,63 @@ fn a_replica_follows_its_slots_to_a_stranger_only_if_that_is_a_redis() {
         restart_out_of_reach_of(&mut world, 1);
         assert_eq!(world.hosts[3].following, Some(followed));
     }
+}
+
+fn has_deleted(world: &World, host: usize) -> bool {
+    let mut decisions = world.hosts[host].decisions.iter();
+    decisions.any(|decision| matches!(decision, Decision::DeleteSlotKeys { .. }))
+}
+
+fn keep_apart(world: &mut World, one: usize, other: usize) {
+    world.cut_one_way(one, other);
+    world.cut_one_way(other, one);
+}
+
+/// In a replication group the winner would fetch them.
+#[test]
+fn a_primary_keeps_its_keys_for_a_successor_that_it_knows_from_another_shard() {
+    let mut world = without_replica_migration(6, 6);
+    keep_apart(&mut world, 0, 4);
+    replicate(&mut world, 4, 0);
+    world.run(TIMEOUT / 4);
+    let order = world.order(4, |c, now| c.failover(now, true, false));
+    order.unwrap();
+    world.until(2 * TIMEOUT, "0 knows", |w| w.owner(0, 0) == Some(4));
+    world.heal();
+    world.run(3 * TIMEOUT);
+    assert_eq!(world.hosts[0].following, Some(4));
+    assert!(!has_deleted(&world, 0));
+}
+
+/// A primary without slots takes slot 7, and 0 hears of it from the others.
+fn with_a_slot_lost_on_hearsay(seed: u64) -> World {
+    let mut world = without_replica_migration(6, seed);
+    take_all_slots(&mut world, 1, 2);
+    keep_apart(&mut world, 0, 1);
+    let taker = world.id(1);
+    let order = world.order(1, |c, now| {
+        c.bump_config_epoch(now);
+        c.set_slot_node(now, 7, taker.as_bytes(), 0)
+    });
+    order.unwrap();
+    world.until(2 * TIMEOUT, "0 knows", |w| w.owner(0, 7) == Some(1));
+    assert!(!has_deleted(&world, 0));
+    world
+}
+
+#[test]
+fn kept_keys_are_deleted_when_their_owner_names_another_shard() {
+    let mut world = with_a_slot_lost_on_hearsay(7);
+    world.heal();
+    world.run(3 * TIMEOUT);
+    assert!(world.decided(0, &Decision::DeleteSlotKeys { slots: [7].into() }));
+}
+
+#[test]
+fn kept_keys_stay_if_their_slot_is_coming_back() {
+    let mut world = with_a_slot_lost_on_hearsay(8);
+    world.open_slot(7, 1, 0);
+    world.heal();
+    world.run(3 * TIMEOUT);
+    assert!(!has_deleted(&world, 0));
 }
