@@ -166,6 +166,8 @@ bugs! {
     IgnoresTimeAsReplica,
     /// The runtime reports a write that fails with EIO as done.
     IgnoresWriteErrors,
+    /// A member of a replication group gives up its data for that of another group's candidate.
+    JoinsForeignCandidate,
     /// A message that goes over the bus is sent to replicas, too.
     JournalsBusMessages,
     /// Clients stay blocked on keys when their primary becomes a replica.

@@ -197,6 +197,14 @@ impl Membership {
     pub(super) fn on_answer(&mut self, sent: &Report, answer: Answer, out: &mut Outbox) -> Next {
         let promise = self.file.wanted().filter(|p| p.group == answer.group);
         match (promise, answer.term) {
+            // It may never have a quorum, for which we would not count.
+            (None, _)
+                if self.has_stamp()
+                    && answer.awaits_members()
+                    && !planted::is(Bug::JoinsForeignCandidate) =>
+            {
+                return Next::Retry("it has the data of another replication group, and no quorum");
+            }
             (None, term) => self.join(answer.group, term.unwrap_or(answer.position.term), out),
             (Some(promise), Some(term)) if term < promise.term => {
                 if !planted::is(Bug::BreaksPromise) {

@@ -86,6 +86,13 @@ pub struct Answer {
     pub inherited: Option<Position>,
 }
 
+impl Answer {
+    /// Whether it is a candidate's, in a group that has had a leader.
+    pub fn awaits_members(&self) -> bool {
+        self.term.is_some() && self.inherited.is_none() && self.position != Position::default()
+    }
+}
+
 impl Offer {
     /// The status that says it.
     pub fn status(self) -> &'static str {
