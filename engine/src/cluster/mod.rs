@@ -659,7 +659,7 @@ impl Cluster {
         self.rng.next_u64() % bound.max(1)
     }
 
-    fn my_id(&self) -> NodeId {
+    pub(crate) fn my_id(&self) -> NodeId {
         self.nodes.me().id
     }
 

@@ -221,7 +221,8 @@ impl Engine {
                     .replication
                     .set_primary(now, &mut parts.keyspace.journal, &host, port);
                 if let Some(name) = parts.in_cluster().followed_node() {
-                    parts.replication.name_primary(&name.to_string());
+                    let me = parts.in_cluster().my_id();
+                    parts.replication.name_nodes(name, me);
                 }
                 // The next command of this turn must already see the new role.
                 parts.update_conditions();

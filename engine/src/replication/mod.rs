@@ -63,6 +63,7 @@ pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub(crate) use replconf::{OTHER_NODE, meant_node};
 
+use crate::cluster::node::NodeId;
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
 use crate::{ConnId, Now};
@@ -512,10 +513,11 @@ impl Replication {
         }
     }
 
-    /// The primary that was just set is the cluster's node with this name, and no other server at its address.
-    pub(crate) fn name_primary(&mut self, name: &str) {
+    /// The primary that was just set is the cluster's node named `primary`, and no other server at its address.
+    pub(crate) fn name_nodes(&mut self, primary: NodeId, me: NodeId) {
         if let Some(following) = &mut self.following {
-            following.means_node = Some([replconf::MEANS_NODE, name].concat());
+            let names = [(replconf::MEANS_NODE, primary), (replconf::FROM_NODE, me)];
+            following.node_names = Some(names.map(|(role, id)| alloc::format!("{role}{id}")));
         }
     }
 

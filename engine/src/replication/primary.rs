@@ -29,6 +29,7 @@ pub use sync::{SyncReply, SyncRequest};
 use super::group::Report;
 use super::snapshot::Snapshot;
 use super::{Action, CRON_US, Context, Outbox, Settings, seconds, to_acknowledge};
+use crate::cluster::node::NodeId;
 use crate::journal::Journal;
 use crate::{Address, ConnId, Now};
 use alloc::collections::BTreeMap;
@@ -78,6 +79,8 @@ impl Filter {
 pub(super) struct ReplconfOptions {
     pub ip: Option<String>,
     pub port: i64,
+    /// Its name in the cluster.
+    pub node: Option<NodeId>,
     pub eof: bool,
     pub psync2: bool,
     pub rdb_only: bool,
@@ -122,6 +125,7 @@ impl Default for ReplconfOptions {
         ReplconfOptions {
             ip: None,
             port: 0,
+            node: None,
             eof: false,
             psync2: false,
             rdb_only: false,
@@ -227,8 +231,9 @@ impl Link {
     }
 
     fn is_same_server(&self, other: &Link) -> bool {
-        let port = self.replconf.port;
-        port != 0 && port == other.replconf.port && self.ip() == other.ip()
+        let (node, port) = (self.replconf.node, self.replconf.port);
+        node.is_some() && node == other.replconf.node
+            || port != 0 && port == other.replconf.port && self.ip() == other.ip()
     }
 
     /// The replica's name in log lines.

@@ -8,6 +8,7 @@ use super::group::{self, GROUP};
 use super::primary::{Filter, ReplconfOptions, Serving, parse_i64};
 use super::replica::{PROBE, Probe};
 use crate::ConnId;
+use crate::cluster::node::NodeId;
 use crate::resp::{error_text, is_host};
 use alloc::format;
 use alloc::string::String;
@@ -31,6 +32,8 @@ pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
 pub(super) const MEANS_NODE: &str = "node=";
+/// Likewise with the replica's own name, by which it is known when it returns at another address.
+pub(super) const FROM_NODE: &str = "from=";
 /// See [`MEANS_NODE`].
 pub const OTHER_NODE: &str = "NOMASTERLINK Another node has this address now";
 
@@ -119,8 +122,11 @@ impl ReplconfOptions {
                 ALL_HASH_FORMATS => self.reads_all_hash_formats = true,
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
-                // A capability of newer replicas: ignore it.
-                _ => {}
+                // Any but a name is a capability of newer replicas: ignore it.
+                other => {
+                    let name = other.strip_prefix(FROM_NODE.as_bytes());
+                    self.node = name.and_then(NodeId::parse).or(self.node);
+                }
             },
             b"data-end" => self.data_end = u64::try_from(integer(value)?).ok(),
             b"ip-address" => self.ip = Some(ip_address(value)?),

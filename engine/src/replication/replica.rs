@@ -60,8 +60,8 @@ const MAX_LINE_BYTES: usize = 1024;
 pub(super) struct Following {
     host: String,
     port: u16,
-    /// In a cluster: the capability that names the primary.
-    pub means_node: Option<String>,
+    /// In a cluster: the capabilities that name the primary and us.
+    pub node_names: Option<[String; 2]>,
     state: State,
     link: Option<ConnId>,
     /// The start of an incomplete line.
@@ -158,7 +158,7 @@ impl Following {
         Following {
             host: host.to_string(),
             port,
-            means_node: None,
+            node_names: None,
             state: State::Connect,
             link: None,
             line: Vec::new(),
@@ -288,7 +288,7 @@ impl Following {
         self.leave(cx);
         self.host = host.to_string();
         self.port = port;
-        self.means_node = None;
+        self.node_names = None;
         self.synced = false;
         self.avoids_channel = false;
         self.from_data_end = false;

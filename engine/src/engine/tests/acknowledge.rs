@@ -94,6 +94,32 @@ fn a_server_counts_once() {
     assert_eq!(node.heard(0), ":1");
 }
 
+#[test]
+fn a_node_of_a_cluster_counts_once_at_any_address() {
+    let mut node = primary(1);
+    node.lose(client(1));
+    node.lose(client(2));
+    let replicas = [(5, "a"), (6, "a"), (7, "b")];
+    for (n, name) in replicas {
+        node.join(n);
+        let name = name.repeat(40);
+        let options = format!("REPLCONF listening-port 700{n} capa eof capa from={name}");
+        assert_eq!(node.send(n, &options), "+OK");
+        node.feed(n, b"PSYNC ? -1\r\n", 0);
+        node.advance(1500);
+        acknowledge(&mut node, n, "0");
+    }
+    node.run("SET k 1");
+    let end = format!("{}", written(&node));
+    for (n, _) in replicas {
+        acknowledge(&mut node, n, &end);
+    }
+    assert_eq!(node.heard(0), "+OK");
+    assert_eq!(node.run("WAIT 3 1"), "");
+    node.advance(2);
+    assert_eq!(node.heard(0), ":2");
+}
+
 /// It asks for what follows the data in its memory, which a power failure would take back.
 #[test]
 fn a_replica_that_continues_has_acknowledged_nothing_yet() {

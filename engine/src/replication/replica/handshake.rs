@@ -105,9 +105,10 @@ impl Following {
         self.state = State::Handshake(steps);
     }
 
-    /// The words of REPLCONF that say which node we mean, if we know its name.
+    /// The words of REPLCONF that say which node we mean and which we are, if we know the names.
     pub(super) fn naming_options(&self) -> impl Iterator<Item = &[u8]> {
-        (self.means_node.iter()).flat_map(|capability| [&b"capa"[..], capability.as_bytes()])
+        (self.node_names.iter().flatten())
+            .flat_map(|capability| [&b"capa"[..], capability.as_bytes()])
     }
 
     /// The command that authenticates us, if a password is configured.
