@@ -97,6 +97,7 @@ impl Sentinel {
         group.down = is_down;
         if is_down {
             group.down_since_ms = Some(now_ms);
+            group.lacked_replica = false;
             let text = format!(" #quorum {agree}/{quorum}");
             self.event(LogLevel::Warning, "+odown", Some(primary), &text);
         } else {

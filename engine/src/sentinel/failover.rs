@@ -89,6 +89,11 @@ impl Failover {
 impl Sentinel {
     /// Begins a failover if the primary is down, none is in progress, and the last attempt was long enough ago.
     pub(super) fn start_failover_if_needed(&mut self, id: GroupId) {
+        // Each of our elections has the voters wait, and one of them may know a replica that we do not.
+        let lacked_replica = (self.groups.get(&id)).is_some_and(|g| g.down && g.lacked_replica);
+        if lacked_replica && self.select_replica(id).is_none() {
+            return;
+        }
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };
@@ -249,6 +254,9 @@ impl Sentinel {
 
     fn choose_replica(&mut self, id: GroupId) {
         let Some(replica) = self.select_replica(id) else {
+            if let Some(group) = self.groups.get_mut(&id) {
+                group.lacked_replica = true;
+            }
             return self.give_up(id, "-failover-abort-no-good-slave");
         };
         self.event(LogLevel::Warning, "+selected-slave", Some(replica), "");

@@ -58,6 +58,8 @@ pub struct Group {
     pub attempted_ms: Option<u64>,
     /// The log says that we wait.
     pub delay_logged: bool,
+    /// Since the primary went down we have been elected, and had no replica to promote.
+    pub lacked_replica: bool,
 }
 
 impl Group {
@@ -85,6 +87,7 @@ impl Group {
             failover: None,
             attempted_ms: None,
             delay_logged: false,
+            lacked_replica: false,
         }
     }
 

@@ -1,6 +1,6 @@
 //! Failovers, and what happens to the other servers.
 
-use super::world::{Node, TIMEOUT, World};
+use super::world::{Node, TIMEOUT, World, line};
 use alloc::vec::Vec;
 
 /// The primary has died: exactly one failover follows.
@@ -27,6 +27,35 @@ fn a_dead_primary_is_replaced_once() {
             assert_eq!(follows, Some(&*world.servers[last].ip));
         }
     }
+}
+
+/// It has the shortest pause between attempts, and each of its elections makes the others' begin anew.
+#[test]
+fn a_sentinel_that_knows_no_replica_lets_others_lead() {
+    let mut world = World::new(3, 2);
+    world.run(5000);
+    world.kill(0);
+    let file = &mut world.hosts[0].file;
+    file.retain(|line| !line.text.contains("known-replica"));
+    file.push(line("failover-timeout main 1000"));
+    world.kill_server(0);
+    world.kill_server(1);
+    world.start(0);
+    world.run(4 * TIMEOUT);
+    world.revive_server(1);
+    world.until(12 * TIMEOUT, |world| world.agree_on(1));
+}
+
+#[test]
+fn a_replica_that_returns_late_is_still_promoted() {
+    let mut world = World::new(3, 2);
+    world.run(5000);
+    world.kill_server(1);
+    world.kill_server(0);
+    world.run(10 * TIMEOUT);
+    assert_eq!(world.count("-failover-abort-no-good-slave"), 3);
+    world.revive_server(1);
+    world.until(4 * TIMEOUT, |world| world.agree_on(1));
 }
 
 #[test]

@@ -68,7 +68,7 @@ pub struct World {
     pub leaders: BTreeMap<u64, usize>,
 }
 
-fn line(text: &str) -> SentinelLine {
+pub fn line(text: &str) -> SentinelLine {
     SentinelLine {
         number: 1,
         text: text.into(),
