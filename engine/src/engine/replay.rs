@@ -158,6 +158,11 @@ impl Engine {
         digest::digest(&self.parts.keyspace.store)
     }
 
+    /// The same for a comparison with data that has gone through a snapshot, in which a score of -0 may have become 0.
+    pub fn digest_as_saved(&self) -> [u8; 20] {
+        digest::as_saved(&self.parts.keyspace.store)
+    }
+
     /// The beginning of a key's value, also if it has expired. Changes nothing.
     pub fn preview(&self, db: usize, key: &[u8]) -> Option<preview::Preview> {
         let store = &self.parts.keyspace.store;

@@ -49,6 +49,22 @@ fn mix(digest: &mut Digest, bytes: &[u8]) {
 
 /// The digest of the dataset. Takes time in proportion to its size.
 pub fn digest(store: &Store) -> Digest {
+    of_store(store, Zero::Signed)
+}
+
+/// A digest that saving and loading do not change: a sorted set that is small when it is loaded loses the sign of -0.
+pub(crate) fn as_saved(store: &Store) -> Digest {
+    of_store(store, Zero::Unsigned)
+}
+
+/// Whether a score of -0 differs from one of 0.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Zero {
+    Signed,
+    Unsigned,
+}
+
+fn of_store(store: &Store, zero: Zero) -> Digest {
     let mut total = Digest::default();
     for (db, database) in store.databases().iter().enumerate() {
         if database.is_empty() {
@@ -60,7 +76,7 @@ pub fn digest(store: &Store) -> Digest {
             next = database.table().walk(position, |_, entry| {
                 let mut digest = Digest::default();
                 mix(&mut digest, entry.key());
-                add_value(&mut digest, entry);
+                add_value(&mut digest, entry, zero);
                 xor(&mut total, &digest);
             });
         }
@@ -71,11 +87,11 @@ pub fn digest(store: &Store) -> Digest {
 /// The digest of an entry's value, and of whether it has a deadline.
 pub fn of_value(entry: EntryRef<'_>) -> Digest {
     let mut digest = Digest::default();
-    add_value(&mut digest, entry);
+    add_value(&mut digest, entry, Zero::Signed);
     digest
 }
 
-fn add_value(digest: &mut Digest, entry: EntryRef<'_>) {
+fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
     if let Some(text) = Text::of(entry.value()) {
         mix(digest, &STRING.to_be_bytes());
         mix(digest, &text);
@@ -117,7 +133,8 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>) {
             let mut pair = Digest::default();
             mix(&mut pair, &member.text());
             text.clear();
-            write_score(&mut text, score);
+            let is_plain_zero = zero == Zero::Unsigned && score == 0.0;
+            write_score(&mut text, if is_plain_zero { 0.0 } else { score });
             mix(&mut pair, &text);
             xor(digest, &pair);
         }

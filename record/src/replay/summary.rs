@@ -19,7 +19,7 @@ pub(super) fn print(recording: &Recording, out: &mut dyn Write) -> Result<(), Er
         let mut is_continuous = true;
         let moment = part.play(Stop::End, Needs::Data, &mut |seen| {
             if let (Seen::Start(Some(engine)), Some(digest)) = (seen, handed_over) {
-                is_continuous = engine.digest() == digest;
+                is_continuous = engine.digest_as_saved() == digest;
             }
             true
         })?;
@@ -31,8 +31,7 @@ pub(super) fn print(recording: &Recording, out: &mut dyn Write) -> Result<(), Er
         }
         let [from, until] = [part.header.now, moment.now].map(|now| words::time(now.unix_us));
         writeln!(out, "    {from} to {until}, {} changes", moment.last.change)?;
-        let digest = moment.engine.as_ref().map(Engine::digest);
-        if let Some(digest) = digest {
+        if let Some(digest) = moment.engine.as_ref().map(Engine::digest) {
             let hex: String = digest.iter().map(|byte| format!("{byte:02x}")).collect();
             writeln!(out, "    digest {hex}")?;
         }
@@ -43,7 +42,9 @@ pub(super) fn print(recording: &Recording, out: &mut dyn Write) -> Result<(), Er
         }
         out.flush()?;
         words::warn(part, &moment);
-        handed_over = digest.filter(|_| matches!(moment.end, End::Handover));
+        let is_handed_over = matches!(moment.end, End::Handover);
+        handed_over =
+            (moment.engine.as_ref().filter(|_| is_handed_over)).map(Engine::digest_as_saved);
         is_whole &= is_continuous
             && moment.differs_since_us.is_none()
             && !matches!(moment.end, End::Unreadable(_));

@@ -207,6 +207,17 @@ fn a_recording_that_begins_during_a_long_write_has_its_result() {
 }
 
 #[test]
+fn a_zero_that_a_snapshot_has_robbed_of_its_sign_is_no_difference() {
+    let mut server = Server::start(|config| config.zset_max_listpack_entries = 1);
+    server.run(0, "ZADD z 1 a 2 b ; ZADD z -0 b ; ZADD z -0 c ; ZREM z a b");
+    assert_eq!(server.run(0, "CONFIG SET record yes"), "+OK");
+    server.pass(20_000);
+    let played = play(&end(&mut server), Stop::End).engine.unwrap();
+    assert_ne!(played.digest(), server.engine.digest());
+    assert_eq!(played.digest_as_saved(), server.engine.digest_as_saved());
+}
+
+#[test]
 fn changes_name_their_authors() {
     for from_start in [true, false] {
         let mut server = recorded(from_start);

@@ -161,7 +161,7 @@ impl Player {
             let keys = difference::describe([&live, &played], ["on the node", "in the recording"]);
             return Err(format!("it differs in {keys}"));
         }
-        match server.digest() == self.engine.digest() {
+        match server.digest_as_saved() == self.engine.digest_as_saved() {
             true => Ok(true),
             false => Err("it has another digest".into()),
         }
