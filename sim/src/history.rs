@@ -7,6 +7,7 @@
 use crate::checkers::linear::reads_only;
 use crate::model::{Argv, keys_of};
 use crate::network::ConnRef;
+use crate::resharding::Shards;
 use crate::resp::Reply;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
@@ -155,11 +156,12 @@ impl History {
     /// shards keep all that they acknowledge (M1). With `forwards`, an operation may have been executed by any node.
     ///
     /// Reads are left out while a shard has two primaries: the deposed one may still answer them.
-    pub fn as_one_term(&self, shard_of: fn(u16) -> u16, forwards: bool) -> History {
+    pub fn as_one_term(&self, shards: &Shards, forwards: bool) -> History {
         let mut rivalries = Vec::new();
         for (at, old) in self.terms.iter().enumerate() {
             let is_rival = |new: &&PrimaryTerm| {
-                shard_of(new.node) == shard_of(old.node) && new.node != old.node
+                shards.of(new.node, new.start) == shards.of(old.node, old.start)
+                    && new.node != old.node
             };
             for new in self.terms[at + 1..].iter().filter(is_rival) {
                 let end = old

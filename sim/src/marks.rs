@@ -138,6 +138,8 @@ const COUNTED: &[&str] = &[
     "disk.rot-found",
     "disk.wiped",
     "disk.zeros",
+    "group.foreign-candidate",
+    "group.member-moved",
     "keys.in-doubt",
     "keys.migrated",
     "keys.slot-moved",

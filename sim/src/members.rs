@@ -30,9 +30,10 @@ fn add_resets(plan: &mut Plan) {
     // (The operator who introduces them again would invite a stranger.)
     let has_stranger =
         (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Stranger { .. }));
+    let moves_one = (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Replicate { .. }));
     let (nodes, count) = match members.is_empty() {
         true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
-        false if rng.chance(500) && members.iter().all(is_durable) => (members, 1),
+        false if rng.chance(500) && members.iter().all(is_durable) && !moves_one => (members, 1),
         _ => return,
     };
     for _ in (0..count).filter(|_| !has_stranger) {

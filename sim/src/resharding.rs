@@ -43,9 +43,32 @@ enum Keeper {
     Replicas,
 }
 
-/// The shard of a node: shards take turns in getting replicas.
+/// The shard in which a node begins: shards take turns in getting replicas.
 pub fn shard_of(node: u16) -> u16 {
     node % SHARDS
+}
+
+/// Who was in which shard, and when.
+#[derive(Debug, Default)]
+pub struct Shards {
+    /// When a node has gone to another shard: the time, the node and the shard.
+    changes: Vec<(Micros, u16, u16)>,
+}
+
+impl Shards {
+    /// The shard of a node at some time.
+    pub fn of(&self, node: u16, at: Micros) -> u16 {
+        let last = (self.changes.iter()).rfind(|(since, one, _)| *one == node && *since <= at);
+        last.map_or(shard_of(node), |(.., shard)| *shard)
+    }
+
+    /// A node follows another one. Returns whether that takes it to another shard.
+    pub fn on_follow(&mut self, now: Micros, node: u16, primary: u16) -> bool {
+        let shard = self.of(primary, now);
+        let is_new = shard != self.of(node, now);
+        self.changes.extend(is_new.then_some((now, node, shard)));
+        is_new
+    }
 }
 
 /// Draws the plan of a seed. Its network, disks and clients are those of a world of the kind `cluster`.

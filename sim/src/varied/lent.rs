@@ -8,13 +8,13 @@ use super::{
 use crate::apps::Job;
 use crate::faults::Fault;
 use crate::plan::{Kind, Plan};
-use crate::resharding::SHARDS;
+use crate::resharding::{SHARDS, shard_of};
 use crate::rng::{Concern, Rng};
-use crate::time::MS;
+use crate::time::{MS, SEC};
 
 /// Adds some of them, or none. (Most draw once more whether they come.)
 pub(crate) fn add(plan: &mut Plan) {
-    let variations: [(u64, Variation); 16] = [
+    let variations: [(u64, Variation); 17] = [
         (200, add_harmless_orders),
         (250, add_caches),
         (250, add_waitaof),
@@ -31,6 +31,7 @@ pub(crate) fn add(plan: &mut Plan) {
         (100, add_small_buffers),
         (100, add_more_copies),
         (50, add_second_primary),
+        (500, add_moved_member),
     ];
     draw(plan, Concern::LentVariation, &variations);
 }
@@ -58,6 +59,29 @@ fn add_second_primary(plan: &mut Plan, rng: &mut Rng) {
             "CLUSTER DELSLOTSRANGE 0 3000 ; CLUSTER FAILOVER TAKEOVER",
         ]);
         (plan.faults).push((900 * MS, Fault::Command { node: SHARDS, line }));
+    }
+}
+
+/// Where each shard is a replication group of three, one member is sent to another shard. Often it is told to take over there
+/// at once, and its new primary cannot hear it.
+fn add_moved_member(plan: &mut Plan, rng: &mut Rng) {
+    let has_groups = plan.programs[0].is_synchronous() && plan.servers() == 3 * SHARDS;
+    if plan.kind != Kind::Resharding || !has_groups {
+        return;
+    }
+    let node = rng.range(SHARDS.into(), u64::from(plan.servers()) - 1) as u16;
+    let primary = shard_of(node + rng.range(1, 2) as u16);
+    // The operator repeats an order for five seconds: none is left when the faults end.
+    let at = rng.range(SEC, plan.chaos_until - 6 * SEC);
+    plan.faults.push((at, Fault::Replicate { node, primary }));
+    if rng.chance(500) {
+        let (from, to, for_us) = (node, primary, rng.log_range(10 * MS, 4 * SEC));
+        plan.faults.push((at, Fault::Clog { from, to, for_us }));
+    }
+    if rng.chance(700) {
+        let line = *rng.pick(&["CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"]);
+        let at = at + rng.log_range(MS, SEC);
+        plan.faults.push((at, Fault::Command { node, line }));
     }
 }
 

@@ -230,6 +230,13 @@ impl World<'_> {
         };
         let primary = view.me().and_then(|me| me.follows.as_deref());
         let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
+        if let Some(primary) = primary.and_then(number)
+            && self.plan.kind.moves_slots()
+            && node.program.is_synchronous()
+            && self.shards.on_follow(self.now, id, primary)
+        {
+            self.marks.hit("group.member-moved");
+        }
         candidacy.on_view(self.now, failed, rank(self.plan, node, &view.members));
         self.cluster.voters.on_view(id, view.knowledge());
         if node

@@ -85,9 +85,7 @@ impl World<'_> {
                 }
             }
             Fault::Dismiss { node, .. } => self.dismiss(node),
-            Fault::Replicate { node, primary } => {
-                self.operate(node, format!("CLUSTER REPLICATE {}", name(primary)))
-            }
+            Fault::Replicate { node, primary } => self.order_to_follow(node, primary),
             Fault::Shutdown { node, .. } => self.terminate(node),
             Fault::Upgrade { node, .. } => {
                 self.upgraded.insert(node);

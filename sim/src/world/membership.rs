@@ -3,6 +3,7 @@
 use super::{Phase, World};
 use crate::faults::Fault;
 use crate::node::{Node, PORT, ip};
+use crate::resharding::shard_of;
 use crate::scenario::{name, number};
 use crate::time::{Micros, SEC};
 use crate::tuning::END_GROUP;
@@ -31,6 +32,36 @@ impl World<'_> {
         }
     }
 
+    /// Sends a node to another primary. A member of a replication group goes to whoever has that one's shard now, if it is a
+    /// replica and its group can do without it.
+    pub(super) fn order_to_follow(&mut self, id: u16, mut primary: u16) {
+        let follows = |id: u16| self.nodes[usize::from(id)].follows(&self.net);
+        if self.nodes[usize::from(id)].program.is_synchronous() {
+            if follows(id).is_none() || !self.group_can_spare_one() {
+                return;
+            }
+            primary = follows(primary).unwrap_or(primary);
+        }
+        self.operate(id, format!("CLUSTER REPLICATE {}", name(primary)));
+    }
+
+    /// A member that was promoted in another shard before it had that one's data gets no quorum. The operator promotes one of
+    /// its replicas.
+    fn replace_foreign_candidates(&mut self) {
+        let is_foreign = |id: &u16| {
+            self.shards.of(*id, self.now) != shard_of(*id)
+                && self.nodes[usize::from(*id)].lacks_quorum()
+        };
+        let mut replicas = self.nodes.iter().filter(|node| {
+            node.follows(&self.net).as_ref().is_some_and(is_foreign)
+                && node.standing().is_some_and(|standing| !standing.link_up)
+        });
+        if let Some(id) = replicas.next().map(|node| node.id) {
+            self.marks.hit("group.foreign-candidate");
+            self.operate(id, "CLUSTER FAILOVER FORCE".into());
+        }
+    }
+
     /// Has a node that was reset meet the others, and follow whoever has the slots of its old shard now.
     pub(super) fn readmit(&mut self, id: u16) {
         let node = &self.nodes[usize::from(id)];
@@ -54,6 +85,7 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
+        self.replace_foreign_candidates();
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
         self.end_passing_groups();

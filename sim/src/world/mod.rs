@@ -191,6 +191,8 @@ struct World<'p> {
     upgraded: BTreeSet<u16>,
     /// Replicas that were told to reset themselves, each with a slot of its shard.
     dismissed: BTreeMap<u16, u16>,
+    /// Kept only where each shard is a replication group.
+    shards: crate::resharding::Shards,
     /// For each node: the files of its last backup.
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
     story: Recorder,
@@ -378,6 +380,7 @@ impl<'p> World<'p> {
             reported_slots: BTreeSet::new(),
             upgraded: BTreeSet::new(),
             dismissed: BTreeMap::new(),
+            shards: Default::default(),
             backups: BTreeMap::new(),
             story: Recorder::default(),
         }
@@ -594,7 +597,7 @@ impl<'p> World<'p> {
         let verdict = match (self.plan.kind, self.plan.durability) {
             _ if self.plan.drops_keys || self.promises_nothing => linear::Verdict::default(),
             (Kind::Resharding | Kind::KeyByKey, Durability::All) => {
-                let mut history = history.as_one_term(crate::resharding::shard_of, forwards);
+                let mut history = history.as_one_term(&self.shards, forwards);
                 history
                     .ops
                     .retain(|op| !self.apps.iter().any(|app| app.has_doubts_about(op.group)));
