@@ -290,6 +290,8 @@ bugs! {
     TicksByWallClock,
     /// A blocked client may get its timeout up to 50 ms early.
     TimesOutEarly,
+    /// The leader of a replication group deletes loaded or offered keys without knowing the shard of their slots' owner.
+    TrimsOnHearsay,
     /// The engine panics at a negative length in a request.
     TrustsBulkLength,
     /// The number of gossip entries in a packet is not compared with its length.

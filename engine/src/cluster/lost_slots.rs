@@ -7,6 +7,7 @@
 use super::bus::{Extension, MessageFlags};
 use super::ledger::Stage;
 use super::node::NodeKey;
+use super::slots::SlotSet;
 use super::{Cluster, Decision};
 use crate::planted::{self, Bug};
 use alloc::vec::Vec;
@@ -23,6 +24,20 @@ impl Cluster {
             true => self.kept_slots.extend(slots),
             false => self.decide(Decision::DeleteSlotKeys { slots }),
         }
+    }
+
+    /// The slots whose keys stay until their owner has named its shard.
+    pub(crate) fn kept_slots(&self) -> &SlotSet {
+        &self.kept_slots
+    }
+
+    /// After a restart no shard's name is known. So the keys of these slots of other nodes wait, too, and of those that we
+    /// have offered.
+    pub(crate) fn keep_loaded_keys(&mut self, foreign: &[u16]) {
+        let mut slots = self.moves.ledger.slots_in(Stage::Offered);
+        slots.subtract(&self.nodes.me().slots);
+        slots.extend(foreign.iter().copied());
+        self.kept_slots.unite(&slots);
     }
 
     /// After a ping with these extensions: decides on the keys that we have kept of its sender's slots.

@@ -334,7 +334,7 @@ impl Engine {
             return;
         }
         let store = &self.parts.keyspace.store;
-        let mut slots = store.slots_with_keys();
+        let (mut slots, mut foreign) = (store.slots_with_keys(), Vec::new());
         if self.parts.config.cluster_drop_foreign_keys {
             let cluster = self.parts.in_cluster();
             let is_foreign = |slot: &mut u16| {
@@ -346,7 +346,7 @@ impl Engine {
                     && !cluster.is_open(*slot)
                     && !is_moving
             };
-            let foreign: Vec<u16> = slots.extract_if(.., is_foreign).collect();
+            foreign.extend(slots.extract_if(.., is_foreign));
             let keys: usize = foreign.iter().map(|slot| store.slot_size(*slot)).sum();
             if keys > 0 {
                 let text = alloc::format!(
@@ -354,13 +354,14 @@ impl Engine {
                 );
                 self.parts.log(LogLevel::Notice, text);
             }
-            moves::trim(&mut self.parts, foreign.into_iter());
+            moves::trim(&mut self.parts, foreign.iter().copied());
         }
         // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
         let has_group = self.parts.config.min_replicas_to_ack > 0;
         self.with_cluster(now, |cluster| {
             if has_group && !cluster.is_replica() {
                 cluster.reopen_slots(now);
+                cluster.keep_loaded_keys(&foreign);
             }
             cluster.reconcile(now, &slots);
         });

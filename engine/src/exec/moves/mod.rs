@@ -252,13 +252,17 @@ fn has_group(parts: &Parts) -> bool {
     parts.config.min_replicas_to_ack > 0 && parts.config.min_replicas_ack_timeout == 0
 }
 
-/// In a replication group: the slots of other primaries of our shard. Their keys here may be the only ones that are up to
-/// date. (For keeping keys, the name of the shard is proof enough.)
+/// In a replication group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones
+/// that are up to date. (For keeping keys, the name of the shard is proof enough.)
 fn slots_of_rivals(parts: &Parts) -> SlotSet {
-    match has_group(parts) && !planted::is(Bug::DeletesRivalsKeys) {
-        true => parts.in_cluster().slots_of_siblings(),
-        false => SlotSet::new(),
+    if !has_group(parts) || planted::is(Bug::DeletesRivalsKeys) {
+        return SlotSet::new();
     }
+    let mut slots = parts.in_cluster().slots_of_siblings();
+    if !planted::is(Bug::TrimsOnHearsay) {
+        slots.unite(parts.in_cluster().kept_slots());
+    }
+    slots
 }
 
 /// What the cluster has to know about the data.
