@@ -76,6 +76,8 @@ bugs! {
     ElectsForeignData,
     /// A replica stands for election however long it has had no link.
     ElectsOldData,
+    /// An empty primary of a cluster begins a new replication group, although its replicas have the shard's keys.
+    EmptiesItsShard,
     /// A script that has written ends halfway when the cluster goes down.
     EndsScriptWhenDown,
     /// So does one on a primary that is demoted, with `replica-serve-stale-data no`.

@@ -132,6 +132,11 @@ impl DataOrigin {
 }
 
 impl Cluster {
+    /// Whether this process has synchronised with its shard, or has been its primary.
+    pub(crate) fn has_synced_with_shard(&self) -> bool {
+        self.data_origin.ours
+    }
+
     /// The replication offset that we announce: 0 while our data does not belong to our shard.
     pub(super) fn my_offset(&self) -> u64 {
         if self.is_replica() && !self.data_origin.ours {

@@ -81,6 +81,8 @@ pub(super) struct ReplconfOptions {
     pub port: i64,
     /// Its name in the cluster.
     pub node: Option<NodeId>,
+    /// Its data is that of the shard whose replica it is.
+    pub has_shard_data: bool,
     pub eof: bool,
     pub psync2: bool,
     pub rdb_only: bool,
@@ -126,6 +128,7 @@ impl Default for ReplconfOptions {
             ip: None,
             port: 0,
             node: None,
+            has_shard_data: false,
             eof: false,
             psync2: false,
             rdb_only: false,

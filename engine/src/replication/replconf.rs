@@ -29,6 +29,9 @@ pub(super) const RDB_CHANNEL: &[u8] = b"rdb-channel-repl";
 /// The same in Valkey's way.
 pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
 
+/// In a cluster, a capability of a replica that knows its data to be its shard's: it has not brought it from another one.
+pub(super) const SHARD_DATA: &[u8] = b"shard-data";
+
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
 pub(super) const MEANS_NODE: &str = "node=";
@@ -122,6 +125,7 @@ impl ReplconfOptions {
                 ALL_HASH_FORMATS => self.reads_all_hash_formats = true,
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
+                SHARD_DATA => self.has_shard_data = true,
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {
                     let name = other.strip_prefix(FROM_NODE.as_bytes());

@@ -27,6 +27,7 @@ pub(super) use stamp::parse;
 pub use stamp::{mark_command, mark_text};
 
 use super::actions::Outbox;
+use super::primary::ReplconfOptions;
 use super::{Replication, Settings};
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
@@ -51,6 +52,8 @@ pub(super) struct Group {
     role: Role,
     /// We have no data that another group's could not replace: see [`Replication::update_group`].
     is_blank: bool,
+    /// In a cluster: whether we are a replica without a link, whose data is known to be its shard's.
+    pub has_shard_data: Option<bool>,
 }
 
 #[derive(Debug)]
@@ -76,6 +79,7 @@ impl Group {
             me: Membership::new(seed),
             role: Role::None,
             is_blank: false,
+            has_shard_data: None,
         }
     }
 
@@ -167,7 +171,7 @@ impl Group {
     fn adopt_group(&mut self, now: Now, first: &Member, out: &mut Outbox) {
         let (file, theirs) = (&self.me.file, first.promise);
         let is_unknown = matches!(self.role, Role::Candidate(_)) && file.leaders().is_none();
-        let knows_nothing = self.is_blank && !self.me.has_stamp() && !file.knows_others();
+        let knows_nothing = !self.me.has_stamp() && !file.knows_others();
         let is_other = file.wanted().is_some_and(|ours| ours.group != theirs.group);
         if is_unknown && knows_nothing && is_other && first.position == Position::default() {
             self.me.join(theirs.group, theirs.term, out);
@@ -177,15 +181,19 @@ impl Group {
         }
     }
 
-    /// As a primary: answers a replica at this address.
+    /// As a primary: answers a replica with these options and this address.
     fn on_report(
         &mut self,
         now: Now,
         report: Report,
-        (host, port): (String, u16),
+        (options, peer): (&ReplconfOptions, &Address),
         out: &mut Outbox,
     ) -> Result<Answer, &'static str> {
-        if let Report::Member(member) = &report {
+        let (host, port) = options.address(peer);
+        // In a cluster a new replica may come with another shard's data.
+        let is_of_our_shard = options.has_shard_data && !planted::is(Bug::EmptiesItsShard);
+        let takes_its_data = self.is_blank && (self.has_shard_data.is_none() || is_of_our_shard);
+        if let (Report::Member(member), true) = (&report, takes_its_data) {
             self.adopt_group(now, member, out);
         }
         let stands = matches!(self.role, Role::Candidate(_) | Role::Leader(_));
@@ -204,7 +212,7 @@ impl Group {
             }
             let votes = self.has_promised_us(&member);
             // A primary that comes back without its disk must not empty its replicas.
-            let comparable = same_group || self.is_blank && !self.me.has_stamp();
+            let comparable = same_group || takes_its_data && !self.me.has_stamp();
             let newer = comparable && position > self.me.position();
             if let Role::Candidate(candidate) = &mut self.role {
                 if newer && !planted::is(Bug::LeadsWithOldData) {
@@ -267,6 +275,12 @@ impl Replication {
     /// Whether this server is to be a primary, but follows one of its replicas until it has that one's newer data.
     pub fn is_fetching(&self) -> bool {
         self.group.is_fetching()
+    }
+
+    /// In a cluster, before [`Replication::update_group`]: whether this replica's data is known to be its shard's. Only then
+    /// does a blank primary take its data.
+    pub(crate) fn set_shard_data(&mut self, is_ours: bool) {
+        self.group.has_shard_data = Some(is_ours);
     }
 
     /// Does the group's work. Call it between commands, before the journal is written to the append-only file.
@@ -430,12 +444,15 @@ impl Replication {
         let offer = self.offer();
         let options = self.serving.replconf.entry(conn).or_default();
         options.report = Some(report.clone()).filter(|_| offer != Offer::None);
-        let address = options.address(peer);
+        let options = options.clone();
         match offer {
             Offer::None => Ok(None),
             Offer::Group if self.group.me.is_ready() => {
                 if report != Report::Fetch && !self.following() {
-                    return (self.group.on_report(now, report, address, &mut self.out)).map(Some);
+                    return (self
+                        .group
+                        .on_report(now, report, (&options, peer), &mut self.out))
+                    .map(Some);
                 }
                 let serves = report == Report::Fetch || self.link_up() && !self.is_fetching();
                 let stamp = self.group.me.stamp.as_ref().filter(|_| serves);

@@ -5,7 +5,9 @@ use crate::replication::failover::Handover;
 use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
 use crate::replication::primary::Serving;
-use crate::replication::replconf::{ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL};
+use crate::replication::replconf::{
+    ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
+};
 use crate::replication::{Action, Context};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -87,6 +89,9 @@ impl Following {
         }
         if settings.dual_channel && !self.avoids_channel {
             capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
+        }
+        if cx.group.has_shard_data == Some(true) {
+            capabilities.extend([&b"capa"[..], SHARD_DATA]);
         }
         capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);
