@@ -68,6 +68,8 @@ bugs! {
     DeletesRivalsKeys,
     /// `cluster-drop-foreign-keys` deletes keys of slots that only the ledger knows to be coming.
     DropsArrivingKeys,
+    /// A replica that is promoted during a reload leaves out expired keys, and tells nobody.
+    DropsExpiredInSilence,
     /// The beginning of a request is lost if its rest comes with a later read.
     DropsHalfRequests,
     /// Requests that arrive behind a blocked command are lost.

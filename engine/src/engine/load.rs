@@ -134,7 +134,7 @@ impl Engine {
     /// Whether expired keys are loaded, too. On a replica the primary deletes them. After a reload they expire
     /// as usual, so that our replicas and the append-only file hear of it.
     fn keeps_expired(&self) -> bool {
-        self.parts.is(condition::REPLICA) || self.reload.as_ref().is_some_and(Reload::is_journalled)
+        self.parts.is(condition::REPLICA) || self.reload.as_ref().is_some_and(Reload::keeps_expired)
     }
 
     /// Inserts the next keys if they have short string values; returns how many.

@@ -17,6 +17,7 @@ use crate::exec::parts::condition;
 use crate::exec::requests::ReloadSource;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
+use crate::planted::{self, Bug};
 use crate::store::Store;
 
 /// A reload in progress.
@@ -26,7 +27,7 @@ pub(crate) struct Reload {
     stage: Stage,
     /// The old data, if it is to be replaced rather than merged.
     old: Option<Store>,
-    is_journalled: bool,
+    keeps_expired: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,9 +42,10 @@ enum Stage {
 }
 
 impl Reload {
-    /// Whether replicas or the append-only file follow the server's writes.
-    pub fn is_journalled(&self) -> bool {
-        self.is_journalled
+    /// Whether others have the same keys, and must hear of it if one expires: replicas, the append-only file, or the
+    /// siblings of a replica that is promoted meanwhile.
+    pub fn keeps_expired(&self) -> bool {
+        self.keeps_expired
     }
 
     /// Whether keys of the file replace existing ones.
@@ -55,12 +57,14 @@ impl Reload {
 impl Engine {
     /// Begins a reload for a blocked client.
     pub(super) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
+        let is_replica =
+            self.parts.is(condition::REPLICA) && !planted::is(Bug::DropsExpiredInSilence);
         self.reload = Some(Reload {
             conn,
             source,
             stage: Stage::Wait,
             old: None,
-            is_journalled: self.parts.keyspace.effects.wanted,
+            keeps_expired: self.parts.keyspace.effects.wanted || is_replica,
         });
     }
 
