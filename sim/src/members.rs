@@ -30,10 +30,11 @@ fn add_resets(plan: &mut Plan) {
     // (The operator who introduces them again would invite a stranger.)
     let has_stranger =
         (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Stranger { .. }));
-    let moves_one = (plan.faults.iter()).any(|(_, fault)| matches!(fault, Fault::Replicate { .. }));
     let (nodes, count) = match members.is_empty() {
         true if rng.chance(150) => (Vec::from_iter(0..plan.servers()), rng.log_range(1, 8)),
-        false if rng.chance(500) && members.iter().all(is_durable) && !moves_one => (members, 1),
+        false if rng.chance(500) && members.iter().all(is_durable) && !takes_a_member(plan) => {
+            (members, 1)
+        }
         _ => return,
     };
     for _ in (0..count).filter(|_| !has_stranger) {
@@ -42,6 +43,12 @@ fn add_resets(plan: &mut Plan) {
         let (node, for_us) = (*rng.pick(&nodes), rng.log_range(20 * MS, 4 * SEC));
         plan.faults.push((at, Fault::Dismiss { node, for_us }));
     }
+}
+
+/// Whether a replication group may lose a member by a fault of this plan already.
+pub(crate) fn takes_a_member(plan: &Plan) -> bool {
+    let mut faults = plan.faults.iter();
+    faults.any(|(_, fault)| matches!(fault, Fault::Replicate { .. } | Fault::Wipe { .. }))
 }
 
 /// A node gets an earlier snapshot of its whole volume, often from before a failover of its shard. Only in a cluster whose

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::apps::Job;
 use crate::faults::Fault;
+use crate::members;
 use crate::plan::{Kind, Plan};
 use crate::resharding::{SHARDS, shard_of};
 use crate::rng::{Concern, Rng};
@@ -14,7 +15,7 @@ use crate::time::{MS, SEC};
 
 /// Adds some of them, or none. (Most draw once more whether they come.)
 pub(crate) fn add(plan: &mut Plan) {
-    let variations: [(u64, Variation); 17] = [
+    let variations: [(u64, Variation); 18] = [
         (200, add_harmless_orders),
         (250, add_caches),
         (250, add_waitaof),
@@ -32,6 +33,7 @@ pub(crate) fn add(plan: &mut Plan) {
         (100, add_more_copies),
         (50, add_second_primary),
         (500, add_moved_member),
+        (300, add_lost_disk),
     ];
     draw(plan, Concern::LentVariation, &variations);
 }
@@ -82,6 +84,23 @@ fn add_moved_member(plan: &mut Plan, rng: &mut Rng) {
         let line = *rng.pick(&["CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"]);
         let at = at + rng.log_range(MS, SEC);
         plan.faults.push((at, Fault::Command { node, line }));
+    }
+}
+
+/// One member of a replication group loses its disk, often the first primary. Not where others may forget writes, too, or all
+/// may be needed.
+fn add_lost_disk(plan: &mut Plan, rng: &mut Rng) {
+    let mut servers = plan.programs[..plan.servers().into()].iter();
+    let is_durable =
+        servers.all(|p| p.is_synchronous() && p.directive("appendfsync") == Some("always"));
+    let changes_copies = plan.faults.iter().any(
+        |(_, fault)| matches!(fault, Fault::Command { line, .. } if line.contains("min-replicas-to-ack")),
+    );
+    if is_durable && !changes_copies && !members::takes_a_member(plan) {
+        let any = rng.below(plan.servers().into()) as u16;
+        let (node, for_us) = (*rng.pick(&[0, any]), rng.log_range(5 * MS, 4 * SEC));
+        let at = rng.range(2 * SEC, plan.chaos_until);
+        plan.faults.push((at, Fault::Wipe { node, for_us }));
     }
 }
 

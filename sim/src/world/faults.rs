@@ -22,6 +22,7 @@ impl World<'_> {
         if self.phase != Phase::Chaos
             || self.begins_second_group(fault)
             || self.strikes_stranger(fault)
+            || self.wipes_needed_member(fault)
         {
             return;
         }

@@ -32,6 +32,12 @@ impl World<'_> {
         }
     }
 
+    /// Whether a fault would take its disk from a member that its replication group cannot do without.
+    pub(super) fn wipes_needed_member(&self, fault: Fault) -> bool {
+        matches!(fault, Fault::Wipe { node, .. } if self.nodes[usize::from(node)].program.is_synchronous())
+            && !self.group_can_spare_one()
+    }
+
     /// Sends a node to another primary. A member of a replication group goes to whoever has that one's shard now, if it is a
     /// replica and its group can do without it.
     pub(super) fn order_to_follow(&mut self, id: u16, mut primary: u16) {
