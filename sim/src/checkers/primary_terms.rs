@@ -159,8 +159,9 @@ impl PrimaryTerms {
         self.nodes[usize::from(node)].handover = pause;
     }
 
-    /// The node's term began with `CLUSTER RESET`, which deletes its data. (A replication group has to make up for that.)
-    pub fn on_reset(&self, history: &mut History, node: u16) {
+    /// The node has deleted the data with which its term began: for `CLUSTER RESET`, or because it has no slots. (A
+    /// replication group has to make up for that.)
+    pub fn on_data_deleted(&self, history: &mut History, node: u16) {
         let state = &self.nodes[usize::from(node)];
         if let Some(term) = state.term.filter(|_| !state.synchronous)
             && let Some((_, fork)) = &mut history.terms[term as usize].parent
@@ -261,7 +262,7 @@ mod tests {
             terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
             terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
             terms.observe(&mut history, 1, 3, &standing(true, b'b', 7));
-            terms.on_reset(&mut history, 1);
+            terms.on_data_deleted(&mut history, 1);
             assert_eq!(history.terms[1].parent, Some((0, fork)));
         }
     }

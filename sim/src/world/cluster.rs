@@ -250,15 +250,16 @@ impl World<'_> {
             );
             self.refusals.times.set(id, reason, self.now, holds);
         }
-        // (Its role in replication does not change while its new primary has no address.)
-        if !standing.loading && !view.probe.primary {
+        // (Its role in replication does not change while its new primary has no address. And nobody replaces a node that
+        // is alone, as after a reset.)
+        if !standing.loading && (!view.probe.primary || view.members.len() == 1) {
             self.refusals.times.end(id, Reason::Rejoining, self.now);
         }
         let is_reset = |before: &mut View| before.members.len() > 1 && view.members.len() == 1;
         let mut before = self.cluster.views.remove(&id);
         if let Some(before) = before.take_if(is_reset) {
             self.marks.hit("cluster.reset");
-            self.terms.on_reset(&mut self.history, id);
+            self.terms.on_data_deleted(&mut self.history, id);
             self.cluster.bans.gone(id);
             self.cluster.epochs.on_reset(id);
             self.followed.remove(&id);

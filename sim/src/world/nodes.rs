@@ -216,6 +216,12 @@ impl World<'_> {
         self.cluster.mandates.on_log(id, now, line);
         self.write_pauses.on_log(id, now, line);
         self.refusals.on_log(node, now, line);
+        if line.ends_with("that another primary of this shard serves")
+            && (node.cluster())
+                .is_some_and(|view| view.slots.iter().all(|(.., id)| *id != view.my_id))
+        {
+            self.terms.on_data_deleted(&mut self.history, id);
+        }
         self.reported_slots
             .extend(super::resharding::reported_slot(line));
         self.violations
