@@ -639,6 +639,25 @@ fn migrating_a_slot_is_durable_with_appendfsync_always() {
     }
 }
 
+/// The mark would be in no journal, and the data that the node fetches later would close the slot again.
+#[test]
+fn a_member_that_has_only_just_been_elected_opens_no_slot() {
+    let config = Config {
+        cluster_enabled: true,
+        port: 21790,
+        min_replicas_to_ack: 1,
+        ..Config::default()
+    };
+    let mut server = Server::with_conf(config, REPLICA);
+    server.advance(1000);
+    // Replication hears of the promotion when that is durable.
+    server.disk = Disk::Hangs;
+    assert_eq!(server.run("CLUSTER FAILOVER TAKEOVER"), "+OK");
+    let order = "CLUSTER SETSLOT 7 MIGRATING 1111111111111111111111111111111111111111";
+    let refused = "-NOREPLICAS Not enough good replicas to write.";
+    assert_eq!(server.run(order), refused);
+}
+
 /// redis-cli's rebalance sends SETSLOT also to a node that it has emptied before.
 #[test]
 fn emptied_primary_accepts_setslot() {

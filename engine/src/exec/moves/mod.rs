@@ -242,9 +242,11 @@ fn is_primary(parts: &Parts) -> bool {
 }
 
 /// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
-/// replicas follow it.
+/// replicas follow it, and not while it follows another server itself: right after its election, or to fetch data.
 pub(crate) fn leads(parts: &Parts) -> bool {
-    parts.config.min_replicas_to_ack == 0 || parts.replication.has_quorum()
+    let is_elected = || parts.cluster.as_ref().is_some_and(|c| !c.is_replica());
+    let is_unready = || parts.replication.following() && is_elected();
+    parts.config.min_replicas_to_ack == 0 || parts.replication.has_quorum() && !is_unready()
 }
 
 /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
