@@ -242,9 +242,9 @@ impl Engine {
     }
 
     /// Whether a primary's data may take the place of ours now. A suspended script keeps the data with which it began,
-    /// and so does a shutdown, whose files would be void.
+    /// and so do a reload, which would put it back, and a shutdown, whose files would be void.
     pub(super) fn may_replace_data(&self) -> bool {
-        !self.parts.suspended.owns_data() && self.shutdown.is_none()
+        !self.data_is_frozen() && self.shutdown.is_none()
     }
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our

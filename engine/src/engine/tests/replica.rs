@@ -58,6 +58,36 @@ fn offset(node: &mut Node) -> u64 {
     node.info("slave_repl_offset").parse().unwrap()
 }
 
+/// The reload would put the old data back, under the primary's offset.
+#[test]
+fn a_snapshot_that_is_loaded_during_a_reload_waits_for_its_end() {
+    let [payload, _] = payloads(&snapshot(&["MSET k new a 1 b 1"]));
+    for answers in 0..12 {
+        let mut node = Node::start(config("key-load-delay 10000"), Disk::default());
+        node.run("SET k old");
+        node.run("REPLICAOF 10.0.0.9 7000");
+        let (conn, _) = asked(&mut node);
+        node.receive(conn, format!("+FULLRESYNC {ID} 1\r\n").as_bytes());
+        node.receive(conn, &payload);
+        node.hold = true;
+        assert_eq!(node.run("DEBUG RELOAD"), "");
+        for turn in 0..answers + 20 {
+            if turn < answers {
+                node.answer_one();
+            } else {
+                node.now = later(node.now, 10);
+            }
+            node.turn();
+            node.settle();
+        }
+        node.hold = false;
+        node.advance(1000);
+        assert_eq!(node.heard(0), "+OK", "{answers}");
+        assert_eq!(node.info("master_link_status"), "up");
+        assert_eq!(node.run("GET k"), "$3 new", "{answers}");
+    }
+}
+
 /// The stream that continues has no SELECT, and a rewrite has left an increment without one.
 #[test]
 fn a_restarted_replica_logs_the_stream_in_its_database() {
