@@ -237,8 +237,9 @@ impl Cluster {
                 && !planted::is(Bug::AwaitsTrialOfRedis);
             match self.election.supporters.contains(&key) || is_assumed {
                 true => supporters += 1,
+                // A Redis that has taken over the address would cast its real vote.
                 false => others.extend(
-                    node.link
+                    (self.proven_link(key))
                         .filter(|_| !node.failed() && node.has_said(MessageFlags::REPRISE)),
                 ),
             }
@@ -522,13 +523,17 @@ impl Cluster {
         }
     }
 
-    /// A vote does not name its candidate, so whoever gets it counts it. Our own link may end at a node that has taken over
-    /// the address, until it has answered; then the candidate's link is used.
+    /// A vote does not name its candidate, so whoever gets it counts it.
     pub(super) fn link_for_vote(&self, candidate: NodeKey) -> Option<ConnId> {
-        let node = self.nodes.get(candidate)?;
+        self.proven_link(candidate)
+            .or(self.nodes.get(candidate)?.inbound)
+    }
+
+    /// Our own link to a node, once that has answered. Until then it may end at another that has taken over the address.
+    fn proven_link(&self, node: NodeKey) -> Option<ConnId> {
         let has_answered =
             |conn: &ConnId| self.links.get(conn).is_some_and(|link| link.has_answered);
-        node.link.filter(has_answered).or(node.inbound)
+        self.nodes.get(node)?.link.filter(has_answered)
     }
 
     fn vote(&mut self, now: Now, candidate: NodeKey) {

@@ -72,6 +72,26 @@ fn a_vote_is_not_sent_to_whoever_has_the_candidates_address() {
 }
 
 #[test]
+fn a_trial_is_not_sent_to_whoever_has_a_voters_address() {
+    for (has_answered, voters) in [(true, 2), (false, 0)] {
+        let mut world = World::new(6, 53);
+        world.create(3);
+        world.run(TIMEOUT);
+        world.order(3, |c, now| {
+            c.mark_failed(now, c.nodes.me().primary.unwrap());
+            (c.links.values_mut()).for_each(|link| link.has_answered = has_answered);
+            c.advance_election(now);
+            c.advance_election(now);
+            let kind = (bus::Kind::AuthRequest as u16).to_be_bytes();
+            let requests = core::iter::from_fn(|| c.poll_action()).filter(
+                |action| matches!(action, Action::Send { bytes, .. } if bytes[12..14] == kind),
+            );
+            assert_eq!(requests.count(), voters);
+        });
+    }
+}
+
+#[test]
 fn the_wait_begins_anew_however_briefly_the_primary_was_back() {
     let mut world = World::new(6, 52);
     world.create(3);
