@@ -82,11 +82,17 @@ fn objection(
     request: &Packet,
 ) -> Option<&'static str> {
     let member = |id: &str| members.iter().find(|member| member.id == id);
+    // (One that has been elected in another shard since may still have its old slots in a view, under its new epoch.)
+    let has_other_slots = |owner: &str| {
+        let mut own = view.slots.iter().filter(|(.., one)| one == owner);
+        own.any(|(first, last, _)| (*first..=*last).any(|slot| !request.claims(slot)))
+    };
     // (The candidate itself may have won already: a late vote for it changes nothing.)
     let is_newer = |(first, last, owner): &(u16, u16, String)| {
         *owner != name(candidate)
             && member(owner).is_some_and(|owner| owner.config_epoch > request.config_epoch)
             && (*first..=*last).any(|slot| request.claims(slot))
+            && !has_other_slots(owner)
     };
     if !slots_move && view.slots.iter().any(is_newer) {
         return Some("it knows a newer owner of these slots");
@@ -129,7 +135,7 @@ mod tests {
             current_epoch: 7,
             config_epoch: 2,
             is_forced,
-            slots: vec![1],
+            slots: vec![0xff, 0b11],
             ..Packet::default()
         };
         let (probe, members) = view(views[0].0, views[0].1);
@@ -152,6 +158,19 @@ mod tests {
         assert!(!may_vote(&[(3, true)], true, 7));
         assert!(!may_vote(&[(2, false)], false, 7));
         assert!(may_vote(&[(2, false)], true, 7));
+    }
+
+    #[test]
+    fn an_owner_that_was_elected_in_another_shard_is_no_objection() {
+        let request = Packet {
+            config_epoch: 2,
+            slots: vec![0xff, 0b11],
+            ..Packet::default()
+        };
+        let (mut probe, members) = view(3, true);
+        assert!(objection((&probe, &members), false, 3, &request).is_some());
+        probe.slots.push((20, 29, name(0)));
+        assert!(objection((&probe, &members), false, 3, &request).is_none());
     }
 
     #[test]
