@@ -222,7 +222,7 @@ impl Engine {
                     .set_primary(now, &mut parts.keyspace.journal, &host, port);
                 if let Some(name) = parts.in_cluster().followed_node() {
                     let me = parts.in_cluster().my_id();
-                    parts.replication.name_nodes(name, me);
+                    parts.replication.name_nodes(name.as_str(), me.as_str());
                 }
                 // The next command of this turn must already see the new role.
                 parts.update_conditions();

@@ -63,7 +63,6 @@ pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub(crate) use replconf::{OTHER_NODE, meant_node};
 
-use crate::cluster::node::NodeId;
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
 use crate::{ConnId, Now};
@@ -514,10 +513,10 @@ impl Replication {
     }
 
     /// The primary that was just set is the cluster's node named `primary`, and no other server at its address.
-    pub(crate) fn name_nodes(&mut self, primary: NodeId, me: NodeId) {
+    pub(crate) fn name_nodes(&mut self, primary: &str, me: &str) {
         if let Some(following) = &mut self.following {
             let names = [(replconf::MEANS_NODE, primary), (replconf::FROM_NODE, me)];
-            following.node_names = Some(names.map(|(role, id)| alloc::format!("{role}{id}")));
+            following.node_names = Some(names.map(|(role, name)| [role, name].concat()));
         }
     }
 

@@ -29,7 +29,6 @@ pub use sync::{SyncReply, SyncRequest};
 use super::group::Report;
 use super::snapshot::Snapshot;
 use super::{Action, CRON_US, Context, Outbox, Settings, seconds, to_acknowledge};
-use crate::cluster::node::NodeId;
 use crate::journal::Journal;
 use crate::{Address, ConnId, Now};
 use alloc::collections::BTreeMap;
@@ -79,8 +78,8 @@ impl Filter {
 pub(super) struct ReplconfOptions {
     pub ip: Option<String>,
     pub port: i64,
-    /// Its name in the cluster.
-    pub node: Option<NodeId>,
+    /// Its name in the cluster, which is only compared.
+    pub node: Option<[u8; 40]>,
     /// Its data is that of the shard whose replica it is.
     pub has_shard_data: bool,
     pub eof: bool,

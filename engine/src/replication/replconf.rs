@@ -8,7 +8,6 @@ use super::group::{self, GROUP};
 use super::primary::{Filter, ReplconfOptions, Serving, parse_i64};
 use super::replica::{PROBE, Probe};
 use crate::ConnId;
-use crate::cluster::node::NodeId;
 use crate::resp::{error_text, is_host};
 use alloc::format;
 use alloc::string::String;
@@ -129,7 +128,7 @@ impl ReplconfOptions {
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {
                     let name = other.strip_prefix(FROM_NODE.as_bytes());
-                    self.node = name.and_then(NodeId::parse).or(self.node);
+                    self.node = name.and_then(|name| name.try_into().ok()).or(self.node);
                 }
             },
             b"data-end" => self.data_end = u64::try_from(integer(value)?).ok(),
