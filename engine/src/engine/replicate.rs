@@ -72,12 +72,9 @@ impl Engine {
         let store = &parts.keyspace.store;
         let is_blank = store.databases().iter().all(|database| database.is_empty());
         if let Some(cluster) = &parts.cluster {
-            // (Only a replica's handshake needs it.)
-            let is_joining = parts.replication.following() && !parts.replication.link_up();
             let has_keys = |slot| store.slot_size(slot) > 0;
             let has_keys = || !is_blank && cluster.shard_slots().iter().any(has_keys);
-            let is_ours = is_joining && (cluster.has_synced_with_shard() || has_keys());
-            parts.replication.set_shard_data(is_ours);
+            (parts.replication).set_shard_data(|| cluster.has_synced_with_shard() || has_keys());
         }
         (parts.replication).update_group(now, &mut parts.keyspace.journal, is_blank);
         if let Some(request) = parts.replication.poll_disk() {

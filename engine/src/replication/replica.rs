@@ -198,6 +198,11 @@ impl Following {
         matches!(self.state, State::Connected { .. })
     }
 
+    /// The next reply makes us send our options.
+    pub fn awaits_pong(&self) -> bool {
+        matches!(&self.state, State::Handshake(steps) if steps.front() == Some(&Step::Ping))
+    }
+
     pub fn down_since(&self) -> Option<u64> {
         self.down_since_us
     }

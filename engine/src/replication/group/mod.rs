@@ -28,6 +28,7 @@ pub use stamp::{mark_command, mark_text};
 
 use super::actions::Outbox;
 use super::primary::ReplconfOptions;
+use super::replica::Following;
 use super::{Replication, Settings};
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
@@ -52,8 +53,10 @@ pub(super) struct Group {
     role: Role,
     /// We have no data that another group's could not replace: see [`Replication::update_group`].
     is_blank: bool,
-    /// In a cluster: whether we are a replica without a link, whose data is known to be its shard's.
-    pub has_shard_data: Option<bool>,
+    /// A new replica may then come with another shard's data.
+    is_in_cluster: bool,
+    /// For a replica's handshake: our data is known to be our shard's.
+    pub has_shard_data: bool,
 }
 
 #[derive(Debug)]
@@ -79,7 +82,8 @@ impl Group {
             me: Membership::new(seed),
             role: Role::None,
             is_blank: false,
-            has_shard_data: None,
+            is_in_cluster: false,
+            has_shard_data: false,
         }
     }
 
@@ -190,9 +194,8 @@ impl Group {
         out: &mut Outbox,
     ) -> Result<Answer, &'static str> {
         let (host, port) = options.address(peer);
-        // In a cluster a new replica may come with another shard's data.
         let is_of_our_shard = options.has_shard_data && !planted::is(Bug::EmptiesItsShard);
-        let takes_its_data = self.is_blank && (self.has_shard_data.is_none() || is_of_our_shard);
+        let takes_its_data = self.is_blank && (!self.is_in_cluster || is_of_our_shard);
         if let (Report::Member(member), true) = (&report, takes_its_data) {
             self.adopt_group(now, member, out);
         }
@@ -278,9 +281,11 @@ impl Replication {
     }
 
     /// In a cluster, before [`Replication::update_group`]: whether this replica's data is known to be its shard's. Only then
-    /// does a blank primary take its data.
-    pub(crate) fn set_shard_data(&mut self, is_ours: bool) {
-        self.group.has_shard_data = Some(is_ours);
+    /// does a blank primary take its data. It is asked only while a handshake is about to say so.
+    pub(crate) fn set_shard_data(&mut self, is_ours: impl FnOnce() -> bool) {
+        let is_needed = self.following.as_ref().is_some_and(Following::awaits_pong);
+        self.group.is_in_cluster = true;
+        self.group.has_shard_data = is_needed && is_ours();
     }
 
     /// Does the group's work. Call it between commands, before the journal is written to the append-only file.

@@ -90,7 +90,7 @@ impl Following {
         if settings.dual_channel && !self.avoids_channel {
             capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
         }
-        if cx.group.has_shard_data == Some(true) {
+        if cx.group.has_shard_data {
             capabilities.extend([&b"capa"[..], SHARD_DATA]);
         }
         capabilities.extend(self.naming_options());
