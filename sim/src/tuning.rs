@@ -244,13 +244,23 @@ fn add_passive_replicas(plan: &mut Plan, rng: &mut Rng) {
     give_each_some(plan, rng, &[("cluster-replica-no-failover", "yes")]);
 }
 
-/// A primary that was drained, or a node that was reset, may be made a replica in any shard. Only where writes may be lost.
+/// A primary without replicas is drained, and so may be made a replica in any shard. Only where writes may be lost.
 fn add_assigned_replicas(plan: &mut Plan, rng: &mut Rng) {
     if plan.kind == Kind::Resharding && plan.durability == Durability::Nothing {
         plan.configure("cluster-rebalance", "slots");
         plan.configure("cluster-rebalance-rate", "100000");
         plan.configure("cluster-rebalance-replicas", "2");
         let (node, at) = (rng.below(SHARDS.into()) as u16, rng.range(SEC, 3 * SEC));
+        // (Else it would follow its slots, or be sent a replica.)
+        plan.configure("cluster-allow-replica-migration", "no");
+        let primaries = (plan.layout.iter_mut()).flat_map(|layout| &mut layout.replicas_of);
+        for primary in primaries.filter(|primary| **primary == node) {
+            *primary = (node + 1) % SHARDS;
+        }
+        // (Among faults it is seldom empty for long enough.)
+        let calm_us = rng.range(4 * SEC, 9 * SEC);
+        plan.faults.iter_mut().for_each(|(at, _)| *at += calm_us);
+        plan.chaos_until += calm_us;
         let orders = [
             (at, "CLUSTER DRAIN"),
             (at + 4 * SEC, "CLUSTER DRAIN CANCEL"),

@@ -3,7 +3,8 @@
 use reprise_sim::faults::Fault;
 use reprise_sim::fleet;
 use reprise_sim::node::Program;
-use reprise_sim::plan::Kind;
+use reprise_sim::plan::{Kind, Plan};
+use reprise_sim::scenario;
 use reprise_sim::time::SEC;
 use std::ops::Range;
 
@@ -41,6 +42,19 @@ fn check_seeds(kind: Kind, first: u64, worlds: u64) -> fleet::Report {
     assert!(report.answered as u64 > worlds * 50, "{}", report.figures());
     assert!(report.faults as u64 > worlds * 2, "{}", report.figures());
     report
+}
+
+/// For a mark that few worlds can reach: runs only those that `may_reach` it, until one does.
+fn check_rare_mark(kind: Kind, mark: &str, may_reach: impl Fn(&Plan) -> bool) {
+    let seeds = (FIRST..FIRST + 2000).filter(|seed| may_reach(&scenario::plan(*seed, kind)));
+    for seed in seeds {
+        let report = fleet::run(kind, seed..seed + 1, |_| {});
+        assert!(report.failures.is_empty(), "{}", report.describe_failures());
+        if report.marks.of(mark) > 0 {
+            return;
+        }
+    }
+    panic!("not reached: {mark}");
 }
 
 #[test]
@@ -264,6 +278,21 @@ fn a_spare_replica_migrates_to_an_orphaned_primary() {
     });
     assert!(report.failures.is_empty(), "{}", report.describe_failures());
     assert!(report.marks.of("cluster.replica-migrates") > 0);
+}
+
+#[test]
+fn a_drained_primary_is_made_a_replica() {
+    check_rare_mark(Kind::Resharding, "migration.replica-assigned", |plan| {
+        (plan.programs[0].directive("cluster-rebalance-replicas")).is_some()
+    });
+}
+
+#[test]
+fn a_member_goes_to_another_shard_and_takes_over_too_soon() {
+    let moves = |(_, fault): &(_, Fault)| matches!(fault, Fault::Replicate { .. });
+    for mark in ["group.member-moved", "group.foreign-candidate"] {
+        check_rare_mark(Kind::Resharding, mark, |plan| plan.faults.iter().any(moves));
+    }
 }
 
 #[test]
