@@ -1,5 +1,6 @@
 //! Replication groups: with `min-replicas-to-ack`, no promotion loses an acknowledged write.
 
+use reprise_tests::cluster::Cluster;
 use reprise_tests::server::{Launch, free_port, subject_is_oracle};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, Value, oracle, subject};
@@ -162,6 +163,29 @@ fn a_primary_that_comes_back_empty_gets_its_data_from_the_replicas() {
         takes_writes(&primary);
         assert_eq!(primary.run("GET key"), Value::bulk("value"));
     }
+}
+
+#[test]
+fn a_shard_keeps_its_keys_when_its_primary_comes_back_empty() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut cluster = Cluster::create((0..9).map(|_| member()).collect(), 2);
+    all_are_members(&cluster.running().collect::<Vec<_>>());
+    for node in &cluster.nodes {
+        node.ok("CONFIG SET cluster-replica-no-failover yes");
+    }
+    // The first node has the slot of `b`.
+    let primary = &mut cluster.nodes[0];
+    let is_written = |primary: &Server| primary.run("SET {b}probe 1").is_ok();
+    until(SOON * 2, "a write is acknowledged", || is_written(primary));
+    primary.ok("SET b value");
+    primary.kill();
+    let name = format!("replication-{}.conf", primary.port());
+    fs::remove_file(primary.path(&name)).expect("its promise");
+    primary.restart();
+    until(SOON * 2, "it takes writes again", || is_written(primary));
+    assert_eq!(primary.run("GET b"), Value::bulk("value"));
 }
 
 /// Two servers have talked to the primary, but got none of its data. Or one has, and the other is new.
