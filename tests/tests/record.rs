@@ -50,6 +50,20 @@ fn check(server: &mut Server) -> String {
     summary
 }
 
+/// Writes until the file with this number has begun.
+fn fill_files(server: &Server, number: u32) {
+    let (mut conn, mut n) = (server.conn(), 1u64);
+    let file = server.path(&format!("recording/{number:08}"));
+    let mut rounds = 0..1000;
+    while conn.info("recording", "record_file") < file.display().to_string() {
+        rounds.next().expect("the file begins");
+        for _ in 0..200 {
+            n = n.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            conn.ok(&format!("SET k{} {n:x}{n}{n:o}", n % 10));
+        }
+    }
+}
+
 /// The id of the first change in a list.
 fn first_id(list: &str) -> &str {
     list.split(' ').next().unwrap()
@@ -271,6 +285,27 @@ fn a_recording_that_begins_later_is_written_on_the_cpus_of_bio_cpulist() {
     });
 }
 
+/// The snapshot with which a file begins loads the score as 0, and the file before it ends with -0.
+#[test]
+fn a_zero_that_loses_its_sign_is_no_gap_between_files() {
+    if subject_is_oracle() {
+        return;
+    }
+    let launch = recorded()
+        .set("record-file-size", "64kb")
+        .set("zset-max-listpack-entries", "1");
+    let mut server = launch.start();
+    server.ok("ZADD z 1 a -0 b");
+    server.ok("ZREM z a");
+    fill_files(&server, 2);
+    await_recording(&server);
+    let digest = server.ok("DEBUG DIGEST").text();
+    server.terminate();
+    let summary = played(&server, &[]);
+    let last = summary.lines().rfind(|line| line.contains("digest"));
+    assert_ne!(last, Some(&*format!("    digest {digest}")), "{summary}");
+}
+
 #[test]
 fn old_files_are_deleted_and_others_are_not() {
     if subject_is_oracle() {
@@ -281,16 +316,7 @@ fn old_files_are_deleted_and_others_are_not() {
         .set("record-files", "2");
     let mut server = launch.start();
     fs::write(server.path("recording/1.rec"), "notes").unwrap();
-    let (mut conn, mut n) = (server.conn(), 1u64);
-    let fifth = server.path("recording/00000005").display().to_string();
-    let mut rounds = 0..1000;
-    while conn.info("recording", "record_file") < fifth {
-        rounds.next().expect("the fifth file begins");
-        for _ in 0..200 {
-            n = n.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            conn.ok(&format!("SET k{} {n:x}{n}{n:o}", n % 10));
-        }
-    }
+    fill_files(&server, 5);
     check(&mut server);
     assert_eq!(fs::read_dir(server.path("recording")).unwrap().count(), 3);
     assert!(server.path("recording/1.rec").exists());
