@@ -69,13 +69,14 @@ impl PrimaryTerms {
         standing: &Standing,
     ) -> u32 {
         let state = &mut self.nodes[usize::from(node)];
+        // (Also while it loads: a reload may begin in the turn in which it became a replica.)
+        if let Some(term) = state.term.take_if(|_| !standing.primary) {
+            history.terms[term as usize].end = Some(now);
+        }
         if standing.loading {
             return state.term.unwrap_or(NO_TERM);
         }
         if !standing.primary {
-            if let Some(term) = state.term.take() {
-                history.terms[term as usize].end = Some(now);
-            }
             if let Some(&term) = self.by_replid.get(&standing.replid) {
                 let author = author(&self.streams, term, standing.offset);
                 state.data = Some((author, Fork::Offset(standing.offset)));
@@ -353,6 +354,19 @@ mod tests {
             1
         );
         assert_eq!(history.terms[1].parent, Some((0, Fork::Time(3))));
+    }
+
+    #[test]
+    fn a_reload_ends_a_term_only_with_a_demotion() {
+        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let reloading = |primary| Standing {
+            loading: true,
+            ..standing(primary, b'a', 0)
+        };
+        terms.observe(&mut history, 0, 1, &standing(true, b'a', 0));
+        assert_eq!(terms.observe(&mut history, 0, 2, &reloading(true)), 0);
+        let demoted = terms.observe(&mut history, 0, 3, &reloading(false));
+        assert_eq!((demoted, history.terms[0].end), (NO_TERM, Some(3)));
     }
 
     #[test]
