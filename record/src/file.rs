@@ -26,6 +26,9 @@ const HEAD_BYTES: usize = 17;
 /// The most content of one block. More is split; all parts but the last are of the kind [`Kind::Continued`].
 const BLOCK_BYTES: usize = 16 << 20;
 
+/// An [`Encoder`] keeps no more of its buffer.
+const KEPT_BYTES: usize = 2 << 20;
+
 /// What a block holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -133,18 +136,40 @@ pub fn numbers(dir: &Path) -> io::Result<Vec<u64>> {
     Ok(numbers)
 }
 
-/// Appends a block.
-pub(crate) fn encode(out: &mut Vec<u8>, kind: Kind, mut content: &[u8]) {
-    while let Some((first, rest @ [_, ..])) = content.split_at_checked(BLOCK_BYTES) {
-        encode(out, Kind::Continued, first);
-        content = rest;
+/// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 20 MB.
+#[derive(Default)]
+pub(crate) struct Encoder {
+    /// It has the last blocks, and then room.
+    buffer: Vec<u8>,
+}
+
+impl Encoder {
+    /// The blocks that hold this content.
+    pub fn encode(&mut self, kind: Kind, mut content: &[u8]) -> &[u8] {
+        self.buffer.truncate(KEPT_BYTES);
+        self.buffer.shrink_to(KEPT_BYTES);
+        let mut end = 0;
+        while let Some((first, rest @ [_, ..])) = content.split_at_checked(BLOCK_BYTES) {
+            end = self.put_block(end, Kind::Continued, first);
+            content = rest;
+        }
+        end = self.put_block(end, kind, content);
+        &self.buffer[..end]
     }
-    let (len, stored) = (content.len() as u32, lz4_flex::block::compress(content));
-    out.push(kind as u8);
-    out.extend(len.to_le_bytes());
-    out.extend((stored.len() as u32).to_le_bytes());
-    out.extend(checksum(kind as u8, len, &stored).to_le_bytes());
-    out.extend(stored);
+
+    /// Returns where the block ends.
+    fn put_block(&mut self, start: usize, kind: Kind, content: &[u8]) -> usize {
+        let needed = start + HEAD_BYTES + lz4_flex::block::get_maximum_output_size(content.len());
+        self.buffer.resize(needed.max(self.buffer.len()), 0);
+        let (head, room) = self.buffer[start..].split_at_mut(HEAD_BYTES);
+        let stored = lz4_flex::block::compress_into(content, room).expect("room for the worst");
+        let len = content.len() as u32;
+        head[0] = kind as u8;
+        head[1..5].copy_from_slice(&len.to_le_bytes());
+        head[5..9].copy_from_slice(&(stored as u32).to_le_bytes());
+        head[9..].copy_from_slice(&checksum(kind as u8, len, &room[..stored]).to_le_bytes());
+        start + HEAD_BYTES + stored
+    }
 }
 
 fn checksum(kind: u8, len: u32, stored: &[u8]) -> u64 {

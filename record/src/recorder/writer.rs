@@ -1,7 +1,7 @@
 //! The thread that compresses and writes the files of one directory.
 
 use super::mask::Mask;
-use crate::file::{self, Content, Header, Kind, MAGIC};
+use crate::file::{self, Content, Encoder, Header, Kind, MAGIC};
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Write};
@@ -88,7 +88,7 @@ impl Writer {
             _lock: lock,
             open: BTreeMap::new(),
             mask: Mask::new(),
-            encoded: Vec::new(),
+            encoder: Encoder::default(),
             done,
             shared: Arc::clone(&shared),
         };
@@ -188,7 +188,7 @@ struct Thread {
     /// A file leaves at its first error, so that it has no hole.
     open: BTreeMap<u64, OpenFile>,
     mask: Mask,
-    encoded: Vec<u8>,
+    encoder: Encoder,
     done: SyncSender<Vec<u8>>,
     shared: Arc<Shared>,
 }
@@ -231,9 +231,8 @@ impl Thread {
     fn create(&mut self, number: u64, header: &Header) -> io::Result<()> {
         let path = file::path(&self.dir, number);
         let mut file = (OpenOptions::new().write(true).create_new(true).mode(0o600)).open(&path)?;
-        let mut bytes = MAGIC.to_vec();
         let encoded = postcard::to_allocvec(header).map_err(io::Error::other)?;
-        file::encode(&mut bytes, Kind::Header, &encoded);
+        let bytes = [MAGIC, self.encoder.encode(Kind::Header, &encoded)].concat();
         if let Err(error) = file.write_all(&bytes) {
             let _ = fs::remove_file(path);
             return Err(error);
@@ -250,22 +249,25 @@ impl Thread {
 
     fn append(&mut self, files: &[u64], kind: Kind, bytes: &[u8]) {
         let is_masked = |number| self.open.get(number).is_some_and(|file| file.is_masked);
-        self.encoded.clear();
-        self.encoded.shrink_to(SPARE_BYTES);
-        match kind == Kind::Changes && files.iter().any(is_masked) {
-            true => file::encode(&mut self.encoded, kind, &self.mask.changes(bytes)),
-            false => file::encode(&mut self.encoded, kind, bytes),
-        }
+        let encoded = match kind == Kind::Changes && files.iter().any(is_masked) {
+            true => self.encoder.encode(kind, &self.mask.changes(bytes)),
+            false => self.encoder.encode(kind, bytes),
+        };
+        let mut failures = Vec::new();
         for &number in files {
             let Some(open) = self.open.get_mut(&number) else {
                 continue;
             };
             match kind {
-                Kind::Snapshot => open.snapshot_bytes += self.encoded.len() as u64,
-                _ => open.other_bytes += self.encoded.len() as u64,
+                Kind::Snapshot => open.snapshot_bytes += encoded.len() as u64,
+                _ => open.other_bytes += encoded.len() as u64,
             }
-            let written = open.file.write_all(&self.encoded);
-            self.check(number, written);
+            if let Err(error) = open.file.write_all(encoded) {
+                failures.push((number, error));
+            }
+        }
+        for (number, error) in failures {
+            self.check(number, Err(error));
         }
     }
 
