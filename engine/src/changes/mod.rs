@@ -21,7 +21,7 @@ pub use read::{Change, Decoder, Effect, rewrite};
 use crate::resp::write_command;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use wire::{put_bytes, put_difference, put_number};
+use wire::{difference, put_bytes, put_difference, put_number, put_numbers};
 
 const COMMAND: u8 = 0;
 const SIGNATURE: u8 = 1;
@@ -131,9 +131,7 @@ impl ChangeLog {
     #[inline(never)]
     pub(crate) fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
         self.is_unsigned = true;
-        self.bytes.push(COMMAND);
-        put_number(&mut self.bytes, db as u64);
-        self.bytes.push(cause as u8);
+        put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
         if let Some(raw) = raw {
             return put_bytes(&mut self.bytes, raw);
         }
@@ -189,10 +187,10 @@ impl ChangeLog {
 
     #[inline(never)]
     fn add_signature(&mut self, offset: u64, id: u64, command: &str) {
-        self.bytes.push(SIGNATURE);
         let unix_us = self.now_us.max(core::mem::take(&mut self.not_before_us));
-        put_difference(&mut self.bytes, &mut self.last.0, unix_us);
-        put_difference(&mut self.bytes, &mut self.last.1, offset);
+        let elapsed = difference(&mut self.last.0, unix_us);
+        let advanced = difference(&mut self.last.1, offset);
+        put_numbers(&mut self.bytes, [SIGNATURE.into(), elapsed, advanced]);
         put_number(&mut self.bytes, id);
         put_bytes(&mut self.bytes, command.as_bytes());
         put_bytes(&mut self.bytes, &self.scripts);

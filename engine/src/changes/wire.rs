@@ -12,18 +12,36 @@ pub fn put_number(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
+/// Appends numbers: at once, if each takes one byte.
+#[inline]
+pub(super) fn put_numbers<const N: usize>(out: &mut Vec<u8>, numbers: [u64; N]) {
+    match numbers.iter().fold(0, |bits, number| bits | number) {
+        ..0x80 => out.extend_from_slice(&numbers.map(|number| number as u8)),
+        _ => (numbers.into_iter()).for_each(|number| put_number(out, number)),
+    }
+}
+
+/// The difference of a number from `last`, which it then replaces, in the form in which it is written.
+#[inline]
+pub(super) fn difference(last: &mut u64, number: u64) -> u64 {
+    let difference = number.wrapping_sub(core::mem::replace(last, number)) as i64;
+    (difference << 1 ^ difference >> 63) as u64
+}
+
 /// Appends a number as its difference from `last`, which it then replaces.
 #[inline]
 pub fn put_difference(out: &mut Vec<u8>, last: &mut u64, number: u64) {
-    let difference = number.wrapping_sub(core::mem::replace(last, number)) as i64;
-    put_number(out, (difference << 1 ^ difference >> 63) as u64);
+    put_number(out, difference(last, number));
 }
 
 /// Appends bytes with their length.
 #[inline]
 pub fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     put_number(out, bytes.len() as u64);
-    out.extend_from_slice(bytes);
+    // (Even to copy nothing is a call.)
+    if !bytes.is_empty() {
+        out.extend_from_slice(bytes);
+    }
 }
 
 /// The bytes end too early, or mean nothing.
@@ -71,6 +89,18 @@ impl<'a> Reader<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn numbers_are_written_together_as_they_are_one_by_one() {
+        for numbers in [[0, 1, 127], [128, 0, 0], [0, 0, 256], [64, u64::MAX, 63]] {
+            let (mut together, mut single) = (Vec::new(), Vec::new());
+            put_numbers(&mut together, numbers);
+            for number in numbers {
+                put_number(&mut single, number);
+            }
+            assert_eq!(together, single);
+        }
+    }
 
     #[test]
     fn what_is_written_is_read_and_no_part_of_it() {
