@@ -82,7 +82,8 @@ fn objection(
     request: &Packet,
 ) -> Option<&'static str> {
     let member = |id: &str| members.iter().find(|member| member.id == id);
-    // (One that has been elected in another shard since may still have its old slots in a view, under its new epoch.)
+    // (An owner with slots outside the request may have its epoch from an election for those, in another shard. Its old
+    // slots can stay in a view for a while.)
     let has_other_slots = |owner: &str| {
         let mut own = view.slots.iter().filter(|(.., one)| one == owner);
         own.any(|(first, last, _)| (*first..=*last).any(|slot| !request.claims(slot)))
