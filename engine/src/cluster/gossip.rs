@@ -102,7 +102,7 @@ impl Cluster {
             config_epoch: speaker.config_epoch,
             slots: speaker.slots.clone(),
             primary: primary.map(|node| node.id),
-            role: me.flags.only(Flags::PRIMARY.with(Flags::REPLICA)),
+            role: me.flags.role(),
         }
     }
 
@@ -430,8 +430,8 @@ impl Cluster {
         {
             return;
         }
-        let keep = Flags::PRIMARY.with(Flags::REPLICA).with(Flags::NOFAILOVER);
-        let mut node = Node::new(entry.node, entry.flags.only(keep), now);
+        let flags = entry.flags.role().with(entry.flags.only(Flags::NOFAILOVER));
+        let mut node = Node::new(entry.node, flags, now);
         node.ip = entry.ip.into();
         node.port = entry.port;
         node.plain_port = entry.plain_port;
@@ -563,8 +563,7 @@ impl Cluster {
         }
         let node = self.nodes.node_mut(key);
         node.flags.clear(Flags::HANDSHAKE);
-        node.flags
-            .set(flags.only(Flags::PRIMARY.with(Flags::REPLICA)));
+        node.flags.set(flags.role());
         if node.inbound.is_none() {
             node.unmet_since = Some(now.mono_ms());
         }

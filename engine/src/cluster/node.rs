@@ -113,6 +113,15 @@ impl Flags {
         Flags(self.0 & other.0)
     }
 
+    /// Only the role. A damaged packet may name both: then none, until the node's next packet tells.
+    pub(super) fn role(self) -> Flags {
+        let both = Flags::PRIMARY.with(Flags::REPLICA);
+        match self.only(both) {
+            role if role == both => Flags::default(),
+            role => role,
+        }
+    }
+
     /// Sets `other`'s bits.
     pub fn set(&mut self, other: Flags) {
         self.0 |= other.0;

@@ -113,6 +113,19 @@ fn packets_can_arrive_byte_by_byte() {
     assert!(world.settled());
 }
 
+/// The others learn of 0 by a handshake, and of each other by its gossip.
+#[test]
+fn a_new_node_gets_one_role_although_packets_name_both() {
+    let mut world = World::new(4, 3);
+    world.hosts[0].names_both_roles = true;
+    world.create(3);
+    for (seen_by, host) in [(1, 0), (1, 2), (1, 3), (3, 1)] {
+        let flags = world.flags_of(seen_by, &world.id(host)).unwrap();
+        let roles = [Flags::PRIMARY, Flags::REPLICA].map(|role| flags.any(role));
+        assert_eq!(roles, [host < 3, host == 3], "{host} at {seen_by}");
+    }
+}
+
 #[test]
 fn epoch_collisions_are_resolved() {
     for seed in 0..3 {

@@ -30,6 +30,8 @@ pub struct Host {
     pub writing: bool,
     /// Its packets lack the flags of Reprise.
     pub poses_as_redis: bool,
+    /// Its packets call every node both a primary and a replica.
+    pub names_both_roles: bool,
     /// Its votes are lost on their way.
     pub loses_votes: bool,
     pub decisions: Vec<Decision>,
@@ -147,6 +149,7 @@ impl World {
                 blocked: false,
                 writing: false,
                 poses_as_redis: false,
+                names_both_roles: false,
                 loses_votes: false,
                 decisions: Vec::new(),
                 log: Vec::new(),
@@ -413,6 +416,16 @@ impl World {
         if self.hosts[host].poses_as_redis {
             let mut packet = bytes.to_vec();
             packet[bus::HEADER - 1] = 0;
+            bytes = packet.into();
+        }
+        if self.hosts[host].names_both_roles {
+            let mut packet = bytes.to_vec();
+            let entries = usize::from(u16::from_be_bytes([packet[14], packet[15]]));
+            // The low bytes of the flags: in the gossip, and in the header.
+            let gossip = (0..entries).map(|entry| bus::HEADER + entry * bus::GOSSIP + 99);
+            for at in gossip.chain([2251]) {
+                packet[at] |= Flags::PRIMARY.with(Flags::REPLICA).0 as u8;
+            }
             bytes = packet.into();
         }
         self.bytes_sent += bytes.len() as u64;
