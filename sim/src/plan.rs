@@ -358,6 +358,9 @@ impl Plan {
         for (index, program) in self.programs.iter().enumerate() {
             text.push_str(&format!("  node {index}: {program:?}\n"));
         }
+        for node in &self.plain_nodes {
+            text.push_str(&format!("  node {node} speaks the bus as Redis does\n"));
+        }
         for (index, client) in self.clients.iter().enumerate() {
             text.push_str(&format!("  client {index}: {:?}\n", client.settings));
         }
