@@ -1,6 +1,7 @@
 //! What a world of the kind `resharding` does besides: its operator's orders, and what must hold in the end.
 
 use super::World;
+use crate::node::Node;
 use crate::plan::Durability;
 use crate::probe::ClusterProbe;
 use crate::resharding::{SHARDS, shard_of};
@@ -64,6 +65,9 @@ impl World<'_> {
             if view.migrations > 0 {
                 lines.push(format!("n{id} runs {} migration(s)", view.migrations));
             }
+            if self.has_missed_its_successor(id, &view) {
+                continue;
+            }
             let owns = |slot| {
                 view.slots
                     .iter()
@@ -78,6 +82,20 @@ impl World<'_> {
             }
         }
         lines
+    }
+
+    /// Whether a primary has no slots and was replaced, over a bus on which shards have no names. If its last slots went to
+    /// another shard, it cannot tell, and keeps its old keys.
+    fn has_missed_its_successor(&self, id: u16, view: &ClusterProbe) -> bool {
+        let is_plain = |node| self.plan.plain_nodes.contains(&node);
+        let is_successor = |node: &Node| {
+            let is_newer = |its: ClusterProbe| its.primary && its.config_epoch > view.config_epoch;
+            shard_of(node.id) == shard_of(id)
+                && (is_plain(id) || is_plain(node.id))
+                && node.cluster().is_some_and(is_newer)
+        };
+        view.slots.iter().all(|(.., owner)| *owner != view.my_id)
+            && self.nodes.iter().any(is_successor)
     }
 }
 
