@@ -14,6 +14,8 @@ pub struct Bans {
     since: BTreeMap<(u16, u16), Micros>,
     /// The nodes that an operator has introduced. The order may take effect at any later time, and in both directions.
     introduced: BTreeSet<u16>,
+    /// The addresses that these orders have named.
+    addresses: BTreeSet<u16>,
 }
 
 impl Bans {
@@ -22,9 +24,17 @@ impl Bans {
         self.since.retain(|(own, _), _| *own != node);
     }
 
-    /// An operator tells some node to meet this one.
-    pub fn on_meet(&mut self, node: u16) {
+    /// An operator tells some node to meet this one, at this address.
+    pub fn on_meet(&mut self, node: u16, address: u16) {
         self.introduced.insert(node);
+        self.addresses.insert(address);
+    }
+
+    /// A node gets another address. A late order introduces whoever has the one that it names.
+    pub fn on_new_address(&mut self, node: u16, address: u16) {
+        if self.addresses.contains(&address) {
+            self.introduced.insert(node);
+        }
     }
 
     /// Checks a change of the members that a node knows.
@@ -67,9 +77,21 @@ mod tests {
     fn a_ban_ends_with_its_time_its_process_or_a_meet() {
         assert!(is_reported(BAN_US - 1, |_| {}));
         assert!(is_reported(MS, |bans| bans.gone(1)));
-        assert!(is_reported(MS, |bans| bans.on_meet(2)));
+        assert!(is_reported(MS, |bans| bans.on_meet(2, 2)));
         assert!(!is_reported(BAN_US, |_| {}));
         assert!(!is_reported(MS, |bans| bans.gone(0)));
-        assert!(!is_reported(MS, |bans| bans.on_meet(1)));
+        assert!(!is_reported(MS, |bans| bans.on_meet(1, 1)));
+    }
+
+    #[test]
+    fn a_late_meet_introduces_the_next_holder_of_its_address() {
+        assert!(!is_reported(MS, |bans| {
+            bans.on_meet(2, 2);
+            bans.on_new_address(1, 2);
+        }));
+        assert!(is_reported(MS, |bans| {
+            bans.on_meet(2, 2);
+            bans.on_new_address(1, 3);
+        }));
     }
 }

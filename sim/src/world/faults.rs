@@ -202,6 +202,7 @@ impl World<'_> {
             self.kill(node, power, fork);
         }
         self.net.set_address(node, address);
+        self.cluster.bans.on_new_address(node, address);
         self.marks.hit("cluster.new-address");
     }
 

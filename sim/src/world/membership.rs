@@ -185,8 +185,8 @@ impl World<'_> {
     }
 
     fn meet(&mut self, node: u16, other: u16) {
-        self.cluster.bans.on_meet(other);
-        let address = ip(self.net.address_of(other));
-        self.operate(node, format!("CLUSTER MEET {address} {PORT}"));
+        let address = self.net.address_of(other);
+        self.cluster.bans.on_meet(other, address);
+        self.operate(node, format!("CLUSTER MEET {} {PORT}", ip(address)));
     }
 }
