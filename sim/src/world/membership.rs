@@ -62,10 +62,17 @@ impl World<'_> {
             node.follows(&self.net).as_ref().is_some_and(is_foreign)
                 && node.standing().is_some_and(|standing| !standing.link_up)
         });
-        if let Some(id) = replicas.next().map(|node| node.id) {
-            self.marks.hit("group.foreign-candidate");
-            self.operate(id, "CLUSTER FAILOVER FORCE".into());
-        }
+        let Some(replica) = replicas.next() else {
+            return;
+        };
+        // (A shard without slots holds no election.)
+        let owners = &self.owners[usize::from(replica.id)];
+        let order = match replica.follows(&self.net) {
+            Some(primary) if owners.contains(&primary) => "CLUSTER FAILOVER FORCE",
+            _ => "CLUSTER FAILOVER TAKEOVER",
+        };
+        self.marks.hit("group.foreign-candidate");
+        self.operate(replica.id, order.into());
     }
 
     /// Has a node that was reset meet the others, and follow whoever has the slots of its old shard now.
