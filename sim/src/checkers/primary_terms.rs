@@ -15,6 +15,8 @@ pub struct PrimaryTerms {
     nodes: Vec<NodeState>,
     /// The newest term for each replication id.
     by_replid: BTreeMap<[u8; 40], u32>,
+    /// For each id that no primary had: the replica that took it, as one does at a restart.
+    replicas_by_replid: BTreeMap<[u8; 40], u16>,
     /// For each term: what its offsets mean.
     streams: Vec<Stream>,
     /// The newest term of a synchronous node.
@@ -55,6 +57,7 @@ impl PrimaryTerms {
         PrimaryTerms {
             nodes: synchronous.into_iter().map(node).collect(),
             by_replid: BTreeMap::new(),
+            replicas_by_replid: BTreeMap::new(),
             streams: Vec::new(),
             last_synchronous: None,
         }
@@ -68,6 +71,7 @@ impl PrimaryTerms {
         now: Micros,
         standing: &Standing,
     ) -> u32 {
+        self.note_fetched_data(node, standing);
         let state = &mut self.nodes[usize::from(node)];
         // (Also while it loads: a reload may begin in the turn in which it became a replica.)
         if let Some(term) = state.term.take_if(|_| !standing.primary) {
@@ -81,6 +85,8 @@ impl PrimaryTerms {
                 let author = author(&self.streams, term, standing.offset);
                 state.data = Some((author, Fork::Offset(standing.offset)));
                 state.held.insert(author);
+            } else {
+                (self.replicas_by_replid.entry(standing.replid)).or_insert(node);
             }
             return NO_TERM;
         }
@@ -140,6 +146,19 @@ impl PrimaryTerms {
             self.streams[term as usize].stood_at = Some(standing.offset);
         }
         term
+    }
+
+    /// A new primary may have fetched its data from a replica, under an id that names no term.
+    fn note_fetched_data(&mut self, node: u16, standing: &Standing) {
+        let begins_term = standing.primary && !standing.loading && self.of(node).is_none();
+        let id = (standing.previous).filter(|(id, _)| begins_term && self.with_id(id).is_none());
+        let Some(&source) = id.and_then(|(id, _)| self.replicas_by_replid.get(&id)) else {
+            return;
+        };
+        let NodeState { data, held, .. } = self.nodes[usize::from(source)].clone();
+        let state = &mut self.nodes[usize::from(node)];
+        state.data = data.or(state.data);
+        state.held.extend(held);
     }
 
     /// The offset that a copy of a term's data must have, to contain for certain all that the term did until `offset`.
@@ -379,6 +398,24 @@ mod tests {
         };
         terms.observe(&mut history, 1, 2, &promoted);
         assert_eq!(history.terms[1].parent, Some((0, Fork::Offset(8))));
+    }
+
+    #[test]
+    fn data_that_is_fetched_from_a_restarted_replica_is_that_of_its_term() {
+        let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+        terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+        terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
+        terms.gone(&mut history, 0, 3, Fork::Everything);
+        terms.gone(&mut history, 1, 3, Fork::Nothing);
+        terms.observe(&mut history, 0, 4, &standing(true, b'b', 0));
+        terms.observe(&mut history, 1, 4, &standing(false, b'c', 0));
+        terms.observe(&mut history, 0, 5, &standing(false, b'b', 0));
+        let fetched = Standing {
+            previous: Some(([b'c'; 40], 0)),
+            ..standing(true, b'd', 0)
+        };
+        terms.observe(&mut history, 0, 6, &fetched);
+        assert_eq!(history.terms[2].parent, Some((0, Fork::Anything)));
     }
 
     #[test]
