@@ -136,7 +136,7 @@ pub fn numbers(dir: &Path) -> io::Result<Vec<u64>> {
     Ok(numbers)
 }
 
-/// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 20 MB.
+/// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 12 MB.
 #[derive(Default)]
 pub(crate) struct Encoder {
     /// It has the last blocks, and then room.
