@@ -23,6 +23,10 @@ const QUICK_ROUNDS: u32 = 3;
 /// Microseconds between later rounds.
 const RETRY_US: u64 = 10_000;
 
+/// A node that holds a blocking command so long after the next round was due has taken it, and the command's time to find
+/// a node begins again. One that only redirects it must not renew that time.
+const HELD_US: u64 = 100_000;
+
 /// Errors after which the command has not been executed, and may be a little later or elsewhere.
 const PASSING: [&[u8]; 6] = [
     b"MOVED ",
@@ -278,12 +282,13 @@ impl Request {
     /// Gives up on a node that has failed, or does not answer in time.
     fn check_patience(&mut self, parts: &Parts, now: Now, leg: &Leg) -> Result<(), Ended> {
         let has_sent = parts.calls.has_sent(leg.lease.call);
-        if self.blocks && has_sent {
+        let may_wait = self.blocks && has_sent;
+        if may_wait && now.mono_us >= self.next_us + HELD_US {
             self.deadline_us = deadline_us(parts, now);
         }
         let why = match parts.in_cluster().node_named(leg.node) {
             Some(node) if node.failed() => "the node has failed",
-            _ if now.mono_us >= self.deadline_us => "the node does not answer",
+            _ if !may_wait && now.mono_us >= self.deadline_us => "the node does not answer",
             _ => return Ok(()),
         };
         Err(if has_sent {
