@@ -63,9 +63,21 @@ pub(crate) fn settings(config: &Config) -> Settings {
 impl Engine {
     /// Does the work of the replication group, if there is one.
     pub(super) fn update_group(&mut self, now: Now) {
-        if !self.parts.replication.has_group() || self.starting() {
+        if self.starting() {
             return;
         }
+        if self.parts.keyspace.changes > 0 {
+            self.parts.replication.note_changes();
+        }
+        if self.parts.replication.has_group() {
+            self.advance_group(now);
+        }
+        if let Some(request) = self.parts.replication.poll_disk() {
+            self.disk(DiskOwner::Replication, request);
+        }
+    }
+
+    fn advance_group(&mut self, now: Now) {
         let parts = &mut self.parts;
         let synced = parts.persistence.synced_offset();
         parts.replication.set_synced(synced);
@@ -77,9 +89,6 @@ impl Engine {
             (parts.replication).set_shard_data(|| cluster.has_synced_with_shard() || has_keys());
         }
         (parts.replication).update_group(now, &mut parts.keyspace.journal, is_blank);
-        if let Some(request) = parts.replication.poll_disk() {
-            self.disk(DiskOwner::Replication, request);
-        }
     }
 
     /// Performs the actions of replication until there are none left. True if there were any.

@@ -4,7 +4,7 @@ use alloc::format;
 
 use super::node::{Node, client, config};
 use super::replica::{acknowledge, replica_of};
-use crate::persistence::tests::disk::Disk;
+use crate::persistence::tests::disk::{Disk, Fault, Loss};
 
 /// A new primary. The clients 1 and 2 have begun a replica's handshake.
 fn primary(lines: &str) -> Node {
@@ -84,6 +84,47 @@ fn a_candidate_fetches_from_a_member_that_refuses_ping() {
             "{code}"
         );
     }
+}
+
+/// The disk of a member that has lost its data.
+fn disk_of_a_member() -> Disk {
+    let mut disk = Disk::default();
+    let promise = b"000000000000000a 000000000000000b 3.000000000000000c";
+    disk.put("replication-6379.conf", promise);
+    disk
+}
+
+/// It comes back without its data, and at first without the directive. An old member has missed all that.
+#[test]
+fn a_member_that_took_writes_without_its_group_keeps_them() {
+    let (name, group, term) = ("000000000000000a", "000000000000000b", "3.000000000000000c");
+    let files = "appendonly yes\nappendfsync always";
+    for (writes, restarts) in [(true, false), (true, true), (false, false)] {
+        let mut node = Node::start(config(files), disk_of_a_member());
+        if writes {
+            assert_eq!(node.run("SET new 1"), "+OK");
+        }
+        if restarts {
+            let lines = format!("{files}\nmin-replicas-to-ack 1");
+            node = node.restart_as(config(&lines), Loss::All, 0);
+        }
+        assert_eq!(node.run("CONFIG SET min-replicas-to-ack 1"), "+OK");
+        assert_eq!(node.info("group_myid") != name, writes);
+        node.join(1);
+        report(&mut node, 1, &format!("{term}.7"), group, term);
+        let expected = if writes { "candidate" } else { "fetching" };
+        assert_eq!(node.info("group_state"), expected, "{:?}", node.log);
+    }
+}
+
+#[test]
+fn a_membership_is_over_although_its_file_cannot_be_deleted() {
+    let mut node = Node::start(config(""), disk_of_a_member());
+    node.disk.faults = [(node.disk.operations + 1, Fault::Io)].into();
+    assert_eq!(node.run("SET new 1"), "+OK");
+    assert!(node.disk.content("replication-6379.conf").is_some());
+    assert_eq!(node.run("CONFIG SET min-replicas-to-ack 1"), "+OK");
+    assert_eq!(node.info("group_term"), "1");
 }
 
 /// In its next shard it would wait for ever for the members of the last one.

@@ -256,6 +256,14 @@ impl Replication {
         self.settings.wants_group() || self.group.me.is_involved()
     }
 
+    /// The data has changed since the start. A primary that does so without a group has left the one that its file may still
+    /// name: as a member it would later give up these writes for older data.
+    pub(crate) fn note_changes(&mut self) {
+        if !self.following() && !self.has_group() {
+            self.group.me.file.discard(&self.settings.group_file);
+        }
+    }
+
     /// How many members our group can do without, as far as we know; 0 while we cannot vote.
     pub fn spare_members(&self) -> usize {
         let me = &self.group.me;

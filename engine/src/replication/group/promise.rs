@@ -6,7 +6,7 @@
 //! roster                its leaders: those whose terms it has promised since it has had no stamp
 //! ```
 //!
-//! The file is read when a server first has to do with a group, so other servers never touch it.
+//! The file is read when a server first has to do with a group. A primary that takes a write before that deletes it.
 
 use super::stamp::{Id, Malformed, Roster, Term};
 use crate::replication::actions::Outbox;
@@ -49,6 +49,8 @@ pub struct PromiseFile {
     leaders: Option<Roster>,
     saving: Option<Promise>,
     saved: Option<Promise>,
+    /// What the file had at the start no longer holds, even if it could not be deleted.
+    discarded: bool,
     /// The last attempt to read or write it has failed.
     failing: bool,
     /// The next request for the disk.
@@ -59,6 +61,9 @@ pub struct PromiseFile {
 enum State {
     /// It may be read from this time on, in monotonic milliseconds.
     Unread(u64),
+    /// Deleting it, and then making that durable.
+    Removing,
+    SyncingRemoval,
     Opening,
     Reading,
     /// With the result of reading.
@@ -163,6 +168,14 @@ impl PromiseFile {
         }
     }
 
+    /// Deletes the file, once, unless it is being read.
+    pub fn discard(&mut self, path: &str) {
+        if !self.discarded && matches!(self.state, State::Unread(_)) {
+            (self.discarded, self.path, self.state) = (true, path.into(), State::Removing);
+            self.request = Some(DiskRequest::Remove { path: path.into() });
+        }
+    }
+
     /// Begins to read the file, or to save a change.
     pub fn advance(&mut self, now_ms: u64, path: &str) {
         let request = match &mut self.state {
@@ -194,6 +207,13 @@ impl PromiseFile {
     pub fn on_disk(&mut self, now_ms: u64, result: Result<DiskReply, DiskError>, out: &mut Outbox) {
         let file = FILE;
         match (core::mem::take(&mut self.state), result) {
+            (State::Removing, Ok(_)) => {
+                out.notice("This server has left its replication group");
+                self.state = State::SyncingRemoval;
+                self.request = Some(sync_name(&self.path));
+            }
+            // Most servers have no such file, and some cannot write to their directory.
+            (State::Removing | State::SyncingRemoval, _) => {}
             (State::Opening, Ok(DiskReply::Opened { len })) => {
                 self.state = State::Reading;
                 let (offset, len) = (0, len.min(MAX_BYTES) as u32);
@@ -235,7 +255,7 @@ impl PromiseFile {
     fn load(&mut self, text: &[u8], out: &mut Outbox) {
         let text = String::from_utf8_lossy(text);
         let mut lines = text.lines().filter(|line| !line.starts_with('#'));
-        let line = lines.next();
+        let line = lines.next().filter(|_| !self.discarded);
         self.saved = line.and_then(|line| line.parse().ok());
         self.roster = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
         self.leaders = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
