@@ -66,6 +66,10 @@ impl Cluster {
         self.moves.data = state;
     }
 
+    pub(super) fn is_loading(&self) -> bool {
+        self.moves.data == DataState::Loading
+    }
+
     /// Sets what happens to commands on the slots of a migration; `None` forgets it.
     pub fn set_offer(&mut self, id: NodeId, offer: Option<Offer>) {
         match offer {
@@ -199,7 +203,7 @@ impl Cluster {
     /// Whether we may follow a node of another shard that has left us no slot. Not if we have just taken the slots from
     /// it: our data is the only valid one. While the ledger that would say so is being loaded, that is decided later.
     pub(super) fn may_leave_for(&mut self, node: NodeKey, lost: &[u16]) -> bool {
-        if self.moves.data == DataState::Loading {
+        if self.is_loading() {
             self.moves.emptied_by = Some(node);
             return false;
         }
@@ -241,7 +245,7 @@ impl Cluster {
     /// Follows a node that has replaced our shard's primary without knowing of the slots that it had just taken. It
     /// claims them, too, when it has the shard's data. Also makes up for what [`Cluster::may_leave_for`] has put off.
     pub(super) fn follow_replacement(&mut self) {
-        if self.moves.data == DataState::Loading {
+        if self.is_loading() {
             return;
         }
         if let Some(heir) = self.moves.emptied_by.take()

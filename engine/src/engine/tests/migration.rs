@@ -244,6 +244,38 @@ fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
     }
 }
 
+/// The slot came key by key. The other node claims it again while the append-only file is replayed, behind the mark of that move.
+#[test]
+fn a_slot_that_is_lost_while_loading_is_open_only_if_it_has_keys() {
+    for keys_have_left in [true, false] {
+        let settings = "appendonly yes\nappendfsync always\nkey-load-delay 20000";
+        let mut node = node(false, settings);
+        node.run(&format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}"));
+        node.run(&format!("CLUSTER SETSLOT 15495 NODE {ME}"));
+        node.advance(10);
+        for _ in 0..50 {
+            assert_eq!(node.run("SET {a}key 1"), "+OK");
+        }
+        if keys_have_left {
+            assert_eq!(node.run("DEL {a}key"), ":1");
+        }
+        // That was long ago.
+        let conf = String::from_utf8_lossy(node.disk.content("nodes.conf").unwrap());
+        let conf = conf.replace("importedFrom", "unknown");
+        node.disk.put("nodes.conf", conf.as_bytes());
+        let mut node = node.restart(Loss::All, 0);
+        node.advance(500);
+        let conn = node.connected();
+        assert_eq!(node.info("loading"), "1");
+        node.receive(conn, &claim(&(1..SLOTS).collect(), 9));
+        node.advance(2000);
+        let nodes = node.run("CLUSTER NODES");
+        assert!(nodes.contains("connected 1-16383"), "{nodes}");
+        assert_eq!(nodes.contains("[15495-<-"), !keys_have_left, "{nodes}");
+        assert_eq!(node.run("DBSIZE") == ":0", keys_have_left);
+    }
+}
+
 #[test]
 fn a_target_that_refuses_writes_says_whether_it_has_taken_slots() {
     let outcome = format!("CLUSTER TRANSFER OUTCOME {} 15495", "4".repeat(40));
