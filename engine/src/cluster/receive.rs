@@ -234,8 +234,8 @@ impl Cluster {
         self.nodes.iter().any(|(_, node)| invited(node))
     }
 
-    /// Learns our own address: the local end of a connection that brought a MEET, or of any
-    /// member's connection if we have none yet.
+    /// Learns our own address: the local end of a connection that brought a MEET, or of the first one that a member opens.
+    /// The address in nodes.conf may be another node's by now.
     fn learn_my_address(&mut self, conn: ConnId, kind: Kind) {
         if !self.settings.announce_ip.is_empty() {
             return;
@@ -243,12 +243,9 @@ impl Cluster {
         let Some(local) = self.links.get(&conn).map(|link| link.local.clone()) else {
             return;
         };
-        // A node that is found by name may have come back with another address.
-        let has_name =
-            !self.settings.seeds.is_empty() || !self.settings.announce_hostname.is_empty();
         let is_first = !core::mem::replace(&mut self.search.knows_own_address, true);
         let me = self.nodes.me_mut();
-        let is_open = kind == Kind::Meet || me.ip.is_empty() || has_name && is_first;
+        let is_open = kind == Kind::Meet || me.ip.is_empty() || is_first;
         if !local.is_empty() && local != me.ip && is_open {
             me.ip = local.clone();
             self.log(

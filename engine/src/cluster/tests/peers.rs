@@ -1,5 +1,6 @@
 //! Strangers on the bus, and `cluster-allowed-peers`.
 
+use super::disk::Disk;
 use super::world::{TIMEOUT, World};
 use super::*;
 use crate::config::Networks;
@@ -49,6 +50,22 @@ fn who_invites_others_learns_its_own_address_from_them() {
             w.my_line(host)
                 .contains(&alloc::format!("10.0.0.{host}:6379"))
         })
+    });
+}
+
+/// It tells clients that address, and forwards commands to it.
+#[test]
+fn a_node_that_restarts_at_another_address_learns_that_one() {
+    let mut world = World::new(3, 64);
+    world.create(3);
+    world.run(TIMEOUT);
+    world.crash(0);
+    let conf = world.hosts[0].disk.nodes_conf().expect("a file");
+    assert!(conf.contains("10.0.0.0:6379"));
+    world.hosts[0].disk = Disk::with_nodes_conf(&conf.replace("10.0.0.0:", "10.0.0.1:"));
+    world.start(0);
+    world.until(TIMEOUT, "it knows where it is", |w| {
+        w.my_line(0).contains("10.0.0.0:6379")
     });
 }
 
