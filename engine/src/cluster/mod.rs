@@ -281,6 +281,13 @@ impl Cluster {
             // A suspicion must be confirmed again after a restart; an agreed failure remains.
             node.flags.set(line.flags);
             node.flags.clear(Flags::PFAIL);
+            // If the file names both roles, the field for the primary decides.
+            if node.is_primary() && node.is_replica() {
+                node.flags.clear(match primary {
+                    Some(_) => Flags::PRIMARY,
+                    None => Flags::REPLICA,
+                });
+            }
             node.fail_time = now.mono_ms();
             node.ip = line.ip;
             node.hostname = line.hostname;

@@ -103,6 +103,16 @@ vars currentEpoch 6 lastVoteEpoch 0 somethingNew 1
 }
 
 #[test]
+fn a_node_gets_one_role_although_nodes_conf_names_both() {
+    let both = (REDIS.replace("master", "slave")).replace("slave", "master,slave");
+    let roles = |text: &str| -> Vec<_> {
+        let roles = |node: &Node| (node.is_primary(), node.is_replica());
+        (cluster_from_file(text).nodes().by_name().map(roles)).collect()
+    };
+    assert_eq!(roles(&both), roles(REDIS));
+}
+
+#[test]
 fn damaged_nodes_conf_is_refused() {
     let good = "e7d1eecce10fd6bb5eb35b9f99a514335d9ba9ca 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-5460\n";
     assert!(conf::parse(good).is_ok());
