@@ -3,6 +3,7 @@
 mod acknowledge;
 mod files;
 mod first_base;
+mod forward;
 mod group;
 mod half_closed;
 mod key_import;

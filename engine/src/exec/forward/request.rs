@@ -27,6 +27,9 @@ const RETRY_US: u64 = 10_000;
 /// a node begins again. One that only redirects it must not renew that time.
 const HELD_US: u64 = 100_000;
 
+/// That time begins again in so many rounds at most: a slow redirection looks the same.
+const MOST_HOLDS: u32 = 32;
+
 /// Errors after which the command has not been executed, and may be a little later or elsewhere.
 const PASSING: [&[u8]; 6] = [
     b"MOVED ",
@@ -48,6 +51,9 @@ pub(super) struct Request {
     /// The connections of this round.
     legs: Vec<Leg>,
     rounds: u32,
+    /// In how many earlier rounds a node has held the command, and whether in this one.
+    holds: u32,
+    is_held: bool,
     /// When the next round may begin, and when the client gets an error (monotonic microseconds).
     next_us: u64,
     deadline_us: u64,
@@ -102,6 +108,8 @@ impl Request {
             identity: Identity::of(parts, session),
             legs: Vec::new(),
             rounds: 0,
+            holds: 0,
+            is_held: false,
             next_us: 0,
             deadline_us: deadline_us(parts, now),
             is_watched: watch.is_some(),
@@ -208,6 +216,7 @@ impl Request {
     fn send_round(&mut self, parts: &mut Parts, now: Now, client: ConnId) {
         parts.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;
+        self.holds += u32::from(core::mem::take(&mut self.is_held));
         self.next_us = now.mono_us + RETRY_US;
         let mut by_node: BTreeMap<(NodeId, Peer), Vec<usize>> = BTreeMap::new();
         for (index, state) in self
@@ -283,8 +292,8 @@ impl Request {
     fn check_patience(&mut self, parts: &Parts, now: Now, leg: &Leg) -> Result<(), Ended> {
         let has_sent = parts.calls.has_sent(leg.lease.call);
         let may_wait = self.blocks && has_sent;
-        if may_wait && now.mono_us >= self.next_us + HELD_US {
-            self.deadline_us = deadline_us(parts, now);
+        if may_wait && now.mono_us >= self.next_us + HELD_US && self.holds < MOST_HOLDS {
+            (self.deadline_us, self.is_held) = (deadline_us(parts, now), true);
         }
         let why = match parts.in_cluster().node_named(leg.node) {
             Some(node) if node.failed() => "the node has failed",
