@@ -27,6 +27,8 @@ bugs! {
     AcknowledgesBeforeSync,
     /// A replica with `appendfsync always` acknowledges what it has only in memory.
     AcknowledgesFromMemory,
+    /// A primary that is demoted during a reload sends the replies that waited for replicas.
+    AcknowledgesInReload,
     /// The reply to EXEC does not wait for replicas.
     AcknowledgesTransactionsEarly,
     /// A primary that becomes a replica sends the replies that waited for its replicas.

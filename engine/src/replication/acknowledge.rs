@@ -6,9 +6,10 @@
 //! acknowledgement of 0 says that nothing is durable yet. If that takes longer than the time-out, replies leave
 //! alone until the replicas have caught up. Without a time-out, the [group](super::group) has to agree, too.
 
-use super::Replication;
+use super::{Action, Replication};
 use crate::Now;
 use crate::journal::Journal;
+use crate::planted::{self, Bug};
 
 /// Whether replicas keep up with the writes that wait for them.
 #[derive(Debug, Default)]
@@ -33,6 +34,13 @@ pub fn to_acknowledge(journal: &Journal) -> u64 {
 impl Replication {
     /// Replies to commands up to this journal offset may be sent, as far as the replicas are concerned.
     pub fn allowed_replies(&self) -> u64 {
+        // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
+        let is_demotion = |action: &Action| matches!(action, Action::Demoted);
+        let may_have_waited =
+            self.settings.min_replicas_to_ack > 0 && !planted::is(Bug::AcknowledgesInReload);
+        if may_have_waited && self.out.0.iter().any(is_demotion) {
+            return 0;
+        }
         match self.waits_for_replicas() && self.acknowledgements.alone_since_us.is_none() {
             true => (self.acknowledgements.acked).min(self.group.committed(&self.settings)),
             false => u64::MAX,

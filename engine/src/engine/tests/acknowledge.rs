@@ -245,6 +245,18 @@ fn acknowledgements_do_not_outlast_a_time_as_a_replica() {
     );
 }
 
+/// The actions of replication wait for the end of the reload.
+#[test]
+fn a_primary_that_is_demoted_as_a_reload_begins_acknowledges_nothing() {
+    let mut node = primary(1);
+    assert_eq!(node.run("SET k 1"), "");
+    node.feed(3, b"REPLICAOF 10.0.0.9 7000\r\nDEBUG RELOAD\r\n", 0);
+    node.advance(100);
+    assert_eq!(node.logged("DB reloaded"), 1);
+    assert_eq!(node.heard(0), "");
+    assert!(node.closed.contains(&client(0)));
+}
+
 #[test]
 fn the_operator_who_demotes_a_primary_is_answered() {
     let settings = config("appendonly yes\nappendfsync always\nmin-replicas-to-ack 1");
