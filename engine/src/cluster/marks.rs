@@ -212,11 +212,11 @@ impl Cluster {
     }
 
     /// Whether a slot has just come here key by key, from a shard to which this node of another one may belong.
-    /// While the files are being loaded, the marks are those of the past. Then [`Cluster::reconcile`] goes by the keys.
+    /// During the start the marks cannot tell. Then [`Cluster::reconcile`] goes by the keys.
     pub(super) fn may_have_imported_from(&self, slot: u16, node: NodeKey) -> bool {
         let mark = self.moves.ledger.mark_of(slot);
         let source = mark
-            .filter(|mark| mark.step != Step::Migrating && !self.is_loading())
+            .filter(|mark| mark.step != Step::Migrating && !self.is_replaying_ledger())
             .and_then(|mark| self.node_named(mark.peer));
         let shards = source.map(|source| source.shard.zip(self.nodes.node(node).shard));
         shards.is_some_and(|known| known.is_none_or(|(one, other)| one == other))

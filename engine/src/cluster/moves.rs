@@ -40,6 +40,8 @@ pub enum DataState {
 pub(super) struct Moves {
     pub ledger: Ledger,
     data: DataState,
+    /// The files have been loaded once. A reload does not touch the ledger.
+    has_loaded: bool,
     /// By migration. Not a part of the data: who has only that must assume [`Offer::Undecided`].
     offers: BTreeMap<NodeId, Offer>,
     /// The records `taken` whose source has since sent a claim without their slots.
@@ -64,10 +66,16 @@ impl Cluster {
     /// Sets the state of the data. Call it with [`Cluster::observe`].
     pub fn set_data_state(&mut self, state: DataState) {
         self.moves.data = state;
+        self.moves.has_loaded |= !self.is_loading();
     }
 
-    pub(super) fn is_loading(&self) -> bool {
+    fn is_loading(&self) -> bool {
         self.moves.data == DataState::Loading
+    }
+
+    /// Whether the ledger is one of the past, from the part of the files that has been loaded so far.
+    pub(super) fn is_replaying_ledger(&self) -> bool {
+        self.is_loading() && !self.moves.has_loaded
     }
 
     /// Sets what happens to commands on the slots of a migration; `None` forgets it.

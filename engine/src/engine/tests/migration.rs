@@ -9,7 +9,7 @@ use crate::cluster::SLOTS;
 use crate::cluster::bus::{self, Body, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
-use crate::face::{Address, Input, Listener};
+use crate::face::{Address, ConnId, Input, Listener};
 use crate::persistence::tests::disk::{Disk, Loss};
 
 const OTHER: &str = "1111111111111111111111111111111111111111";
@@ -244,36 +244,56 @@ fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
     }
 }
 
-/// The slot came key by key. The other node claims it again while the append-only file is replayed, behind the mark of that move.
+/// A node that got a slot key by key long ago. It has restarted, and its append-only file is loaded beyond the mark of that move.
+fn loading_after_an_import(keys_have_left: bool) -> (Node, ConnId) {
+    let settings = "appendonly yes\nappendfsync always\nkey-load-delay 20000";
+    let mut node = node(false, settings);
+    node.run(&format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}"));
+    node.run(&format!("CLUSTER SETSLOT 15495 NODE {ME}"));
+    node.advance(10);
+    for _ in 0..50 {
+        assert_eq!(node.run("SET {a}key 1"), "+OK");
+    }
+    if keys_have_left {
+        assert_eq!(node.run("DEL {a}key"), ":1");
+    }
+    let conf = String::from_utf8_lossy(node.disk.content("nodes.conf").unwrap());
+    let conf = conf.replace("importedFrom", "unknown");
+    node.disk.put("nodes.conf", conf.as_bytes());
+    let mut node = node.restart(Loss::All, 0);
+    node.advance(500);
+    let bus = node.connected();
+    assert_eq!(node.info("loading"), "1");
+    (node, bus)
+}
+
 #[test]
 fn a_slot_that_is_lost_while_loading_is_open_only_if_it_has_keys() {
     for keys_have_left in [true, false] {
-        let settings = "appendonly yes\nappendfsync always\nkey-load-delay 20000";
-        let mut node = node(false, settings);
-        node.run(&format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}"));
-        node.run(&format!("CLUSTER SETSLOT 15495 NODE {ME}"));
-        node.advance(10);
-        for _ in 0..50 {
-            assert_eq!(node.run("SET {a}key 1"), "+OK");
-        }
-        if keys_have_left {
-            assert_eq!(node.run("DEL {a}key"), ":1");
-        }
-        // That was long ago.
-        let conf = String::from_utf8_lossy(node.disk.content("nodes.conf").unwrap());
-        let conf = conf.replace("importedFrom", "unknown");
-        node.disk.put("nodes.conf", conf.as_bytes());
-        let mut node = node.restart(Loss::All, 0);
-        node.advance(500);
-        let conn = node.connected();
-        assert_eq!(node.info("loading"), "1");
-        node.receive(conn, &claim(&(1..SLOTS).collect(), 9));
+        let (mut node, bus) = loading_after_an_import(keys_have_left);
+        node.receive(bus, &claim(&(1..SLOTS).collect(), 9));
         node.advance(2000);
         let nodes = node.run("CLUSTER NODES");
         assert!(nodes.contains("connected 1-16383"), "{nodes}");
         assert_eq!(nodes.contains("[15495-<-"), !keys_have_left, "{nodes}");
         assert_eq!(node.run("DBSIZE") == ":0", keys_have_left);
     }
+}
+
+/// A reload leaves the marks as they are.
+#[test]
+fn an_imported_slot_that_is_lost_in_a_reload_is_open_again() {
+    let (mut node, bus) = loading_after_an_import(false);
+    node.advance(2000);
+    node.run("CONFIG SET rdb-key-save-delay 500000");
+    assert_eq!(node.run("DEBUG RELOAD"), "");
+    node.receive(bus, &claim(&(1..SLOTS).collect(), 9));
+    assert_eq!(node.logged("DB reloaded"), 0);
+    node.advance(2000);
+    assert_eq!(node.heard(0), "+OK");
+    let nodes = node.run("CLUSTER NODES");
+    assert!(nodes.contains("[15495-<-"), "{nodes}");
+    assert_eq!(node.run("DBSIZE"), ":1");
 }
 
 #[test]
