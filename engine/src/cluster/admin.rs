@@ -388,7 +388,8 @@ impl Cluster {
                 "Taking over the master (user request).".into(),
             );
             self.reset_manual();
-            self.bump_epoch();
+            // Also if our old epoch is still the highest: the primary may have the same.
+            self.take_unvoted_epoch();
             self.replace_primary(now);
         } else {
             self.begin_manual(now, force);

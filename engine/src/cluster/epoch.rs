@@ -38,9 +38,14 @@ impl Cluster {
         if mine != 0 && mine == self.max_epoch() {
             return false;
         }
+        self.take_unvoted_epoch();
+        true
+    }
+
+    /// Takes a new epoch without an election.
+    pub(super) fn take_unvoted_epoch(&mut self) {
         let epoch = self.take_next_epoch();
         self.log(LogLevel::Warning, format!("New configEpoch set to {epoch}"));
-        true
     }
 
     pub(super) fn take_next_epoch(&mut self) -> u64 {

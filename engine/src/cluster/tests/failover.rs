@@ -372,6 +372,27 @@ fn failover_force_needs_no_primary_and_takeover_no_votes() {
 }
 
 #[test]
+fn a_takeover_wins_against_a_primary_with_the_same_epoch() {
+    for seed in 0..4 {
+        let mut world = world_with_cluster(seed);
+        world.ledger.claims_unchecked = true;
+        let epoch = |w: &World, host: usize| w.c(host).nodes().me().config_epoch;
+        world.order(1, |c, now| c.bump_config_epoch(now));
+        world.run(TIMEOUT);
+        for host in [0, 3] {
+            world.order(host, |c, now| c.bump_config_epoch(now));
+        }
+        world.run(TIMEOUT);
+        assert_eq!(epoch(&world, 0), epoch(&world, 3));
+        world
+            .order(3, |c, now| c.failover(now, false, true))
+            .unwrap();
+        world.run(3 * TIMEOUT);
+        assert!(world.settled() && world.owner(2, 0) == Some(3), "{seed}");
+    }
+}
+
+#[test]
 fn slots_always_have_an_owner_during_a_failover() {
     // 2 learns of the change only from the old primary, not from the new one (KB-19).
     for seed in 0..4 {

@@ -382,9 +382,6 @@ fn two_takeovers_with_one_epoch_leave_one_primary() {
     for seed in 0..4 {
         let mut world = World::with_two_replicas(seed);
         world.ledger.claims_unchecked = true;
-        // (A replica that has the highest epoch already would not take a new one.)
-        world.order(1, |c, now| c.bump_config_epoch(now));
-        world.run(TIMEOUT);
         world.crash(0);
         world.run(200);
         world.partition(&[3, 1]);
