@@ -37,6 +37,10 @@ impl SavedEpochs {
         let only_if = |is_bound: bool, epoch: u64| if is_bound { epoch } else { 0 };
         let is = |kind| packet.kind == kind && !packet.is_trial;
         // The file that a deposed primary goes by may already have been replaced, by one with only the current epoch.
+        // It may even have become a primary again, in a later epoch that it does not name yet.
+        let has_won_since =
+            (self.victories.get(&node)).is_some_and(|won| *won > packet.config_epoch);
+        let is_primary = is_primary && !has_won_since;
         let is_deposed = packet.from_primary && !is_primary;
         let needed = Epochs {
             current: only_if(is(REQUEST), packet.current_epoch)
@@ -131,6 +135,24 @@ mod tests {
         let other = "b 10.0.0.2:6379@16379 master - 0 0 9 connected";
         let own = format!("a 10.0.0.1:6379@16379 myself,{role} - 0 0 3 connected");
         format!("{other}\n{own}\nvars currentEpoch 7 lastVoteEpoch 5\n").into_bytes()
+    }
+
+    #[test]
+    fn a_primary_that_was_a_replica_meanwhile_may_name_its_earlier_epoch() {
+        let send = |victory, config_epoch| {
+            let mut saved = SavedEpochs::default();
+            saved.on_victory(0, victory);
+            let packet = Packet {
+                config_epoch,
+                from_primary: true,
+                ..Packet::default()
+            };
+            let violation = saved.on_packet(0, 1, &packet, true, || file("slave"));
+            violation.map(|violation| violation.invariant)
+        };
+        assert_eq!(send(8, 7), None);
+        assert_eq!(send(7, 7), Some(Invariant::DurableEpochs));
+        assert_eq!(send(9, 8), Some(Invariant::DurableEpochs));
     }
 
     #[test]
