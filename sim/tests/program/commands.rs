@@ -21,9 +21,11 @@ fn run(line: &str, paths: &[(&str, &Path)]) -> (i32, String) {
 }
 
 #[test]
-fn a_swarm_counts_its_worlds_by_kind() {
+fn a_swarm_counts_its_worlds_by_kind_and_names_the_marks_that_they_missed() {
     let (code, text) = run("swarm --kind toy,nosync --worlds 6 --jobs 2 --seed 1", &[]);
     assert_eq!(code, 0, "{text}");
+    let missing = text.split_once("never reached: ");
+    assert!(missing.is_some_and(|(_, marks)| marks.contains("vote.granted")));
     for kind in ["nosync", "toy"] {
         assert!(
             text.lines()

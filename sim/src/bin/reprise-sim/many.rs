@@ -2,6 +2,7 @@
 
 use crate::arguments::{SwarmArguments, WorldArguments};
 use crate::exit_code;
+use reprise_sim::marks::Marks;
 use reprise_sim::plan::Kind;
 use reprise_sim::swarm::{Swarm, Tally};
 use reprise_sim::{fleet, marks};
@@ -33,6 +34,7 @@ pub fn runs(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<Exit
 pub fn swarm(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<ExitCode> {
     let tally = run_swarm(arguments, out, |_| false)?;
     write!(out, "\n{}", tally.table())?;
+    report_coverage(&tally.marks(), out)?;
     report_failures(&tally, out)
 }
 
@@ -40,23 +42,14 @@ pub fn marks(arguments: &SwarmArguments, out: &mut impl Write) -> io::Result<Exi
     let tally = run_swarm(arguments, out, |tally| {
         tally.marks().never_reached().is_empty()
     })?;
-    let (reached, all) = (tally.marks(), marks::all());
+    let reached = tally.marks();
     writeln!(out)?;
-    for mark in &all {
+    for mark in marks::all() {
         writeln!(out, "{:>9} {mark}", reached.of(mark))?;
     }
-    let missing = reached.never_reached();
-    writeln!(
-        out,
-        "\n{} of {} marks reached",
-        all.len() - missing.len(),
-        all.len()
-    )?;
-    if !missing.is_empty() {
-        writeln!(out, "never reached: {}", missing.join(", "))?;
-        if tally.failures() == 0 {
-            return Ok(ExitCode::from(MARK_NOT_REACHED));
-        }
+    report_coverage(&reached, out)?;
+    if tally.failures() == 0 && !reached.never_reached().is_empty() {
+        return Ok(ExitCode::from(MARK_NOT_REACHED));
     }
     report_failures(&tally, out)
 }
@@ -115,6 +108,15 @@ fn run_swarm(
     written?;
     writeln!(out, "{}", tally.progress(start.elapsed()))?;
     Ok(tally)
+}
+
+fn report_coverage(reached: &Marks, out: &mut impl Write) -> io::Result<()> {
+    let (all, missing) = (marks::all().len(), reached.never_reached());
+    writeln!(out, "\n{} of {all} marks reached", all - missing.len())?;
+    if !missing.is_empty() {
+        writeln!(out, "never reached: {}", missing.join(", "))?;
+    }
+    Ok(())
 }
 
 fn report_failures(tally: &Tally, out: &mut impl Write) -> io::Result<ExitCode> {
