@@ -645,9 +645,15 @@ fn execute_renamed(
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
 pub(super) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
-    if !parts.is(condition::ACKNOWLEDGED) {
-        finish_reply(parts, session, start);
-    } else if session.is(alert::MUTED) {
+    match parts.is(condition::ACKNOWLEDGED) {
+        true => finish_at_once(session, start),
+        false => finish_reply(parts, session, start),
+    }
+}
+
+/// After a reply that does not depend on this server's data, and so waits for nothing.
+pub(super) fn finish_at_once(session: &mut Session, start: u64) {
+    if session.is(alert::MUTED) {
         mute(session, start);
     }
 }
@@ -670,6 +676,10 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 
 #[inline(never)]
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+    // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
+    if session.multi.is_some() && forward::is_on(parts, session) {
+        return;
+    }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
     if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session)
         || planted::is(Bug::AcknowledgesBeforeSync)

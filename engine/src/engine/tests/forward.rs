@@ -27,3 +27,30 @@ fn a_blocking_command_that_is_always_redirected_ends() {
     assert_eq!(redirections_followed(50), 19);
     assert_eq!(redirections_followed(2000), 32);
 }
+
+#[test]
+fn a_forwarded_transaction_does_not_wait_for_this_nodes_replicas() {
+    let mut node = node(false, "cluster-forward yes\nmin-replicas-to-ack 1");
+    assert_eq!(node.run("MULTI"), "+OK");
+    assert_eq!(node.run("SET {a}key 1"), "+QUEUED");
+    assert_eq!(node.run("EXEC"), "");
+    let call = node.called_with("FORWARD");
+    node.receive(call, b"+OK\r\n");
+    node.receive(call, b"+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
+    assert_eq!(node.heard(0), "*1 +OK");
+}
+
+#[test]
+fn a_forwarded_reply_does_not_wait_for_this_nodes_disk() {
+    let settings = "cluster-forward yes\nappendonly yes\nappendfsync always";
+    let mut node = node(false, settings);
+    node.join(1);
+    node.hold = true;
+    // (The slot of this key is 0.)
+    assert_eq!(node.send(1, "SET 06S 1"), "");
+    assert_eq!(node.run("GET {a}key"), "");
+    let call = node.called_with("FORWARD");
+    node.receive(call, b"+OK\r\n");
+    node.receive(call, b"$-1\r\n");
+    assert_eq!((node.heard(0), node.heard(1)), ("$-1".into(), "".into()));
+}

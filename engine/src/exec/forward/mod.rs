@@ -167,7 +167,7 @@ fn answer(parts: &mut Parts, conn: ConnId, reply: &bytes::Bytes) {
         _ => session.out.shared(reply.clone()),
     }
     session.blocked = None;
-    execute::finish_refusal(parts, &mut session, start);
+    execute::finish_at_once(&mut session, start);
     parts.sessions.clients.put(session);
     parts.sessions.clients.queue_output(conn);
     parts.sessions.clients.resume(conn);
