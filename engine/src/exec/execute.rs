@@ -706,17 +706,17 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
         !parts.is(condition::STRICT)
             || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
     };
+    let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
     match command.name {
         "exec" if planted::is(Bug::AcknowledgesTransactionsEarly) => false,
         "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
         "cluster|setslot" => true,
+        // Reads without the flag. An operator gives a slot away when it seems empty.
+        "cluster|getkeysinslot" | "cluster|countkeysinslot" => read_waits(),
         // Only the number of subscribers.
         "publish" | "spublish" => false,
-        _ => {
-            let reads = command.flags & flag::READONLY != 0;
-            reads && !(session.dirty_reads && durable()) || command.flags & changes != 0
-        }
+        _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
     }
 }
 

@@ -308,6 +308,21 @@ fn a_target_that_refuses_writes_says_whether_it_has_taken_slots() {
     assert!(target.run(&outcome).starts_with("-NOREPLICAS"));
 }
 
+/// It may have lost its disk, and an operator would take its slot for empty.
+#[test]
+fn a_primary_without_its_quorum_does_not_say_which_keys_a_slot_has() {
+    for (question, answer) in [
+        ("CLUSTER GETKEYSINSLOT 15495 10", "*0"),
+        ("CLUSTER COUNTKEYSINSLOT 15495", ":0"),
+    ] {
+        let mut node = node(true, "min-replicas-to-ack 1");
+        assert_eq!(node.run(question), "");
+        node.join(1);
+        assert_eq!(node.send(1, "CLIENT DIRTY-READS ON"), "+OK");
+        assert_eq!(node.send(1, question), answer);
+    }
+}
+
 #[test]
 fn a_targets_error_is_passed_on_with_one_prefix() {
     let mut node = node(true, "");
