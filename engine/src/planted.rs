@@ -35,6 +35,8 @@ bugs! {
     AcknowledgesWhenDeposed,
     /// ASK does not wait until replicas know that the key is not here.
     AsksAtOnce,
+    /// The source of a slot answers ASK for a key that it has not loaded yet.
+    AsksWhileLoading,
     /// A candidate waits for the trial votes of nodes that know no trials.
     AwaitsTrialOfRedis,
     /// A member of a replication group follows a primary of an earlier term than it has promised.

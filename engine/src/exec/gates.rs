@@ -37,7 +37,7 @@ fn refuse(text: &'static str) -> Verdict {
     Refuse(CommandError::fixed(text))
 }
 
-const LOADING: &str = "LOADING Redis is loading the dataset in memory";
+pub(super) const LOADING: &str = "LOADING Redis is loading the dataset in memory";
 
 /// Checks whether the command may be executed (or queued, in MULTI).
 #[inline]

@@ -5,15 +5,16 @@
 
 use super::execute::{self, Request};
 use super::forward;
-use super::gates::Verdict;
+use super::gates::{LOADING, Verdict};
 use super::migrate::Transfers;
-use super::parts::Parts;
+use super::parts::{Parts, condition};
 use super::scripting;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::face::{Address, Listener, Now};
+use crate::planted::{self, Bug};
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
 use alloc::vec::Vec;
@@ -161,6 +162,13 @@ pub(crate) fn redirect(
         return route_all(cluster, now, &route, &keys.other_slots);
     }
     let route = match cluster.route(now, &route) {
+        // The key may be among those that are not loaded yet.
+        Route::Ask(_)
+            if parts.is(condition::LOADING | condition::FETCHING)
+                && !planted::is(Bug::AsksWhileLoading) =>
+        {
+            return Some(CommandError::fixed(LOADING));
+        }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.
         Route::Ask(_) if keys.lacks_key_in_transit => Route::CHANGING_HANDS,
         route => route,

@@ -84,6 +84,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             with_wavering_replicas,
         ),
         (Bug::AsksAtOnce, Kind::KeyByKey, 300, with_source_cut_off),
+        (
+            Bug::AsksWhileLoading,
+            Kind::KeyByKey,
+            100,
+            with_source_loading,
+        ),
         (Bug::ForgetsOpenSlots, Kind::KeyByKey, 400, unchanged),
         (Bug::ChangesKeysInTransit, Kind::KeyByKey, 200, unchanged),
         (Bug::ChecksQueuedOnly, Kind::Always, 20, unchanged),

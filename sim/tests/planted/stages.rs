@@ -143,6 +143,18 @@ pub fn with_source_cut_off(plan: &mut Plan) {
     }
 }
 
+/// The first primary crashes while operators move its slots key by key, and takes seconds to load its data.
+pub fn with_source_loading(plan: &mut Plan) {
+    plan.configure("key-load-delay", "100000");
+    let crash = Fault::Crash {
+        node: 0,
+        power: false,
+        after: 0,
+        for_us: 10 * MS,
+    };
+    plan.faults = vec![(4000 * MS, crash)];
+}
+
 /// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
 /// take over.
 pub fn with_lagging_replicas(plan: &mut Plan) {

@@ -280,6 +280,29 @@ fn a_slot_that_is_lost_while_loading_is_open_only_if_it_has_keys() {
     }
 }
 
+/// At the target the client would miss the key, or create it a second time.
+#[test]
+fn a_source_sends_nobody_to_the_target_for_a_key_that_it_has_not_loaded_yet() {
+    let settings = "appendonly yes\nappendfsync always\nkey-load-delay 100000";
+    let mut node = node(true, settings);
+    for _ in 0..100 {
+        assert_eq!(node.run("SET other 1"), "+OK");
+    }
+    assert_eq!(node.run("SET {a}last 1"), "+OK");
+    node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+    assert_eq!(node.run("CLUSTER SAVECONFIG"), "+OK");
+    let mut node = node.restart(Loss::All, 0);
+    node.advance(500);
+    let bus = node.connected();
+    node.receive(bus, &pong(true));
+    node.advance(5500);
+    let reply = node.run("GET {a}last");
+    assert!(reply.starts_with("-LOADING"), "{reply}");
+    node.advance(10_000);
+    assert_eq!(node.run("GET {a}last"), "$1 1");
+    assert_eq!(node.run("GET {a}gone"), ASK);
+}
+
 /// A reload leaves the marks as they are.
 #[test]
 fn an_imported_slot_that_is_lost_in_a_reload_is_open_again() {
