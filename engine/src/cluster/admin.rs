@@ -357,7 +357,7 @@ impl Cluster {
                 "ERR To set a master the node must be empty and without assigned slots.",
             ));
         }
-        self.set_primary(key);
+        self.move_to_shard_of(key);
         // The shard sends its messages only to replicas that it knows.
         let version = self.touch(true);
         self.defer(version, super::deferred::Deferred::Pong);

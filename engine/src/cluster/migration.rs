@@ -63,7 +63,7 @@ impl Cluster {
         if now.mono_ms().saturating_sub(since) > DELAY_MS && self.shard_answers(now) {
             let text = alloc::format!("Migrating to orphaned master {id}");
             self.log(LogLevel::Warning, text);
-            self.set_primary(target);
+            self.move_to_shard_of(target);
         }
     }
 

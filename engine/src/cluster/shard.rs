@@ -89,6 +89,15 @@ impl Cluster {
         }
     }
 
+    /// Follows a primary while our old shard goes on. If we are promoted before we have heard the new shard's name, we must
+    /// not have the old one: that shard's primary would claim our slots, without their keys.
+    pub(super) fn move_to_shard_of(&mut self, primary: NodeKey) {
+        if self.nodes.node(primary).shard.is_none() && self.nodes.me().primary != Some(primary) {
+            self.leave_shard();
+        }
+        self.set_primary(primary);
+    }
+
     /// Takes a new shard name, because we left our shard.
     pub(super) fn leave_shard(&mut self) {
         let shard = NodeId::random(&mut self.rng);

@@ -392,6 +392,24 @@ fn a_takeover_wins_against_a_primary_with_the_same_epoch() {
     }
 }
 
+/// Its old primary would take it for a member of that shard, whose slots it has the data of.
+#[test]
+fn a_replica_does_not_carry_its_shards_name_to_another_shard() {
+    let mut world = world_with_cluster(1);
+    world.ledger.claims_unchecked = true;
+    assert_eq!(world.c(5).my_shard(), world.c(2).my_shard());
+    // After a restart it knows the names of other shards only when it has heard them.
+    world.crash(5);
+    world.partition(&[5]);
+    world.start(5);
+    world.run(100);
+    let id = world.id(0);
+    let sent = world.order(5, |c, now| c.replicate(now, id.as_bytes(), 0));
+    let promoted = world.order(5, |c, now| c.failover(now, false, true));
+    assert!(sent.is_ok() && promoted.is_ok() && world.is_primary(5));
+    assert_ne!(world.c(5).my_shard(), world.c(2).my_shard());
+}
+
 #[test]
 fn slots_always_have_an_owner_during_a_failover() {
     // 2 learns of the change only from the old primary, not from the new one (KB-19).
