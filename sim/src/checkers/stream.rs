@@ -16,7 +16,7 @@ use crate::network::{ConnRef, EndRef};
 use crate::probe::Standing;
 use crate::resp;
 use crate::time::Micros;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 type Id = [u8; 40];
 
@@ -27,6 +27,8 @@ pub struct Stream {
     histories: BTreeMap<Id, Ledger>,
     /// For each id: the id that it continues, and the position at which its own part starts.
     parents: BTreeMap<Id, (Id, u64)>,
+    /// The ids that nodes have had.
+    observed: BTreeSet<Id>,
     /// Number of stream bytes that were compared with known ones.
     pub compared: u64,
 }
@@ -64,10 +66,11 @@ struct Ledger {
 }
 
 impl Stream {
-    /// Records the replication state of a node: a primary's shows which history it continues.
+    /// Records the replication state of a node: a primary's shows which history it continues. So does a replica's
+    /// with an id of its own: that of a restarted primary that was demoted while it was loading.
     pub fn observe(&mut self, standing: &Standing) {
-        if standing.primary
-            && !standing.loading
+        if !standing.loading
+            && (self.observed.insert(standing.replid) || standing.primary)
             && let Some(previous) = standing.previous
         {
             self.parents.entry(standing.replid).or_insert(previous);
@@ -449,6 +452,27 @@ mod tests {
             Some(Invariant::HonestAcks)
         );
         assert_eq!(send(&mut stream, 2, 0, "RCmb*3\r\n"), None);
+    }
+
+    #[test]
+    fn a_replica_shows_the_descent_only_of_its_own_id() {
+        for is_own in [true, false] {
+            let mut stream = Stream::default();
+            let primary = Standing {
+                replid: B,
+                ..standing(13)
+            };
+            let replica = Standing {
+                primary: false,
+                previous: Some((A, 13)),
+                ..primary
+            };
+            if !is_own {
+                stream.observe(&primary);
+            }
+            stream.observe(&replica);
+            assert_eq!(stream.is_prefix(A, 13, B), is_own);
+        }
     }
 
     #[test]
