@@ -227,9 +227,10 @@ impl Engine {
                 // The next command of this turn must already see the new role.
                 parts.update_conditions();
             }
-            Decision::Promote => parts
-                .replication
-                .unset_primary(now, &mut parts.keyspace.journal),
+            Decision::Promote => {
+                (parts.replication).unset_primary(now, &mut parts.keyspace.journal);
+                moves::report_left_over_keys(parts);
+            }
             Decision::PauseWrites { until_ms } => {
                 parts.pauses.failover_pause_until_ms = Some(until_ms);
                 parts.replication.hold_stream(true);

@@ -222,8 +222,9 @@ impl World<'_> {
         {
             self.terms.on_data_deleted(&mut self.history, id);
         }
-        self.reported_slots
-            .extend(super::resharding::reported_slot(line));
+        if let Some(slots) = super::resharding::reported_slots(line) {
+            self.reported_slots.extend(slots.iter());
+        }
         self.violations
             .extend(self.aborted_syncs[usize::from(id)].on_log(id, now, line));
         if let Some((tilt, choice)) = self.watchers.get_mut(&id) {

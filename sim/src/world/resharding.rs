@@ -7,6 +7,7 @@ use crate::probe::ClusterProbe;
 use crate::resharding::{SHARDS, shard_of};
 use crate::scenario::{name, number};
 use reprise_engine::cluster::slot_of;
+use reprise_engine::cluster::slots::SlotSet;
 
 impl World<'_> {
     /// Orders the slot of a key group, with those around it that have the same owner, to move to another shard. The
@@ -99,10 +100,10 @@ impl World<'_> {
     }
 }
 
-/// The slot that a line of a log names, if it says that the files had keys of another node.
-pub(super) fn reported_slot(line: &str) -> Option<u16> {
-    let (slot, _) = line
-        .strip_prefix("I have keys for slot ")?
-        .split_once(',')?;
-    slot.parse().ok()
+/// The slots that a line of a log names, if it says that a node has found keys of other nodes: in its files, or at its promotion.
+pub(super) fn reported_slots(line: &str) -> Option<SlotSet> {
+    let (slots, _) = (line.strip_prefix("I have keys for slot "))
+        .or_else(|| line.strip_prefix("Promoted with keys in slots of other nodes: "))?
+        .split_once([',', '.'])?;
+    SlotSet::parse(slots.as_bytes())
 }

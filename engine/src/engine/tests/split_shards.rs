@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::node::{Node, client, config};
-use super::replica::{acknowledge, replica_of};
+use super::replica::{acknowledge, replica_of, snapshot};
 use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
@@ -195,4 +195,22 @@ fn a_command_waits_for_an_offered_slot_only_while_the_node_owns_it() {
     assert_eq!(pair.node.run("SSUBSCRIBE {b}"), "");
     pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
     assert_eq!(pair.node.heard(0), "-MOVED 3300 127.0.0.1:1");
+}
+
+#[test]
+fn a_replica_that_has_missed_a_move_names_the_keys_that_are_left_over() {
+    let conf = format!(
+        "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
+         {REPLICA} 127.0.0.1:2@10002 master - 0 0 2 connected 0-7999\n\
+         {ME} 127.0.0.1:6379@16379 myself,slave {REPLICA} 0 0 2 connected\n\
+         vars currentEpoch 2 lastVoteEpoch 0\n"
+    );
+    let mut disk = Disk::default();
+    disk.put("nodes.conf", conf.as_bytes());
+    disk.put("dump.rdb", &snapshot(&["SET {a} 1", "SET {b} 1"]));
+    let mut node = Node::start(config("cluster-enabled yes"), disk);
+    assert_eq!(node.run("CLUSTER FAILOVER TAKEOVER"), "+OK");
+    assert_eq!(node.logged("in slots of other nodes: 15495-15495. "), 1);
+    assert_eq!(node.run("CLUSTER FLUSHSLOT 15495"), "+OK");
+    assert_eq!(node.run("DBSIZE"), ":1");
 }

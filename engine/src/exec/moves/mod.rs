@@ -43,7 +43,7 @@ use crate::random::Random;
 use by_keys::ByKeys;
 use export::Export;
 use reports::{Progress, Report, Reports};
-pub(crate) use trim::{trim, trim_step};
+pub(crate) use trim::{report_left_over_keys, trim, trim_step};
 
 /// How often everything is looked at that waits for time or for other nodes, in microseconds.
 const PERIOD_US: u64 = 100_000;

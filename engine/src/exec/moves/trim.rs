@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{is_primary, leads, must_rest, slots_of_rivals};
+use super::{has_group, is_primary, leads, must_rest, slots_of_rivals};
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
@@ -53,6 +53,26 @@ pub(super) fn trim_split_shard(parts: &mut Parts, now: Now) {
         format!("Deleting {keys} keys in {count} slots that another primary of this shard serves"),
     );
     trim(parts, slots.iter());
+}
+
+/// After a promotion: warns of keys whose slots have moved while we had no link. They are not deleted, because they may as
+/// well be the only copy of what a Redis was importing. (A replication group gets its newest data first.)
+pub(crate) fn report_left_over_keys(parts: &mut Parts) {
+    let cluster = parts.in_cluster();
+    let is_left_over = |slot: &u16| {
+        cluster.is_served(*slot)
+            && !cluster.shard_slots().contains(*slot)
+            && !cluster.ledger().mentions(*slot)
+    };
+    let slots = parts.keyspace.store.slots_with_keys().into_iter();
+    let slots: SlotSet = slots.filter(is_left_over).collect();
+    if !slots.is_empty() && !has_group(parts) {
+        let text = format!(
+            "Promoted with keys in slots of other nodes: {}. If they are old copies, delete them with CLUSTER FLUSHSLOT",
+            slots.text()
+        );
+        parts.log(LogLevel::Warning, text);
+    }
 }
 
 /// Tells the store which keys to hide.
