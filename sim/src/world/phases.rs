@@ -141,6 +141,11 @@ impl World<'_> {
                 |(_, fault)| matches!(fault, Fault::Replicate { node, .. } | Fault::Forget { other: node, .. } if *node == replica),
             )
         };
+        // A replica stands if its link was down for at most ten of its node timeouts, when the voters agree after some of theirs.
+        let timeouts = &self.cluster.node_timeouts;
+        let recent_us = (10 * timeouts.start())
+            .saturating_sub(timeouts.end() * 3 / 2)
+            .min(8 * SEC);
         let has_heir = |owner: u16| {
             self.followed.iter().any(|(replica, (at, replid))| {
                 !without.contains(replica)
@@ -150,7 +155,7 @@ impl World<'_> {
                         .is_some_and(|standing| standing.replid == *replid)
                     && !self.nodes[usize::from(*replica)].shutdown_requested
                     && !self.nodes[usize::from(*replica)].program.is_passive()
-                    && at + 8 * SEC > self.now
+                    && at + recent_us > self.now
                     // (It may have been told to follow another primary meanwhile.)
                     && self.nodes[usize::from(*replica)].follows(&self.net) == Some(owner)
                     && self.terms.last_primary(replid, &self.history) == Some(owner)
@@ -164,7 +169,6 @@ impl World<'_> {
         }
         // With a low one, the data of its replicas may be too old by now; or by the time that patient voters agree.
         let factor = self.plan.programs[0].directive("cluster-replica-validity-factor");
-        let timeouts = &self.cluster.node_timeouts;
         if owners.contains(&id) && (factor.is_some() || *timeouts.end() > 6 * timeouts.start()) {
             return false;
         }
