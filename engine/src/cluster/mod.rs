@@ -581,6 +581,10 @@ impl Cluster {
         if todo.connect && self.advertised.is_some() {
             self.reconnect(now);
         }
+        if todo.manual || todo.failover {
+            // After a standstill, packets come before the timer.
+            self.expire_manual(now);
+        }
         if todo.manual {
             self.advance_manual();
         }

@@ -332,6 +332,25 @@ fn a_replica_does_not_pause_for_one_that_has_missed_its_demotion() {
     assert!(!world.hosts[0].paused);
 }
 
+/// After a standstill the packets that have waited come before the timer. By then the primary takes writes again.
+#[test]
+fn a_manual_failover_does_not_begin_after_its_time_limit() {
+    let mut world = world_with_cluster(2);
+    world.cut_one_way(0, 3);
+    world
+        .order(3, |c, now| c.failover(now, false, false))
+        .unwrap();
+    world.until(200, "it pauses", |w| w.hosts[0].paused);
+    world.run(200);
+    world.now_us += 11_000_000;
+    // Its link counts as up in the world's next step.
+    world.hosts[3].heard = Some(world.now_us + 5000);
+    world.heal();
+    world.run(100);
+    assert!(world.logged(3, "Manual failover timed out."));
+    assert!(!world.logged(3, "Starting a failover election"));
+}
+
 #[test]
 fn a_manual_failover_without_an_answer_is_aborted() {
     let mut world = world_with_cluster(2);
