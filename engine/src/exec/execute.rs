@@ -690,8 +690,11 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
         true => to_acknowledge(&parts.keyspace.journal),
         false => parts.keyspace.journal.data_end(),
     };
-    session.out.hold(start, offset);
-    parts.sessions.clients.hold(session.conn, offset);
+    // (With an empty journal, earlier replies may still wait for offset 1.)
+    if offset > 0 {
+        session.out.hold(start, offset);
+        parts.sessions.clients.hold(session.conn, offset);
+    }
 }
 
 /// Whether the reply to the session's last command has to wait for replicas, because the command may have changed data

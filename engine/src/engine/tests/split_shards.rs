@@ -9,7 +9,7 @@ use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Pac
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, ConnId, Input, Listener};
-use crate::persistence::tests::disk::Disk;
+use crate::persistence::tests::disk::{Disk, Loss};
 
 const OTHER: &str = "1111111111111111111111111111111111111111";
 const ME: &str = "2222222222222222222222222222222222222222";
@@ -213,4 +213,28 @@ fn a_replica_that_has_missed_a_move_names_the_keys_that_are_left_over() {
     assert_eq!(node.logged("in slots of other nodes: 15495-15495. "), 1);
     assert_eq!(node.run("CLUSTER FLUSHSLOT 15495"), "+OK");
     assert_eq!(node.run("DBSIZE"), ":1");
+}
+
+/// The demotion closes their connections only when loading is over.
+#[test]
+fn a_refusal_does_not_wait_behind_the_replies_of_a_primary_that_is_demoted_while_loading() {
+    let settings = "appendonly yes\nappendfsync always\nkey-load-delay 100000";
+    let mut node = Pair::new(settings).node;
+    for _ in 0..50 {
+        assert_eq!(node.run("SET {b} 1"), "+OK");
+    }
+    let shard = node.run("CLUSTER MYSHARDID");
+    let settings = format!("cluster-enabled yes\n{settings}\nmin-replicas-to-ack 1");
+    let mut node = node.restart_as(config(&settings), Loss::All, 0);
+    node.advance(500);
+    let link = node.connected();
+    node.join(1);
+    let replies = ["MULTI", "PUBLISH news 1", "EXEC"].map(|command| node.send(1, command));
+    assert_eq!(replies, ["+OK", "+QUEUED", ""]);
+    let successor = |slots, epoch| claim(OTHER, slots, epoch, &shard[shard.len() - 40..]);
+    let mut pair = Pair { node, link };
+    pair.answer_for(100, &successor("8000-16383", 1));
+    pair.answer_for(200, &successor("0-16383", 9));
+    assert_eq!(pair.node.info("loading"), "1");
+    assert_eq!(pair.node.run("SET {b} 2"), "-MOVED 3300 127.0.0.1:1");
 }
