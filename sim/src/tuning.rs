@@ -95,7 +95,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 13] = [
+    let variations: [(u64, Variation); 14] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -109,6 +109,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_passing_groups),
         (100, add_passive_replicas),
         (500, add_assigned_replicas),
+        (100, add_long_loads),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -128,6 +129,14 @@ fn give_each_some(plan: &mut Plan, rng: &mut Rng, settings: &[(&'static str, &st
             let own = settings.iter().filter(|_| rng.chance(300));
             directives.extend(own.map(|(name, value)| (*name, value.to_string())));
         }
+    }
+}
+
+/// A primary that restarts is still loading when its cluster counts as up again, after two seconds.
+fn add_long_loads(plan: &mut Plan, rng: &mut Rng) {
+    if plan.layout.is_some() {
+        let delay_us = rng.log_range(10 * MS, 50 * MS);
+        plan.configure("key-load-delay", &delay_us.to_string());
     }
 }
 
