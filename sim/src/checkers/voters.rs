@@ -99,8 +99,14 @@ fn objection(
         return Some("it knows a newer owner of these slots");
     }
     let primary = member(member(&name(candidate))?.follows.as_ref()?)?;
+    // (The voter may hear whom the candidate follows in the same turn as its request, and then hear of another primary.)
+    let has_failed = |(first, last, owner): &(u16, u16, String)| {
+        member(owner).is_some_and(|owner| owner.failed)
+            && (*first..=*last).any(|slot| request.claims(slot))
+    };
+    let works = !primary.failed && !view.slots.iter().any(has_failed);
     // (Replicas, where they vote, go by the silence of their primary.)
-    (view.primary && !primary.failed && !request.is_forced).then_some("it sees their owner work")
+    (view.primary && works && !request.is_forced).then_some("it sees their owner work")
 }
 
 #[cfg(test)]
@@ -172,6 +178,25 @@ mod tests {
         assert!(objection((&probe, &members), false, 3, &request).is_some());
         probe.slots.push((20, 29, name(0)));
         assert!(objection((&probe, &members), false, 3, &request).is_none());
+    }
+
+    #[test]
+    fn a_failed_owner_is_enough_if_the_candidate_seems_to_follow_another_primary() {
+        let request = Packet {
+            config_epoch: 2,
+            slots: vec![0xff, 0b11],
+            ..Packet::default()
+        };
+        for failed in [true, false] {
+            let (probe, mut members) = view(2, failed);
+            members[1].follows = Some(name(2));
+            members.push(MemberProbe {
+                id: name(2),
+                ..MemberProbe::default()
+            });
+            let objection = objection((&probe, &members), false, 3, &request);
+            assert_eq!(objection.is_none(), failed);
+        }
     }
 
     #[test]
