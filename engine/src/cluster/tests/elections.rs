@@ -127,7 +127,8 @@ fn shards_replace_their_primaries_when_no_majority_of_them_is_left() {
     for shard_failover in [false, true] {
         let mut world = three_by_three(shard_failover);
         (0..3).for_each(|host| world.crash(host));
-        world.run(4 * TIMEOUT);
+        // (Time for a second attempt: with equal data both replicas may stand at once.)
+        world.run(6 * TIMEOUT);
         let primaries: Vec<usize> = (3..9)
             .filter(|host| world.is_primary(*host))
             .map(|host| host % 3)
