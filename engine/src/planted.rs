@@ -122,6 +122,8 @@ bugs! {
     ForgetsPromotionForEver,
     /// After a full synchronisation a replica applies the stream to database 0.
     ForgetsSelectedDb,
+    /// After a restart a replica does not know which replication group is its shard's.
+    ForgetsShardGroup,
     /// Data files are never synced.
     ForgetsSync,
     /// Directories are never synced.

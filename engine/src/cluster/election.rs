@@ -11,7 +11,7 @@ use super::deferred::Deferred;
 use super::node::{NodeKey, Vote};
 use super::slots::SlotSet;
 use super::state::LEASE_SLACK_MS;
-use super::{Cluster, NodeId, View};
+use super::{Cluster, NodeId};
 use crate::planted::{self, Bug};
 use crate::{ConnId, LogLevel, Now};
 use alloc::collections::BTreeSet;
@@ -109,37 +109,10 @@ impl Election {
     }
 }
 
-/// Whether our data belongs to the shard of our current primary.
-#[derive(Clone, Debug, Default)]
-pub(super) struct DataOrigin {
-    ours: bool,
-}
-
-impl DataOrigin {
-    pub(super) fn observe(&mut self, view: &View) {
-        self.ours |= view.synced;
-    }
-
-    /// We follow another primary now. If it succeeded the old one, it has the same history (KB-01, KB-02).
-    pub(super) fn change(&mut self, successor: bool) {
-        self.ours &= successor;
-    }
-
-    /// We became a primary, so our data is the shard's.
-    pub(super) fn on_promotion(&mut self) {
-        self.ours = true;
-    }
-}
-
 impl Cluster {
-    /// Whether this process has synchronised with its shard, or has been its primary.
-    pub(crate) fn has_synced_with_shard(&self) -> bool {
-        self.data_origin.ours
-    }
-
     /// The replication offset that we announce: 0 while our data does not belong to our shard.
     pub(super) fn my_offset(&self) -> u64 {
-        if self.is_replica() && !self.data_origin.ours {
+        if self.is_replica() && !self.has_synced_with_shard() {
             0
         } else {
             self.view.offset
@@ -301,7 +274,7 @@ impl Cluster {
         }
         if factor == 0 {
             // The operator wants a failover at any price, but another replica with data has precedence.
-            return self.data_origin.ours || !self.has_better_sibling();
+            return self.has_synced_with_shard() || !self.has_better_sibling();
         }
         // The time until the failure was agreed does not count.
         let limit = self.settings.repl_ping_period_ms + timeout * factor;
@@ -310,7 +283,7 @@ impl Cluster {
             .data_age_ms
             .map(|age| if age > timeout { age - timeout } else { age });
         let is_recent = age.is_some_and(|age| age <= limit) || planted::is(Bug::ElectsOldData);
-        self.data_origin.ours && is_recent
+        self.has_synced_with_shard() && is_recent
     }
 
     fn siblings(&self) -> impl Iterator<Item = &super::node::Node> {

@@ -54,6 +54,7 @@ mod moves;
 mod neighbours;
 pub mod node;
 pub mod nodes;
+mod origin;
 mod peers;
 mod receive;
 mod rollback;
@@ -137,7 +138,7 @@ pub struct Cluster {
     epoch_version: u64,
     actions: VecDeque<Action>,
     view: View,
-    data_origin: election::DataOrigin,
+    data_origin: origin::DataOrigin,
     /// On a replica with `cluster-allow-replica-migration no`: the node that has taken our shard's last slots, until
     /// we know its shard.
     possible_successor: Option<NodeKey>,
@@ -215,7 +216,7 @@ impl Cluster {
             epoch_version: 0,
             actions: VecDeque::new(),
             view: View::default(),
-            data_origin: election::DataOrigin::default(),
+            data_origin: origin::DataOrigin::default(),
             possible_successor: None,
             kept_slots: slots::SlotSet::new(),
             replication_target: None,
@@ -236,6 +237,7 @@ impl Cluster {
                 let conf = conf::parse(text)?;
                 self.load(now, conf);
                 self.load_imported(now, text);
+                self.data_origin.load(text);
                 self.log(
                     LogLevel::Notice,
                     alloc::format!("Node configuration loaded, I'm {}", self.nodes.me().id),
@@ -606,6 +608,7 @@ impl Cluster {
             let nodes = marked.as_ref().unwrap_or(&self.nodes);
             let mut text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
             self.write_imported(&mut text);
+            self.data_origin.write(&mut text);
             let request = self.saver.begin(text);
             self.act(Action::Disk(request));
         }

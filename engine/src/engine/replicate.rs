@@ -83,10 +83,11 @@ impl Engine {
         parts.replication.set_synced(synced);
         let store = &parts.keyspace.store;
         let is_blank = store.databases().iter().all(|database| database.is_empty());
-        if let Some(cluster) = &parts.cluster {
+        if let Some(cluster) = &mut parts.cluster {
+            let is_ours = cluster.note_group(parts.replication.group_of_data());
             let has_keys = |slot| store.slot_size(slot) > 0;
             let has_keys = || !is_blank && cluster.shard_slots().iter().any(has_keys);
-            (parts.replication).set_shard_data(|| cluster.has_synced_with_shard() || has_keys());
+            (parts.replication).set_shard_data(|| is_ours || has_keys());
         }
         (parts.replication).update_group(now, &mut parts.keyspace.journal, is_blank);
     }

@@ -264,6 +264,11 @@ impl Replication {
         }
     }
 
+    /// The name of the group that our data is of.
+    pub(crate) fn group_of_data(&self) -> Option<u64> {
+        self.group.me.stamp.as_ref().map(|stamp| stamp.group.0)
+    }
+
     /// How many members our group can do without, as far as we know; 0 while we cannot vote.
     pub fn spare_members(&self) -> usize {
         let me = &self.group.me;
