@@ -264,8 +264,7 @@ impl Cluster {
             self.follow_successor(heir);
         }
         if let Some(successor) = self.replacement_without_imports() {
-            self.nodes.unassign_all(self.nodes.my_key());
-            self.follow_successor(successor);
+            self.leave_slots_to(successor);
         }
         let successor = self.moves.replaced_by.take();
         let Some(successor) = successor.filter(|key| self.nodes.get(*key).is_some_and(Node::votes))
@@ -289,8 +288,14 @@ impl Cluster {
             && rest.iter().all(is_moving)
             && self.nodes.primary_of(me) != Some(successor)
         {
-            self.nodes.unassign_all(me);
-            self.follow_successor(successor);
+            self.leave_slots_to(successor);
         }
+    }
+
+    /// Follows a node that does not claim our slots yet, and may never do so.
+    fn leave_slots_to(&mut self, successor: NodeKey) {
+        self.drop_channels(self.nodes.me().slots.iter().collect());
+        self.nodes.unassign_all(self.nodes.my_key());
+        self.follow_successor(successor);
     }
 }

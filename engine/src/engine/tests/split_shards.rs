@@ -25,10 +25,15 @@ struct Pair {
 impl Pair {
     /// The other primary has the slots from 8000 on.
     fn new(settings: &str) -> Pair {
+        Pair::with_replica_of(OTHER, settings)
+    }
+
+    /// The same, where the replica is that of this primary.
+    fn with_replica_of(primary: &str, settings: &str) -> Pair {
         let conf = format!(
             "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
              {ME} 127.0.0.1:6379@16379 myself,master - 0 0 2 connected 0-7999\n\
-             {REPLICA} 127.0.0.1:2@10002 slave {OTHER} 0 0 1 connected\n\
+             {REPLICA} 127.0.0.1:2@10002 slave {primary} 0 0 1 connected\n\
              vars currentEpoch 2 lastVoteEpoch 0\n"
         );
         let mut disk = Disk::default();
@@ -237,4 +242,21 @@ fn a_refusal_does_not_wait_behind_the_replies_of_a_primary_that_is_demoted_while
     pair.answer_for(200, &successor("0-16383", 9));
     assert_eq!(pair.node.info("loading"), "1");
     assert_eq!(pair.node.run("SET {b} 2"), "-MOVED 3300 127.0.0.1:1");
+}
+
+#[test]
+fn a_primary_that_leaves_its_newest_slots_to_its_successor_ends_their_subscriptions() {
+    let mut pair = Pair::with_replica_of(ME, "");
+    let ledger = pair.node.engine.parts.in_cluster_mut().ledger_mut();
+    assert!(ledger.load(format!("taken {MIGRATION} {OTHER} 3300").as_bytes()));
+    let shard = pair.node.run("CLUSTER MYSHARDID");
+    assert!(pair.node.run("SSUBSCRIBE {b}").contains("ssubscribe"));
+    pair.hear(&claim(
+        REPLICA,
+        "0-3299 3301-7999",
+        9,
+        &shard[shard.len() - 40..],
+    ));
+    assert_eq!(pair.node.logged("Reconfiguring myself as a replica"), 1);
+    assert!(pair.node.heard(0).contains("sunsubscribe"));
 }
