@@ -145,6 +145,11 @@ impl Cluster {
         !nodes.any(|node| (node.failed() || node.suspected()) && is_member(node))
     }
 
+    /// Whether all nodes answer.
+    pub(crate) fn hears_all(&self) -> bool {
+        !(self.nodes.iter()).any(|(_, node)| node.failed() || node.suspected())
+    }
+
     /// The other primaries of our shard. There are some after two elections with different maps.
     pub(crate) fn sibling_primaries(&self) -> impl Iterator<Item = &Node> {
         let (me, shard) = (self.nodes.my_key(), Some(self.my_shard()));

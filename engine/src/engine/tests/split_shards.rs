@@ -260,3 +260,47 @@ fn a_primary_that_leaves_its_newest_slots_to_its_successor_ends_their_subscripti
     assert_eq!(pair.node.logged("Reconfiguring myself as a replica"), 1);
     assert!(pair.node.heard(0).contains("sunsubscribe"));
 }
+
+/// The leader of a replication group. The node that does not answer is a replica of `primary`.
+fn leader_with_ledger(ledger: &str, primary: &str) -> Pair {
+    let mut pair =
+        Pair::with_replica_of(primary, "repl-diskless-sync-delay 0\nmin-replicas-to-ack 1");
+    replica_of(&mut pair.node, 1);
+    acknowledge(&mut pair.node, 1, "0");
+    assert_eq!(pair.node.info("group_state"), "leader");
+    let cluster = pair.node.engine.parts.in_cluster_mut();
+    assert!(cluster.ledger_mut().load(ledger.as_bytes()));
+    pair
+}
+
+#[test]
+fn a_group_remembers_a_move_until_an_absent_member_is_forgotten() {
+    for entry in [
+        format!("offered {MIGRATION} {OTHER} 15495"),
+        format!("going-to {OTHER} 15495"),
+        // (The source may have had the slot from the shard of that member.)
+        format!("taken {MIGRATION} {OTHER} 3300"),
+    ] {
+        let mut pair = leader_with_ledger(&entry, ME);
+        let pong = claim(OTHER, "8000-16383", 1, OTHER);
+        let ledger = |pair: &Pair| pair.node.engine.parts.in_cluster().ledger().text();
+        pair.answer_for(20_000, &pong);
+        assert_eq!(ledger(&pair), entry);
+        assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
+        pair.answer_for(5000, &pong);
+        assert_eq!(ledger(&pair), "");
+    }
+}
+
+#[test]
+fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
+    let mut pair = leader_with_ledger(&format!("taken {MIGRATION} {OTHER} 3300"), OTHER);
+    for _ in 0..3 {
+        pair.answer_for(100, &claim(OTHER, "8000-16383", 1, OTHER));
+        let offset = pair.node.info("master_repl_offset");
+        acknowledge(&mut pair.node, 1, &offset);
+    }
+    pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
+    let me = pair.node.engine.parts.in_cluster().nodes().me();
+    assert_eq!((me.slots.text(), me.config_epoch), ("0-7999".into(), 10));
+}

@@ -8,7 +8,8 @@
 //! | `offered` | the target is asked whether it has taken the slots. If not, it is removed |
 //!
 //! The last two stay for a while after the slots have changed hands, since elections that were under way on either side
-//! may still end with the old map.
+//! may still end with the old map. In a replication group they also wait for nodes that are away, which may be told to
+//! take over with a map of any age.
 
 use alloc::vec::Vec;
 
@@ -46,8 +47,9 @@ pub(super) struct Watch {
     /// `taken`: the journal has to be safe up to here before the slots are claimed.
     unsafe_to: Option<u64>,
     /// A record that was found in the data may be outdated, as in a backup, and must not take slots from a node that
-    /// serves them. So it has no claims of its own: the source has to ask for the outcome first.
-    own_claims: u32,
+    /// serves them. So it has no claims of its own: the source has to ask for the outcome first, or this node has to
+    /// own the slots as the leader of its group.
+    own_claims: Option<u32>,
     is_asked: bool,
     /// `offered`: what happens to commands, the question that is under way, and when the last one began or ended.
     offer: Offer,
@@ -62,7 +64,7 @@ impl Watch {
             since_us: now.mono_us,
             calm_since_us: None,
             unsafe_to: None,
-            own_claims: if is_own { OWN_CLAIMS } else { 0 },
+            own_claims: is_own.then_some(OWN_CLAIMS),
             is_asked: false,
             offer: Offer::Undecided,
             question: None,
@@ -105,7 +107,9 @@ impl Watch {
         if is_offered {
             // Whoever has them now may have got them from us.
             lacking.subtract(&offered);
-            self.own_claims = 0;
+            self.own_claims = None;
+        } else if lacking.is_empty() && has_group(parts) && cluster.is_settled(now) {
+            self.own_claims.get_or_insert(OWN_CLAIMS);
         }
         self.is_asked &= !lacking.is_empty();
         let nodes = cluster.nodes();
@@ -114,17 +118,20 @@ impl Watch {
             owner.is_none() || nodes.slots.is_unclaimed(slot) || owner == nodes.me().former_primary
         };
         if !lacking.is_empty()
-            && (self.own_claims > 0 || self.is_asked || lacking.iter().all(is_vacant))
+            && (self.own_claims > Some(0) || self.is_asked || lacking.iter().all(is_vacant))
         {
             if self.unsafe_to.is_none() && cluster.is_settled(now) {
-                (self.own_claims, self.is_asked) = (self.own_claims.saturating_sub(1), false);
+                self.own_claims = self.own_claims.map(|left| left.saturating_sub(1));
+                self.is_asked = false;
                 parts.in_cluster_mut().take_slots(now, &lacking);
                 trim::hide(parts);
                 import::advance(parts, now);
             }
             return !self.is_over(parts, now, false);
         }
-        let is_calm = cluster.hears_shard_of(record.peer);
+        // (The source may have had the slots from any shard.)
+        let is_awaited = has_group(parts) && !record.slots.is_empty() && !cluster.hears_all();
+        let is_calm = cluster.hears_shard_of(record.peer) && !is_awaited;
         if self.is_over(parts, now, is_calm && !is_offered) {
             trim(parts, lacking.iter());
             return false;
@@ -145,7 +152,13 @@ impl Watch {
                 trim(parts, record.slots.iter());
                 self.finish(parts, now, record);
             }
-            return !self.is_over(parts, now, !record.slots.overlaps(&parts.moves.trimming));
+            // A member that takes over fetches the record before it serves the slots.
+            let cluster = parts.in_cluster();
+            let is_awaited = has_group(parts)
+                && !record.slots.is_empty()
+                && !cluster.hears_shard_of(cluster.my_id());
+            let is_calm = !is_awaited && !record.slots.overlaps(&parts.moves.trimming);
+            return !self.is_over(parts, now, is_calm);
         }
         self.calm_since_us = None;
         let pause_us = parts
@@ -361,7 +374,9 @@ fn end_moves_if_replaced(parts: &mut Parts, now: Now) {
 fn advance_marks(parts: &mut Parts, now: Now) {
     let leads_group = has_group(parts);
     let cluster = parts.in_cluster_mut();
-    let is_calm = cluster.tend_open_slots(now, leads_group) && cluster.is_settled(now);
+    let is_calm = cluster.tend_open_slots(now, leads_group)
+        && cluster.is_settled(now)
+        && (!leads_group || cluster.hears_all());
     let version = cluster.ledger().version();
     let since_us = match parts.moves.old_marks {
         Some((seen, since_us)) if seen == version => since_us,
