@@ -296,6 +296,8 @@ bugs! {
     SplitsTransactions,
     /// A replica of a cluster goes on following a node that has become a replica itself.
     StaysSubReplica,
+    /// In a replication group `TAKEOVER` does not wait for the owners of slots.
+    TakesOverUnheard,
     /// The runtime fires no timer until the wall clock has moved.
     TicksByWallClock,
     /// A blocked client may get its timeout up to 50 ms early.

@@ -122,7 +122,7 @@ pub enum Blocked {
     },
     /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
     AclFile,
-    /// A migration of slots, or an import of keys, has to get further.
+    /// A migration of slots, an import of keys, or a takeover has to get further.
     Cluster,
     /// Its command was forwarded to other nodes.
     Forwarded,

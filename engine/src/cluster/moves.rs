@@ -1,6 +1,7 @@
 //! The cluster's part in moving slots as a whole: who serves and claims the slots of the [ledger](super::ledger).
 
 use super::Cluster;
+use super::bus::Kind;
 use super::deferred::Deferred;
 use super::ledger::{Ledger, Stage};
 use super::node::{Node, NodeId, NodeKey};
@@ -8,6 +9,7 @@ use super::slots::{Bitmap, SlotSet};
 use super::state::State;
 use crate::Now;
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 
 /// What happens to commands on slots that this node has offered to another one and still owns.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -143,6 +145,23 @@ impl Cluster {
         };
         let mut nodes = self.nodes.iter().map(|(_, node)| node);
         !nodes.any(|node| (node.failed() || node.suspected()) && is_member(node))
+    }
+
+    /// Whether we are a replica that has yet to hear from an owner of slots: one that has neither failed nor answered a ping
+    /// within the node timeout, which is pinged now, or one to which our primary has given slots.
+    pub(crate) fn ask_unheard_owners(&mut self, now: Now) -> bool {
+        if !self.is_replica() {
+            return false;
+        }
+        let since = now.mono_ms().saturating_sub(self.settings.node_timeout_ms);
+        let unheard: Vec<_> = (self.nodes.iter())
+            .filter(|(_, node)| node.votes() && !node.failed() && node.lease < Some(since))
+            .map(|(_, node)| node.link.filter(|_| node.ping_sent.is_none()))
+            .collect();
+        for conn in unheard.iter().flatten() {
+            self.ping(now, *conn, Kind::Ping);
+        }
+        !unheard.is_empty() || self.shard_slots().overlaps(&self.nodes.slots.unclaimed)
     }
 
     /// Whether all nodes answer.

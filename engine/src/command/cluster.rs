@@ -4,6 +4,7 @@
 //! is answered when the change is durable. Commands that move slots are answered at once, unless they take a new epoch:
 //! resharding sends thousands of them, one after another.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::ToString;
 use alloc::vec::Vec;
@@ -17,7 +18,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::key_import;
 use crate::exec::migrate;
-use crate::exec::moves::{self, rebalance};
+use crate::exec::moves::{self, Caller, rebalance};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::resp::Output;
@@ -56,6 +57,11 @@ fn cluster_and_session<'a>(
     Ok((cluster, s.session))
 }
 
+/// Whether the reply can be given later.
+fn may_wait(s: &Server<'_>) -> bool {
+    s.session.alerts & (alert::MULTI | alert::MUTED | alert::TRUSTED) == 0
+}
+
 /// Replies once nodes.conf has been saved with the change.
 fn reply_when_durable(s: &mut Server<'_>, reply: &str, saving: bool) {
     let version = s.parts.cluster.as_ref().map_or(0, |c| c.version());
@@ -64,8 +70,7 @@ fn reply_when_durable(s: &mut Server<'_>, reply: &str, saving: bool) {
 
 fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &str, saving: bool) {
     let durable = s.parts.cluster.as_ref().map_or(0, |c| c.durable());
-    let at_once = s.session.alerts & (alert::MULTI | alert::MUTED | alert::TRUSTED) != 0;
-    if at_once || durable >= version {
+    if !may_wait(s) || durable >= version {
         return s.session.out.simple(reply);
     }
     s.parts
@@ -316,8 +321,8 @@ pub(crate) fn replicate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `CLUSTER FAILOVER [FORCE | TAKEOVER]`. <https://redis.io/commands/cluster-failover/>
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let now = s.now;
-    let cluster = cluster(s)?;
+    let (now, caller) = (s.now, Caller::of(s.session));
+    cluster(s)?;
     let (force, takeover) = match args {
         [_, _] => (false, false),
         [_, _, word] if word.eq_ignore_ascii_case(b"force") => (true, false),
@@ -325,7 +330,11 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [_, _, _] => return Err(CommandError::SYNTAX),
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     };
-    cluster.failover(now, force, takeover)?;
+    if takeover && may_wait(s) && moves::takeover::postpone(s.parts, now, caller) {
+        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        return Ok(());
+    }
+    s.parts.in_cluster_mut().failover(now, force, takeover)?;
     s.session.out.ok();
     Ok(())
 }

@@ -15,7 +15,7 @@ use crate::time::{MS, SEC};
 
 /// Adds some of them, or none. (Most draw once more whether they come.)
 pub(crate) fn add(plan: &mut Plan) {
-    let variations: [(u64, Variation); 18] = [
+    let variations: [(u64, Variation); 19] = [
         (200, add_harmless_orders),
         (250, add_caches),
         (250, add_waitaof),
@@ -34,6 +34,7 @@ pub(crate) fn add(plan: &mut Plan) {
         (50, add_second_primary),
         (500, add_moved_member),
         (300, add_lost_disk),
+        (200, add_late_takeover),
     ];
     draw(plan, Concern::LentVariation, &variations);
 }
@@ -85,6 +86,27 @@ fn add_moved_member(plan: &mut Plan, rng: &mut Rng) {
         let at = at + rng.log_range(MS, SEC);
         plan.faults.push((at, Fault::Command { node, line }));
     }
+}
+
+/// Where each shard is a replication group, a replica is cut off while slots move. Its order to take over arrives before
+/// it has heard of that.
+fn add_late_takeover(plan: &mut Plan, rng: &mut Rng) {
+    let moves_slots = matches!(plan.kind, Kind::Resharding | Kind::KeyByKey);
+    if !moves_slots || !plan.programs[0].is_synchronous() || !plan.plain_nodes.is_empty() {
+        return;
+    }
+    let node = rng.range(SHARDS.into(), u64::from(plan.servers()) - 1) as u16;
+    let at = rng.range(2 * SEC, 3 * SEC);
+    let (mask, one_way) = (1 << node, false);
+    let for_us = rng.range(4 * SEC, 9 * SEC).min(plan.chaos_until - at);
+    let split = Fault::Split {
+        mask,
+        one_way,
+        for_us,
+    };
+    let line = "CLUSTER FAILOVER TAKEOVER";
+    let order = (at + for_us - rng.below(SEC), Fault::Command { node, line });
+    plan.faults.extend([(at, split), order]);
 }
 
 /// One member of a replication group loses its disk, often the first primary. Not where others may forget writes, too, or all

@@ -304,3 +304,51 @@ fn a_leader_that_has_only_found_taken_slots_in_its_data_defends_them() {
     let me = pair.node.engine.parts.in_cluster().nodes().me();
     assert_eq!((me.slots.text(), me.config_epoch), ("0-7999".into(), 10));
 }
+
+/// A replica of the primary of the slots from 8000 on, which is the only one, just after its start.
+fn new_replica(settings: &str) -> Pair {
+    let conf = format!(
+        "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
+         {ME} 127.0.0.1:6379@16379 myself,slave {OTHER} 0 0 1 connected\n\
+         vars currentEpoch 1 lastVoteEpoch 0\n"
+    );
+    let mut disk = Disk::default();
+    disk.put("nodes.conf", conf.as_bytes());
+    let mut node = Node::start(config(&format!("cluster-enabled yes\n{settings}")), disk);
+    let link = node.called_with("RCmb");
+    Pair { node, link }
+}
+
+#[test]
+fn a_takeover_in_a_group_waits_until_the_owners_of_slots_have_answered() {
+    let mut pair = new_replica("min-replicas-to-ack 1");
+    assert_eq!(pair.node.run("CLUSTER FAILOVER TAKEOVER"), "");
+    pair.node.advance(1000);
+    assert_eq!(pair.node.logged("Taking over the master"), 0);
+    pair.answer_for(100, &claim(OTHER, "5000-16383", 1, OTHER));
+    assert_eq!(pair.node.heard(0), "+OK");
+    let slots = pair.node.engine.parts.in_cluster().shard_slots();
+    assert_eq!(slots.text(), "5000-16383");
+    assert_eq!(pair.node.logged("may be old"), 0);
+
+    let mut pair = new_replica("");
+    assert_eq!(pair.node.run("CLUSTER FAILOVER TAKEOVER"), "+OK");
+}
+
+#[test]
+fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
+    for answer in [None, Some(claim(OTHER, "9000-16383", 1, OTHER))] {
+        let mut pair = new_replica("min-replicas-to-ack 1");
+        answer.iter().for_each(|pong| pair.answer_for(100, pong));
+        pair.node.join(1);
+        assert_eq!(pair.node.run("CLUSTER FAILOVER TAKEOVER"), "");
+        assert_eq!(pair.node.send(1, "CLUSTER FAILOVER TAKEOVER"), "");
+        pair.node.advance(1900);
+        assert_eq!(pair.node.heard(0), "");
+        pair.node.advance(200);
+        assert_eq!(pair.node.heard(0), "+OK");
+        let refusal = "-ERR You should send CLUSTER FAILOVER to a replica";
+        assert_eq!(pair.node.heard(1), refusal);
+        assert_eq!(pair.node.logged("may be old"), 1);
+    }
+}

@@ -21,10 +21,11 @@ pub(crate) mod rebalance;
 mod records;
 pub(crate) mod reports;
 mod reunion;
+pub(crate) mod takeover;
 mod trim;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -62,6 +63,7 @@ pub struct Moves {
     offered: SlotSet,
     /// Other primaries of this shard, which are asked for their replication group.
     rivals: Vec<reunion::Rival>,
+    takeovers: VecDeque<takeover::Takeover>,
     pub(crate) reports: Reports,
     pub(crate) rebalancer: rebalance::Rebalancer,
     /// The versions of the ledger and of the cluster's state when the records were last looked at.
@@ -173,6 +175,7 @@ impl Moves {
             trimming: SlotSet::new(),
             offered: SlotSet::new(),
             rivals: Vec::new(),
+            takeovers: VecDeque::new(),
             reports: Reports::default(),
             rebalancer: rebalance::Rebalancer::default(),
             seen: None,
@@ -356,6 +359,7 @@ fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
 
 /// Does all that can be done now. `may_copy`: also one step of each copy.
 pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
+    takeover::advance(parts, now);
     if must_rest(parts) {
         return;
     }

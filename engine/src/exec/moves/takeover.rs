@@ -1,0 +1,52 @@
+//! `CLUSTER FAILOVER TAKEOVER` on a replica whose map of slots may be old.
+//!
+//! No voter checks such a claim, so it also takes slots that the shard has given away, and their keys are lost. In a
+//! replication group the order therefore waits a moment for the owners of slots that the replica has not heard lately.
+
+use alloc::string::String;
+
+use super::{Caller, OK, has_group};
+use crate::exec::parts::{Parts, condition};
+use crate::face::{LogLevel, Now};
+use crate::planted::{self, Bug};
+
+/// The longest wait: the order is made for the case that most primaries are gone. Clients often give up after 3 s.
+const PATIENCE_US: u64 = 2_000_000;
+
+/// An order that waits. It is carried out even if its caller leaves.
+#[derive(Debug)]
+pub(super) struct Takeover {
+    caller: Caller,
+    until_us: u64,
+}
+
+/// Puts an order off if the map may be old; whether it was.
+pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {
+    let waits = has_group(parts)
+        && parts.in_cluster_mut().ask_unheard_owners(now)
+        && !planted::is(Bug::TakesOverUnheard);
+    let until_us = now.mono_us + PATIENCE_US;
+    (parts.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
+    waits
+}
+
+/// Carries out the orders that have waited long enough.
+pub(super) fn advance(parts: &mut Parts, now: Now) {
+    while let Some(&Takeover { caller, until_us }) = parts.moves.takeovers.front()
+        && !parts.is(condition::LOADING)
+    {
+        if parts.in_cluster_mut().ask_unheard_owners(now) {
+            if now.mono_us < until_us {
+                return;
+            }
+            let text =
+                "Some owners of slots do not answer: the map of slots for this takeover may be old";
+            parts.log(LogLevel::Warning, text);
+        }
+        parts.moves.takeovers.pop_front();
+        match parts.in_cluster_mut().failover(now, true, true) {
+            Ok(()) => caller.answer(parts, OK),
+            Err(refused) => caller.answer(parts, Err(&String::from_utf8_lossy(&refused.0))),
+        }
+    }
+}
