@@ -52,6 +52,12 @@ impl Operator {
         self.jobs.clear();
     }
 
+    /// The nodes that have yet to accept this command.
+    pub fn waits_for(&self, line: &str) -> impl Iterator<Item = u16> {
+        let jobs = self.jobs.iter().filter(move |job| job.line == line);
+        jobs.map(|job| job.node)
+    }
+
     /// Opens connections that are due; returns when to call again, unless it has asked for that time already.
     pub fn tick(&mut self, now: Micros, net: &mut Network) -> Option<Micros> {
         for job in self.jobs.iter_mut().filter(|job| job.due <= now) {

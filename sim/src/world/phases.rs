@@ -167,6 +167,11 @@ impl World<'_> {
         if owners.contains(&id) && self.plan.faults.iter().any(forgets_it) {
             return false;
         }
+        // After a takeover that is still to come, the replicas of a shard may not know that their data is the shard's.
+        let mut takers = self.operator.waits_for("CLUSTER FAILOVER TAKEOVER");
+        if takers.any(|node| self.nodes[usize::from(node)].follows(&self.net) == Some(id)) {
+            return false;
+        }
         // With a low one, the data of its replicas may be too old by now; or by the time that patient voters agree.
         let factor = self.plan.programs[0].directive("cluster-replica-validity-factor");
         if owners.contains(&id) && (factor.is_some() || *timeouts.end() > 6 * timeouts.start()) {
