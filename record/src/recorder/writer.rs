@@ -16,7 +16,7 @@ use std::time::Duration;
 const FINISH_PATIENCE: Duration = Duration::from_secs(5);
 
 /// So many buffers are kept for use again, unless they are larger than this.
-const SPARE_BUFFERS: usize = 4;
+const SPARE_BUFFERS: usize = 8;
 const SPARE_BYTES: usize = 2 << 20;
 
 /// What the thread is asked to do. Files are named by their numbers.
