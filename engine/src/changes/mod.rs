@@ -132,9 +132,14 @@ impl ChangeLog {
     pub(crate) fn add(&mut self, db: usize, cause: Cause, words: &[&[u8]], raw: Option<&[u8]>) {
         self.is_unsigned = true;
         put_numbers(&mut self.bytes, [COMMAND.into(), db as u64, cause as u64]);
-        if let Some(raw) = raw {
-            return put_bytes(&mut self.bytes, raw);
+        match raw {
+            Some(raw) => put_bytes(&mut self.bytes, raw),
+            None => self.put_words(words),
         }
+    }
+
+    #[inline(never)]
+    fn put_words(&mut self, words: &[&[u8]]) {
         write_command(&mut self.encoded, words);
         put_bytes(&mut self.bytes, &self.encoded);
         self.encoded.clear();

@@ -13,12 +13,17 @@ pub fn put_number(out: &mut Vec<u8>, mut number: u64) {
 }
 
 /// Appends numbers: at once, if each takes one byte.
-#[inline]
+#[inline(always)]
 pub(super) fn put_numbers<const N: usize>(out: &mut Vec<u8>, numbers: [u64; N]) {
     match numbers.iter().fold(0, |bits, number| bits | number) {
         ..0x80 => out.extend_from_slice(&numbers.map(|number| number as u8)),
-        _ => (numbers.into_iter()).for_each(|number| put_number(out, number)),
+        _ => put_each(out, &numbers),
     }
+}
+
+#[inline(never)]
+fn put_each(out: &mut Vec<u8>, numbers: &[u64]) {
+    numbers.iter().for_each(|number| put_number(out, *number));
 }
 
 /// The difference of a number from `last`, which it then replaces, in the form in which it is written.
