@@ -352,3 +352,14 @@ fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
         assert_eq!(pair.node.logged("may be old"), 1);
     }
 }
+
+#[test]
+fn a_takeover_that_waits_is_refused_when_the_replica_begins_to_load() {
+    let mut node = new_replica("min-replicas-to-ack 1\nenable-debug-command yes").node;
+    assert_eq!(node.run("CLUSTER FAILOVER TAKEOVER"), "");
+    node.join(1);
+    assert_eq!(node.send(1, "DEBUG RELOAD"), "+OK");
+    assert_eq!(node.heard(0), "-ERR The replica has begun to load its data");
+    node.advance(3000);
+    assert_eq!(node.logged("Taking over the master"), 0);
+}

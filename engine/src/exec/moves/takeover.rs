@@ -6,12 +6,16 @@
 use alloc::string::String;
 
 use super::{Caller, OK, has_group};
+use crate::cluster::Refused;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{LogLevel, Now};
 use crate::planted::{self, Bug};
 
 /// The longest wait: the order is made for the case that most primaries are gone. Clients often give up after 3 s.
 const PATIENCE_US: u64 = 2_000_000;
+
+const UNHEARD: &str =
+    "Some owners of slots do not answer: the map of slots for this takeover may be old";
 
 /// An order that waits. It is carried out even if its caller leaves.
 #[derive(Debug)]
@@ -32,19 +36,22 @@ pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {
 
 /// Carries out the orders that have waited long enough.
 pub(super) fn advance(parts: &mut Parts, now: Now) {
-    while let Some(&Takeover { caller, until_us }) = parts.moves.takeovers.front()
-        && !parts.is(condition::LOADING)
-    {
-        if parts.in_cluster_mut().ask_unheard_owners(now) {
-            if now.mono_us < until_us {
+    while let Some(&Takeover { caller, until_us }) = parts.moves.takeovers.front() {
+        // (Loading may take minutes, and the order would surprise everybody then.)
+        let outcome = if parts.is(condition::LOADING) {
+            Err(Refused("ERR The replica has begun to load its data".into()))
+        } else {
+            let is_unheard = parts.in_cluster_mut().ask_unheard_owners(now);
+            if is_unheard && now.mono_us < until_us {
                 return;
             }
-            let text =
-                "Some owners of slots do not answer: the map of slots for this takeover may be old";
-            parts.log(LogLevel::Warning, text);
-        }
+            if is_unheard {
+                parts.log(LogLevel::Warning, UNHEARD);
+            }
+            parts.in_cluster_mut().failover(now, true, true)
+        };
         parts.moves.takeovers.pop_front();
-        match parts.in_cluster_mut().failover(now, true, true) {
+        match outcome {
             Ok(()) => caller.answer(parts, OK),
             Err(refused) => caller.answer(parts, Err(&String::from_utf8_lossy(&refused.0))),
         }
