@@ -55,6 +55,32 @@ fn a_write_is_acknowledged_only_with_the_mark_after_it() {
     assert_eq!(node.heard(0), "+OK");
 }
 
+/// If power failed while it is loading, it would be a second member without data, beside the one whose disk was lost.
+#[test]
+fn a_new_server_takes_a_members_place_only_when_it_has_the_data() {
+    let mut node = primary("");
+    become_members(&mut node);
+    node.lose(client(2));
+    let end = node.engine.parts.keyspace.journal.data_end();
+    node.join(3);
+    let answer = node.send(3, "REPLCONF GROUP -");
+    let mut words = answer[1..].split(' ');
+    let [group, position, term] = [(); 3].map(|()| words.next().unwrap());
+    report(&mut node, 3, position, group, term);
+    node.feed(3, b"PSYNC ? -1\r\n", 0);
+    node.advance(1500);
+    // With `appendfsync always` it says 0 until its files are complete.
+    acknowledge(&mut node, 3, "0");
+    assert_eq!(node.engine.parts.keyspace.journal.data_end(), end);
+    for n in [3, 1].repeat(5) {
+        let end = node.engine.parts.keyspace.journal.end();
+        acknowledge(&mut node, n, &format!("{end}"));
+    }
+    let members = node.info("group_members");
+    let is_member = |n: u32| members.contains(&format!("{n:016x}"));
+    assert_eq!([1, 2, 3].map(is_member), [true, false, true]);
+}
+
 /// It follows that member meanwhile, but its clients take it for the primary: they must not get a replica's stale answers.
 #[test]
 fn a_primary_that_fetches_newer_data_serves_none() {

@@ -265,7 +265,8 @@ fn held_by(roster: &Roster, own: (Id, u64), serving: &Serving) -> u64 {
 /// Takes the next step towards the roster that fits the connected replicas; false if there is none.
 ///
 /// Members that are away stay as long as a write would need most of the others: each may be the one that makes a
-/// quorum after the next failure.
+/// quorum after the next failure. For the same reason a group that has enough of them takes only a server that has
+/// acknowledged its data.
 fn change_roster(stamp: &mut Stamp, serving: &Serving, to_ack: usize, out: &mut Outbox) -> bool {
     if let Some(next) = stamp.next.take() {
         out.notice(format!(
@@ -279,7 +280,8 @@ fn change_roster(stamp: &mut Stamp, serving: &Serving, to_ack: usize, out: &mut 
     let old = stamp.roster.members();
     let connected = serving.links.iter().filter_map(|link| {
         let id = member_of(link)?.promise.member;
-        (link.state == LinkState::Online || old.contains(&id)).then_some(id)
+        let is_ready = link.confirmed_offset() > 0 || old.len() <= 2 * to_ack;
+        (link.state == LinkState::Online && is_ready || old.contains(&id)).then_some(id)
     });
     let mut members: Vec<Id> = connected.chain([stamp.position.term.leader]).collect();
     members.sort_unstable();
