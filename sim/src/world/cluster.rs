@@ -78,6 +78,12 @@ impl View {
             .collect()
     }
 
+    /// Whether it knows no other node. It may have begun to meet some.
+    fn is_alone(&self) -> bool {
+        let known = self.members.iter().filter_map(|member| number(&member.id));
+        known.count() <= 1
+    }
+
     fn own_slots(&self) -> Vec<(u16, u16)> {
         let own = self
             .probe
@@ -252,10 +258,10 @@ impl World<'_> {
         }
         // (Its role in replication does not change while its new primary has no address. And nobody replaces a node that
         // is alone, as after a reset.)
-        if !standing.loading && (!view.probe.primary || view.members.len() == 1) {
+        if !standing.loading && (!view.probe.primary || view.is_alone()) {
             self.refusals.times.end(id, Reason::Rejoining, self.now);
         }
-        let is_reset = |before: &mut View| before.members.len() > 1 && view.members.len() == 1;
+        let is_reset = |before: &mut View| !before.is_alone() && view.is_alone();
         let mut before = self.cluster.views.remove(&id);
         if let Some(before) = before.take_if(is_reset) {
             self.marks.hit("cluster.reset");
@@ -275,7 +281,7 @@ impl World<'_> {
             if !before.probe.primary && view.probe.primary {
                 self.check_promotion(id, &standing, &before, &view);
             }
-            if !before.key.is_primary && standing.primary && view.members.len() > 1 {
+            if !before.key.is_primary && standing.primary && !view.is_alone() {
                 let file = || saved_conf(&self.nodes[usize::from(id)]);
                 self.violations
                     .extend(self.cluster.saved.on_promotion(id, self.now, file));
