@@ -362,7 +362,10 @@ impl World<'_> {
     pub(super) fn kill(&mut self, id: u16, power: bool, fork: Fork) {
         let now = self.now;
         let node = &mut self.nodes[usize::from(id)];
-        self.terms.gone(&mut self.history, id, now, fork);
+        // (What a stranger loses is not the node's.)
+        if !node.is_stranger() {
+            self.terms.gone(&mut self.history, id, now, fork);
+        }
         self.observed[usize::from(id)] = None;
         self.progress[usize::from(id)].on_rest();
         self.aborted_syncs[usize::from(id)] = Default::default();
