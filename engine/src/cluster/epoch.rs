@@ -251,8 +251,12 @@ impl Cluster {
         if !ours.is_empty() && emptied && self.nodes.me().slots.is_empty() {
             // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
             let leaves = self.settings.allow_replica_migration || may_replace && !self.is_replica();
-            if replaces || leaves && self.may_leave_for(claim.node, &ours) {
+            if replaces {
                 self.follow_successor(claim.node);
+                return false;
+            }
+            if leaves && self.may_leave_for(claim.node, &ours) {
+                self.leave_for(claim.node, ours);
                 return false;
             }
             self.possible_successor = Some(claim.node).filter(|_| may_replace && !leaves);
@@ -278,6 +282,21 @@ impl Cluster {
         if was_elected && node.votes() && self.shard_slots().is_empty() {
             self.follow_successor(sender);
         }
+    }
+
+    /// Follows a node of another shard that has taken these slots, our last. But a primary whose shard goes on without it
+    /// follows its successor there.
+    pub(super) fn leave_for(&mut self, heir: NodeKey, lost: Vec<u16>) {
+        let me = self.nodes.my_key();
+        let successor = (self.nodes.iter())
+            .filter(|(key, node)| node.votes() && self.are_of_one_shard(me, *key))
+            .max_by_key(|(_, node)| node.config_epoch)
+            .map(|(key, _)| key)
+            .filter(|key| *key != heir && !self.is_replica());
+        if successor.is_some() {
+            self.drop_channels(lost);
+        }
+        self.follow_successor(successor.unwrap_or(heir));
     }
 
     /// Becomes a replica of the node that has our shard's data now.

@@ -285,7 +285,8 @@ impl Cluster {
             && self.shard_slots().is_empty()
             && self.moves.ledger.slots_in(Stage::Taken).is_empty()
         {
-            self.follow_successor(heir);
+            // (The subscriptions have ended with the claim.)
+            self.leave_for(heir, Vec::new());
         }
         if let Some(successor) = self.replacement_without_imports() {
             self.leave_slots_to(successor);

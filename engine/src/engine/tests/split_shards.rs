@@ -363,3 +363,14 @@ fn a_takeover_that_waits_is_refused_when_the_replica_begins_to_load() {
     node.advance(3000);
     assert_eq!(node.logged("Taking over the master"), 0);
 }
+
+/// Its successor may need it for a quorum, and for its data.
+#[test]
+fn a_replaced_primary_stays_in_its_shard_although_another_takes_its_last_slots() {
+    let mut pair = Pair::with_replica_of(ME, "");
+    let shard = pair.node.run("CLUSTER MYSHARDID");
+    pair.hear(&claim(REPLICA, "4000-7999", 9, &shard[shard.len() - 40..]));
+    pair.answer_for(200, &claim(OTHER, "0-3999 8000-16383", 10, OTHER));
+    assert_eq!(pair.node.logged("myself as a replica of"), 1);
+    assert_eq!(pair.node.logged(&format!("a replica of {REPLICA}")), 1);
+}
