@@ -652,7 +652,9 @@ fn a_member_that_has_only_just_been_elected_opens_no_slot() {
     server.advance(1000);
     // Replication hears of the promotion when that is durable.
     server.disk = Disk::Hangs;
-    assert_eq!(server.run("CLUSTER FAILOVER TAKEOVER"), "+OK");
+    // (In a transaction the order does not wait for the other nodes.)
+    let replies = ["MULTI", "CLUSTER FAILOVER TAKEOVER", "EXEC"].map(|line| server.run(line));
+    assert_eq!(replies, ["+OK", "+QUEUED", "*1 +OK"]);
     let order = "CLUSTER SETSLOT 7 MIGRATING 1111111111111111111111111111111111111111";
     let refused = "-NOREPLICAS Not enough good replicas to write.";
     assert_eq!(server.run(order), refused);
