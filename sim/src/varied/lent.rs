@@ -89,7 +89,7 @@ fn add_moved_member(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// Where each shard is a replication group, a replica is cut off while slots move. Its order to take over arrives before
-/// it has heard of that.
+/// it has heard of that. Not beside nodes that speak as Redis does: a second primary among them stays without a quorum.
 fn add_late_takeover(plan: &mut Plan, rng: &mut Rng) {
     let moves_slots = matches!(plan.kind, Kind::Resharding | Kind::KeyByKey);
     if !moves_slots || !plan.programs[0].is_synchronous() || !plan.plain_nodes.is_empty() {
