@@ -44,6 +44,12 @@ impl Node {
         process.map(Process::standing)
     }
 
+    /// Whether it is loading, and has been told to take its time.
+    pub fn loads_slowly(&self) -> bool {
+        self.program.directive("key-load-delay").is_some()
+            && self.standing().is_some_and(|standing| standing.loading)
+    }
+
     /// The node that this Sentinel gives as the primary.
     pub fn named_primary(&self) -> Option<Host> {
         let Some(Process::Engine(engine)) = &self.process else {

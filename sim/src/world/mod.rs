@@ -169,6 +169,8 @@ struct World<'p> {
     /// Packets may have been damaged so that no node can notice it, or an owner of slots was reset: from then on only panics count.
     promises_nothing: bool,
     phase_since: Micros,
+    /// When a node was last seen loading with `key-load-delay`. The time limit of a phase starts after that.
+    slow_load_at: Micros,
     trace: u64,
     events: u64,
     wakes: u64,
@@ -366,6 +368,7 @@ impl<'p> World<'p> {
             phase: Phase::Chaos,
             promises_nothing: false,
             phase_since: 0,
+            slow_load_at: 0,
             trace: seed,
             events: 0,
             wakes: 0,

@@ -19,6 +19,9 @@ use crate::story::What;
 use crate::time::{MS, Micros, SEC};
 use std::collections::BTreeSet;
 
+/// How long after the faults a node may still be loading with `key-load-delay`: 12,000 commands at the longest delay.
+const SLOW_LOAD_US: Micros = 600 * SEC;
+
 impl World<'_> {
     /// Ends chaos: all faults end, except for the nodes that stay away in the phase `Core`.
     pub(super) fn heal(&mut self) {
@@ -296,6 +299,9 @@ impl World<'_> {
                     .for_each(|node| self.terminate(node));
             }
         }
+        if now < self.plan.chaos_until + SLOW_LOAD_US && self.nodes.iter().any(Node::loads_slowly) {
+            self.slow_load_at = now;
+        }
         let limit = match self.phase {
             Phase::Core if self.plan.kind.is_synchronous() => self.plan.recovery_us,
             Phase::Core if self.plan.layout.is_none() => 45 * SEC,
@@ -303,7 +309,7 @@ impl World<'_> {
             Phase::Core => 15 * self.cluster.node_timeouts.end() + 15 * SEC,
             _ => self.plan.recovery_us,
         };
-        if self.phase_since + limit < now && self.phase != Phase::Over {
+        if self.phase_since.max(self.slow_load_at) + limit < now && self.phase != Phase::Over {
             let text = format!(
                 "{} s after the end of all faults the phase {:?} is not over{}",
                 (now - self.phase_since) / SEC,
