@@ -119,11 +119,12 @@ impl Search {
     }
 
     fn simplify(&mut self) {
-        let changes: [fn(&mut Plan); 9] = [
+        let changes: [fn(&mut Plan); 10] = [
             |plan| plan.set_operations(&[]),
             |plan| plan.acl_client = false,
             |plan| plan.script_debug_client = false,
             |plan| plan.plain_nodes.clear(),
+            load_at_once,
             |plan| plan.clocks.fill((0, 0)),
             |plan| (plan.net.chop, plan.net.chopped_per_mille) = (Chop::Whole, 0),
             |plan| plan.net.link.bandwidth = 0,
@@ -242,6 +243,15 @@ fn keep_settings(plan: &mut Plan, kept: &[Setting]) {
     for program in &mut plan.programs {
         if let Program::Engine(directives) = program {
             directives.retain(|(name, value)| !dropped.iter().any(|one| *one == (*name, value)));
+        }
+    }
+}
+
+/// Takes `key-load-delay` from all servers, whatever its value.
+fn load_at_once(plan: &mut Plan) {
+    for program in &mut plan.programs {
+        if let Program::Engine(directives) = program {
+            directives.retain(|(name, _)| *name != "key-load-delay");
         }
     }
 }
@@ -373,6 +383,14 @@ mod tests {
         let names = ["appendfsync", "timeout", "hash-seed", "rdbcompression"];
         let left = names.map(|name| plan.programs[0].directive(name));
         assert_eq!(left, [Some("always"), None, Some("fixed"), None]);
+    }
+
+    #[test]
+    fn a_drawn_delay_of_loading_is_taken_away() {
+        let mut plan = scenario::basic_plan(1, Kind::Always);
+        plan.configure("key-load-delay", "34595");
+        load_at_once(&mut plan);
+        assert!(plan == scenario::basic_plan(1, Kind::Always));
     }
 
     #[test]
