@@ -11,6 +11,7 @@ mod loading;
 mod long_writes;
 mod migration;
 mod node;
+mod pair;
 mod propagation;
 mod renamed;
 mod replica;

@@ -720,6 +720,31 @@ fn a_spare_replica_migrates_to_an_orphaned_primary() {
     world.until(6 * TIMEOUT, "all agree", World::settled);
 }
 
+/// If it were promoted there, its old primary would take it for a member of the old shard.
+#[test]
+fn a_spare_replica_leaves_its_shards_name_behind_although_it_knows_no_new_one() {
+    let mut world = World::new(7, 9);
+    world.create(3);
+    world.crash(4);
+    let (orphan, limit) = (world.id(1), world.now_us + 10_000 * TIMEOUT);
+    let spare = loop {
+        // As with a Redis 7.0, which names no shard.
+        for host in [3, 6] {
+            world.order(host, |c, _| {
+                let key = c.nodes.find(&orphan).unwrap();
+                c.nodes.node_mut(key).shard = None;
+            });
+        }
+        world.run(1);
+        let mut spares = [3, 6].into_iter();
+        if let Some(host) = spares.find(|host| world.logged(*host, "Migrating to orphaned")) {
+            break host;
+        }
+        assert!(world.now_us < limit);
+    };
+    assert_ne!(world.c(spare).my_shard(), world.c(0).my_shard());
+}
+
 /// The primary and the sibling of a spare replica die shortly before it would move; nobody suspects them yet.
 #[test]
 fn the_last_replica_of_a_shard_does_not_migrate() {

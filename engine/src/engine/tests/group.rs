@@ -19,7 +19,7 @@ fn primary(lines: &str) -> Node {
 }
 
 /// The `n`th client reports where its data is, and the term that it has promised.
-fn report(node: &mut Node, n: u32, position: &str, group: &str, term: &str) {
+pub fn report(node: &mut Node, n: u32, position: &str, group: &str, term: &str) {
     let text = format!("{position} intact {n:016x} {group} {term}");
     node.send(n, &format!("REPLCONF GROUP \"{text}\""));
 }

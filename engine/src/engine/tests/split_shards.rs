@@ -1,117 +1,12 @@
 //! Slots move while a shard elects a primary that knows nothing of it. The test plays the other nodes.
 
 use alloc::format;
-use alloc::vec::Vec;
 
-use super::node::{Node, client, config};
+use super::group::report;
+use super::node::{Node, config};
+use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, claim};
 use super::replica::{acknowledge, replica_of, snapshot};
-use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Packet};
-use crate::cluster::node::{Flags, NodeId};
-use crate::cluster::slots::SlotSet;
-use crate::face::{Address, ConnId, Input, Listener};
 use crate::persistence::tests::disk::{Disk, Loss};
-
-const OTHER: &str = "1111111111111111111111111111111111111111";
-const ME: &str = "2222222222222222222222222222222222222222";
-const REPLICA: &str = "3333333333333333333333333333333333333333";
-const MIGRATION: &str = "4444444444444444444444444444444444444444";
-
-/// A primary beside another one, whose replica does not answer. (The slot of `{a}` is 15495, that of `{b}` 3300.)
-struct Pair {
-    node: Node,
-    link: ConnId,
-}
-
-impl Pair {
-    /// The other primary has the slots from 8000 on.
-    fn new(settings: &str) -> Pair {
-        Pair::with_replica_of(OTHER, settings)
-    }
-
-    /// The same, where the replica is that of this primary.
-    fn with_replica_of(primary: &str, settings: &str) -> Pair {
-        let conf = format!(
-            "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
-             {ME} 127.0.0.1:6379@16379 myself,master - 0 0 2 connected 0-7999\n\
-             {REPLICA} 127.0.0.1:2@10002 slave {primary} 0 0 1 connected\n\
-             vars currentEpoch 2 lastVoteEpoch 0\n"
-        );
-        let mut disk = Disk::default();
-        disk.put("nodes.conf", conf.as_bytes());
-        let settings = format!("cluster-enabled yes\ncluster-node-timeout 2000\n{settings}");
-        let mut node = Node::start(config(&settings), disk);
-        let link = node.connected();
-        let mut pair = Pair { node, link };
-        pair.answer_for(5000, &claim(OTHER, "8000-16383", 1, OTHER));
-        pair
-    }
-
-    /// Lets so many milliseconds pass, in which the other primary answers with this packet.
-    fn answer_for(&mut self, ms: u64, pong: &[u8]) {
-        for _ in 0..ms / 100 {
-            self.node.receive(self.link, pong);
-            self.node.advance(100);
-        }
-    }
-
-    /// Answers if the node has asked the other primary for its replication group. Returns whether it has.
-    fn answer_group_question(&mut self, answer: &str) -> bool {
-        while let Some(conn) = self.node.asked_for.pop_front() {
-            self.node.open(conn);
-            if self.node.sent(conn).ends_with(b"$1\r\n-\r\n") {
-                self.node.receive(conn, answer.as_bytes());
-                return true;
-            }
-        }
-        false
-    }
-
-    /// Whether the node has keys in a slot, hidden or not.
-    fn has_keys_in(&self, slot: u16) -> bool {
-        self.node.engine.parts.keyspace.store.slot_size(slot) > 0
-    }
-
-    /// A packet arrives on a new connection.
-    fn hear(&mut self, packet: &[u8]) {
-        let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
-        let accepted = Input::Accepted {
-            conn: client(5),
-            listener: Listener::Bus,
-            peer: ip(50_005),
-            local: ip(16379),
-        };
-        self.node.engine.handle(self.node.now, accepted);
-        self.node.receive(client(5), packet);
-        self.node.advance(200);
-    }
-}
-
-/// A PONG in which a primary of this shard claims slots.
-fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
-    let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
-    let slots = SlotSet::parse(slots.as_bytes()).unwrap();
-    let header = Header {
-        port: 1,
-        plain_port: 0,
-        bus_port: 10001,
-        current_epoch: epoch,
-        config_epoch: epoch,
-        offset: 0,
-        sender: id(sender),
-        slots: slots.bitmap(),
-        primary: None,
-        ip: "127.0.0.1",
-        flags: Flags::PRIMARY,
-        down: false,
-        message: MessageFlags::REPRISE,
-    };
-    let body = Body::Ping {
-        kind: Kind::Pong,
-        gossip: Vec::new(),
-        extensions: alloc::vec![Extension::Shard(id(shard))],
-    };
-    bus::encode(&Packet { header, body })
-}
 
 #[test]
 fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {
@@ -354,6 +249,19 @@ fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
 }
 
 #[test]
+fn a_takeover_does_not_wait_for_an_owner_that_has_failed() {
+    let conf = format!(
+        "{OTHER} 127.0.0.1:1@10001 master,fail - 0 0 1 connected 0-16383\n\
+         {ME} 127.0.0.1:6379@16379 myself,slave {OTHER} 0 0 1 connected\n\
+         vars currentEpoch 1 lastVoteEpoch 0\n"
+    );
+    let mut disk = Disk::default();
+    disk.put("nodes.conf", conf.as_bytes());
+    let mut node = Node::start(config("cluster-enabled yes\nmin-replicas-to-ack 1"), disk);
+    assert_eq!(node.run("CLUSTER FAILOVER TAKEOVER"), "+OK");
+}
+
+#[test]
 fn a_takeover_that_waits_is_refused_when_the_replica_begins_to_load() {
     let mut node = new_replica("min-replicas-to-ack 1\nenable-debug-command yes").node;
     assert_eq!(node.run("CLUSTER FAILOVER TAKEOVER"), "");
@@ -370,7 +278,34 @@ fn a_replaced_primary_stays_in_its_shard_although_another_takes_its_last_slots()
     let mut pair = Pair::with_replica_of(ME, "");
     let shard = pair.node.run("CLUSTER MYSHARDID");
     pair.hear(&claim(REPLICA, "4000-7999", 9, &shard[shard.len() - 40..]));
+    assert!(pair.node.run("SSUBSCRIBE {b}").contains("ssubscribe"));
     pair.answer_for(200, &claim(OTHER, "0-3999 8000-16383", 10, OTHER));
+    assert!(pair.node.heard(0).contains("sunsubscribe"));
     assert_eq!(pair.node.logged("myself as a replica of"), 1);
     assert_eq!(pair.node.logged(&format!("a replica of {REPLICA}")), 1);
+}
+
+/// At the target the client would miss the key, or create it a second time.
+#[test]
+fn a_source_sends_nobody_to_the_target_for_a_key_that_it_may_be_fetching() {
+    let mut node = Pair::new("").node;
+    assert_eq!(
+        node.run(&format!("CLUSTER SETSLOT 3300 MIGRATING {OTHER}")),
+        "+OK"
+    );
+    assert_eq!(node.run("CLUSTER SAVECONFIG"), "+OK");
+    let settings = "cluster-enabled yes\nmin-replicas-to-ack 1";
+    let mut node = node.restart_as(config(settings), Loss::All, 0);
+    let link = node.connected();
+    let mut pair = Pair { node, link };
+    pair.answer_for(5500, &claim(OTHER, "8000-16383", 1, OTHER));
+    let node = &mut pair.node;
+    node.join(1);
+    assert_eq!(node.send(1, "REPLCONF listening-port 7001"), "+OK");
+    let answer = node.send(1, "REPLCONF GROUP -");
+    let (group, term) = (&answer[1..17], "3.000000000000000c");
+    report(node, 1, &format!("{term}.7"), group, term);
+    assert_eq!(node.info("group_state"), "fetching");
+    let reply = node.run("GET {b}");
+    assert!(reply.starts_with("-LOADING"), "{reply}");
 }

@@ -1,0 +1,113 @@
+//! A primary of a cluster beside another one, which the test plays.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::node::{Node, client, config};
+use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Packet};
+use crate::cluster::node::{Flags, NodeId};
+use crate::cluster::slots::SlotSet;
+use crate::face::{Address, ConnId, Input, Listener};
+use crate::persistence::tests::disk::Disk;
+
+pub const OTHER: &str = "1111111111111111111111111111111111111111";
+pub const ME: &str = "2222222222222222222222222222222222222222";
+pub const REPLICA: &str = "3333333333333333333333333333333333333333";
+pub const MIGRATION: &str = "4444444444444444444444444444444444444444";
+
+/// A primary beside another one, whose replica does not answer. (The slot of `{a}` is 15495, that of `{b}` 3300.)
+pub struct Pair {
+    pub node: Node,
+    pub link: ConnId,
+}
+
+impl Pair {
+    /// The other primary has the slots from 8000 on.
+    pub fn new(settings: &str) -> Pair {
+        Pair::with_replica_of(OTHER, settings)
+    }
+
+    /// The same, where the replica is that of this primary.
+    pub fn with_replica_of(primary: &str, settings: &str) -> Pair {
+        let conf = format!(
+            "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 8000-16383\n\
+             {ME} 127.0.0.1:6379@16379 myself,master - 0 0 2 connected 0-7999\n\
+             {REPLICA} 127.0.0.1:2@10002 slave {primary} 0 0 1 connected\n\
+             vars currentEpoch 2 lastVoteEpoch 0\n"
+        );
+        let mut disk = Disk::default();
+        disk.put("nodes.conf", conf.as_bytes());
+        let settings = format!("cluster-enabled yes\ncluster-node-timeout 2000\n{settings}");
+        let mut node = Node::start(config(&settings), disk);
+        let link = node.connected();
+        let mut pair = Pair { node, link };
+        pair.answer_for(5000, &claim(OTHER, "8000-16383", 1, OTHER));
+        pair
+    }
+
+    /// Lets so many milliseconds pass, in which the other primary answers with this packet.
+    pub fn answer_for(&mut self, ms: u64, pong: &[u8]) {
+        for _ in 0..ms / 100 {
+            self.node.receive(self.link, pong);
+            self.node.advance(100);
+        }
+    }
+
+    /// Answers if the node has asked the other primary for its replication group. Returns whether it has.
+    pub fn answer_group_question(&mut self, answer: &str) -> bool {
+        while let Some(conn) = self.node.asked_for.pop_front() {
+            self.node.open(conn);
+            if self.node.sent(conn).ends_with(b"$1\r\n-\r\n") {
+                self.node.receive(conn, answer.as_bytes());
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether the node has keys in a slot, hidden or not.
+    pub fn has_keys_in(&self, slot: u16) -> bool {
+        self.node.engine.parts.keyspace.store.slot_size(slot) > 0
+    }
+
+    /// A packet arrives on a new connection.
+    pub fn hear(&mut self, packet: &[u8]) {
+        let ip = |port| Address::Ip(([127, 0, 0, 1], port).into());
+        let accepted = Input::Accepted {
+            conn: client(5),
+            listener: Listener::Bus,
+            peer: ip(50_005),
+            local: ip(16379),
+        };
+        self.node.engine.handle(self.node.now, accepted);
+        self.node.receive(client(5), packet);
+        self.node.advance(200);
+    }
+}
+
+/// A PONG in which a primary of this shard claims slots.
+pub fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
+    let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
+    let slots = SlotSet::parse(slots.as_bytes()).unwrap();
+    let header = Header {
+        port: 1,
+        plain_port: 0,
+        bus_port: 10001,
+        current_epoch: epoch,
+        config_epoch: epoch,
+        offset: 0,
+        sender: id(sender),
+        slots: slots.bitmap(),
+        primary: None,
+        ip: "127.0.0.1",
+        flags: Flags::PRIMARY,
+        down: false,
+        message: MessageFlags::REPRISE,
+    };
+    let body = Body::Ping {
+        kind: Kind::Pong,
+        gossip: Vec::new(),
+        extensions: alloc::vec![Extension::Shard(id(shard))],
+    };
+    bus::encode(&Packet { header, body })
+}
