@@ -145,6 +145,28 @@ fn slots_move_under_load_without_ask_and_replicas_follow() {
 }
 
 /// Values of all types and sizes, which change while they travel.
+/// Each change of the ledger journals all its records.
+#[test]
+fn slots_that_move_one_by_one_fill_no_journal() {
+    let Some(cluster) = cluster(3, 0, || node().set("appendonly", "yes")) else {
+        return;
+    };
+    let (source, target) = (&cluster.nodes[0], &cluster.nodes[1]);
+    for node in [source, target] {
+        // No record ends meanwhile.
+        node.ok("CONFIG SET cluster-node-timeout 600000");
+    }
+    for slot in 0..300 {
+        order(source, &format!("{slot} {slot}"), target);
+    }
+    ends(source, "success");
+    have_slots(&cluster.nodes, &[5461 - 300, 5462 + 300, 5461]);
+    for node in [source, target] {
+        let size = node.conn().info("persistence", "aof_current_size");
+        assert!(size.parse::<u64>().unwrap() < 300 * 8000, "{size}");
+    }
+}
+
 #[test]
 fn values_arrive_as_they_are() {
     if oracle().is_none() || subject_is_oracle() {

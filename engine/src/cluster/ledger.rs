@@ -15,6 +15,7 @@
 
 use super::marks::{Mark, Step};
 use super::node::NodeId;
+use super::series;
 use super::slots::SlotSet;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -49,7 +50,7 @@ const STEPS: [(Step, &str); 3] = [
     (Step::Imported, "came-from"),
 ];
 
-/// One migration.
+/// One migration, and perhaps earlier ones of its series.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
     /// The migration's name, which has the form of a node's.
@@ -84,6 +85,40 @@ impl Ledger {
     /// The record of a migration.
     pub fn get(&self, id: NodeId) -> Option<&Record> {
         self.records.iter().find(|record| record.id == id)
+    }
+
+    /// The records `taken` that answer a question about a migration and some slots. Either side may have joined the
+    /// records of a series, so these are also those of later migrations, and of earlier ones that have such slots.
+    pub(crate) fn taken_for(&self, id: NodeId, slots: &SlotSet) -> impl Iterator<Item = &Record> {
+        self.records.iter().filter(move |record| {
+            let is_of_series = series::has_both(record.id, id);
+            let answers = is_of_series && (record.id > id || record.slots.overlaps(slots));
+            record.stage == Stage::Taken && (record.id == id || answers)
+        })
+    }
+
+    /// Makes one record of those of a series that are `at_rest`. It has the last one's name, which is returned for each join.
+    pub(super) fn join(&mut self, at_rest: impl Fn(&Record) -> bool) -> Vec<NodeId> {
+        let mut joined = Vec::new();
+        for record in core::mem::take(&mut self.records) {
+            let is_earlier = |other: &&mut Record| {
+                series::has_both(other.id, record.id)
+                    && other.id < record.id
+                    && (other.stage, other.peer) == (record.stage, record.peer)
+                    && at_rest(other)
+                    && at_rest(&record)
+            };
+            match self.records.iter_mut().find(is_earlier) {
+                Some(earlier) => {
+                    earlier.id = record.id;
+                    earlier.slots.unite(&record.slots);
+                    joined.push(record.id);
+                    self.touch();
+                }
+                None => self.records.push(record),
+            }
+        }
+        joined
     }
 
     /// The latest record that has a slot.

@@ -60,6 +60,7 @@ mod receive;
 mod rollback;
 mod route;
 mod seeds;
+pub(crate) mod series;
 mod settings;
 mod shard;
 mod shard_election;

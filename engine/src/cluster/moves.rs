@@ -3,7 +3,7 @@
 use super::Cluster;
 use super::bus::Kind;
 use super::deferred::Deferred;
-use super::ledger::{Ledger, Stage};
+use super::ledger::{Ledger, Record, Stage};
 use super::node::{Node, NodeId, NodeKey};
 use super::slots::{Bitmap, SlotSet};
 use super::state::State;
@@ -219,6 +219,13 @@ impl Cluster {
                 }
         });
         self.moves.released = released.map(|record| record.id).collect();
+    }
+
+    /// See [`Ledger::join`]. The source has to release the slots of such a record anew.
+    pub(crate) fn join_records(&mut self, at_rest: impl Fn(&Record) -> bool) -> Vec<NodeId> {
+        let joined = self.moves.ledger.join(at_rest);
+        self.moves.released.retain(|id| !joined.contains(id));
+        joined
     }
 
     /// The node from which we have taken some of these slots, if it may still claim them. Then they must not move on:

@@ -19,6 +19,7 @@ use crate::exec::moves::reports::{Progress, Report};
 use crate::exec::moves::{self, Caller, Order, import, rebalance};
 use crate::exec::parts::{Parts, Server};
 use crate::exec::{execute, permission};
+use crate::face::Now;
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 
@@ -135,18 +136,7 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         wanted.push((slots, target));
     }
     for (slots, target) in wanted {
-        let id = s.parts.moves.new_id();
-        moves::start(
-            s.parts,
-            s.now,
-            Order {
-                id,
-                slots,
-                source,
-                target,
-            },
-            None,
-        );
+        moves::order(s.parts, s.now, slots, source, target);
     }
     s.session.out.ok();
     Ok(())
@@ -261,7 +251,7 @@ fn numbers(out: &mut Output, fields: &[(&str, u64)]) {
 }
 
 /// Cancels the running migrations that `is_meant` selects; returns their number.
-fn cancel(parts: &mut Parts, is_meant: impl Fn(&Report) -> bool) -> usize {
+fn cancel(parts: &mut Parts, now: Now, is_meant: impl Fn(&Report) -> bool) -> usize {
     let meant = parts
         .moves
         .reports
@@ -269,14 +259,14 @@ fn cancel(parts: &mut Parts, is_meant: impl Fn(&Report) -> bool) -> usize {
         .filter(|report| report.is_running() && is_meant(report));
     let ids: Vec<NodeId> = meant.map(|report| report.order.id).collect();
     ids.into_iter()
-        .filter(|id| moves::cancel(parts, *id))
+        .filter(|id| moves::cancel(parts, now, *id))
         .count()
 }
 
 /// `CLUSTER CANCELSLOTMIGRATIONS`. <https://valkey.io/commands/cluster-cancelslotmigrations/>
 pub(crate) fn cancelslotmigrations(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let me = cluster(s)?.nodes().me().id;
-    if cancel(s.parts, |report| report.order.target != me) == 0 {
+    if cancel(s.parts, s.now, |report| report.order.target != me) == 0 {
         return Err(CommandError::fixed("ERR No migrations ongoing"));
     }
     s.session.out.ok();
@@ -298,7 +288,7 @@ pub(crate) fn migration(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let is_meant = |report: &Report| id.is_none_or(|id| id == report.order.id.as_bytes());
     if is(args[2], "cancel") {
-        s.session.out.int(cancel(s.parts, is_meant) as i64);
+        s.session.out.int(cancel(s.parts, s.now, is_meant) as i64);
         return Ok(());
     }
     if !is(args[2], "status") {
@@ -385,18 +375,7 @@ fn begin_import(s: &mut Server<'_>, target: NodeId, words: &[&[u8]]) -> Outcome 
     if let Some(slot) = s.parts.moves.reports.first_moving(&slots) {
         return Err(error(format!("overlapping import exists for slot {slot}")));
     }
-    let id = s.parts.moves.new_id();
-    moves::start(
-        s.parts,
-        s.now,
-        Order {
-            id,
-            slots,
-            source,
-            target,
-        },
-        None,
-    );
+    let id = moves::order(s.parts, s.now, slots, source, target);
     s.session.out.bulk(id.as_bytes());
     Ok(())
 }

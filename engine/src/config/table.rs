@@ -487,6 +487,8 @@ directives! {
     /// Milliseconds. (Redis 8.)
     cluster_slot_migration_write_pause_timeout: u64 = 10_000, "cluster-slot-migration-write-pause-timeout"
         => LONG, [UNLISTED];
+    /// Migrations that run, and records in the ledger.
+    cluster_slot_migration_series_after: u32 = 16, "cluster-slot-migration-series-after" => COUNT, [UNLISTED];
     cluster_rebalance: ClusterRebalance = ClusterRebalance::No, "cluster-rebalance", [UNLISTED];
     /// Slots per second.
     cluster_rebalance_rate: u32 = 512, "cluster-rebalance-rate" => Rule::range(1, INT_MAX), [UNLISTED];

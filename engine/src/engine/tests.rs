@@ -17,6 +17,7 @@ mod renamed;
 mod replica;
 mod saves;
 mod sentinel_start;
+mod series;
 mod signals;
 mod slow_scripts;
 mod snapshots;

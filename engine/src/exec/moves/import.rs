@@ -175,19 +175,22 @@ pub(crate) fn take(s: &mut Server<'_>) -> Outcome {
 pub(crate) fn outcome(s: &mut Server<'_>, id: NodeId, slots: &SlotSet) -> Outcome {
     let parts = &mut *s.parts;
     let cluster = parts.in_cluster();
-    let taken = (cluster.ledger().get(id)).filter(|record| record.stage == Stage::Taken);
+    let taken: Vec<Record> = cluster.ledger().taken_for(id, slots).cloned().collect();
     let mut ours = cluster.nodes().me().slots.clone();
-    if taken.is_none() {
+    if taken.is_empty() {
         // (Those that we have offered may be ours only by an outdated claim.)
         ours.subtract(&cluster.ledger().slots_in(Stage::Offered));
     }
     let answer = if !is_primary(parts) || !cluster.is_settled(s.now) {
         "UNDECIDED"
-    } else if let Some(record) = taken {
-        // They have been claimed if they are ours, or were passed on.
-        let is_claimed = slots.overlaps(&ours) || !slots.is_subset(&record.slots);
-        parts.moves.watches.entry(id).and_modify(Watch::on_question);
+    } else if !taken.is_empty() {
+        let mut passed_on = slots.clone();
+        for record in &taken {
+            passed_on.subtract(&record.slots);
+            (parts.moves.watches.entry(record.id)).and_modify(Watch::on_question);
+        }
         parts.moves.look_at_records();
+        let is_claimed = slots.overlaps(&ours) || !passed_on.is_empty();
         if is_claimed { "TAKEN" } else { "UNDECIDED" }
     } else if slots.overlaps(&ours) {
         "TAKEN"

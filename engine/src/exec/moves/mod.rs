@@ -17,6 +17,7 @@
 mod by_keys;
 mod export;
 pub(crate) mod import;
+mod orders;
 pub(crate) mod rebalance;
 mod records;
 pub(crate) mod reports;
@@ -40,9 +41,9 @@ use crate::cluster::slots::SlotSet;
 use crate::cluster::{Cluster, DataState, ledger};
 use crate::face::{ConnId, LogLevel, Now};
 use crate::planted::{self, Bug};
-use crate::random::Random;
 use by_keys::ByKeys;
 use export::Export;
+pub(crate) use orders::order;
 use reports::{Progress, Report, Reports};
 pub(crate) use trim::{report_left_over_keys, trim, trim_step};
 
@@ -51,7 +52,7 @@ const PERIOD_US: u64 = 100_000;
 
 /// The migrations in which this node has a part.
 pub struct Moves {
-    /// Those that were ordered here, until they have ended or the ledger has taken over.
+    /// Those that were ordered here and have begun, until they have ended or the ledger has taken over.
     jobs: Vec<Job>,
     /// Those whose keys arrive here.
     imports: Vec<import::Import>,
@@ -71,7 +72,7 @@ pub struct Moves {
     /// The version of a ledger with marks that are to be forgotten, and since when it has been that one.
     old_marks: Option<(u64, u64)>,
     next_period_us: u64,
-    random: Random,
+    orders: orders::Orders,
 }
 
 /// A migration that was ordered here.
@@ -181,13 +182,8 @@ impl Moves {
             seen: None,
             old_marks: None,
             next_period_us: 0,
-            random: Random::new(seed, "migrations"),
+            orders: orders::Orders::new(seed),
         }
-    }
-
-    /// A name for a new migration.
-    pub(crate) fn new_id(&mut self) -> NodeId {
-        NodeId::parse(&self.random.hex40()).expect("40 hexadecimal digits")
     }
 
     /// Has the records of the ledger looked at in this turn.
@@ -209,9 +205,10 @@ impl Moves {
 
     /// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
     pub(crate) fn can_continue(&self, parts: &Parts) -> bool {
-        !self.jobs.is_empty()
+        let is_due = self.orders.can_continue();
+        (is_due || !self.jobs.is_empty())
             && !must_rest(parts)
-            && self.exports().any(|export| export.can_continue(parts))
+            && (is_due || self.exports().any(|export| export.can_continue(parts)))
     }
 }
 
@@ -279,8 +276,13 @@ pub(crate) fn data_state(parts: &Parts) -> DataState {
     }
 }
 
-/// Orders a migration. `caller` is answered at its end, and cancels it by leaving.
+/// Starts a migration that has its name. `caller` is answered at its end, and cancels it by leaving.
 pub(crate) fn start(parts: &mut Parts, now: Now, order: Order, caller: Option<Caller>) {
+    (parts.moves.reports).add(Report::new(order.clone(), now, caller));
+    begin(parts, order);
+}
+
+fn begin(parts: &mut Parts, order: Order) {
     let text = format!(
         "Migration {} begins: slots {} from {} to {}",
         order.id,
@@ -289,13 +291,16 @@ pub(crate) fn start(parts: &mut Parts, now: Now, order: Order, caller: Option<Ca
         order.target
     );
     parts.log(LogLevel::Notice, text);
-    (parts.moves.reports).add(Report::new(order.clone(), now, caller));
     let work = Work::Waiting;
     parts.moves.jobs.push(Job { order, work });
 }
 
 /// Cancels a migration, unless its slots are changing hands already; whether it was cancelled.
-pub(crate) fn cancel(parts: &mut Parts, id: NodeId) -> bool {
+pub(crate) fn cancel(parts: &mut Parts, now: Now, id: NodeId) -> bool {
+    if parts.moves.orders.has_waiting(id) {
+        reports::finish(parts, now, id, Err(reports::CANCELLED.into()));
+        return true;
+    }
     let can_stop = |job: &Job| match &job.work {
         Work::Export(export) => !export.is_handing_over(),
         _ => true,
@@ -370,6 +375,9 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     }
     if is_period || parts.moves.rebalancer.is_busy() {
         rebalance::advance(parts, now);
+    }
+    if is_period || parts.moves.orders.can_continue() {
+        orders::advance(parts, now);
     }
     for mut job in core::mem::take(&mut parts.moves.jobs) {
         match advance_job(parts, now, &mut job, may_copy) {

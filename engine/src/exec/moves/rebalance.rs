@@ -11,7 +11,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
 
-use super::{Order, is_primary, start};
+use super::{is_primary, order};
 use crate::client::Scope;
 use crate::cluster::balance::{self, Rules, Share};
 use crate::cluster::bus::MessageFlags;
@@ -348,7 +348,7 @@ impl Rebalancer {
             );
         };
         let (from, to) = (&shares[next.from], &shares[next.to]);
-        let (source, target, id) = (ids[next.from], ids[next.to], parts.moves.new_id());
+        let (source, target) = (ids[next.from], ids[next.to]);
         let why = if from.drains { "drain" } else { name };
         let text = format!(
             "move {source} {target} {why} {} {} {}",
@@ -359,14 +359,7 @@ impl Rebalancer {
         announce(parts, now, &text);
         self.next_us = now.mono_us + u64::from(next.slots.len()) * SECOND_US / rate;
         self.earlier = None;
-        let order = Order {
-            id,
-            slots: next.slots,
-            source,
-            target,
-        };
-        start(parts, now, order, None);
-        Activity::Moving(id)
+        Activity::Moving(order(parts, now, next.slots, source, target))
     }
 }
 

@@ -9,7 +9,7 @@
 //!
 //! The last two stay for a while after the slots have changed hands, since elections that were under way on either side
 //! may still end with the old map. In a replication group they also wait for nodes that are away, which may be told to
-//! take over with a map of any age.
+//! take over with a map of any age. Meanwhile those of a [series] are joined.
 
 use alloc::vec::Vec;
 
@@ -19,6 +19,7 @@ use crate::client::Blocked;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
+use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
 use crate::exec::blocking;
 use crate::exec::calls::Peer;
@@ -44,6 +45,8 @@ pub(super) struct Watch {
     since_us: u64,
     /// Since when the map of slots has agreed with it.
     calm_since_us: Option<u64>,
+    /// When it was last looked at, its slots had changed hands and nothing was left to do.
+    is_at_rest: bool,
     /// `taken`: the journal has to be safe up to here before the slots are claimed.
     unsafe_to: Option<u64>,
     /// A record that was found in the data may be outdated, as in a backup, and must not take slots from a node that
@@ -63,6 +66,7 @@ impl Watch {
         Watch {
             since_us: now.mono_us,
             calm_since_us: None,
+            is_at_rest: false,
             unsafe_to: None,
             own_claims: is_own.then_some(OWN_CLAIMS),
             is_asked: false,
@@ -112,6 +116,7 @@ impl Watch {
             self.own_claims.get_or_insert(OWN_CLAIMS);
         }
         self.is_asked &= !lacking.is_empty();
+        self.is_at_rest = lacking.is_empty() && !is_offered && self.unsafe_to.is_none();
         let nodes = cluster.nodes();
         let is_vacant = |slot| {
             let owner = nodes.slots.owner(slot);
@@ -146,7 +151,8 @@ impl Watch {
         let mut ours = parts.in_cluster().ledger().slots_in(Stage::Taken);
         ours.unite(&parts.in_cluster().nodes().me().slots);
         ours.unite(&slots_of_rivals(parts));
-        if !record.slots.overlaps(&ours) {
+        self.is_at_rest = !record.slots.overlaps(&ours);
+        if self.is_at_rest {
             self.end_question(parts, now);
             if self.calm_since_us.is_none() {
                 trim(parts, record.slots.iter());
@@ -175,7 +181,12 @@ impl Watch {
             parts.log(LogLevel::Warning, text);
             self.set_offer(parts, now, record.id, Offer::Overdue);
         }
-        match self.ask(parts, now, record) {
+        // A target that has lost the end of a series has some of its slots, and will never claim the others.
+        let mut slots = record.slots.clone();
+        if series::has(record.id) {
+            slots.intersect(&ours);
+        }
+        match self.ask(parts, now, record, &slots) {
             Some(Some(taker)) => self.set_offer(parts, now, record.id, Offer::Taken(taker)),
             Some(None) => {
                 self.set_offer(parts, now, record.id, Offer::Open);
@@ -201,7 +212,13 @@ impl Watch {
     }
 
     /// Asks the target's shard, from time to time. When there is an answer: who has taken the slots, if anybody has.
-    fn ask(&mut self, parts: &mut Parts, now: Now, record: &Record) -> Option<Option<NodeId>> {
+    fn ask(
+        &mut self,
+        parts: &mut Parts,
+        now: Now,
+        record: &Record,
+        slots: &SlotSet,
+    ) -> Option<Option<NodeId>> {
         let cluster = parts.in_cluster();
         let me = cluster.nodes().me().id;
         let Some(target) = cluster
@@ -219,7 +236,7 @@ impl Watch {
                 ASK_AGAIN_US
             };
             if waited_us >= pause_us {
-                let (call, slots) = (parts.call(peer), record.slots.text());
+                let (call, slots) = (parts.call(peer), slots.text());
                 let words: [&[u8]; 5] = [
                     b"CLUSTER",
                     b"TRANSFER",
@@ -333,6 +350,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
             }
             (parts.moves.watches).extend(watch.map(|watch| (record.id, watch)));
         }
+        join_series(parts);
         advance_marks(parts, now);
         trim::trim_split_shard(parts, now);
         journal_ledger(parts);
@@ -358,6 +376,23 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
         && parts.moves.imports.is_empty()
     {
         parts.persistence.hurry_to(0);
+    }
+}
+
+/// Joins the records that are at rest. The watch of the last one goes on, as if all their slots had just moved.
+fn join_series(parts: &mut Parts) {
+    let (Some(cluster), watches) = (&mut parts.cluster, &mut parts.moves.watches) else {
+        return;
+    };
+    let at_rest = |record: &Record| {
+        watches
+            .get(&record.id)
+            .is_some_and(|watch| watch.is_at_rest)
+    };
+    for id in cluster.join_records(at_rest) {
+        if let Some(watch) = watches.get_mut(&id) {
+            watch.calm_since_us = None;
+        }
     }
 }
 

@@ -1,10 +1,12 @@
 //! What operators are told about migrations that run, and about the last ones that have ended.
 
-use alloc::collections::VecDeque;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::{Caller, OK, Order};
+use crate::cluster::SLOTS;
 use crate::cluster::node::NodeId;
 use crate::cluster::slots::SlotSet;
 use crate::exec::parts::Parts;
@@ -79,35 +81,61 @@ impl Report {
     }
 }
 
-/// All reports, the newest first.
+/// All reports. There may be one for each slot.
 #[derive(Debug, Default)]
-pub(crate) struct Reports(VecDeque<Report>);
+pub(crate) struct Reports {
+    /// By their numbers, which rise.
+    all: BTreeMap<u64, Report>,
+    numbers: BTreeMap<NodeId, u64>,
+    /// The numbers of those that have ended.
+    ended: BTreeSet<u64>,
+    /// For each slot: how many of the others have it. Empty before the first.
+    moving: Vec<u32>,
+}
 
 impl Reports {
+    /// The newest first.
     pub fn iter(&self) -> impl Iterator<Item = &Report> {
-        self.0.iter()
+        self.all.values().rev()
     }
 
     pub fn get(&self, id: NodeId) -> Option<&Report> {
-        self.0.iter().find(|report| report.order.id == id)
+        self.all.get(self.numbers.get(&id)?)
     }
 
     pub(super) fn running(&mut self, id: NodeId) -> Option<&mut Report> {
-        let report = self.0.iter_mut().find(|report| report.order.id == id);
+        let report = self.all.get_mut(self.numbers.get(&id)?);
         report.filter(|report| report.is_running())
     }
 
     pub(super) fn add(&mut self, report: Report) {
-        if self.get(report.order.id).is_none() {
-            self.0.push_front(report);
+        if self.get(report.order.id).is_some() {
+            return;
         }
+        self.moving.resize(SLOTS.into(), 0);
+        (report.order.slots.iter()).for_each(|slot| self.moving[usize::from(slot)] += 1);
+        let number = self.all.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.numbers.insert(report.order.id, number);
+        self.all.insert(number, report);
     }
 
     /// The first of these slots that a running migration has.
     pub fn first_moving(&self, slots: &SlotSet) -> Option<u16> {
-        let mut running = self.iter().filter(|report| report.is_running());
-        let other = running.find(|report| report.order.slots.overlaps(slots))?;
-        slots.iter().find(|slot| other.order.slots.contains(*slot))
+        let is_moving = |slot: &u16| self.moving.get(usize::from(*slot)) > Some(&0);
+        slots.iter().find(is_moving)
+    }
+
+    /// A migration has just ended. Of those, only the newest `most` are kept.
+    fn on_end(&mut self, id: NodeId, most: u64) {
+        let number = self.numbers[&id];
+        (self.all[&number].order.slots.iter()).for_each(|slot| self.moving[usize::from(slot)] -= 1);
+        self.ended.insert(number);
+        while self.ended.len() as u64 > most
+            && let Some(oldest) = self.ended.pop_first()
+            && let Some(report) = self.all.remove(&oldest)
+        {
+            self.numbers.remove(&report.order.id);
+        }
     }
 }
 
@@ -141,6 +169,7 @@ pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(),
         ),
     };
     report.error = result.clone().err().unwrap_or_default();
+    parts.moves.orders.on_end(id, result.is_ok());
     parts.log(level, format!("Migration {id} {text}"));
     if let Some(caller) = caller {
         caller.answer(
@@ -148,10 +177,6 @@ pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(),
             result.as_ref().map_or_else(|why| Err(&why[..]), |()| OK),
         );
     }
-    let mut room = parts.config.cluster_slot_migration_log_max_len.max(1);
-    parts.moves.reports.0.retain(|report| {
-        let stays = report.is_running() || room > 0;
-        room -= u64::from(stays && !report.is_running());
-        stays
-    });
+    let most = parts.config.cluster_slot_migration_log_max_len.max(1);
+    parts.moves.reports.on_end(id, most);
 }
