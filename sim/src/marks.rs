@@ -82,6 +82,7 @@ const LOGS: &[(&str, &str)] = &[
     ("migration.failed", "has failed: "),
     ("migration.rebalanced", "Rebalancing: move"),
     ("migration.replica-assigned", "Rebalancing: replicate"),
+    ("migration.series", "0000000000000002 has succeeded"),
     ("migration.succeeded", "has succeeded after"),
     ("psync.accepted", "Partial resynchronization request from"),
     ("psync.new-id", "Master replication ID changed to"),

@@ -95,7 +95,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 14] = [
+    let variations: [(u64, Variation); 15] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -110,6 +110,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_passive_replicas),
         (500, add_assigned_replicas),
         (100, add_long_loads),
+        (300, add_series),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -137,6 +138,34 @@ fn add_long_loads(plan: &mut Plan, rng: &mut Rng) {
     if plan.layout.is_some() {
         let delay_us = rng.log_range(10 * MS, 50 * MS);
         plan.configure("key-load-delay", &delay_us.to_string());
+    }
+}
+
+/// A script moves one slot after the other. The migrations wait for each other, and their records in the ledger are joined.
+fn add_series(plan: &mut Plan, rng: &mut Rng) {
+    if plan.kind != Kind::Resharding {
+        return;
+    }
+    let after = rng.pick(&["0", "0", "2"]);
+    plan.configure("cluster-slot-migration-series-after", after);
+    let pause_us = rng.log_range(MS, 300 * MS);
+    let mut at = 2 * SEC + rng.below(SEC);
+    while at + u64::from(plan.groups) * pause_us < plan.chaos_until {
+        let (step, pulls) = (rng.range(1, u64::from(SHARDS) - 1) as u16, rng.chance(300));
+        for group in 0..plan.groups {
+            let around = 0;
+            plan.faults.push((
+                at,
+                Fault::Reshard {
+                    group,
+                    step,
+                    around,
+                    pulls,
+                },
+            ));
+            at += pause_us;
+        }
+        at += rng.log_range(100 * MS, 8 * SEC);
     }
 }
 
