@@ -51,15 +51,42 @@ impl World<'_> {
         self.operate(id, format!("CLUSTER REPLICATE {}", name(primary)));
     }
 
-    /// A member that was promoted in another shard before it had that one's data gets no quorum. The operator promotes one of
-    /// its replicas.
+    /// A member that was promoted in another shard before it had that one's data gets no quorum.
+    fn is_foreign_candidate(&self, id: u16) -> bool {
+        self.shards.of(id, self.now) != shard_of(id) && self.nodes[usize::from(id)].lacks_quorum()
+    }
+
+    /// If such a candidate has taken only some of the shard's slots, the operator gives them back to the shard's leader.
+    fn take_slots_from_foreign_candidates(&mut self) {
+        for id in 0..self.nodes.len() as u16 {
+            let is_followed = |node: &Node| node.follows(&self.net) == Some(id);
+            if !self.is_foreign_candidate(id) || self.nodes.iter().any(is_followed) {
+                continue;
+            }
+            let shard = self.shards.of(id, self.now);
+            let leader = (self.nodes.iter())
+                .filter(|node| self.shards.of(node.id, self.now) == shard && !node.lacks_quorum())
+                .filter(|node| node.standing().is_some_and(|standing| !standing.loading))
+                .find_map(|node| Some((node.id, node.cluster().filter(|view| view.primary)?)));
+            let Some((leader, view)) = leader else {
+                continue;
+            };
+            let taken = view.slots.iter().filter(|(.., owner)| *owner == name(id));
+            let ranges =
+                String::from_iter(taken.map(|(first, last, _)| format!(" {first} {last}")));
+            if !ranges.is_empty() {
+                let order = format!(
+                    "CLUSTER DELSLOTSRANGE{ranges} ; CLUSTER ADDSLOTSRANGE{ranges} ; CLUSTER BUMPEPOCH"
+                );
+                self.operate(leader, order);
+            }
+        }
+    }
+
+    /// If it has replicas, the operator promotes one of them.
     fn replace_foreign_candidates(&mut self) {
-        let is_foreign = |id: &u16| {
-            self.shards.of(*id, self.now) != shard_of(*id)
-                && self.nodes[usize::from(*id)].lacks_quorum()
-        };
         let mut replicas = self.nodes.iter().filter(|node| {
-            node.follows(&self.net).as_ref().is_some_and(is_foreign)
+            (node.follows(&self.net)).is_some_and(|id| self.is_foreign_candidate(id))
                 && node.standing().is_some_and(|standing| !standing.link_up)
         });
         let Some(replica) = replicas.next() else {
@@ -98,6 +125,7 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
+        self.take_slots_from_foreign_candidates();
         self.replace_foreign_candidates();
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
