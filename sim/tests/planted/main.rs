@@ -278,7 +278,9 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             tell(plan);
             plan.planted = Some(bug);
         });
-        match report.failures.first() {
+        // A world that fails without the bug, too, has not found it.
+        let mut failures = report.failures.iter();
+        match failures.find(|found| broken(&found.plan, None).is_none()) {
             Some(found) => println!(
                 "{bug:?}: found as {} after {} of {worlds} worlds",
                 found.invariant, report.worlds

@@ -143,16 +143,22 @@ pub fn with_source_cut_off(plan: &mut Plan) {
     }
 }
 
-/// The first primary crashes while operators move its slots key by key, and takes seconds to load its data.
+/// The first primary crashes while slow operators have slots open, and takes seconds to load its data.
 pub fn with_source_loading(plan: &mut Plan) {
-    plan.configure("key-load-delay", "100000");
+    plan.configure("key-load-delay", "200000");
+    let (job, pause_us) = (Job::MoveSlots, 1500 * MS);
+    plan.apps = vec![AppPlan { job, pause_us }; plan.groups.into()];
+    let (node, line) = (0, "CLUSTER SAVECONFIG");
     let crash = Fault::Crash {
-        node: 0,
+        node,
         power: false,
         after: 0,
         for_us: 10 * MS,
     };
-    plan.faults = vec![(4000 * MS, crash)];
+    plan.faults = vec![
+        (7950 * MS, Fault::Command { node, line }),
+        (8000 * MS, crash),
+    ];
 }
 
 /// The replicas of a cluster lose their links and cannot open new ones, while the bus goes on. Then they are told to
