@@ -61,7 +61,8 @@ enum Step {
 struct Session {
     input: Vec<u8>,
     queued: Option<Vec<Vec<Vec<u8>>>>,
-    watched: Option<(Vec<u8>, Reply)>,
+    /// A key, and its value at `WATCH`; `None` once it has had another.
+    watched: Option<(Vec<u8>, Option<Reply>)>,
     /// Replies, each with the log length that must be durable before it is sent.
     out: VecDeque<(u64, Vec<u8>)>,
     ready: Vec<u8>,
@@ -306,7 +307,7 @@ impl Toy {
                 let seen = self
                     .run(now, vec![vec![b"GET".to_vec(), argv[1].clone()]])
                     .pop();
-                session.watched = seen.map(|seen| (argv[1].clone(), seen));
+                session.watched = Some((argv[1].clone(), seen));
                 Reply::ok()
             }
             (b"HELLO" | b"EXEC", None) => Reply::Error(b"ERR not here".to_vec()),
@@ -331,7 +332,7 @@ impl Toy {
         }
         if let Some((key, seen)) = watched {
             let now_seen = self.run(now, vec![vec![b"GET".to_vec(), key]]).pop();
-            if now_seen != Some(seen) {
+            if now_seen != seen {
                 return Reply::Nil;
             }
         }
@@ -364,6 +365,7 @@ impl Toy {
             let reply = self.space.execute(argv, time, None);
             if self.space != before {
                 effects.extend(self.effect(argv, &reply));
+                self.notice_changes(time);
             }
             replies.push(reply);
         }
@@ -374,6 +376,14 @@ impl Toy {
             self.journalled += (self.pending.len() - start) as u64;
         }
         replies
+    }
+
+    /// A watched key that has changed fails its transaction, also if it changes back.
+    fn notice_changes(&mut self, time: Window) {
+        for (key, seen) in self.conns.values_mut().filter_map(|s| s.watched.as_mut()) {
+            let get = [b"GET".to_vec(), key.clone()];
+            seen.take_if(|seen| *seen != self.space.clone().execute(&get, time, None));
+        }
     }
 
     /// The commands to log: absolute deadlines, and the results of random choices.
@@ -471,6 +481,22 @@ mod tests {
             _ => None,
         });
         (toy.space.iter().count(), cut)
+    }
+
+    #[test]
+    fn a_watched_key_that_is_set_and_deleted_again_fails_the_transaction() {
+        let argv = |line: &str| Vec::from_iter(line.split(' ').map(Vec::from));
+        for (key, reply) in [("k", Reply::Nil), ("other", Reply::Array(Vec::new()))] {
+            let (mut toy, conn) = (Toy::new(None), ConnId::accepted(0, 0));
+            toy.loaded(NOW);
+            let mut session = Session::default();
+            toy.request(NOW, &mut session, argv("WATCH k"));
+            toy.conns.insert(conn, session);
+            let lines = [format!("SET {key} 1"), format!("DEL {key}")];
+            toy.run(NOW, lines.map(|line| argv(&line)).into());
+            let mut session = toy.conns.remove(&conn).expect("it is connected");
+            assert_eq!(toy.exec(NOW, &mut session), reply);
+        }
     }
 
     #[test]
