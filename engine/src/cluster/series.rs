@@ -42,5 +42,6 @@ pub(crate) fn has(id: NodeId) -> bool {
 
 /// Whether two names are of one series.
 pub(crate) fn has_both(one: NodeId, other: NodeId) -> bool {
-    (parts(&one).zip(parts(&other))).is_some_and(|(one, other)| one.0 == other.0)
+    let length = RANDOM_DIGITS + MARK.len();
+    one.as_bytes()[..length] == other.as_bytes()[..length] && has(one)
 }
