@@ -3,7 +3,7 @@
 //! Most marks are recognised by the server's log lines; the world counts the others itself. Each test in
 //! `sim/tests/worlds.rs` names the marks that its worlds must reach.
 
-use memchr::memmem::Finder;
+use aho_corasick::AhoCorasick;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
@@ -194,12 +194,11 @@ impl Marks {
 
     /// Counts the marks of a log line.
     pub fn log(&mut self, line: &str) {
-        static FINDERS: LazyLock<Vec<Finder<'static>>> =
-            LazyLock::new(|| LOGS.iter().map(|(_, words)| Finder::new(words)).collect());
-        for ((mark, _), words) in LOGS.iter().zip(&*FINDERS) {
-            if words.find(line.as_bytes()).is_some() {
-                self.hit(mark);
-            }
+        static WORDS: LazyLock<AhoCorasick> = LazyLock::new(|| {
+            AhoCorasick::new(LOGS.iter().map(|(_, words)| words)).expect("they are few and short")
+        });
+        for found in WORDS.find_overlapping_iter(line) {
+            self.hit(LOGS[found.pattern()].0);
         }
     }
 

@@ -3,6 +3,10 @@
 use reprise_sim::scenario_file;
 use reprise_sim::world::{self, Options};
 
+/// As in the simulator's program.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// Any change to the engine shifts a world's timing, so each scenario is also run with other latencies and seeds.
 const SEEDS: u64 = 10;
 

@@ -8,6 +8,10 @@ use reprise_sim::scenario;
 use reprise_sim::time::SEC;
 use std::ops::Range;
 
+/// As in the simulator's program.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// The first seed. Nightly runs use others.
 const FIRST: u64 = 1;
 

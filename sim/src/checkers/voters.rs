@@ -67,7 +67,7 @@ impl Voters {
     /// What a node knows has changed.
     pub fn on_view(&mut self, node: u16, known: Knowledge<'_>) {
         let own = self.requests.range_mut((node, 0, 0)..(node + 1, 0, 0));
-        for ((_, candidate, _), request) in own {
+        for ((_, candidate, _), request) in own.filter(|(_, request)| request.objection.is_some()) {
             // (Between two reasons there may have been none, in the middle of a turn.)
             let now = objection(known, self.slots_move, *candidate, &request.packet);
             request.objection = request.objection.filter(|before| Some(*before) == now);

@@ -49,6 +49,10 @@ struct View {
     key: ViewKey,
     probe: ClusterProbe,
     members: Vec<MemberProbe>,
+    /// The nodes that own slots.
+    owners: BTreeSet<u16>,
+    /// The members, but for those that it has only begun to meet.
+    known: BTreeSet<u16>,
 }
 
 /// A view is read again when this changes.
@@ -63,25 +67,22 @@ struct ViewKey {
 }
 
 impl View {
-    fn owners(&self) -> BTreeSet<u16> {
-        self.probe
-            .slots
-            .iter()
-            .filter_map(|(.., owner)| number(owner))
-            .collect()
+    fn of(node: &Node, key: ViewKey) -> View {
+        let (probe, members) = (node.cluster().unwrap_or_default(), node.members());
+        let owners = probe.slots.iter().filter_map(|(.., owner)| number(owner));
+        let known = members.iter().filter_map(|member| number(&member.id));
+        View {
+            key,
+            owners: owners.collect(),
+            known: known.collect(),
+            probe,
+            members,
+        }
     }
 
-    fn known(&self) -> BTreeSet<u16> {
-        self.members
-            .iter()
-            .filter_map(|member| number(&member.id))
-            .collect()
-    }
-
-    /// Whether it knows no other node. It may have begun to meet some.
+    /// Whether it knows no other node.
     fn is_alone(&self) -> bool {
-        let known = self.members.iter().filter_map(|member| number(&member.id));
-        known.count() <= 1
+        self.known.len() <= 1
     }
 
     fn own_slots(&self) -> Vec<(u16, u16)> {
@@ -228,12 +229,7 @@ impl World<'_> {
         {
             return;
         }
-        let (probe, members) = (node.cluster().unwrap_or_default(), node.members());
-        let view = View {
-            key,
-            probe,
-            members,
-        };
+        let view = View::of(node, key);
         let primary = view.me().and_then(|me| me.follows.as_deref());
         let failed = primary.filter(|id| view.has_failed(id)).and_then(number);
         if let Some(primary) = primary.and_then(number)
@@ -276,7 +272,7 @@ impl World<'_> {
             let returned = self
                 .cluster
                 .bans
-                .observe(id, self.now, &before.known(), &view.known());
+                .observe(id, self.now, &before.known, &view.known);
             self.violations.extend(returned);
             if !before.probe.primary && view.probe.primary {
                 self.check_promotion(id, &standing, &before, &view);
@@ -296,10 +292,10 @@ impl World<'_> {
                 .extend(self.cluster.epochs.observe(id, self.now, &view.probe));
         }
         self.cluster.descent.observe(&standing, &view.own_slots());
-        self.cluster.suspicion.on_view(&view.owners());
+        self.cluster.suspicion.on_view(&view.owners);
         // (A node that is loading may not have read its map yet.)
         if !standing.loading {
-            self.owners[usize::from(id)] = view.owners();
+            self.owners[usize::from(id)].clone_from(&view.owners);
         }
         self.cluster.views.insert(id, view);
         self.update_reachability(id);
@@ -354,7 +350,7 @@ impl World<'_> {
         let by_shard =
             self.plan.programs[usize::from(id)].directive("cluster-shard-failover") == Some("yes");
         let electorate = Electorate {
-            primaries: before.owners().len().min(after.owners().len()),
+            primaries: before.owners.len().min(after.owners.len()),
             shard: by_shard.then(|| before.siblings().count() + 1),
         };
         let epoch = after.probe.config_epoch;

@@ -34,6 +34,7 @@ use crate::probe::DumpedKey;
 use crate::rng::{Concern, Rng};
 use crate::scenario;
 use crate::script_debug_client::{self, ScriptDebugClient};
+use crate::small_set::SmallSet;
 use crate::story::{self, Recorder, What};
 use crate::time::{Micros, NodeClock, Queue};
 use cluster::ClusterCheckers;
@@ -137,6 +138,8 @@ struct World<'p> {
     options: Options,
     now: Micros,
     queue: Queue<Event>,
+    /// For each node: the times at which the queue has an [`Event::Wake`] for it.
+    queued_wakes: Vec<SmallSet<Micros>>,
     net: Network,
     nodes: Vec<Node>,
     clients: Vec<Client>,
@@ -336,6 +339,7 @@ impl<'p> World<'p> {
             options,
             now: 0,
             queue,
+            queued_wakes: (0..count).map(|_| SmallSet::default()).collect(),
             net: Network::new(hosts, plan.net, Rng::new(seed, Concern::Network)),
             nodes,
             clients: clients.collect(),
@@ -469,6 +473,7 @@ impl<'p> World<'p> {
         match event {
             Event::Net(event) => self.net.on_event(now, event),
             Event::Wake { node } => {
+                self.queued_wakes[usize::from(node)].remove(&now);
                 if self.nodes[usize::from(node)].wake_at == Some(now) {
                     self.wake(node);
                 }

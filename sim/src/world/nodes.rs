@@ -31,7 +31,16 @@ impl World<'_> {
         if let Some(at) = node.next_wake(self.now)
             && node.wake_at.is_none_or(|wake| wake > at || wake < self.now)
         {
-            node.wake_at = Some(at);
+            self.wake_at(id, at);
+        }
+    }
+
+    /// After most turns a node goes back to a deadline that is still in the queue.
+    fn wake_at(&mut self, id: u16, at: Micros) {
+        self.nodes[usize::from(id)].wake_at = Some(at);
+        let queued = &mut self.queued_wakes[usize::from(id)];
+        if !queued.contains(&at) {
+            queued.insert(at);
             self.queue.push(at, Event::Wake { node: id });
         }
     }
@@ -352,10 +361,7 @@ impl World<'_> {
         self.tell_state(id);
         self.schedule_node(id);
         // Its first effects are waiting, so it runs at once, whatever its timers say.
-        let node = &mut self.nodes[usize::from(id)];
-        node.wake_at = Some(node.ready_at(now));
-        self.queue
-            .push(node.ready_at(now), Event::Wake { node: id });
+        self.wake_at(id, self.nodes[usize::from(id)].ready_at(now));
     }
 
     /// Kills a process; with `power`, the machine loses power.

@@ -20,6 +20,10 @@ use reprise_sim::{fleet, panics};
 use stages::*;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+/// As in the simulator's program.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 /// A planted bug applies to the whole process, so the tests take turns.
 fn take_turn() -> MutexGuard<'static, ()> {
     static TURN: Mutex<()> = Mutex::new(());
