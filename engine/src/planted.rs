@@ -88,6 +88,8 @@ bugs! {
     EndsScriptWhenDown,
     /// So does one on a primary that is demoted, with `replica-serve-stale-data no`.
     EndsScriptWhenStale,
+    /// A script in a transaction that writes is refused if the server's state has changed since EXEC.
+    EndsTransactionHalfway,
     /// Keys are evicted while a script keeps the server busy.
     EvictsDuringScript,
     /// The `volatile-` policies also evict keys without a deadline.
@@ -234,6 +236,8 @@ bugs! {
     LeavesOldPrimary,
     /// A node at whose address another one has answered is never contacted again.
     LosesAddressForEver,
+    /// A script in a transaction looks for room under `maxmemory` again, and is refused if there is none.
+    MakesRoomInTransaction,
     /// A client waits as if a transaction that another one has begun were its own.
     MixesUpTransactions,
     /// A migration does not pass on the writes to keys that it has copied.

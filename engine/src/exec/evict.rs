@@ -41,6 +41,8 @@ pub struct Pool {
     used: u64,
     /// Bytes that were waiting to be freed then.
     garbage: usize,
+    /// No room could be made then.
+    was_exhausted: bool,
 }
 
 /// The fixed memory of an engine without data and clients.
@@ -86,6 +88,17 @@ pub enum Room {
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
 pub fn make_room(parts: &mut Parts, now: Now) -> bool {
+    let fits = free_and_evict(parts, now);
+    parts.pool.was_exhausted = !fits;
+    fits
+}
+
+/// Whether [`make_room`] has failed before the running command.
+pub(super) fn found_no_room(parts: &Parts) -> bool {
+    parts.is(condition::MAXMEMORY) && parts.pool.was_exhausted
+}
+
+fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
     let limit = parts.config.maxmemory;
     if limit == 0 {
         return true;
@@ -304,6 +317,7 @@ impl Pool {
 #[cfg(test)]
 mod tests {
     use alloc::format;
+    use alloc::string::String;
 
     use crate::Engine;
     use crate::testing::*;
@@ -455,6 +469,51 @@ mod tests {
         assert_eq!(run(&mut engine, "DBSIZE"), format!(":{kept}"));
         assert_eq!(run(&mut engine, "DEL large0 large1"), ":2");
         assert_eq!(run(&mut engine, "SET k v"), "+OK");
+    }
+
+    const INCREMENTS: [&str; 3] = [
+        "EVAL \"return redis.call('incr', 'n')\" 0",
+        "EVAL \"#!lua\\nreturn redis.call('incr', 'n')\" 0",
+        "FCALL increment 0",
+    ];
+
+    /// An engine with room for 100 kB.
+    fn nearly_full(policy: &str) -> Engine {
+        let mut engine = engine();
+        let library = "#!lua name=l\\nredis.register_function('increment', function() return redis.call('incr', 'n') end)";
+        run(&mut engine, &format!("FUNCTION LOAD \"{library}\""));
+        let limit = super::used(&engine.parts) + 100_000;
+        let setting = format!("CONFIG SET maxmemory-policy {policy} maxmemory {limit}");
+        assert_eq!(run(&mut engine, &setting), "+OK");
+        engine
+    }
+
+    fn transaction(engine: &mut Engine, commands: &[&str]) -> String {
+        run(engine, "MULTI");
+        for command in commands {
+            assert_eq!(run(engine, command), "+QUEUED");
+        }
+        run(engine, "EXEC")
+    }
+
+    #[test]
+    fn a_transaction_that_exceeds_the_limit_keeps_its_keys_and_runs_its_scripts() {
+        for policy in ["noeviction", "allkeys-lru"] {
+            for script in INCREMENTS {
+                let commands = ["SETRANGE large 999999 x", script, "STRLEN large"];
+                let reply = transaction(&mut nearly_full(policy), &commands);
+                assert_eq!(reply, "*3 :1000000 :1 :1000000", "{policy}: {script}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_script_does_not_write_in_a_transaction_that_began_without_room() {
+        let mut engine = nearly_full("noeviction");
+        run(&mut engine, "SETRANGE large 999999 x");
+        let reply = transaction(&mut engine, &["DEL large", INCREMENTS[0]]);
+        assert!(reply.starts_with("*2 :1 -OOM"), "{reply}");
+        assert_eq!(transaction(&mut engine, &[INCREMENTS[0]]), "*1 :1");
     }
 
     #[test]

@@ -5,7 +5,7 @@ use alloc::boxed::Box;
 use super::long::interleaving::Interleaving;
 use super::migrate::Transfers;
 use super::scripting::{BUSY_EVAL, BUSY_FUNCTION, Running};
-use super::transaction::Transaction;
+use super::transaction::{Admission, Transaction};
 use super::used_keys::UsedKeys;
 use crate::data::error::CommandError;
 use crate::face::ConnId;
@@ -24,6 +24,8 @@ pub struct Suspended {
     pub(crate) interleaving: Option<Interleaving>,
     /// What the running script has used; in a transaction, all its scripts so far.
     pub(crate) used_by_scripts: UsedKeys,
+    /// What holds for the scripts of the running transaction.
+    pub(crate) admission: Admission,
 }
 
 impl Suspended {

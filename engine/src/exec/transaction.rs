@@ -10,9 +10,10 @@ use super::long::KeptRequest;
 use super::long::inner::{self, Begun};
 use super::parts::{Parts, Server};
 use super::table::{Command, Handler, flag};
-use super::{execute, migrate, permission, revocation};
+use super::{evict, execute, migrate, permission, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
+use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::{ConnId, Now};
@@ -37,6 +38,19 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     execute::discard(s.parts, s.session);
     s.session.out.ok();
     Ok(())
+}
+
+/// A transaction is refused as a whole or not at all. So its scripts go by the state in which EXEC was admitted.
+#[derive(Debug, Default)]
+pub(crate) struct Admission {
+    /// The data did not fit into `maxmemory`, and nothing could be evicted.
+    pub lacks_room: bool,
+    /// It was allowed to write: it has a write among its commands, or one of its scripts has written.
+    pub writes: bool,
+    /// It may change the server's state itself, as with REPLICAOF. As in Redis, its scripts see that.
+    pub administers: bool,
+    /// The slots that this node had for itself; `None` as long as the cluster cannot have changed.
+    pub slots: Option<SlotSet>,
 }
 
 /// A transaction in progress. Each of its commands gets a step of its own, so that its time can be measured.
@@ -193,7 +207,7 @@ pub(crate) fn begin(
     if aborted || must_abort(parts, session, now) {
         return false;
     }
-    let multi = take_queued(session);
+    let multi = take_queued(parts, session);
     let mut commands = (multi.queue.iter()).map(|q| parts.index.all()[usize::from(q.number)]);
     let is_plain = inner::is_plain(session) && commands.all(leaves_connection_alone);
     if !is_plain {
@@ -224,13 +238,19 @@ pub(crate) fn begin(
 
 /// Takes the commands of a transaction that is about to end, and notes what kinds there are. The outcome of WATCH shows
 /// data, too.
-fn take_queued(session: &mut Session) -> Box<Multi> {
+fn take_queued(parts: &mut Parts, session: &mut Session) -> Box<Multi> {
     let multi = session.multi.take().unwrap_or_default();
     let watched = match session.watched.is_empty() {
         true => 0,
         false => flag::READONLY,
     };
     session.transaction_flags = multi.flags | watched;
+    parts.suspended.admission = Admission {
+        lacks_room: evict::found_no_room(parts),
+        writes: multi.flags & flag::WRITE != 0,
+        administers: multi.flags & flag::ADMIN != 0,
+        slots: None,
+    };
     multi
 }
 
@@ -249,7 +269,7 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if !s.session.is(alert::MULTI) {
         return Err(CommandError::fixed("ERR EXEC without MULTI"));
     }
-    let multi = take_queued(s.session);
+    let multi = take_queued(s.parts, s.session);
     let changed = must_abort(s.parts, s.session, s.now);
     // Unwatch first: the transaction's own changes do not matter.
     execute::unwatch(s.parts, s.session);

@@ -18,8 +18,40 @@ const TRANSFER: &str =
 const SLOW_TRANSFER: &str = "for i = 1, ARGV[2] do os.clock() end redis.call('DECRBY', KEYS[1], ARGV[1]) \
     for i = 1, ARGV[3] do os.clock() end return redis.call('INCRBY', KEYS[2], ARGV[1])";
 
-/// A transfer by a script that runs for longer than `busy-reply-threshold`, and sometimes within a transaction.
+/// Takes `ARGV[1]` steps and does nothing, so it may be killed.
+const PAUSE: &str = "for i = 1, ARGV[1] do os.clock() end";
+
+const CREDIT: &str = "return redis.call('INCRBY', KEYS[1], ARGV[1])";
+
+/// The second half of a transfer in a transaction: a command, or a script with or without flags.
+fn credit(rng: &mut Rng, amount: u64) -> Vec<String> {
+    let to = *rng.pick(&ACCOUNTS);
+    let script = match rng.below(4) {
+        0 => CREDIT.into(),
+        1 => format!("#!lua\n{CREDIT}"),
+        _ => return words(&format!("INCRBY {to} {amount}")),
+    };
+    ["EVAL", &script, "1", to, &amount.to_string()]
+        .map(String::from)
+        .into()
+}
+
+/// A transfer as a transaction, with these commands in its middle.
+fn transaction(rng: &mut Rng, middle: Vec<Vec<String>>) -> Vec<Vec<String>> {
+    let amount = rng.range(1, 1000);
+    let debit = words(&format!("DECRBY {} {amount}", rng.pick(&ACCOUNTS)));
+    let end = vec![credit(rng, amount), words("EXEC")];
+    [vec![words("MULTI"), debit], middle, end].concat()
+}
+
+/// A transfer by a script that runs for longer than `busy-reply-threshold`, sometimes within a transaction. Or a
+/// transaction with such a script in its middle.
 pub(super) fn slow_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
+    if rng.chance(200) {
+        let steps = rng.range(200, 400).to_string();
+        let pause = ["EVAL", PAUSE, "0", &steps].map(String::from);
+        return transaction(rng, vec![pause.into()]);
+    }
     let mut steps = [rng.range(200, 400), rng.below(50)];
     rng.shuffle(&mut steps);
     let mut script: Vec<String> = [
@@ -40,48 +72,37 @@ pub(super) fn slow_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
 
 /// A transfer with a write and a read of some dozen steps in its middle, as a transaction or as a script.
 pub(super) fn long_transfer(rng: &mut Rng) -> Vec<Vec<String>> {
-    let amount = rng.range(1, 1000);
     let members: String = (0..rng.range(2, 40)).map(|n| format!(" m{n}")).collect();
-    let commands = [
-        format!("DECRBY {} {amount}", rng.pick(&ACCOUNTS)),
+    let middle = [
         format!("SADD {SCRATCH}{members}"),
         format!("SUNIONSTORE {SCRATCH} {SCRATCH} {SCRATCH}"),
         format!("SUNION {SCRATCH} {SCRATCH}"),
         format!("DEL {SCRATCH}"),
-        format!("INCRBY {} {amount}", rng.pick(&ACCOUNTS)),
     ];
     if rng.chance(500) {
-        let calls =
-            commands.map(|command| format!("redis.call('{}') ", command.replace(' ', "', '")));
-        return vec![
-            ["EVAL", &calls.concat(), "1", SCRATCH]
-                .map(String::from)
-                .into(),
-        ];
+        return transaction(rng, middle.map(|command| words(&command)).into());
     }
-    let queued = commands.map(|command| words(&command));
-    [&[words("MULTI")], &queued[..], &[words("EXEC")]].concat()
+    let amount = rng.range(1, 1000);
+    let [debit, credit] =
+        ["DECRBY", "INCRBY"].map(|verb| format!("{verb} {} {amount}", rng.pick(&ACCOUNTS)));
+    let calls: String = ([debit].into_iter().chain(middle).chain([credit]))
+        .map(|command| format!("redis.call('{}') ", command.replace(' ', "', '")))
+        .collect();
+    vec![["EVAL", &calls, "1", SCRATCH].map(String::from).into()]
 }
 
 /// A transfer, as a transaction or as a script.
 pub(super) fn transfer(rng: &mut Rng) -> Vec<Vec<String>> {
-    let (from, to, amount) = (
-        *rng.pick(&ACCOUNTS),
-        *rng.pick(&ACCOUNTS),
-        rng.range(1, 1000),
-    );
     if rng.chance(500) {
-        return vec![
-            ["EVAL", TRANSFER, "2", from, to, &amount.to_string()]
-                .map(String::from)
-                .into(),
-        ];
+        return transaction(rng, Vec::new());
     }
-    let (debit, credit) = (
-        format!("DECRBY {from} {amount}"),
-        format!("INCRBY {to} {amount}"),
-    );
-    ["MULTI", &debit, &credit, "EXEC"].map(words).into()
+    let (from, to) = (*rng.pick(&ACCOUNTS), *rng.pick(&ACCOUNTS));
+    let amount = rng.range(1, 1000).to_string();
+    vec![
+        ["EVAL", TRANSFER, "2", from, to, &amount]
+            .map(String::from)
+            .into(),
+    ]
 }
 
 /// Reads all accounts.

@@ -1,4 +1,4 @@
-//! A script is whole, whatever becomes of its server's role and slots while it runs.
+//! A script or transaction is whole, whatever becomes of its server's role and slots while it runs.
 
 use alloc::format;
 use alloc::string::String;
@@ -148,4 +148,78 @@ fn a_script_of_the_primary_writes_although_clients_may_not() {
     );
     node.receive(conn, &stream);
     assert_eq!(node.run("GET k"), "$3 new");
+}
+
+const CREDIT: &str = "return redis.call('incr', '{a}2')";
+
+/// Begins a transaction as client 1, and stops in the script that comes after its first command.
+fn begin_transaction(node: &mut Node, first: &str, slow_script: &str, last: &str) {
+    node.join(1);
+    node.hold = true;
+    let slow = format!("EVAL \"for i = 1, 3e6 do end {slow_script}\" 0");
+    let commands = ["MULTI", first, &slow, last, "EXEC", ""].join("\r\n");
+    node.feed(1, commands.as_bytes(), 0);
+    let is_busy = (0..20).any(|_| {
+        node.advance(1);
+        node.turn();
+        node.engine.parts.suspended.busy().is_some()
+    });
+    assert!(is_busy);
+}
+
+#[test]
+fn a_transaction_that_writes_is_whole_after_a_failover() {
+    let credit = format!("EVAL \"{CREDIT}\" 0");
+    let declared = format!("EVAL \"#!lua\\n{CREDIT}\" 0");
+    let debit = "EVAL \"return redis.call('incr', '{a}1')\" 0";
+    let cases = [
+        ("INCR {a}1", CREDIT, "ECHO 1"),
+        ("INCR {a}1", "", &credit),
+        ("INCR {a}1", "", &declared),
+        (debit, "", &credit),
+        ("ECHO 1", CREDIT, "INCR {a}1"),
+    ];
+    for (first, slow_script, last) in cases {
+        let mut node = node(true, &format!("{SETTINGS}\nreplica-serve-stale-data no"));
+        begin_transaction(&mut node, first, slow_script, last);
+        lose(&mut node, "0-16383");
+        let reply = finish(&mut node);
+        assert!(!reply.contains(" -"), "{first}, {last}: {reply}");
+        assert_eq!(node.info("role"), "slave");
+        node.advance(2000);
+        let keys = node
+            .restart(Loss::All, 0)
+            .engine
+            .parts
+            .keyspace
+            .store
+            .database(0)
+            .len();
+        assert_eq!(keys, 2, "{first}, {last}");
+    }
+}
+
+#[test]
+fn a_transaction_that_has_only_read_does_not_write_after_a_failover() {
+    let mut node = node(true, SETTINGS);
+    let credit = format!("EVAL \"{CREDIT}\" 0");
+    // (What held for an earlier transaction does not count.)
+    for command in ["MULTI", "DEL {a}1", "EXEC"] {
+        node.run(command);
+    }
+    begin_transaction(&mut node, "GET {a}1", CREDIT, &credit);
+    lose(&mut node, "0-16383");
+    assert_eq!(finish(&mut node).matches("-READONLY").count(), 2);
+    assert_eq!(node.run("DBSIZE"), ":0");
+}
+
+#[test]
+fn a_script_does_not_write_after_replicaof_in_its_own_transaction() {
+    let mut node = Node::start(config(SETTINGS), Disk::default());
+    let credit = format!("EVAL \"{CREDIT}\" 0");
+    for command in ["MULTI", "SET k v", "REPLICAOF 10.0.0.9 7000", &credit] {
+        node.run(command);
+    }
+    let reply = node.run("EXEC");
+    assert!(reply.starts_with("*3 +OK +OK -READONLY"), "{reply}");
 }

@@ -185,6 +185,8 @@ pub struct Running {
     pub busy: bool,
     /// It is part of a transaction, which continues when the script has ended.
     in_transaction: bool,
+    /// Its transaction was allowed to write.
+    in_writing_transaction: bool,
     /// It could be given up and run again, and nobody would see a difference.
     can_be_repeated: bool,
     /// Its commands may go on in steps.
@@ -347,6 +349,7 @@ fn start(
         keys: call.keys,
         resp3: caller.out.resp3,
     });
+    let in_transaction = caller.is(alert::MULTI);
     let running = Running {
         vm: Some(vm),
         kind: call.kind,
@@ -371,7 +374,9 @@ fn start(
             .first()
             .filter(|_| call.keys > 0)
             .map(|key| slot_of(key)),
-        slots_at_start: None,
+        slots_at_start: in_transaction
+            .then(|| parts.suspended.admission.slots.clone())
+            .flatten(),
         start: now,
         began_us,
         step_us: began_us,
@@ -379,10 +384,11 @@ fn start(
         own_transaction: false,
         slices: 0,
         busy: false,
-        in_transaction: caller.is(alert::MULTI),
+        in_transaction,
+        in_writing_transaction: permit::is_in_writing_transaction(parts, caller),
         is_plain: inner::is_plain(caller),
         others_us: 0,
-        can_be_repeated: !caller.is(alert::MULTI)
+        can_be_repeated: !in_transaction
             // (CLIENT CACHING holds for one request.)
             && caller.tracking.is_none()
             && call.flags & script::flag::HAS_UPVALUES == 0
@@ -474,6 +480,7 @@ fn journal_writes(parts: &mut Parts, running: &Running, caller: &Session) {
     {
         log.add_script(&running.name);
     }
+    parts.suspended.admission.writes |= running.in_transaction && running.wrote;
     if running.own_transaction {
         parts.keyspace.effects.close(&mut parts.keyspace.journal);
         let name = (running.number).map_or("eval", |number| parts.index.all()[number].name);

@@ -44,10 +44,17 @@ pub fn park(parts: &mut Parts, caller: &mut Session, running: Box<Running>) {
     parts.keyspace.effects.begin();
 }
 
-/// To be called before the cluster may change: the suspended script goes on with the slots with which it began.
+/// To be called before the cluster may change: the suspended script goes on with the slots with which it began, and so
+/// do the further scripts of a transaction.
 pub(crate) fn remember_slots(parts: &mut Parts) {
-    if let (Some(running), Some(cluster)) = (&mut parts.suspended.script, &parts.cluster) {
+    let (suspended, Some(cluster)) = (&mut parts.suspended, &parts.cluster) else {
+        return;
+    };
+    if let Some(running) = &mut suspended.script {
         (running.slots_at_start).get_or_insert_with(|| cluster.settled_slots());
+    }
+    if suspended.transaction.is_some() {
+        (suspended.admission.slots).get_or_insert_with(|| cluster.settled_slots());
     }
 }
 

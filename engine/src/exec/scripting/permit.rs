@@ -28,9 +28,11 @@ pub(super) fn check_script(
 ) -> Result<bool, CommandError> {
     let is = |bit: u32| call.flags & bit != 0;
     let trusted = caller.is(alert::TRUSTED);
-    let stale = parts.is(condition::STALE) && !parts.config.replica_serve_stale_data;
+    let is_admitted = is_in_writing_transaction(parts, caller);
+    let stale =
+        parts.is(condition::STALE) && !parts.config.replica_serve_stale_data && !is_admitted;
     let fail = |text: &'static str| Err(CommandError::fixed(text));
-    let oom = parts.is(condition::MAXMEMORY) && !trusted && !evict::make_room(parts, now);
+    let oom = parts.is(condition::MAXMEMORY) && !trusted && lacks_room(parts, caller, now);
     if is(script::flag::COMPATIBLE) {
         if stale {
             return fail(
@@ -48,11 +50,12 @@ pub(super) fn check_script(
         );
     }
     if !is(script::flag::NO_WRITES) {
-        if parts.is(condition::REPLICA) && parts.config.replica_read_only && !trusted {
+        let is_exempt = trusted || is_admitted;
+        if parts.is(condition::REPLICA) && parts.config.replica_read_only && !is_exempt {
             return fail("READONLY Can not run script with write flag on readonly replica");
         }
         if parts.is(condition::DISK_ERROR)
-            && !trusted
+            && !is_exempt
             && let Some(gate) = parts.persistence.write_gate()
         {
             return Err(CommandError::text(format!(
@@ -67,7 +70,10 @@ pub(super) fn check_script(
         if call.read_only {
             return fail("ERR Can not execute a script with write flag using *_ro command.");
         }
-        if parts.is(condition::MIN_REPLICAS) && !parts.replication.writes_allowed(now) {
+        if parts.is(condition::MIN_REPLICAS)
+            && !is_admitted
+            && !parts.replication.writes_allowed(now)
+        {
             return fail("NOREPLICAS Not enough good replicas to write.");
         }
         if oom && !is(script::flag::ALLOW_OOM) {
@@ -77,6 +83,22 @@ pub(super) fn check_script(
         }
     }
     Ok(oom)
+}
+
+/// No key is evicted in the middle of a transaction, and what it has added does not count against its scripts.
+fn lacks_room(parts: &mut Parts, caller: &Session, now: Now) -> bool {
+    match caller.is(alert::MULTI) && !planted::is(Bug::MakesRoomInTransaction) {
+        true => parts.suspended.admission.lacks_room,
+        false => !evict::make_room(parts, now),
+    }
+}
+
+/// Whether a script of this caller is a part of a transaction that was allowed to write, and stays so.
+pub(super) fn is_in_writing_transaction(parts: &Parts, caller: &Session) -> bool {
+    caller.is(alert::MULTI)
+        && parts.suspended.admission.writes
+        && !parts.suspended.admission.administers
+        && !planted::is(Bug::EndsTransactionHalfway)
 }
 
 /// The number of the command that was refused, if it is known, and the error.
@@ -103,9 +125,10 @@ pub(super) fn check_command(
     if is(flag::NOSCRIPT) && !parts.scripts.unrestricted {
         return fail("ERR This Redis command is not allowed from script");
     }
-    // (One that has written, on a primary that has been demoted since, must not end halfway.)
+    // It must not end halfway, whatever has become of the server since it began; nor must its transaction.
+    let must_finish = running.wrote || running.in_writing_transaction;
     if parts.conditions != 0
-        && (!running.wrote || planted::is(Bug::EndsScriptWhenStale))
+        && (!must_finish || planted::is(Bug::EndsScriptWhenStale))
         && parts.is(condition::STALE)
         && !parts.config.replica_serve_stale_data
         && !is(flag::STALE)
@@ -135,7 +158,7 @@ pub(super) fn check_command(
         return fail("ERR Write commands are not allowed from read-only scripts.");
     }
     let trusted = running.session.is(alert::TRUSTED);
-    if is(flag::WRITE) && !running.wrote && !trusted && parts.conditions != 0 {
+    if is(flag::WRITE) && !must_finish && !trusted && parts.conditions != 0 {
         if parts.is(condition::REPLICA) && parts.config.replica_read_only {
             return fail("READONLY You can't write against a read only replica.");
         }
@@ -159,10 +182,9 @@ pub(super) fn check_command(
             first_hash: None,
         };
         let session = &running.session;
-        // The cluster may go down while a slow script runs, or give its slots to another node. One that has written must
-        // not end halfway for that.
+        // The cluster may go down while a slow script runs, or give its slots to another node.
         let goes_on = |error: &CommandError| {
-            running.wrote
+            must_finish
                 && *error != CROSS_SLOT
                 && had_slots_of(running, command, args)
                 && !planted::is(Bug::EndsScriptWhenDown)
@@ -196,7 +218,7 @@ pub(super) fn check_command(
     Ok((number, command))
 }
 
-/// Whether this node had the slots of all keys of a command for itself when the script began.
+/// Whether this node had the slots of all keys of a command for itself when the script, or its transaction, began.
 fn had_slots_of(running: &Running, command: &Command, args: &[&[u8]]) -> bool {
     let Some(slots) = &running.slots_at_start else {
         return false;
