@@ -1,4 +1,4 @@
-//! Read-only access for the simulator's checkers; only with the feature `verify`.
+//! What the simulator's checkers read, and the one fault that it cannot inject from outside. Only with the feature `verify`.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -114,6 +114,13 @@ pub struct Backlog {
 }
 
 impl Engine {
+    /// From now on, requests for room under `maxmemory` fail as if nothing could be evicted: each whose bit is set, going
+    /// round. 0 ends that.
+    pub fn refuse_room(&mut self, pattern: u64) {
+        self.parts.pool.refusals = pattern;
+        self.parts.update_conditions();
+    }
+
     /// The work that is left to do.
     pub fn backlog(&self, now: Now) -> Backlog {
         let store = &self.parts.keyspace.store;

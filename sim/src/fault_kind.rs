@@ -102,6 +102,8 @@ fault_kinds! {
     LostNames = "DISK-9" "lost-names",
     /// The data reaches `maxmemory`.
     Maxmemory = "MEM-1" "maxmemory",
+    /// A server finds no room for a write, at any place where it asks.
+    NoRoom = "MEM-2" "no-room",
     /// A replica reaches its output buffer limit.
     OutputLimit = "MEM-3" "output-limit",
     /// A client reads slowly.
@@ -165,6 +167,7 @@ impl FaultKind {
             Fault::DiskErrors { .. } => Self::SyncErrors,
             Fault::Rot { .. } => Self::BitRot,
             Fault::SlowSync { .. } => Self::SlowSync,
+            Fault::NoRoom { .. } => Self::NoRoom,
             Fault::Reshard { .. } => Self::Resharding,
             Fault::Forget { .. } | Fault::Dismiss { .. } | Fault::Replicate { .. } => {
                 Self::Membership

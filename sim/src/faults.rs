@@ -230,6 +230,15 @@ pub enum Fault {
         /// How long.
         for_us: u64,
     },
+    /// MEM-2: where a server asks whether there is room for a write, it may find none, however little it holds.
+    NoRoom {
+        /// Which node.
+        node: u16,
+        /// One bit for each request for room, going round: set if it is refused.
+        pattern: u64,
+        /// How long.
+        for_us: u64,
+    },
     /// OP-6: the operator sends a command, such as `BGSAVE`.
     Command {
         /// Which node.
@@ -458,6 +467,7 @@ impl Fault {
             | Fault::DiskErrors { node, .. }
             | Fault::Rot { node, .. }
             | Fault::SlowSync { node, .. }
+            | Fault::NoRoom { node, .. }
             | Fault::Command { node, .. }
             | Fault::Dismiss { node, .. }
             | Fault::Promote { node } => vec![node],
@@ -501,6 +511,7 @@ impl Fault {
             | Fault::BadReads { for_us, .. }
             | Fault::DiskErrors { for_us, .. }
             | Fault::Rot { for_us, .. }
+            | Fault::NoRoom { for_us, .. }
             | Fault::SlowSync { for_us, .. } => Some(for_us),
             Fault::Reset { .. }
             | Fault::Jump { .. }

@@ -95,7 +95,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 15] = [
+    let variations: [(u64, Variation); 16] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -111,6 +111,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (500, add_assigned_replicas),
         (100, add_long_loads),
         (300, add_series),
+        (100, add_lack_of_room),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -167,6 +168,28 @@ fn add_series(plan: &mut Plan, rng: &mut Rng) {
         }
         at += rng.log_range(100 * MS, 8 * SEC);
     }
+}
+
+/// Servers are at the edge of their memory: some of their requests for room fail, or all.
+fn add_lack_of_room(plan: &mut Plan, rng: &mut Rng) {
+    for _ in 0..rng.log_range(2, 40) {
+        let node = rng.below(plan.servers().into()) as u16;
+        let pattern = (0..rng.below(5)).fold(u64::MAX, |bits, _| bits & rng.next_u64());
+        let (at, for_us) = (
+            rng.range(SEC, plan.chaos_until),
+            rng.log_range(10 * MS, 10 * SEC),
+        );
+        plan.faults.push((
+            at,
+            Fault::NoRoom {
+                node,
+                pattern,
+                for_us,
+            },
+        ));
+    }
+    // (They do not expect OOM.)
+    (plan.acl_client, plan.script_debug_client) = (false, false);
 }
 
 /// Sentinels are asked, too.

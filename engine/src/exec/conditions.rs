@@ -88,7 +88,10 @@ impl Parts {
         let has_no_base = self.persistence.writes_first_base() && self.persistence.was_rebased();
         [
             (condition::CLUSTER, config.cluster_enabled),
-            (condition::MAXMEMORY, config.maxmemory > 0),
+            (
+                condition::MAXMEMORY,
+                config.maxmemory > 0 || self.pool.has_refusals(),
+            ),
             (
                 condition::MIN_REPLICAS,
                 config.min_replicas_to_write > 0 || config.min_replicas_to_ack > 0,

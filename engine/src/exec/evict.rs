@@ -43,6 +43,33 @@ pub struct Pool {
     garbage: usize,
     /// No room could be made then.
     was_exhausted: bool,
+    /// See [`Engine::refuse_room`](crate::Engine::refuse_room).
+    #[cfg(feature = "verify")]
+    pub(crate) refusals: u64,
+}
+
+#[cfg(feature = "verify")]
+impl Pool {
+    /// Whether the simulator makes some requests for room fail.
+    pub(super) fn has_refusals(&self) -> bool {
+        self.refusals != 0
+    }
+
+    fn refuses_next(&mut self) -> bool {
+        self.refusals = self.refusals.rotate_right(1);
+        self.refusals & 1 == 1
+    }
+}
+
+#[cfg(not(feature = "verify"))]
+impl Pool {
+    pub(super) fn has_refusals(&self) -> bool {
+        false
+    }
+
+    fn refuses_next(&mut self) -> bool {
+        false
+    }
 }
 
 /// The fixed memory of an engine without data and clients.
@@ -88,7 +115,8 @@ pub enum Room {
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
 pub fn make_room(parts: &mut Parts, now: Now) -> bool {
-    let fits = free_and_evict(parts, now);
+    let is_refused = parts.pool.refuses_next() && !may_exceed_limit(parts);
+    let fits = !is_refused && free_and_evict(parts, now);
     parts.pool.was_exhausted = !fits;
     fits
 }
@@ -144,19 +172,7 @@ fn keys_to_evict(tenacity: u32) -> usize {
 pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room {
     let limit = parts.config.maxmemory << u32::from(planted::is(Bug::EvictsTooLate));
     let begun_at = used(parts);
-    if limit == 0 || begun_at <= limit {
-        return Room::Enough;
-    }
-    // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
-    // file that is being loaded relies on its beginning.
-    let follows = parts.is(condition::REPLICA) && parts.config.replica_ignore_maxmemory;
-    if parts.is(condition::PAUSED | condition::LOADING) || follows {
-        return Room::Enough;
-    }
-    // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
-    if parts.suspended.busy().is_some() && !planted::is(Bug::EvictsDuringScript)
-        || parts.suspended.interleaving.is_some()
-    {
+    if limit == 0 || begun_at <= limit || may_exceed_limit(parts) {
         return Room::Enough;
     }
     for evicted in 0.. {
@@ -184,6 +200,17 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
         }
     }
     Room::Evicting
+}
+
+/// Whether nothing may be evicted now, and nothing is refused for that.
+fn may_exceed_limit(parts: &Parts) -> bool {
+    // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
+    // file that is being loaded relies on its beginning.
+    let follows = parts.is(condition::REPLICA) && parts.config.replica_ignore_maxmemory;
+    // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
+    let is_suspended = parts.suspended.busy().is_some() && !planted::is(Bug::EvictsDuringScript)
+        || parts.suspended.interleaving.is_some();
+    parts.is(condition::PAUSED | condition::LOADING) || follows || is_suspended
 }
 
 /// Finds a key to evict.

@@ -107,6 +107,8 @@ pub struct Node {
     /// Chooses the damage, if the plan has any for this node.
     pub bus_damage: Option<Rng>,
     damaged_links: BTreeMap<EndRef, DamagedBus>,
+    /// See [`Node::refuse_room`].
+    room_refusals: u64,
     process: Option<Process>,
     seeds: Rng,
     inbox: Vec<Input>,
@@ -183,6 +185,7 @@ impl Node {
             bus_fault: None,
             bus_damage: None,
             damaged_links: BTreeMap::new(),
+            room_refusals: 0,
             process: None,
             seeds,
             inbox: Vec::new(),
@@ -252,6 +255,7 @@ impl Node {
                 Process::Engine(engine)
             }
         });
+        self.refuse_room(self.room_refusals);
         self.deadline = self.process.as_ref().and_then(Process::deadline);
         self.busy_until = now;
         self.ran = ActiveTime::begin(now);
@@ -294,6 +298,16 @@ impl Node {
         };
         self.inbox.push(Input::Disk { op, result });
         next
+    }
+
+    /// Makes this process and later ones find no room for some writes (MEM-2): see [`Engine::refuse_room`].
+    pub fn refuse_room(&mut self, pattern: u64) {
+        let before = std::mem::replace(&mut self.room_refusals, pattern);
+        if let Some(Process::Engine(engine)) = &mut self.process
+            && before | pattern != 0
+        {
+            engine.refuse_room(pattern);
+        }
     }
 
     /// Sends SIGTERM.

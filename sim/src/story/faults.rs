@@ -105,6 +105,10 @@ impl Fault {
             Fault::SlowSync { node, mean_us, .. } => {
                 format!("syncs on n{node} take about {}", Span(mean_us))
             }
+            Fault::NoRoom { node, pattern, .. } => {
+                let refused = pattern.count_ones();
+                format!("n{node} finds no room in its memory {refused} times of 64")
+            }
             Fault::Command { node, line } => format!("the operator sends {line} to n{node}"),
             Fault::Reshard { group, .. } => {
                 format!("the operator orders the slot of {{g{group}}} to move")

@@ -178,6 +178,9 @@ impl World<'_> {
                 let faults = self.nodes[usize::from(node)].disk.faults();
                 (faults.slow_sync_us, faults.slow_sync_until) = (mean_us, self.now + for_us);
             }
+            Fault::NoRoom { node, pattern, .. } => {
+                self.nodes[usize::from(node)].refuse_room(pattern)
+            }
             Fault::Command { node, line } => self.operate(node, line.to_owned()),
             Fault::Reshard {
                 group,
@@ -326,6 +329,7 @@ impl World<'_> {
                 let faults = self.nodes[usize::from(node)].disk.faults();
                 (faults.slow_sync_us, faults.slow_sync_until) = (0, 0);
             }
+            Fault::NoRoom { node, .. } => self.nodes[usize::from(node)].refuse_room(0),
             Fault::Pause { .. }
             | Fault::Reset { .. }
             | Fault::Stall { .. }

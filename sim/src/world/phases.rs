@@ -61,6 +61,7 @@ impl World<'_> {
         *node.disk.faults() = Default::default();
         node.clock.heal();
         node.slowness = 1;
+        node.refuse_room(0);
         node.bus_fault = None;
         node.paused_until = now;
         node.dies_after = None;

@@ -53,6 +53,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         SlowSync => (ClaimsUnsafeSlots, Kind::Resharding, with_target_cut_off, &[Clog, PowerFailure, Resharding]),
         LostNames => (ForgetsSyncDir, Kind::Always, unchanged, &[PowerFailure]),
         Maxmemory => (EvictsLastingKeys, Kind::Always, with_tight_memory, &[]),
+        NoRoom => (MakesRoomInTransaction, Kind::Always, with_bank_short_of_room, &[]),
         OutputLimit => (SkipsOverflow, Kind::VariedReplicated, unchanged, &[]),
         SlowReader => (IgnoresShortWritesToClients, Kind::Always, with_slow_reader, &[Pipelining]),
         Pipelining => (DropsRequestsBehindBlocked, Kind::Always, unchanged, &[]),

@@ -202,6 +202,17 @@ pub fn with_bank_alone(plan: &mut Plan) {
         .collect();
 }
 
+/// The bank works on a server at which one request for room in four fails.
+pub fn with_bank_short_of_room(plan: &mut Plan) {
+    with_bank_alone(plan);
+    let lack = Fault::NoRoom {
+        node: 0,
+        pattern: 0x1208_4c01_8032_4109,
+        for_us: SEC,
+    };
+    plan.faults = vec![(SEC, lack)];
+}
+
 /// A client caches a key that nobody touches until it expires.
 pub fn with_expiring_key(plan: &mut Plan) {
     plan.set_operations(&[]);
