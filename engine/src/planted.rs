@@ -272,6 +272,8 @@ bugs! {
     RunsScriptsInPause,
     /// In a cluster, writes of scripts are not journalled.
     ScriptsInSilence,
+    /// After ASKING a node serves any slot, although it does not import it.
+    ServesAfterAsking,
     /// An elected replica becomes a primary before nodes.conf says so.
     ServesBeforeSync,
     /// A cluster node that is new and alone synchronises the replicas of another one.

@@ -38,6 +38,9 @@ pub struct ClientSettings {
     /// Whether it finds the node of a key group by redirections (cluster) or by trying one after the other
     /// (replication).
     pub cluster: bool,
+    /// It sends `ASKING` before each operation, though no node has told it to (CLI-5).
+    #[serde(default)]
+    pub always_asks: bool,
     /// Length of large values.
     pub large: u32,
 }
@@ -424,6 +427,7 @@ impl Client {
                 .for_each(|argv| resp::encode_request(&mut bytes, argv));
             resp::encode_request(&mut bytes, &[b"EXEC"]);
         }
+        let asking = asking || self.settings.always_asks;
         let link = self.link(env, node);
         if asking {
             resp::encode_request(&mut link.out, &[b"ASKING"]);

@@ -112,6 +112,8 @@ fault_kinds! {
     Pipelining = "CLI-2" "pipelining",
     /// A client disconnects in the middle of an operation.
     Hangup = "CLI-3" "hangup",
+    /// A client sends `ASKING` to nodes that import nothing.
+    StrayAsking = "CLI-5" "stray-asking",
     /// Clients keep a local cache.
     Tracking = "CLI-6" "tracking",
     /// A client sends bytes that are no command.
@@ -206,6 +208,7 @@ impl FaultKind {
             Self::SlowReader => clients.for_each(|client| client.slow = None),
             Self::Pipelining => clients.for_each(|client| client.depth = 1),
             Self::Hangup => remove_operations(plan, |act| matches!(act, Act::Hangup(_))),
+            Self::StrayAsking => clients.for_each(|client| client.always_asks = false),
             Self::Tracking => plan.apps.retain(|app| app.job != Job::Cache),
             Self::Garbage => remove_operations(plan, |act| act == Act::Garbage),
             Self::BlockedClients => plan.apps.retain(|app| app.job != Job::Consume),

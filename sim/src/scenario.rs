@@ -197,6 +197,7 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
             depth: rng.log_range(1, 12) as usize,
             timeout_us: rng.log_range(300 * MS, 5 * SEC),
             resp3: rng.chance(300),
+            always_asks: false,
             slow: (slow_clients && id == 1).then(|| {
                 (
                     rng.log_range(10, 2000) as usize,

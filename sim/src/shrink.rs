@@ -136,6 +136,7 @@ impl Search {
                         settings.slow,
                         settings.large,
                     ) = (1, false, None, 0);
+                    settings.always_asks = false;
                 }
             },
             // The first client stays, for the audit.

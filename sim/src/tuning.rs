@@ -95,7 +95,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 16] = [
+    let variations: [(u64, Variation); 17] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -112,6 +112,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_long_loads),
         (300, add_series),
         (100, add_lack_of_room),
+        (100, add_stray_asking),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -190,6 +191,15 @@ fn add_lack_of_room(plan: &mut Plan, rng: &mut Rng) {
     }
     // (They do not expect OOM.)
     (plan.acl_client, plan.script_debug_client) = (false, false);
+}
+
+/// Not where slots move key by key: there the target believes such a client, as in Redis.
+fn add_stray_asking(plan: &mut Plan, rng: &mut Rng) {
+    if plan.layout.is_some() && plan.kind != Kind::KeyByKey {
+        for client in &mut plan.clients {
+            client.settings.always_asks = rng.chance(500);
+        }
+    }
 }
 
 /// Sentinels are asked, too.

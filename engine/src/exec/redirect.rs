@@ -171,6 +171,9 @@ pub(crate) fn redirect(
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.
         Route::Ask(_) if keys.lacks_key_in_transit => Route::CHANGING_HANDS,
+        Route::Moved(_) if planted::is(Bug::ServesAfterAsking) && session.is(alert::ASKING) => {
+            Route::Local
+        }
         route => route,
     };
     route.error().map(CommandError::text)

@@ -95,6 +95,8 @@ invariants! {
     Candidacy = "C13" "candidacy" Safety,
     /// A node votes only for a request that it knows no reason to refuse.
     FairVote = "C14" "fair-vote" Safety,
+    /// A node executes commands only on its own slots.
+    OwnerServes = "C15" "owner-serves" Safety,
     /// Shards that lose nothing are as one server, whichever has a key.
     OneCopy = "M1" "one-copy" Safety,
     /// In the end no node has keys of another shard's slots.

@@ -16,6 +16,7 @@ mod invariant;
 pub mod linear;
 pub mod mandates;
 pub mod minority;
+pub mod ownership;
 pub mod primary_terms;
 pub mod progress;
 pub mod recording;

@@ -9,6 +9,7 @@ use crate::checkers::cluster::Cluster;
 use crate::checkers::descent::Descent;
 use crate::checkers::elections::{Elections, Electorate};
 use crate::checkers::mandates::{Mandate, Mandates};
+use crate::checkers::ownership::Ownership;
 use crate::checkers::refusals::Reason;
 use crate::checkers::saved_epochs::SavedEpochs;
 use crate::checkers::suspicion::Suspicion;
@@ -31,6 +32,7 @@ pub(super) struct ClusterCheckers {
     pub bus: bus::Reader,
     pub node_timeouts: RangeInclusive<Micros>,
     pub mandates: Mandates,
+    pub ownership: Ownership,
     pub saved: SavedEpochs,
     pub suspicion: Suspicion,
     epochs: Cluster,
@@ -130,6 +132,7 @@ impl ClusterCheckers {
             bans: Bans::default(),
             bus: bus::Reader::default(),
             mandates: Mandates::default(),
+            ownership: Ownership::default(),
             suspicion: Suspicion::new(plan.servers(), *plan.node_timeouts().start()),
             node_timeouts: plan.node_timeouts(),
             epochs: Cluster::default(),
@@ -291,7 +294,9 @@ impl World<'_> {
             self.violations
                 .extend(self.cluster.epochs.observe(id, self.now, &view.probe));
         }
-        self.cluster.descent.observe(&standing, &view.own_slots());
+        let own_slots = view.own_slots();
+        self.cluster.descent.observe(&standing, &own_slots);
+        self.cluster.ownership.observe(id, self.now, own_slots);
         self.cluster.suspicion.on_view(&view.owners);
         // (A node that is loading may not have read its map yet.)
         if !standing.loading {

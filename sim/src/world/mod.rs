@@ -629,6 +629,10 @@ impl<'p> World<'p> {
             violations.extend(self.refusals.times.judge(&self.history));
             let needed = |node| self.plan.replicas_to_ack(node);
             violations.extend(self.copies.judge(&self.history, needed));
+            // (The target of a slot that moves key by key serves it before it has it.)
+            if self.plan.layout.is_some() && self.plan.kind != Kind::KeyByKey {
+                violations.extend(self.cluster.ownership.judge(&self.history));
+            }
         }
         violations.extend(timeouts::judge(&self.history));
         for (reason, mark) in [

@@ -58,6 +58,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         SlowReader => (IgnoresShortWritesToClients, Kind::Always, with_slow_reader, &[Pipelining]),
         Pipelining => (DropsRequestsBehindBlocked, Kind::Always, unchanged, &[]),
         Hangup => (ExpectsWholeRequests, Kind::Always, with_small_values, &[]),
+        StrayAsking => (ServesAfterAsking, Kind::Cluster, with_asking_client, &[]),
         Tracking => (KeepsCachesAtExpiry, Kind::Always, with_expiring_key, &[Administration]),
         Garbage => (TrustsBulkLength, Kind::Always, unchanged, &[]),
         BlockedClients => (KeepsBlockedAtDemotion, Kind::VariedReplicated, unchanged, &[ReplicaOf]),

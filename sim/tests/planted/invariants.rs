@@ -44,6 +44,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         FullCoverage => (IgnoresCoverage, Kind::Cluster, unchanged),
         Candidacy => (IgnoresRank, Kind::Cluster, unchanged),
         FairVote => (VotesAgainstWorkingPrimary, Kind::Cluster, unchanged),
+        OwnerServes => (ServesAfterAsking, Kind::Cluster, with_asking_client),
         OneCopy => (MovesWithoutChanges, Kind::Resharding, unchanged),
         KeysInPlace => (KeepsMovedKeys, Kind::Resharding, unchanged),
         SentinelOneVote => (VotesTwice, Kind::Sentinel, unchanged),

@@ -213,6 +213,11 @@ pub fn with_bank_short_of_room(plan: &mut Plan) {
     plan.faults = vec![(SEC, lack)];
 }
 
+/// The first client sends `ASKING` wherever it goes.
+pub fn with_asking_client(plan: &mut Plan) {
+    plan.clients[0].settings.always_asks = true;
+}
+
 /// A client caches a key that nobody touches until it expires.
 pub fn with_expiring_key(plan: &mut Plan) {
     plan.set_operations(&[]);
