@@ -120,18 +120,21 @@ impl RandomClient {
         });
     }
 
-    /// Single commands, a transaction or a script.
+    /// Single commands, a script, or a transaction, which may have a script in it. The protocol may change on the way.
     fn pipeline(&mut self, unix_ms: u64) -> Vec<Vec<String>> {
         let mut commands = self.draw(&[WRITES, WRITES, WRITES, OTHER_WRITES, READS], unix_ms);
         match self.rng.below(5) {
             0 => {
+                if self.rng.chance(400) {
+                    let [a, b] =
+                        [(); 2].map(|()| self.rng.below(commands.len() as u64 + 1) as usize);
+                    let script = batch(commands.drain(a.min(b)..a.max(b)).collect());
+                    commands.insert(a.min(b), script);
+                }
                 commands.insert(0, words("MULTI"));
                 commands.push(words("EXEC"));
             }
-            1 => {
-                let script = ["EVAL", BATCH, "1", PREFIX].map(String::from);
-                commands = vec![script.into_iter().chain(counted(commands)).collect()];
-            }
+            1 => commands = vec![batch(commands)],
             _ => {}
         }
         if self.rng.chance(100) && self.has_databases {
@@ -139,6 +142,10 @@ impl RandomClient {
         }
         if self.rng.chance(300) {
             commands.insert(0, words("HELLO 3"));
+        }
+        if self.rng.chance(100) {
+            let at = self.rng.below(commands.len() as u64) as usize;
+            commands.insert(at, words(self.rng.pick::<&str>(&["HELLO 2", "HELLO 3"])));
         }
         commands
     }
@@ -233,6 +240,12 @@ impl Application for RandomClient {
             self.end(env);
         }
     }
+}
+
+/// A script that executes these commands.
+fn batch(commands: Vec<Vec<String>>) -> Vec<String> {
+    let script = ["EVAL", BATCH, "1", PREFIX].map(String::from);
+    script.into_iter().chain(counted(commands)).collect()
 }
 
 /// The words of these commands, those of each after their number.
