@@ -164,6 +164,8 @@ bugs! {
     IgnoresQuorum,
     /// A replica does not wait for siblings with newer data.
     IgnoresRank,
+    /// A replica learns the name of its shard only from its primary.
+    IgnoresShardOfSibling,
     /// The runtime drops what a client's socket does not take at once.
     IgnoresShortWritesToClients,
     /// The same for the links between nodes.

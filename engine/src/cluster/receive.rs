@@ -205,6 +205,7 @@ impl Cluster {
             self.ping_late_nodes(now, ping.gossip);
         }
         self.on_extensions(now, sender, ping.extensions);
+        self.learn_shard_from_sibling(ping.header, ping.extensions);
         self.check_possible_successor(sender);
         self.decide_on_kept_keys(sender, ping.extensions);
     }

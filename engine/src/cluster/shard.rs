@@ -9,9 +9,10 @@
 //! one more of the `vars`, which Redis 7.0 ignores.
 
 use super::Cluster;
-use super::bus::{Extension, Kind, MessageFlags};
+use super::bus::{Extension, Header, Kind, MessageFlags};
 use super::node::{Node, NodeId, NodeKey};
 use crate::ConnId;
+use crate::planted::{self, Bug};
 
 impl Cluster {
     /// The name of this node's shard (CLUSTER MYSHARDID).
@@ -60,6 +61,30 @@ impl Cluster {
         }
     }
 
+    /// A replica that has not heard its primary takes the shard's name from another replica: if it were promoted under a name of
+    /// its own, that primary would not know its successor. Only a name that comes in one packet with our primary's ID counts.
+    pub(super) fn learn_shard_from_sibling(
+        &mut self,
+        header: &Header<'_>,
+        extensions: &[Extension<'_>],
+    ) {
+        let primary = self.nodes.me().primary.and_then(|key| self.nodes.get(key));
+        let is_sibling =
+            primary.is_some_and(|our| our.shard.is_none() && header.primary == Some(our.id));
+        // (A replica of Redis may still announce the shard that it has left.)
+        if !is_sibling
+            || !header.message.any(MessageFlags::REPRISE)
+            || planted::is(Bug::IgnoresShardOfSibling)
+        {
+            return;
+        }
+        for extension in extensions {
+            if let Extension::Shard(shard) = extension {
+                self.take_shard_name(*shard);
+            }
+        }
+    }
+
     /// Whether this node is a primary only until it follows its successor. Until then it must not be given slots.
     pub fn is_replaced(&self) -> bool {
         self.nodes.iter().any(|(_, node)| self.is_replaced_by(node))
@@ -80,10 +105,13 @@ impl Cluster {
     pub(super) fn join_shard(&mut self) {
         let me = self.nodes.me();
         let primary = me.primary.and_then(|key| self.nodes.get(key));
-        let Some(shard) = primary.and_then(|node| node.shard) else {
-            return;
-        };
-        if me.shard != Some(shard) {
+        if let Some(shard) = primary.and_then(|node| node.shard) {
+            self.take_shard_name(shard);
+        }
+    }
+
+    fn take_shard_name(&mut self, shard: NodeId) {
+        if self.nodes.me().shard != Some(shard) {
             self.nodes.me_mut().shard = Some(shard);
             self.touch(false);
         }

@@ -448,6 +448,30 @@ fn a_replica_does_not_carry_its_shards_name_to_another_shard() {
 }
 
 #[test]
+fn a_primary_follows_a_successor_that_has_only_heard_its_replica() {
+    let mut world = world_with_cluster(1);
+    world.ledger.claims_unchecked = true;
+    for host in 0..6 {
+        world.configure(host, |settings| {
+            settings.allow_replica_migration = false;
+            settings.replica_no_failover = true;
+        });
+    }
+    world.crash(5);
+    world.partition(&[0]);
+    world.start(5);
+    world.run(100);
+    let id = world.id(0);
+    let sent = world.order(5, |c, now| c.replicate(now, id.as_bytes(), 0));
+    world.run(TIMEOUT);
+    let promoted = world.order(5, |c, now| c.failover(now, false, true));
+    assert!(sent.is_ok() && promoted.is_ok() && world.is_primary(5));
+    assert_eq!(world.c(5).my_shard(), world.c(0).my_shard());
+    world.heal();
+    world.until(3 * TIMEOUT, "the old primary follows", |w| !w.is_primary(0));
+}
+
+#[test]
 fn slots_always_have_an_owner_during_a_failover() {
     // 2 learns of the change only from the old primary, not from the new one (KB-19).
     for seed in 0..4 {
