@@ -5,8 +5,8 @@
 //! primary's successor where slots cannot. Redis 7.0
 //! logs unknown extensions, so it is sent our shard's name only once per connection.
 //!
-//! A replica uses the name of its primary's shard once it knows that, and announces none before. In nodes.conf it is
-//! one more of the `vars`, which Redis 7.0 ignores.
+//! A replica takes the name of its shard from its primary, or else from another replica; it announces none before it has
+//! heard the primary's. In nodes.conf the name is one more of the `vars`, which Redis 7.0 ignores.
 
 use super::Cluster;
 use super::bus::{Extension, Header, Kind, MessageFlags};
