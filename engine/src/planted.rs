@@ -41,6 +41,8 @@ bugs! {
     AwaitsTrialOfRedis,
     /// A member of a replication group follows a primary of an earlier term than it has promised.
     BreaksPromise,
+    /// During a pause, any amount of requests may wait of a client that has not logged in.
+    BuffersForIntruders,
     /// Keys can be written while MIGRATE sends them.
     ChangesKeysInTransit,
     /// Permissions are checked when a command comes, but not when it is executed later, by EXEC or after blocking on
@@ -250,6 +252,8 @@ bugs! {
     PausesAsReplica,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.
     PausesBriefly,
+    /// Commands of Pub/Sub need no login.
+    PublishesWithoutLogin,
     /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.
     ReadsMovingSlots,
     /// A replica's change log lacks the flags and versions of memcached's items.

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::exec::parts::condition;
-use crate::face::Now;
+use crate::face::{ConnId, Now};
 use crate::store::{ItemMeta, Object, ValueRef};
 
 /// A node's role and replication state. Cheap to get.
@@ -132,6 +132,11 @@ impl Engine {
             expired: self.parts.stats.expired + self.parts.stats.expired_fields,
             evicted: self.parts.stats.evicted,
         }
+    }
+
+    /// The memory of a client in bytes, as `CLIENT LIST` shows it.
+    pub fn client_memory(&self, conn: ConnId) -> usize {
+        (self.parts.sessions.clients.get(conn)).map_or(0, |session| session.memory())
     }
 
     /// The address that a Sentinel gives as the primary's.

@@ -118,6 +118,8 @@ fault_kinds! {
     Tracking = "CLI-6" "tracking",
     /// A client sends bytes that are no command.
     Garbage = "CLI-7" "garbage",
+    /// A client without a password floods the servers.
+    Intruder = "CLI-7" "intruder",
     /// Clients stay blocked for long.
     BlockedClients = "CLI-8" "blocked-clients",
     /// An operator orders a failover.
@@ -211,6 +213,7 @@ impl FaultKind {
             Self::StrayAsking => clients.for_each(|client| client.always_asks = false),
             Self::Tracking => plan.apps.retain(|app| app.job != Job::Cache),
             Self::Garbage => remove_operations(plan, |act| act == Act::Garbage),
+            Self::Intruder => plan.apps.retain(|app| app.job != Job::Intrude),
             Self::BlockedClients => plan.apps.retain(|app| app.job != Job::Consume),
             Self::Resharding => {
                 plan.apps.retain(|app| app.job != Job::MoveSlots);

@@ -30,6 +30,7 @@ const LOGS: &[(&str, &str)] = &[
     ),
     ("bus.bad-frame", "Bad message length or signature"),
     ("bus.impossible-epoch", "with an impossible epoch"),
+    ("client.flood-ended", "reached max query buffer length"),
     ("cluster.epoch-collision", "configEpoch collision with node"),
     (
         "cluster.failure-cleared",

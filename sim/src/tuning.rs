@@ -1,5 +1,6 @@
 //! Draws what operators tune on single servers: limits, timeouts and passwords, and orders that they give in trouble.
 
+use crate::apps::{AppPlan, Job};
 use crate::checkers::Invariant;
 use crate::faults::{Fault, Line};
 use crate::node::Program;
@@ -95,7 +96,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 17] = [
+    let variations: [(u64, Variation); 18] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -113,6 +114,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (300, add_series),
         (100, add_lack_of_room),
         (100, add_stray_asking),
+        (50, add_intruder),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -200,6 +202,15 @@ fn add_stray_asking(plan: &mut Plan, rng: &mut Rng) {
             client.settings.always_asks = rng.chance(500);
         }
     }
+}
+
+/// Servers want a password, or a certificate, which all but the intruder have. In pauses its requests pile up.
+fn add_intruder(plan: &mut Plan, rng: &mut Rng) {
+    plan.configure("requirepass", "secret");
+    plan.configure("tls-auth-clients-user", "CN");
+    let (job, pause_us) = (Job::Intrude, rng.log_range(50 * MS, 500 * MS));
+    plan.apps.push(AppPlan { job, pause_us });
+    add_orders(plan, rng, 500, &["CLIENT PAUSE 1000 ALL"]);
 }
 
 /// Sentinels are asked, too.

@@ -91,7 +91,10 @@ fn check_all(
         ]));
     }
     let trusted = session.is(alert::TRUSTED);
-    if session.is(alert::UNAUTHENTICATED) && !is(flag::NO_AUTH) {
+    if session.is(alert::UNAUTHENTICATED)
+        && !is(flag::NO_AUTH)
+        && !(planted::is(Bug::PublishesWithoutLogin) && is(flag::PUBSUB))
+    {
         return refuse("NOAUTH Authentication required.");
     }
     if session.is(alert::MULTI) && is(flag::NO_MULTI) {

@@ -29,6 +29,7 @@ mod known_tests;
 pub mod latency;
 pub(crate) mod libraries;
 mod locks;
+pub(crate) mod login;
 pub mod logs;
 pub(crate) mod long;
 pub(crate) mod memcached;

@@ -13,6 +13,7 @@ use smallvec::SmallVec;
 use super::heads::{Head, Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
+use crate::exec::login;
 use crate::exec::table::Recent;
 use crate::face::ConnId;
 use crate::memcached::{self, Frame};
@@ -181,6 +182,11 @@ impl Turn<'_> {
                 kept.extend_from_slice(bytes);
                 if kept.len() as u64 > parts.config.client_query_buffer_limit {
                     parts.close_for_query(conn, &kept, now);
+                    continue;
+                }
+                if login::is_flood(&parts.acl, session, &kept) {
+                    // (Its first bytes are not logged: they may be a mistyped password.)
+                    parts.close_for_query(conn, b"", now);
                     continue;
                 }
                 let source = Source::kept(session, kept);

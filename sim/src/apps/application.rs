@@ -2,6 +2,7 @@
 
 use super::cache::CachingClient;
 use super::durable::DurableWriter;
+use super::intruder::Intruder;
 use super::messages::Messages;
 use super::random::RandomClient;
 use super::slot_mover::SlotMover;
@@ -46,6 +47,7 @@ pub trait Application {
 pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
+        Job::Intrude => Box::new(Intruder::new(plan, world, host, rng)),
         Job::Messages => Box::new(Messages::new(plan, world, host, rng)),
         Job::MoveSlots => Box::new(SlotMover::new(plan, world, host, rng)),
         Job::RandomCommands | Job::SealedCommands => {

@@ -53,6 +53,11 @@ impl Connection {
         self.end == end
     }
 
+    /// Whether it is open, and the network has taken all that was to be sent.
+    pub fn has_sent_all(&self) -> bool {
+        self.is_open && self.unsent.is_empty()
+    }
+
     /// Sends a command, as soon as the connection is open.
     pub fn send(&mut self, env: &mut Context<'_>, argv: &[impl AsRef<[u8]>]) {
         resp::encode_request(&mut self.unsent, argv);

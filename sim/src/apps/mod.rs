@@ -9,6 +9,7 @@ mod bank;
 mod cache;
 mod connection;
 mod durable;
+mod intruder;
 mod messages;
 mod queue;
 mod random;
@@ -66,6 +67,8 @@ pub enum Job {
     SealedCommands,
     /// Publishes numbers, and subscribes to them on any nodes.
     Messages,
+    /// Has no password, and floods the servers.
+    Intrude,
 }
 
 /// One application of a plan.

@@ -143,6 +143,8 @@ invariants! {
     NoPanic = "P3" "no-panic" Crash,
     /// A blocking command gives up only when its timeout has passed.
     Timeouts = "P4" "timeouts" Safety,
+    /// A client that has not logged in gets only errors, and takes little memory.
+    LockedOut = "P5" "locked-out" Safety,
     /// Expired keys and fields are deleted in time.
     TimelyExpiry = "T1" "timely-expiry" Liveness,
     /// A server that may evict everything refuses no command.

@@ -14,6 +14,7 @@ mod difference;
 pub mod elections;
 mod invariant;
 pub mod linear;
+pub mod locked_out;
 pub mod mandates;
 pub mod minority;
 pub mod ownership;

@@ -35,6 +35,14 @@ impl Node {
         self.conns.contains_key(&end)
     }
 
+    /// The memory that its process has for the client on this connection, in bytes.
+    pub fn memory_for(&self, end: EndRef) -> usize {
+        match (&self.process, self.conns.get(&end)) {
+            (Some(Process::Engine(engine)), Some(conn)) => engine.client_memory(*conn),
+            _ => 0,
+        }
+    }
+
     /// See [`Standing`]; `None` for a Sentinel.
     pub fn standing(&self) -> Option<Standing> {
         let process = self

@@ -25,7 +25,8 @@ use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::command::table::Index;
 use reprise_engine::{
-    Address, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
+    Address, CertificateNames, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel,
+    Status, Timer,
 };
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -99,6 +100,8 @@ pub struct Node {
     pub recording: Option<Box<Recording>>,
     /// The hosts of Sentinels.
     pub sentinels: Range<Host>,
+    /// The only host that has no certificate (CLI-7).
+    pub intruder: Option<Host>,
     /// The nodes that speak the plain cluster bus, and its connections with them or as one of them.
     pub plain_nodes: Vec<u16>,
     plain_links: BTreeMap<EndRef, PlainBus>,
@@ -180,6 +183,7 @@ impl Node {
             wrong_recording: None,
             recording: None,
             sentinels: 0..0,
+            intruder: None,
             plain_nodes: Vec::new(),
             plain_links: BTreeMap::new(),
             bus_fault: None,
@@ -340,6 +344,9 @@ impl Node {
                     MEMCACHED_PORT => Listener::Memcached,
                     _ => Listener::Tcp,
                 };
+                let has_certificate = listener != Listener::Bus
+                    && self.intruder != Some(peer)
+                    && self.program.directive("tls-auth-clients-user").is_some();
                 let (peer, local) = (address(net, peer, peer_port), address(net, self.id, port));
                 self.inbox.push(Input::Accepted {
                     conn,
@@ -347,6 +354,13 @@ impl Node {
                     peer,
                     local,
                 });
+                if has_certificate {
+                    let names = CertificateNames {
+                        common_name: Some(b"default".into()),
+                        uris: Vec::new(),
+                    };
+                    self.inbox.push(Input::Certificate { conn, names });
+                }
             }
             Notice::Connected => {
                 if let (Some(&conn), Some(peer)) = (self.conns.get(&end), net.peer_host(end)) {

@@ -5,7 +5,7 @@
 //! up, and all nodes are restarted (see [`phases`]).
 
 use crate::acl_client::{self, AclClient};
-use crate::apps::Application;
+use crate::apps::{Application, Job};
 use crate::checkers::aborted_syncs::AbortedSyncs;
 use crate::checkers::copies::Copies;
 use crate::checkers::primary_terms::PrimaryTerms;
@@ -327,6 +327,9 @@ impl<'p> World<'p> {
                 extra_hosts as u16 + 3 + app,
                 Rng::new(seed, Concern::App(app)),
             );
+            if own.job == Job::Intrude {
+                nodes.iter_mut().for_each(|node| node.intruder = Some(host));
+            }
             let new = crate::apps::start(*own, plan, host, rng);
             new.wake_at()
                 .inspect(|at| queue.push(*at, Event::App { app }));

@@ -61,6 +61,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         StrayAsking => (ServesAfterAsking, Kind::Cluster, with_asking_client, &[]),
         Tracking => (KeepsCachesAtExpiry, Kind::Always, with_expiring_key, &[Administration]),
         Garbage => (TrustsBulkLength, Kind::Always, unchanged, &[]),
+        Intruder => (BuffersForIntruders, Kind::Always, with_intruder_alone, &[Administration]),
         BlockedClients => (KeepsBlockedAtDemotion, Kind::VariedReplicated, unchanged, &[ReplicaOf]),
         Failover => (PausesBriefly, Kind::Cluster, unchanged, &[Latency]),
         Resharding => (MovesWithoutChanges, Kind::Resharding, unchanged, &[Latency]),

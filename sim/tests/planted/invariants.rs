@@ -68,6 +68,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         Permissions => (KeepsListeners, Kind::Always, unchanged),
         NoPanic => (TrustsBulkLength, Kind::Always, unchanged),
         Timeouts => (TimesOutEarly, Kind::Always, unchanged),
+        LockedOut => (PublishesWithoutLogin, Kind::Always, with_intruder_alone),
         TimelyExpiry => (ExpiresAtFixedRate, Kind::FullLoad, unchanged),
         NoRefusal => (RefusesWhileEvicting, Kind::FullLoad, unchanged),
         MemoryLimit => (EvictsTooLate, Kind::FullLoad, unchanged),

@@ -434,6 +434,16 @@ pub fn with_messages_alone(plan: &mut Plan) {
     plan.apps[0].job = Job::Messages;
 }
 
+/// The only client has no password, and the first server is paused for a while.
+pub fn with_intruder_alone(plan: &mut Plan) {
+    with_seals_alone(plan);
+    plan.apps[0].job = Job::Intrude;
+    (plan.acl_client, plan.script_debug_client) = (false, false);
+    plan.configure("requirepass", "secret");
+    plan.configure("tls-auth-clients-user", "CN");
+    order(plan, SEC, [0], "CLIENT PAUSE 3000 ALL");
+}
+
 /// All writes go to another database than the first.
 pub fn with_bank_elsewhere(plan: &mut Plan) {
     plan.set_operations(&[]);
