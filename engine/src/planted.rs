@@ -212,6 +212,8 @@ bugs! {
     KeepsMovedKeys,
     /// The output limit of a replica stays as it is, although it aborts every full synchronisation.
     KeepsOutputLimit,
+    /// RESET does not return to RESP2.
+    KeepsProtocolAtReset,
     /// Changes of a debugged script that should be rolled back stay if a snapshot is in progress.
     KeepsRehearsals,
     /// The timer for the retry of a failed write stays due while a sync is under way.
@@ -248,6 +250,8 @@ bugs! {
     MovesWithoutChanges,
     /// A collection whose slot moves loses its deadline.
     MovesWithoutDeadline,
+    /// The invalidation of all keys has the null of RESP3, also for a listener that speaks RESP2.
+    NullsAsInResp3,
     /// A replica obeys another's request to pause for `CLUSTER FAILOVER`, and takes it for an order to itself.
     PausesAsReplica,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.

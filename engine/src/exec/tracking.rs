@@ -13,6 +13,7 @@ use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::face::{ConnId, Now};
+use crate::planted::{self, Bug};
 use crate::resp::Output;
 
 /// The channel for invalidation messages to RESP2 clients.
@@ -367,7 +368,7 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
             Recipient::Other(conn) => parts.sessions.clients.get(conn),
         };
         // The client may have turned tracking off, or changed its mode.
-        let Some((session, mode)) = session.and_then(|s| Some((s, s.tracking.as_deref()?))) else {
+        let Some(mode) = session.and_then(|session| session.tracking.as_deref()) else {
             continue;
         };
         let flush = notice.keys.is_none();
@@ -375,11 +376,11 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
         if !meant || (mode.no_loop && notice.by == notice.client && !flush) {
             continue;
         }
-        let (to, resp3) = (mode.redirect, session.out.resp3);
+        let to = mode.redirect;
         if to == 0 {
             let write = |out: &mut Output, _| {
                 if out.resp3 {
-                    write_invalidation(out, &notice, resp3);
+                    write_invalidation(out, &notice);
                 }
             };
             write_to(parts, current.as_deref_mut(), &recipient, now, write);
@@ -408,12 +409,12 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
             Recipient::Current | Recipient::Other(_) => {
                 let write = |out: &mut Output, subscribed| {
                     if out.resp3 {
-                        write_invalidation(out, &notice, resp3);
+                        write_invalidation(out, &notice);
                     } else if subscribed {
                         out.push(3);
                         out.bulk(b"message");
                         out.bulk(CHANNEL);
-                        write_keys(out, &notice, resp3);
+                        write_keys(out, &notice);
                     }
                 };
                 write_to(parts, current.as_deref_mut(), &receiver, now, write);
@@ -423,18 +424,18 @@ pub(crate) fn deliver(parts: &mut Parts, mut current: Option<&mut Session>, now:
     parts.keyspace.watches.tracking.put_back(later);
 }
 
-fn write_invalidation(out: &mut Output, notice: &Notice, resp3: bool) {
+fn write_invalidation(out: &mut Output, notice: &Notice) {
     out.push(2);
     out.bulk(b"invalidate");
-    write_keys(out, notice, resp3);
+    write_keys(out, notice);
 }
 
-/// Writes the keys or a null, encoded for the client that tracks.
-fn write_keys(out: &mut Output, notice: &Notice, resp3: bool) {
+/// Writes the keys, or a null for all. (Redis encodes that for the client that tracks, even if the listener cannot read it.)
+fn write_keys(out: &mut Output, notice: &Notice) {
     match &notice.keys {
         Some(keys) => out.shared(keys.clone()),
-        None if resp3 => out.raw(b"_\r\n"),
-        None => out.raw(b"$-1\r\n"),
+        None if planted::is(Bug::NullsAsInResp3) => out.raw(b"_\r\n"),
+        None => out.null(),
     }
 }
 

@@ -57,6 +57,23 @@ fn expired_and_flushed_keys_are_invalidated() {
 }
 
 #[test]
+fn a_flush_is_announced_in_the_protocol_of_the_listener() {
+    for (tracks, listens, null) in [("HELLO 3", "HELLO 2", " $-1"), ("HELLO 2", "HELLO 3", " _")] {
+        let mut engine = engine();
+        let (a, b) = (join(&mut engine, 1), join(&mut engine, 2));
+        let id = send(&mut engine, b, NOW, "CLIENT ID");
+        send(&mut engine, b, NOW, listens);
+        send(&mut engine, b, NOW, "SUBSCRIBE __redis__:invalidate");
+        send(&mut engine, a, NOW, tracks);
+        let on = alloc::format!("CLIENT TRACKING ON REDIRECT {}", &id[1..]);
+        send(&mut engine, a, NOW, &on);
+        run(&mut engine, "FLUSHALL");
+        let told = collect(&mut engine, b);
+        assert!(told.ends_with(null), "{told}");
+    }
+}
+
+#[test]
 fn resp2_invalidations_are_redirected_to_a_channel() {
     let mut engine = engine();
     let (a, b) = (join(&mut engine, 1), join(&mut engine, 2));

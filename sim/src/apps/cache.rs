@@ -13,6 +13,7 @@ use crate::time::{MS, Micros, SEC};
 use crate::workload;
 use std::collections::VecDeque;
 
+const LISTEN: &str = "SUBSCRIBE __redis__:invalidate";
 const OPT_IN: &str = "ON OPTIN";
 const OPT_OUT: &str = "ON OPTOUT";
 const MODES: [&str; 6] = [
@@ -47,6 +48,7 @@ struct Session {
     /// The connection that gets the invalidations, with `REDIRECT`; and its client ID.
     listener: Option<Connection>,
     listener_id: Option<i64>,
+    listens_in_resp3: bool,
     /// One of [`MODES`], once it was sent.
     mode: Option<&'static str>,
     no_loop: bool,
@@ -93,7 +95,8 @@ impl Session {
         if self.listener.is_none() && rng.chance(300) {
             self.listener = Some(Connection::open(env, host, self.connection.node));
             self.send_to_listener(env, "CLIENT ID", Awaited::ListenerId);
-            let listen = rng.pick(&["HELLO 3", "SUBSCRIBE __redis__:invalidate"]);
+            let listen = *rng.pick(&["HELLO 3", LISTEN]);
+            self.listens_in_resp3 = listen != LISTEN;
             return self.send_to_listener(env, listen, Awaited::Setup);
         }
         let mode = *rng.pick(&MODES);
@@ -102,6 +105,23 @@ impl Session {
         let redirect = (self.listener_id).map_or(String::new(), |id| format!(" REDIRECT {id}"));
         let line = format!("CLIENT TRACKING {mode}{no_loop}{redirect}");
         self.send(env, &words(&line), Awaited::Setup);
+    }
+
+    /// CLI-6. With a listener, either connection can change its protocol without missing an invalidation.
+    fn change_protocol(&mut self, env: &mut Context<'_>, rng: &mut Rng) {
+        if self.listens_in_resp3
+            && let Some(listener) = &mut self.listener
+            && rng.chance(500)
+        {
+            self.listens_in_resp3 = false;
+            // (It is answered by a push.)
+            listener.send(env, &words(LISTEN));
+            self.send_to_listener(env, "HELLO 2", Awaited::Setup);
+        } else {
+            // (Some values have another form then.)
+            self.cache.on_invalidation(&Reply::Nil);
+            self.send(env, &["HELLO", *rng.pick(&["2", "3"])], Awaited::Setup);
+        }
     }
 
     /// Decides whether the next read or transaction is tracked, where the mode leaves that to the client.
@@ -277,6 +297,7 @@ impl CachingClient {
             connection: Connection::open(env, self.host, node),
             listener: None,
             listener_id: None,
+            listens_in_resp3: false,
             mode: None,
             no_loop: false,
             awaited: VecDeque::new(),
@@ -312,6 +333,9 @@ impl Application for CachingClient {
         match &mut self.session {
             _ if env.now >= self.until => {}
             None => self.connect(env),
+            Some(session) if session.listener.is_some() && self.rng.chance(30) => {
+                session.change_protocol(env, &mut self.rng)
+            }
             Some(session) => session.read_some(env, &self.reads, &mut self.rng),
         }
     }

@@ -1,6 +1,7 @@
 //! A connection that an application keeps for several requests.
 
 use super::Context;
+use crate::checkers::protocol_version::ProtocolVersion;
 use crate::checkers::{Invariant, Violation};
 use crate::client::{CLIENT_PORT, node_of_address};
 use crate::history::Stamp;
@@ -15,6 +16,7 @@ pub(super) struct Connection {
     is_open: bool,
     /// Otherwise all that arrives is dropped.
     speaks_resp: bool,
+    version: ProtocolVersion,
     unsent: Vec<u8>,
     unparsed: Vec<u8>,
 }
@@ -39,6 +41,7 @@ impl Connection {
             end: env.net.connect(env.now, host, node, port),
             is_open: false,
             speaks_resp: port == CLIENT_PORT,
+            version: ProtocolVersion::default(),
             unsent: Vec::new(),
             unparsed: Vec::new(),
         }
@@ -102,22 +105,25 @@ impl Connection {
         }
         let (mut replies, mut at) = (Vec::new(), 0);
         loop {
-            match resp::parse(&self.unparsed[at..]) {
+            let bytes = &self.unparsed[at..];
+            let wrong = match resp::parse(bytes) {
                 Ok(None) => break,
                 Ok(Some((reply, length))) if !contains_push(&reply) => {
+                    let wrong = self.version.on_reply(&reply, &bytes[..length]);
                     at += length;
-                    replies.push((
-                        reply,
-                        env.history.stamps[stamps.at(at - 1 - earlier) as usize],
-                    ));
+                    let stamp = env.history.stamps[stamps.at(at - 1 - earlier) as usize];
+                    replies.push((reply, stamp));
+                    wrong
                 }
-                _ => {
-                    let bytes = self.unparsed[at..].escape_ascii().to_string();
-                    let text = format!("n{} sent what is no reply: {bytes:.400}", self.node);
-                    env.violations
-                        .push(Violation::new(Invariant::Protocol, env.now, text));
-                    break;
-                }
+                _ => Some("what is no reply"),
+            };
+            if let Some(wrong) = wrong {
+                let bytes = bytes.escape_ascii().to_string();
+                let text = format!("n{} sent {wrong}: {bytes:.400}", self.node);
+                env.violations
+                    .push(Violation::new(Invariant::Protocol, env.now, text));
+                self.speaks_resp = false;
+                break;
             }
         }
         self.unparsed.drain(..at);

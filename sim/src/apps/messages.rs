@@ -46,6 +46,7 @@ pub(super) struct Messages {
 #[derive(Debug)]
 struct Subscriber {
     connection: Connection,
+    has_asked_for_resp3: bool,
     heard: BTreeSet<u32>,
 }
 
@@ -97,14 +98,16 @@ impl Messages {
                     connection.send(env, &["PING"])
                 }
                 None if env.now < self.until => {
-                    let mut connection =
-                        Connection::open(env, self.host, self.rng.below(servers as u64) as u16);
-                    if self.rng.chance(500) {
-                        connection.send(env, &words("HELLO 3"));
-                    }
-                    connection.send(env, &words(line));
-                    let heard = BTreeSet::new();
-                    *subscriber = Some(Subscriber { connection, heard });
+                    let node = self.rng.below(servers as u64) as u16;
+                    let new = subscriber.insert(Subscriber {
+                        connection: Connection::open(env, self.host, node),
+                        has_asked_for_resp3: false,
+                        heard: BTreeSet::new(),
+                    });
+                    new.subscribe(env, line, &mut self.rng);
+                }
+                Some(subscriber) if env.now < self.until && self.rng.chance(50) => {
+                    subscriber.change_protocol(env, line, &mut self.rng)
                 }
                 _ => {}
             }
@@ -121,6 +124,25 @@ impl Messages {
 }
 
 impl Subscriber {
+    fn subscribe(&mut self, env: &mut Context<'_>, line: &str, rng: &mut Rng) {
+        self.has_asked_for_resp3 = rng.chance(500);
+        if self.has_asked_for_resp3 {
+            self.connection.send(env, &words("HELLO 3"));
+        }
+        self.connection.send(env, &words(line));
+    }
+
+    /// CLI-6. In RESP2 a subscriber must not send `HELLO`: it begins again.
+    fn change_protocol(&mut self, env: &mut Context<'_>, line: &str, rng: &mut Rng) {
+        if self.has_asked_for_resp3 && rng.chance(500) {
+            self.has_asked_for_resp3 = false;
+            self.connection.send(env, &words("HELLO 2"));
+        } else {
+            self.connection.send(env, &["RESET"]);
+            self.subscribe(env, line, rng);
+        }
+    }
+
     /// Returns whether its subscription goes on.
     fn on_reply(&mut self, env: &mut Context<'_>, reply: &Reply) -> bool {
         let (Reply::Array(parts) | Reply::Push(parts)) = reply else {
@@ -183,7 +205,12 @@ impl Application for Messages {
     }
 
     fn describe(&self) -> Option<String> {
-        let (Subscriber { connection, heard }, line) = self.deaf()?;
+        let (
+            Subscriber {
+                connection, heard, ..
+            },
+            line,
+        ) = self.deaf()?;
         Some(format!(
             "after {line} on n{}, the last of {} messages that has arrived is {:?}",
             connection.node,

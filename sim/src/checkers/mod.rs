@@ -20,6 +20,7 @@ pub mod minority;
 pub mod ownership;
 pub mod primary_terms;
 pub mod progress;
+pub mod protocol_version;
 pub mod recording;
 pub mod refusals;
 pub mod replica_lag;

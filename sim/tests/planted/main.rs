@@ -148,7 +148,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (
             Bug::KeepsBlockedAtDemotion,
             Kind::VariedReplicated,
-            100,
+            300,
             unchanged,
         ),
         (Bug::KeepsBlockedAtMove, Kind::Resharding, 400, unchanged),
@@ -228,6 +228,13 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             1000,
             unchanged,
         ),
+        (
+            Bug::KeepsProtocolAtReset,
+            Kind::Replicated,
+            20,
+            with_messages_alone,
+        ),
+        (Bug::NullsAsInResp3, Kind::Always, 30, with_many_flushes),
         (Bug::VotesBeforeSync, Kind::Cluster, 20, unchanged),
         (Bug::VotesForOldClaim, Kind::Cluster, 500, unchanged),
         (Bug::VotesTwice, Kind::Cluster, 20, unchanged),

@@ -444,6 +444,14 @@ pub fn with_intruder_alone(plan: &mut Plan) {
     order(plan, SEC, [0], "CLIENT PAUSE 3000 ALL");
 }
 
+/// A client with a cache sees one flush after the other.
+pub fn with_many_flushes(plan: &mut Plan) {
+    with_flushed_key(plan);
+    for at in (2 * SEC..plan.chaos_until).step_by(300_000) {
+        order(plan, at, [0], "FLUSHALL");
+    }
+}
+
 /// All writes go to another database than the first.
 pub fn with_bank_elsewhere(plan: &mut Plan) {
     plan.set_operations(&[]);
