@@ -260,6 +260,8 @@ bugs! {
     PublishesWithoutLogin,
     /// A replica answers reads of a slot whose keys are still arriving, or are being deleted.
     ReadsMovingSlots,
+    /// A replica stops reading from its primary once a snapshot has begun to arrive.
+    ReadsNoSnapshot,
     /// A replica's change log lacks the flags and versions of memcached's items.
     RecordsNoItems,
     /// A server does not start if its append-only file ends in the middle of a command.

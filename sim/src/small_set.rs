@@ -27,6 +27,10 @@ impl<T: Ord> SmallSet<T> {
         self.0.contains(element)
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = &T> {
+        self.0.iter()
+    }
+
     pub fn len(&self) -> usize {
         self.0.len()
     }

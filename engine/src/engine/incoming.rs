@@ -274,7 +274,9 @@ impl Engine {
 
     fn snapshot_buffer_is_full(&self) -> bool {
         let incoming = self.incoming.as_ref();
-        incoming.is_some_and(|incoming| incoming.pending_bytes > PENDING_BYTES_MAX)
+        incoming.is_some_and(|incoming| {
+            incoming.pending_bytes > PENDING_BYTES_MAX || planted::is(Bug::ReadsNoSnapshot)
+        })
     }
 
     /// The snapshot has been received: replaces our data with it, or reports the failure.

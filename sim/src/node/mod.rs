@@ -1,7 +1,7 @@
 //! A server of the world: an engine with a clock, a disk, a processor and sockets, driven as `io-mio` drives it.
 //!
-//! Only this module calls the engine. Each turn passes in what has happened, lets the engine execute the
-//! requests that were read, applies its effects in order, and then sends as much output as the window takes.
+//! Only this module calls the engine. Each turn passes in what has happened, reads what the engine has room for, lets it
+//! execute these requests, then runs its timers, applies its effects in order, and sends as much output as the window takes.
 
 mod inspect;
 mod process;
@@ -45,8 +45,8 @@ pub const MEMCACHED_PORT: u16 = 11_211;
 /// Finds the command that changes a server's role.
 static ROLE_CHANGE: LazyLock<Finder<'static>> = LazyLock::new(|| Finder::new("REPLICAOF"));
 
-/// The most bytes that are read from one connection in one turn.
-const READ_CHUNK: usize = 16 * 1024;
+/// The most bytes that are read from one connection in one turn: as when many are ready, or few. A process keeps to one.
+const READ_BYTES: [usize; 2] = [16 << 10, 256 << 10];
 
 /// A process that sleeps wakes up so much later than it asked to, as on Linux.
 const TIMER_SLACK_US: Micros = 50;
@@ -116,6 +116,12 @@ pub struct Node {
     seeds: Rng,
     inbox: Vec<Input>,
     readable: SmallSet<EndRef>,
+    /// Connections with bytes for which the engine had no room.
+    unread: SmallSet<EndRef>,
+    /// As with I/O threads, it reads its clients without asking the engine for room.
+    reads_ahead: bool,
+    /// One of [`READ_BYTES`].
+    read_bytes: usize,
     closed: Vec<(EndRef, &'static str)>,
     conns: BTreeMap<EndRef, ConnId>,
     ends: BTreeMap<ConnId, EndRef>,
@@ -194,6 +200,9 @@ impl Node {
             seeds,
             inbox: Vec::new(),
             readable: SmallSet::default(),
+            unread: SmallSet::default(),
+            reads_ahead: false,
+            read_bytes: 0,
             closed: Vec::new(),
             conns: BTreeMap::new(),
             ends: BTreeMap::new(),
@@ -247,6 +256,8 @@ impl Node {
         let local = self.clock.now(now);
         let seed = self.seeds.seed32();
         self.boots += 1;
+        self.reads_ahead = seed[1].is_multiple_of(4);
+        self.read_bytes = READ_BYTES[usize::from(seed[2] % 2)];
         self.process = Some(match &self.program {
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
             program => {
@@ -274,6 +285,7 @@ impl Node {
         self.recording = None;
         self.inbox.clear();
         self.readable.clear();
+        self.unread.clear();
         self.closed.clear();
         self.conns.clear();
         self.plain_links.clear();
@@ -411,15 +423,7 @@ impl Node {
         let mut at = machine.now;
         let asked_for = self.deadline;
         let now = planted::time(self.clock.now(at), asked_for);
-        if !self.inbox.is_empty() {
-            (self.inbox.drain(..)).for_each(|input| process.handle(now, input));
-            self.deadline = process.deadline();
-        }
-        if self.deadline.is_some_and(|due| due <= now.mono_us)
-            && !planted::skips_tick(self.clock.is_frozen())
-        {
-            process.handle(now, Input::Tick);
-        }
+        (self.inbox.drain(..)).for_each(|input| process.handle(now, input));
         self.turns += 1;
         if let Process::Engine(engine) = process
             && self.turns.is_multiple_of(DEFRAG_TURNS)
@@ -429,13 +433,21 @@ impl Node {
         }
         let mut taken = SmallVec::<[_; 4]>::new();
         let mut reads = SmallVec::<[(ConnId, Cow<'_, [u8]>); 4]>::new();
+        self.readable.extend(std::mem::take(&mut self.unread));
         let mut waiting = std::mem::take(&mut self.readable).into_iter();
         while let Some(end) = waiting.next() {
             let Some(&conn) = self.conns.get(&end) else {
                 continue;
             };
             let bytes = machine.net.readable(end);
-            let bytes = &bytes[..bytes.len().min(READ_CHUNK)];
+            let room = match self.reads_ahead && !conn.is_outgoing() {
+                true => self.read_bytes,
+                false => process.room(conn, self.read_bytes),
+            };
+            if room == 0 {
+                self.unread.insert(end);
+            }
+            let bytes = &bytes[..bytes.len().min(room)];
             // Checkers see a node's role only at the end of a turn. After a pause, several role changes may be queued
             // with writes between them, so each role change gets a turn of its own.
             let from_sentinel = machine.net.peer_host(end);
@@ -464,6 +476,12 @@ impl Node {
         drop(slices);
         drop(reads);
         at += stall.unwrap_or(0);
+        let now = planted::time(self.clock.now(at), asked_for);
+        if process.deadline().is_some_and(|due| due <= now.mono_us)
+            && !planted::skips_tick(self.clock.is_frozen())
+        {
+            process.handle(now, Input::Tick);
+        }
         at += match process {
             Process::Engine(engine) if engine.is_busy() => BUSY_STEP_US,
             Process::Engine(engine) if engine.is_suspended() && engine.has_long_command() => {
@@ -480,8 +498,8 @@ impl Node {
             }
         }
         for (end, reason) in std::mem::take(&mut self.closed) {
-            if self.readable.contains(&end) {
-                self.closed.push((end, reason)); // After the bytes that were delivered before the end.
+            if !self.can_report_end(process, end) {
+                self.closed.push((end, reason));
             } else if let Some(conn) = self.remove_conn(end) {
                 process.handle(
                     self.clock.now(at),
@@ -502,6 +520,14 @@ impl Node {
         let turned = self.drain(process, machine, at);
         self.busy_until = at;
         turned
+    }
+
+    /// The process learns that a connection has ended after the bytes that came before, and after its work for them.
+    fn can_report_end(&self, process: &Process, end: EndRef) -> bool {
+        let is_served = |conn: &ConnId| process.works_for(*conn);
+        !self.readable.contains(&end)
+            && !self.unread.contains(&end)
+            && !self.conns.get(&end).is_some_and(is_served)
     }
 
     /// The next bytes of a connection, as the process gets them.
@@ -638,6 +664,7 @@ impl Node {
         self.plain_links.remove(&end);
         self.damaged_links.remove(&end);
         self.readable.remove(&end);
+        self.unread.remove(&end);
         self.writers.remove(&conn);
         self.closed.retain(|(closed, _)| *closed != end);
         if !conn.is_outgoing() {
@@ -648,11 +675,13 @@ impl Node {
 
     /// When to run the next turn, if there is a reason to.
     pub fn next_wake(&self, now: Micros) -> Option<Micros> {
-        self.process.as_ref()?;
+        let process = self.process.as_ref()?;
+        let has_room = |end| process.room(self.conns[end], self.read_bytes) > 0;
         let at_once = !self.writers.is_empty()
             || !self.inbox.is_empty()
             || !self.readable.is_empty()
-            || !self.closed.is_empty();
+            || self.unread.iter().any(has_room)
+            || (self.closed.iter()).any(|(end, _)| self.can_report_end(process, *end));
         let due = match self.deadline {
             _ if at_once => now,
             Some(due) => match self.clock.world_at(due) {

@@ -17,6 +17,17 @@ impl Process {
         }
     }
 
+    pub fn room(&self, conn: ConnId, room: usize) -> usize {
+        match self {
+            Process::Engine(engine) => engine.room(conn, room),
+            Process::Toy(_) => room,
+        }
+    }
+
+    pub fn works_for(&self, conn: ConnId) -> bool {
+        matches!(self, Process::Engine(engine) if engine.works_for(conn))
+    }
+
     /// Returns for how many microseconds the node must pause, if at all.
     pub fn receive(
         &mut self,
@@ -58,6 +69,10 @@ impl Process {
         let mut total = 0;
         match self {
             Process::Engine(engine) => {
+                if let Some(whole) = engine.whole_output(conn).filter(|all| !all.is_empty()) {
+                    total = send(whole);
+                    return engine.sent(conn, total);
+                }
                 for slice in engine.output(conn) {
                     let n = send(slice);
                     total += n;

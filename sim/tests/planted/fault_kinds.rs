@@ -25,7 +25,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         Latency => (ChangesKeysInTransit, Kind::KeyByKey, with_fast_disks, &[Resharding]),
         Partition => (ServesInMinority, Kind::Cluster, with_primary_in_minority, &[]),
         SlowLink => (IgnoresShortWritesToNodes, Kind::Replicated, with_narrow_links, &[]),
-        Reset => (SkipsBacklog, Kind::Replicated, unchanged, &[Latency]),
+        Reset => (SkipsBacklog, Kind::Replicated, with_plain_links, &[Latency]),
         SplitWrites => (DropsHalfRequests, Kind::Always, with_small_values, &[Latency]),
         Clog => (FailsWithoutMajority, Kind::Cluster, unchanged, &[]),
         Stall => (HandsOverEarly, Kind::Cluster, with_stalled_handovers, &[Failover]),

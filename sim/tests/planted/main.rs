@@ -235,6 +235,7 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             with_messages_alone,
         ),
         (Bug::NullsAsInResp3, Kind::Always, 30, with_many_flushes),
+        (Bug::ReadsNoSnapshot, Kind::Replicated, 60, unchanged),
         (Bug::VotesBeforeSync, Kind::Cluster, 20, unchanged),
         (Bug::VotesForOldClaim, Kind::Cluster, 500, unchanged),
         (Bug::VotesTwice, Kind::Cluster, 20, unchanged),

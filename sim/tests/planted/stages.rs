@@ -3,6 +3,7 @@
 use reprise_sim::apps::{AppPlan, Job};
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::faults::{Fault, Line};
+use reprise_sim::node::Program;
 use reprise_sim::plan::{Plan, TimedOperation};
 use reprise_sim::resharding::shard_of;
 use reprise_sim::time::{MS, SEC};
@@ -354,6 +355,19 @@ fn order(plan: &mut Plan, at: u64, nodes: impl IntoIterator<Item = u16>, line: L
             .into_iter()
             .map(|node| (at, Fault::Command { node, line })),
     );
+}
+
+/// Only a replica that loses its link needs the backlog: there is no channel for snapshots, no chain for the operator to undo,
+/// and no file with which it could continue after a restart.
+pub fn with_plain_links(plan: &mut Plan) {
+    for program in &mut plan.programs[1..] {
+        if let Program::Engine(directives) = program {
+            directives.push(("replicaof", "10.0.0.1 6379".into()));
+            directives.push(("appendonly", "no".into()));
+        }
+    }
+    plan.configure("dual-channel-replication-enabled", "no");
+    plan.configure("repl-rdb-channel", "no");
 }
 
 /// The replicas lose their links twice a second.
