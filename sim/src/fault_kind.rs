@@ -128,7 +128,7 @@ fault_kinds! {
     Resharding = "OP-2" "resharding",
     /// An operator removes a node, or sends it to another shard.
     Membership = "OP-3" "membership",
-    /// `CONFIG SET`, and the orders that no other kind has.
+    /// `CONFIG SET`, SIGHUP, and the orders that no other kind has.
     Administration = "OP-4" "administration",
     /// An operator changes roles with `REPLICAOF`.
     ReplicaOf = "OP-5" "replicaof",
@@ -176,6 +176,7 @@ impl FaultKind {
             Fault::Forget { .. } | Fault::Dismiss { .. } | Fault::Replicate { .. } => {
                 Self::Membership
             }
+            Fault::Reload { .. } => Self::Administration,
             Fault::Promote { .. } => Self::ReplicaOf,
             Fault::Command { line, .. } => {
                 let line = line.trim_start_matches("SENTINEL ");

@@ -239,6 +239,11 @@ pub enum Fault {
         /// How long.
         for_us: u64,
     },
+    /// OP-4: SIGHUP, which undoes `CONFIG SET`. Unlike a command, it also comes in the middle of a script or transaction.
+    Reload {
+        /// Which node.
+        node: u16,
+    },
     /// OP-6: the operator sends a command, such as `BGSAVE`.
     Command {
         /// Which node.
@@ -468,6 +473,7 @@ impl Fault {
             | Fault::Rot { node, .. }
             | Fault::SlowSync { node, .. }
             | Fault::NoRoom { node, .. }
+            | Fault::Reload { node }
             | Fault::Command { node, .. }
             | Fault::Dismiss { node, .. }
             | Fault::Promote { node } => vec![node],
@@ -515,6 +521,7 @@ impl Fault {
             | Fault::SlowSync { for_us, .. } => Some(for_us),
             Fault::Reset { .. }
             | Fault::Jump { .. }
+            | Fault::Reload { .. }
             | Fault::Command { .. }
             | Fault::Reshard { .. }
             | Fault::Backup { .. }

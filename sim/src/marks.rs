@@ -41,6 +41,7 @@ const LOGS: &[(&str, &str)] = &[
     ("cluster.replica-migrates", "Migrating to orphaned master"),
     ("cluster.taken-over", "Configuration change detected"),
     ("cluster.won", "Failover election won"),
+    ("config.reloaded", "Configuration reloaded"),
     ("election.expired", "Failover attempt expired"),
     ("election.rank-worse", "Replica rank updated to"),
     (

@@ -96,7 +96,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 18] = [
+    let variations: [(u64, Variation); 19] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -115,6 +115,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_lack_of_room),
         (100, add_stray_asking),
         (50, add_intruder),
+        (150, add_reloads),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -213,8 +214,28 @@ fn add_intruder(plan: &mut Plan, rng: &mut Rng) {
     add_orders(plan, rng, 500, &["CLIENT PAUSE 1000 ALL"]);
 }
 
+/// SIGHUP comes after some of the orders that it undoes, and at any time; to Sentinels, too.
+fn add_reloads(plan: &mut Plan, rng: &mut Rng) {
+    let mut reloads = Vec::new();
+    for &(at, fault) in &plan.faults {
+        if let Fault::Command { node, line } = fault
+            && line.starts_with("CONFIG SET")
+            && rng.chance(500)
+        {
+            reloads.push((at + rng.log_range(MS, SEC), node));
+        }
+    }
+    for _ in 0..rng.log_range(1, 20) {
+        let node = rng.below(plan.programs.len() as u64) as u16;
+        reloads.push((rng.below(plan.chaos_until), node));
+    }
+    let reload = |(at, node)| (at, Fault::Reload { node });
+    plan.faults.extend(reloads.into_iter().map(reload));
+}
+
 /// Sentinels are asked, too.
 fn add_monitoring(plan: &mut Plan, rng: &mut Rng) {
+    plan.configure("metrics-port", "9121");
     for _ in 0..rng.log_range(10, 300) {
         let (node, line) = (
             rng.below(plan.programs.len() as u64) as u16,

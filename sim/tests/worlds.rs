@@ -216,6 +216,7 @@ fn applications_keep_their_invariants_while_operators_work() {
         "bank.audited",
         "cache.flushed",
         "cache.invalidated",
+        "config.reloaded",
         "disk.error",
         "disk.restored",
         "failover.handed-over",

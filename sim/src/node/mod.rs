@@ -24,6 +24,7 @@ use crate::toy::Toy;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::command::table::Index;
+use reprise_engine::config::Config;
 use reprise_engine::{
     Address, CertificateNames, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel,
     Status, Timer,
@@ -53,6 +54,9 @@ const TIMER_SLACK_US: Micros = 50;
 
 /// One turn in so many has a step of defragmentation.
 const DEFRAG_TURNS: u32 = 8;
+
+/// With a `metrics-port`, the metrics are read in one turn of so many: a multiple of [`DEFRAG_TURNS`].
+const SCRAPE_TURNS: u32 = 64;
 
 /// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
 const BUSY_STEP_US: Micros = 2_000;
@@ -260,9 +264,8 @@ impl Node {
         self.read_bytes = READ_BYTES[usize::from(seed[2] % 2)];
         self.process = Some(match &self.program {
             Program::Toy(bug) => Process::Toy(Box::new(Toy::new(*bug))),
-            program => {
-                let files = self.disk.visible_image();
-                let config = program.config(files.get(CONFIG_FILE).map(|text| &text[..]), seed[0]);
+            Program::Engine(_) | Program::Sentinel(_) => {
+                let config = self.config(seed[0]);
                 let rng = || Rng::from_state(self.seeds.next_u64());
                 self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
                 let mut engine = Box::new(Engine::new(config, seed, local));
@@ -330,6 +333,23 @@ impl Node {
     pub fn shutdown(&mut self) {
         self.shutdown_requested = true;
         self.inbox.push(Input::Shutdown { signal: "SIGTERM" });
+    }
+
+    /// Sends SIGHUP: the directives that it starts with get the values that a new process would have.
+    pub fn reload(&mut self) {
+        if let Program::Engine(directives) | Program::Sentinel(directives) = &self.program
+            && self.running()
+        {
+            let names = directives.iter().map(|(name, _)| *name).collect();
+            let config = Box::new(self.config(0));
+            self.inbox.push(Input::Reload { config, names });
+        }
+    }
+
+    fn config(&self, chance: u8) -> Config {
+        let files = self.disk.visible_image();
+        let file = files.get(CONFIG_FILE).map(|text| &text[..]);
+        self.program.config(file, chance)
     }
 
     /// Handles an event of one of its connections.
@@ -430,6 +450,10 @@ impl Node {
         {
             // Defragmentation must not be noticed, whatever it moves and whenever.
             engine.defragment(1, &|_| true, &mut Default::default());
+            // Unlike `INFO`, these are also made in the middle of a script or transaction.
+            if self.turns.is_multiple_of(SCRAPE_TURNS) && engine.config().metrics_port != 0 {
+                std::hint::black_box((engine.metrics(now), engine.crash_report()));
+            }
         }
         let mut taken = SmallVec::<[_; 4]>::new();
         let mut reads = SmallVec::<[(ConnId, Cow<'_, [u8]>); 4]>::new();

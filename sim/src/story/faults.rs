@@ -109,6 +109,7 @@ impl Fault {
                 let refused = pattern.count_ones();
                 format!("n{node} finds no room in its memory {refused} times of 64")
             }
+            Fault::Reload { node } => format!("n{node} gets SIGHUP"),
             Fault::Command { node, line } => format!("the operator sends {line} to n{node}"),
             Fault::Reshard { group, .. } => {
                 format!("the operator orders the slot of {{g{group}}} to move")

@@ -181,6 +181,10 @@ impl World<'_> {
             Fault::NoRoom { node, pattern, .. } => {
                 self.nodes[usize::from(node)].refuse_room(pattern)
             }
+            Fault::Reload { node } => {
+                self.nodes[usize::from(node)].reload();
+                self.schedule_node(node);
+            }
             Fault::Command { node, line } => self.operate(node, line.to_owned()),
             Fault::Reshard {
                 group,
@@ -334,6 +338,7 @@ impl World<'_> {
             | Fault::Reset { .. }
             | Fault::Stall { .. }
             | Fault::Jump { .. }
+            | Fault::Reload { .. }
             | Fault::Command { .. }
             | Fault::Reshard { .. }
             | Fault::Backup { .. }
