@@ -2,6 +2,7 @@
 
 import socket
 import sys
+import time
 
 import redis
 
@@ -62,6 +63,9 @@ if CacheConfig:
     cached = redis.Redis(port=port, protocol=3, decode_responses=True, cache_config=CacheConfig())
     assert cached.get("key") == "new" and cached.get_cache().size == 1
     r.set("key", "newer")
-    assert cached.get("key") == "newer"
+    # The invalidation travels on another connection than that reply, and may come after it.
+    deadline = time.monotonic() + 10
+    while cached.get("key") != "newer":
+        assert time.monotonic() < deadline, "the cache keeps the old value"
     cached.close()
 print("all is well")
