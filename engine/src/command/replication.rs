@@ -10,8 +10,8 @@ use crate::cluster::ledger;
 use crate::config::Config;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
-use crate::exec::moves;
 use crate::exec::parts::Server;
+use crate::exec::{moves, own_keys};
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
 use crate::planted::{self, Bug};
@@ -41,6 +41,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             parts
                 .replication
                 .unset_primary(s.now, &mut parts.keyspace.journal);
+            own_keys::adopt(parts);
             // Later commands of this turn are executed by a primary, and must be replicated.
             parts.update_conditions();
             parts.keyspace.effects.wanted = true;

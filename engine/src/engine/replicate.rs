@@ -142,6 +142,7 @@ impl Engine {
             Action::FailoverOver => self.update_pause(),
             Action::Promoted => {
                 self.end_stream();
+                crate::exec::own_keys::adopt(&mut self.parts);
                 self.parts.update_conditions();
                 self.parts.pending.outbox.push_back(Effect::Role('M'));
             }

@@ -15,6 +15,7 @@ mod pair;
 mod propagation;
 mod renamed;
 mod replica;
+mod role_changes;
 mod saves;
 mod sentinel_start;
 mod series;

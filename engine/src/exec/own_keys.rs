@@ -1,8 +1,7 @@
-//! Keys with a TTL that clients of a writable replica have written.
+//! What clients of a writable replica have written. None of it is journalled: the journal is the primary's stream.
 //!
 //! A replica does not expire keys: it waits for its primary's DEL. For keys that only exist on the replica none will
-//! come. So these keys are tracked, and the replica deletes them itself when they expire. As with all writes to a
-//! replica, this is not journalled.
+//! come. So these keys are tracked, and the replica deletes them itself when they expire.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::rc::Rc;
@@ -13,13 +12,15 @@ use super::table::Command;
 use crate::changes::Cause;
 use crate::client::{Session, alert};
 use crate::config::NotifyEvents;
-use crate::face::Now;
+use crate::face::{LogLevel, Now};
 
 /// The tracked keys, by name and by deadline. See the module's documentation.
 #[derive(Debug, Default)]
 pub struct OwnKeys {
     deadlines: BTreeMap<(usize, Rc<[u8]>), u64>,
     by_time: BTreeSet<(u64, usize, Rc<[u8]>)>,
+    /// The data has writes, with a TTL or without, that are not in the primary's stream.
+    has_writes: bool,
 }
 
 impl OwnKeys {
@@ -72,6 +73,7 @@ pub(crate) fn note(
         return;
     }
     let (store, own_keys) = (&parts.keyspace.store, &mut parts.own_keys);
+    own_keys.has_writes = true;
     let word = |i: usize| request.args[i];
     // If the arguments are contradictory there are no keys: the command has failed.
     let _ = command.each_key(request.args.len(), word, |i, _| {
@@ -82,10 +84,23 @@ pub(crate) fn note(
     });
 }
 
+/// After a promotion the replica's own writes are a part of the data: the append-only file needs a new base with them, and
+/// other servers a full synchronisation.
+pub(crate) fn adopt(parts: &mut Parts) {
+    if core::mem::take(&mut parts.own_keys.has_writes) {
+        let text =
+            "Clients have written to this server while it was a replica: its history begins anew";
+        parts.log(LogLevel::Notice, text);
+        parts.replication.change_id();
+        parts.persistence.rebase(parts.keyspace.journal.end());
+    }
+}
+
 /// Deletes up to `most` of the tracked keys that have expired; true if there are more.
 pub(crate) fn expire(parts: &mut Parts, now: Now, most: usize) -> bool {
     if parts.own_keys.is_empty() || !parts.is(condition::REPLICA) {
-        parts.own_keys.clear();
+        parts.own_keys.deadlines.clear();
+        parts.own_keys.by_time.clear();
         return false;
     }
     for _ in 0..most {

@@ -718,7 +718,7 @@ impl Replication {
         self.stats = Stats::default();
     }
 
-    /// Takes a new replication ID (DEBUG CHANGE-REPL-ID).
+    /// Takes a new replication ID, and forgets the previous ones.
     pub fn change_id(&mut self) {
         self.ids.renew();
     }

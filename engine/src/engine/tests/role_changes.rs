@@ -1,0 +1,47 @@
+//! Writes and orders that come together with a change of role.
+
+use alloc::format;
+use alloc::string::String;
+
+use super::node::{Node, config};
+use super::replica::{payloads, snapshot, synchronised};
+use crate::persistence::tests::disk::{Disk, Loss};
+
+const STRICT: &str = "appendonly yes\nappendfsync always";
+
+/// Sends lines in one piece, and returns the replies.
+fn pipeline(node: &mut Node, lines: &str) -> String {
+    node.feed(0, (lines.replace(" ; ", "\r\n") + "\r\n").as_bytes(), 0);
+    node.advance(100);
+    node.heard(0)
+}
+
+fn writable_replica() -> Node {
+    let settings = config(&format!("{STRICT}\nreplica-read-only no"));
+    let mut node = Node::start(settings, Disk::default());
+    synchronised(&mut node, 7, &payloads(&snapshot(&["SET old 1"]))[0]);
+    node
+}
+
+/// So servers are replaced without a pause: clients move to a writable replica, which is then promoted.
+#[test]
+fn a_writable_replica_keeps_its_own_writes_after_its_promotion() {
+    let mut node = writable_replica();
+    assert_eq!(node.run("RPUSH own a"), ":1");
+    let replies = pipeline(&mut node, "REPLICAOF NO ONE ; RPUSH own b");
+    assert_eq!(replies, "+OK :2");
+    let mut node = node.restart(Loss::All, 10);
+    assert_eq!(node.run("LRANGE own 0 -1"), "*2 $1 a $1 b");
+    assert_eq!(node.run("GET old"), "$1 1");
+}
+
+#[test]
+fn others_continue_its_history_only_if_it_has_no_writes_of_its_own() {
+    for (command, continues) in [("DEL nothing", true), ("SET own 1", false)] {
+        let mut node = writable_replica();
+        let old = node.info("master_replid");
+        node.run(command);
+        assert_eq!(node.run("REPLICAOF NO ONE"), "+OK");
+        assert_eq!(node.info("master_replid2") == old, continues, "{command}");
+    }
+}
