@@ -11,7 +11,7 @@ use crate::config::Config;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
-use crate::exec::{moves, own_keys};
+use crate::exec::{demotion, moves, own_keys};
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
 use crate::planted::{self, Bug};
@@ -37,6 +37,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let parts = &mut *s.parts;
     if args[1].eq_ignore_ascii_case(b"no") && args[2].eq_ignore_ascii_case(b"one") {
+        parts.suspended.next_primary = None;
         if parts.replication.following() {
             parts
                 .replication
@@ -75,16 +76,7 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             .simple("OK Already connected to specified master");
         return Ok(());
     }
-    parts
-        .replication
-        .set_primary(s.now, &mut parts.keyspace.journal, &host, port);
-    parts.update_conditions();
-    parts.keyspace.effects.wanted = false;
-    let client = crate::exec::describe::describe(s.parts, s.session, s.now);
-    s.parts.log(
-        LogLevel::Notice,
-        format!("REPLICAOF {host}:{port} enabled (user request from '{client}')"),
-    );
+    demotion::order(parts, s.session, s.now, (host, port))?;
     s.session.out.ok();
     Ok(())
 }
@@ -144,6 +136,11 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             }
             _ => return Err(CommandError::SYNTAX),
         }
+    }
+    if parts.suspended.next_primary.is_some() {
+        return Err(CommandError::fixed(
+            "ERR FAILOVER is not valid when server is a replica.",
+        ));
     }
     (parts.replication)
         .begin_failover(s.now, request)

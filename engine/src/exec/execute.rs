@@ -343,6 +343,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     }
     let command = parts.index.all()[number];
     let word = ended.end(parts, session);
+    super::demotion::after_transaction(parts, session, now);
     count(parts, session, number, 1);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, since, command, &[&word]);

@@ -11,6 +11,7 @@ pub(crate) mod compatibility;
 pub mod conditions;
 pub(crate) mod config_confirmation;
 mod database_use;
+pub(crate) mod demotion;
 pub mod describe;
 pub mod evict;
 pub mod execute;

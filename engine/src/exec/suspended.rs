@@ -1,6 +1,7 @@
 //! What goes on after the turn in which it began, while other clients wait.
 
 use alloc::boxed::Box;
+use alloc::string::String;
 
 use super::long::interleaving::Interleaving;
 use super::migrate::Transfers;
@@ -26,6 +27,8 @@ pub struct Suspended {
     pub(crate) used_by_scripts: UsedKeys,
     /// What holds for the scripts of the running transaction.
     pub(crate) admission: Admission,
+    /// The host and port of a REPLICAOF in the running transaction, which is obeyed when its writes are journalled.
+    pub(crate) next_primary: Option<(String, u16)>,
 }
 
 impl Suspended {

@@ -297,6 +297,7 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         }
     }
     commit(s.parts, s.session);
+    super::demotion::after_transaction(s.parts, s.session, s.now);
     Ok(())
 }
 

@@ -45,3 +45,33 @@ fn others_continue_its_history_only_if_it_has_no_writes_of_its_own() {
         assert_eq!(node.info("master_replid2") == old, continues, "{command}");
     }
 }
+
+#[test]
+fn all_writes_of_a_transaction_that_demotes_its_server_are_logged() {
+    let mut node = Node::start(config(STRICT), Disk::default());
+    let lines = "MULTI ; INCR a ; REPLICAOF 10.0.0.9 7000 ; INCR b ; EXEC ; INCR c";
+    let replies = pipeline(&mut node, lines);
+    assert!(replies.contains("*3 :1 +OK :1 -READONLY"), "{replies}");
+    assert_eq!(node.run("REPLICAOF NO ONE"), "+OK");
+    let mut node = node.restart(Loss::All, 10);
+    assert_eq!(node.run("MGET a b c"), "*3 $1 1 $1 1 $-1");
+}
+
+#[test]
+fn the_last_order_of_a_transaction_counts() {
+    let mut node = Node::start(config(""), Disk::default());
+    let lines = "MULTI ; INCR a ; REPLICAOF 10.0.0.9 7000 ; REPLICAOF NO ONE ; EXEC";
+    assert!(pipeline(&mut node, lines).ends_with("*3 :1 +OK +OK"));
+    assert_eq!(node.info("role"), "master");
+}
+
+/// Its reply would not wait for replicas.
+#[test]
+fn a_transaction_that_writes_does_not_demote_the_primary_of_a_group() {
+    let mut node = Node::start(config(""), Disk::default());
+    let lines =
+        "MULTI ; CONFIG SET min-replicas-to-ack 1 ; INCR a ; REPLICAOF 10.0.0.9 7000 ; EXEC";
+    assert!(!pipeline(&mut node, lines).contains(":1"));
+    node.join(1);
+    assert!(node.send(1, "ROLE").contains("master"));
+}

@@ -10,6 +10,7 @@ use crate::acl;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
+use crate::exec::demotion;
 use crate::exec::describe::describe;
 use crate::exec::execute::Request;
 use crate::exec::parts::{Parts, condition};
@@ -51,7 +52,10 @@ pub(super) fn check_script(
     }
     if !is(script::flag::NO_WRITES) {
         let is_exempt = trusted || is_admitted;
-        if parts.is(condition::REPLICA) && parts.config.replica_read_only && !is_exempt {
+        if demotion::is_replica_or_about_to_be(parts)
+            && parts.config.replica_read_only
+            && !is_exempt
+        {
             return fail("READONLY Can not run script with write flag on readonly replica");
         }
         if parts.is(condition::DISK_ERROR)
@@ -158,8 +162,8 @@ pub(super) fn check_command(
         return fail("ERR Write commands are not allowed from read-only scripts.");
     }
     let trusted = running.session.is(alert::TRUSTED);
-    if is(flag::WRITE) && !must_finish && !trusted && parts.conditions != 0 {
-        if parts.is(condition::REPLICA) && parts.config.replica_read_only {
+    if is(flag::WRITE) && !must_finish && !trusted {
+        if demotion::is_replica_or_about_to_be(parts) && parts.config.replica_read_only {
             return fail("READONLY You can't write against a read only replica.");
         }
         if parts.is(condition::DISK_ERROR)
