@@ -407,10 +407,11 @@ impl Cluster {
         }
         let me = self.nodes.my_key();
         self.drop_channels(self.shard_slots().iter().collect());
-        if self.is_replica() || hard {
+        if self.is_replica() || self.promotion_pending() || hard {
             self.leave_shard();
         }
-        if self.is_replica() {
+        // (Until its promotion is durable, a new primary still replicates the old one.)
+        if self.is_replica() || self.promotion_pending() {
             self.nodes.make_primary(me);
             self.replication_target = None;
             self.decide(Decision::Promote);
@@ -424,6 +425,7 @@ impl Cluster {
         self.imported.clear();
         self.completed_imports = SlotSet::new();
         self.handovers.clear();
+        self.forgotten = Default::default();
         self.moves.ledger.clear();
         for slot in 0..SLOTS {
             self.nodes.assign(slot, None);

@@ -352,8 +352,8 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let was_primary = !cluster.is_replica();
     cluster.reset(now, hard, keys)?;
-    // (A replica leaves its group when its data is deleted.)
-    if was_primary {
+    // (A node that still replicates leaves its group when its data is deleted.)
+    if was_primary && s.parts.replication.primary().is_none() {
         (s.parts.replication).reset_group(now, &mut s.parts.keyspace.journal);
     }
     ok_when_durable(s)

@@ -351,6 +351,25 @@ fn cluster_reset_leaves_a_single_node() {
 }
 
 #[test]
+fn a_node_that_is_reset_bans_nobody_in_its_next_cluster() {
+    let mut world = World::new(6, 16);
+    world.create(3);
+    let five = world.id(5);
+    let forgotten = world.order(0, |c, now| c.forget_node(now, five.as_str().as_bytes()));
+    forgotten.unwrap();
+    for host in [0, 1, 5] {
+        let reset = world.order(host, |c, now| c.reset(now, host < 5, 0));
+        reset.unwrap();
+    }
+    for host in [0, 5] {
+        let met = world.order(host, |c, now| c.meet(now, b"10.0.0.1", 6379, None));
+        met.unwrap();
+    }
+    world.run(3 * TIMEOUT);
+    assert_eq!([0, 1, 5].map(|host| world.c(host).nodes().len()), [3; 3]);
+}
+
+#[test]
 fn published_messages_reach_all_nodes_or_the_shard() {
     let mut world = World::new(6, 17);
     world.create(3);

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::node::{Node, config};
+use super::pair::{ME, OTHER};
 use super::replica::{payloads, snapshot, synchronised};
 use crate::persistence::tests::disk::{Disk, Loss};
 
@@ -74,4 +75,25 @@ fn a_transaction_that_writes_does_not_demote_the_primary_of_a_group() {
     assert!(!pipeline(&mut node, lines).contains(":1"));
     node.join(1);
     assert!(node.send(1, "ROLE").contains("master"));
+}
+
+fn replica_in_a_cluster() -> Node {
+    let conf = format!(
+        "{OTHER} 10.0.0.9:7000@17000 master - 0 0 1 connected 0-16383\n\
+         {ME} 127.0.0.1:6379@16379 myself,slave {OTHER} 0 0 1 connected\n\
+         vars currentEpoch 1 lastVoteEpoch 0\n"
+    );
+    let mut disk = Disk::default();
+    disk.put("nodes.conf", conf.as_bytes());
+    let mut node = Node::start(config("cluster-enabled yes"), disk);
+    node.advance(200);
+    node
+}
+
+#[test]
+fn a_node_that_is_reset_before_its_promotion_is_saved_follows_nobody() {
+    let mut node = replica_in_a_cluster();
+    assert_eq!(node.info("role"), "slave");
+    let replies = pipeline(&mut node, "CLUSTER FAILOVER TAKEOVER ; CLUSTER RESET");
+    assert_eq!((&*replies, &*node.info("role")), ("+OK +OK", "master"));
 }
