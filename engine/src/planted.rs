@@ -146,6 +146,8 @@ bugs! {
     HeedsChangeLog,
     /// A Sentinel follows a hello message with an older config epoch than its own.
     HeedsOldNews,
+    /// In `import-mode` a write takes an expired key for absent, and does not tell replicas so.
+    HidesKeysFromWrites,
     /// The checksums in an append-only file are not compared.
     IgnoresChecksums,
     /// A replica does not learn the new owners of slots.

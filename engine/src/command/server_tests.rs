@@ -429,6 +429,24 @@ fn import_mode_keeps_expired_keys() {
     assert_eq!(at("DBSIZE"), ":0");
 }
 
+/// Replicas and the append-only file would apply it to the expired value, and keep that one's deadline.
+#[test]
+fn a_write_in_import_mode_deletes_the_expired_key_that_it_meets() {
+    let script = "EVAL \"return redis.call('INCR', 'a')\" 0";
+    for lines in [&["INCR a"][..], &["MULTI", "INCR a", "EXEC"], &[script]] {
+        let mut engine = engine();
+        run(&mut engine, "CONFIG SET import-mode yes");
+        run(&mut engine, "SET a 5 PX 10");
+        let mut at = |line: &&str| run_and_journal(&mut engine, after_ms(1000), line);
+        let (reply, journal) = lines.iter().map(&mut at).last().unwrap();
+        assert!(reply.ends_with(":1"), "{reply}");
+        assert!(journal.join(",").contains("DEL a,INCR a"), "{journal:?}");
+        // As in Valkey, a deadline that has passed is stored, and DEL counts an expired key.
+        let replies = ["PEXPIREAT a 1", "DBSIZE", "DEL a"].map(|line| at(&line).0);
+        assert_eq!(replies, [":1"; 3]);
+    }
+}
+
 /// As in Redis 7.0.15, the later end and the stricter mode of two pauses apply; after the end neither does.
 #[test]
 fn overlapping_pauses_use_the_later_end_and_stricter_mode() {

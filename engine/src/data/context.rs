@@ -17,8 +17,8 @@ use crate::value::number::ItoaBuffer;
 pub enum Overdue {
     /// Delete them and journal a DEL: on a primary.
     Delete,
-    /// Treat them as absent, but keep them: on a replica, for its clients, until the primary's DEL arrives; also while
-    /// clients are paused, in `import-mode`, and in debugged scripts that are rolled back.
+    /// Treat them as absent, but keep them: on a replica, for its clients, until the primary's DEL arrives; also for reads while
+    /// clients are paused and in `import-mode`, and in debugged scripts that are rolled back.
     Hide,
     /// Treat them as present: for commands from our primary and from files.
     Keep,
@@ -206,6 +206,12 @@ impl Data<'_> {
     #[inline]
     pub fn is_due(&self, deadline: Option<u64>) -> bool {
         self.overdue.hides(deadline, self.now)
+    }
+
+    /// Whether a deadline that has passed already deletes its key or field. Otherwise it is stored.
+    #[inline]
+    pub(crate) fn obeys_past_deadlines(&self) -> bool {
+        self.overdue == Overdue::Delete && !self.config.import_mode
     }
 
     /// The time (Unix milliseconds) before which fields of hashes have expired as far as this command is concerned.

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::context::{Data, Overdue};
+use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::string::integer;
 use super::string_options::{TimeUnit, parse_deadline};
@@ -374,7 +374,7 @@ fn store_for_a_time(
     // On a replica, only the primary's DEL deletes expired keys.
     if let Deadline::At(at) = deadline
         && at <= d.now.unix_ms()
-        && d.overdue == Overdue::Delete
+        && d.obeys_past_deadlines()
     {
         if let Some(place) = found {
             d.delete(key, place);

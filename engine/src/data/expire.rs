@@ -5,7 +5,7 @@ use alloc::format;
 
 use smallvec::SmallVec;
 
-use super::context::{Data, Overdue};
+use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::string::integer;
 use super::string_options::{EX, EXAT, PX, PXAT, TimeUnit};
@@ -91,7 +91,7 @@ fn set_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str)
         return Ok(());
     }
     // On a replica, and while a file is loaded, only the primary's DEL deletes expired keys.
-    if at <= d.now.unix_ms() as i64 && d.overdue == Overdue::Delete {
+    if at <= d.now.unix_ms() as i64 && d.obeys_past_deadlines() {
         d.keyspace.store.delete(d.db, key, place);
         let verb = deletion(d.config.lazyfree_lazy_expire);
         d.keyspace.effects.instead(d.db, &[verb, args[1]]);

@@ -8,7 +8,7 @@
 use alloc::vec::Vec;
 
 use super::collection;
-use super::context::{Data, Overdue};
+use super::context::Data;
 use super::error::Outcome;
 use super::field_options::{ExOptions, ExpireOptions, NewExpiry, parse_only_fields, parse_time};
 use super::hash::{live, reply};
@@ -32,7 +32,7 @@ mod reply_code {
 /// Whether a field with this new time is deleted at once. (On a replica, and while a file is loaded, only the primary's
 /// HDEL deletes it.)
 fn is_past(d: &Data<'_>, time: u64) -> bool {
-    time <= d.now.unix_ms() && d.overdue == Overdue::Delete
+    time <= d.now.unix_ms() && d.obeys_past_deadlines()
 }
 
 /// The changes that a command made to the fields of one hash.

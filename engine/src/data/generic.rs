@@ -42,10 +42,10 @@ fn count_keys(
 /// `DEL key [key …]`. <https://redis.io/commands/del/>
 pub(crate) fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     count_keys(d, args, |d, key| {
-        let found = match d.seek(key) {
-            // DEL also deletes an expired key that a replica hides.
-            None if d.overdue == Overdue::Hide => d.keyspace.store.find(d.db, key),
-            found => found,
+        // DEL also deletes, and counts, an expired key that is hidden.
+        let found = match d.overdue == Overdue::Hide || d.config.import_mode {
+            true => d.keyspace.store.find(d.db, key),
+            false => d.seek(key),
         };
         if let Some(place) = found {
             d.delete(key, place);

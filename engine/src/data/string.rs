@@ -8,7 +8,7 @@ use core::ops::Range;
 
 use super::access;
 use super::blocks::Blocks;
-use super::context::{Data, Overdue, Text};
+use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::item;
 use super::keyspace::deletion;
@@ -228,7 +228,7 @@ pub(crate) fn getex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     reply_string(d, found)?;
     match deadline {
         // On a replica, and while a file is loaded, only the primary's DEL deletes expired keys.
-        Some(at) if at <= d.now.unix_ms() && d.overdue == Overdue::Delete => {
+        Some(at) if at <= d.now.unix_ms() && d.obeys_past_deadlines() => {
             d.delete(key, place);
             let verb = deletion(d.config.lazyfree_lazy_expire);
             d.keyspace.effects.instead(d.db, &[verb, args[1]]);

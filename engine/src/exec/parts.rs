@@ -361,15 +361,30 @@ impl Parts {
             if session.imports && self.is(condition::IMPORT) && !self.is(condition::REPLICA) {
                 return Overdue::Show;
             }
-            // A transaction or script that writes has begun before the pause. Its replicas must see the keys that it does.
-            let writes = session.is(alert::MULTI) && session.transaction_flags & flag::WRITE != 0;
-            if writes && self.conditions & KEPT == condition::PAUSED {
-                return Overdue::Delete;
+            // Replicas and the append-only file must see the keys that a write does.
+            match !self.is(condition::REPLICA | condition::REHEARSAL) && self.is_writing(session) {
+                true => Overdue::Delete,
+                false => Overdue::Hide,
             }
-            Overdue::Hide
         } else {
             Overdue::Delete
         }
+    }
+
+    /// Whether the session executes a write. In a pause, that is only a transaction or script that has begun before it.
+    #[cold]
+    fn is_writing(&self, session: &Session) -> bool {
+        if planted::is(Bug::HidesKeysFromWrites) && self.is(condition::IMPORT) {
+            return false;
+        }
+        let flags = match session.last_command {
+            _ if session.is(alert::MULTI) => session.transaction_flags,
+            Some(number) if !self.is(condition::PAUSED) => {
+                self.index.all()[usize::from(number)].flags
+            }
+            _ => 0,
+        };
+        flags & flag::WRITE != 0
     }
 
     /// The context for a command on data.

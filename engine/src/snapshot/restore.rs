@@ -2,7 +2,7 @@
 
 use super::dataset::{self, Building, Limits};
 use crate::config::NotifyEvents;
-use crate::data::context::{Data, Overdue};
+use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
@@ -136,7 +136,7 @@ pub(crate) fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             _ => 0,
         }),
     };
-    if at.is_some_and(|at| at <= d.now.unix_ms()) && d.overdue == Overdue::Delete {
+    if at.is_some_and(|at| at <= d.now.unix_ms()) && d.obeys_past_deadlines() {
         if replaced.is_some() {
             let verb: &[u8] = if d.config.lazyfree_lazy_server_del {
                 b"UNLINK"
