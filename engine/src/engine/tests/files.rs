@@ -463,3 +463,24 @@ fn debug_loadaof_ignores_a_running_rewrite() {
         assert_eq!(node.run("GET a"), "$1 1");
     }
 }
+
+/// `XNACK … FATAL` gives an entry the highest number of deliveries that `XCLAIM` can state.
+#[test]
+fn a_rewrite_keeps_a_pending_entry_that_was_read_again_after_a_fatal_failure() {
+    let settings = config("appendonly yes\naof-use-rdb-preamble no");
+    let mut node = Node::start(settings, Disk::default());
+    for line in [
+        "XADD x 1 f v",
+        "XGROUP CREATE x g 0",
+        "XREADGROUP GROUP g c STREAMS x >",
+        "XNACK x g FATAL IDS 1 1-0",
+        "XCLAIM x g c 0 1-0",
+        "XREADGROUP GROUP g c STREAMS x 0",
+        "BGREWRITEAOF",
+    ] {
+        assert!(!node.run(line).starts_with('-'), "{line}");
+    }
+    node.advance(500);
+    let pending = node.restart(Loss::Nothing, 10).run("XPENDING x g - + 9");
+    assert!(pending.ends_with(" :9223372036854775807"), "{pending}");
+}

@@ -296,7 +296,8 @@ impl Group {
             return;
         };
         if let Some(owner) = pending.owner().cloned() {
-            let deliveries = pending.deliveries.wrapping_add(1);
+            // (It is a signed number in replies and commands.)
+            let deliveries = pending.deliveries.saturating_add(1).min(i64::MAX as u64);
             self.put(id, Pending::new(owner, now_ms, deliveries));
         }
     }
