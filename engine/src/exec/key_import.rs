@@ -212,18 +212,18 @@ impl KeyImport {
         let ttl = ttl_ms.to_string();
         let words: [&[u8]; 5] = [b"RESTORE", key, ttl.as_bytes(), payload, b"REPLACE"];
         let (number, command) = parts.index.find_original(words[0]).expect("a command");
-        let request = Request {
+        let mut request = Request {
             args: &words[..4 + usize::from(self.replaces)],
             raw: None,
             command: Some((number, command)),
             first_hash: None,
         };
         let store = &parts.keyspace.store;
-        if !self.replaces
-            && store
-                .find(self.session.db, store.hasher().key(key))
-                .is_some()
-        {
+        let found = store.find_entry(self.session.db, store.hasher().key(key));
+        let deadline = found.as_ref().and_then(|(_, entry)| entry.deadline());
+        if deadline.is_some_and(|at| at < now.unix_ms()) {
+            request.args = &words;
+        } else if found.is_some() && !self.replaces {
             // (SCAN may name a key twice, so this is no error.)
             return Ok(());
         }

@@ -73,6 +73,18 @@ fn wait_counts_only_replicas_that_have_the_keys() {
     assert_eq!(node.heard(0), ":1");
 }
 
+#[test]
+fn a_key_that_has_expired_here_does_not_keep_the_imported_one_out() {
+    let mut node = node(true, "enable-debug-command yes");
+    node.run("DEBUG SET-ACTIVE-EXPIRE 0");
+    assert_eq!(node.run("SET {a}new old PX 10"), "+OK");
+    node.advance(50);
+    let call = begin(&mut node);
+    node.receive(call, &key());
+    assert_eq!(node.heard(0), ":1");
+    assert_eq!(node.run("GET {a}new"), "$1 1");
+}
+
 /// The import on the slot's other owner may have passed its keys, or may pass them yet.
 #[test]
 fn it_fails_if_a_slot_goes_or_comes() {
