@@ -277,7 +277,8 @@ impl Cluster {
             return self.has_synced_with_shard() || !self.has_better_sibling();
         }
         // The time until the failure was agreed does not count.
-        let limit = self.settings.repl_ping_period_ms + timeout * factor;
+        let limit =
+            (timeout.saturating_mul(factor)).saturating_add(self.settings.repl_ping_period_ms);
         let age = self
             .view
             .data_age_ms

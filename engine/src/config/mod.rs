@@ -42,6 +42,9 @@ use table::{
     UNLISTED, UNLISTED_ALIAS, VOLATILE,
 };
 
+/// A longer timeout or period counts as this one, of 35 years: so its multiples, and their sums with times, do not overflow.
+pub(crate) const LONGEST_MS: u64 = 1 << 40;
+
 /// The circumstances of a CONFIG SET.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Access {

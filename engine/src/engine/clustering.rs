@@ -51,8 +51,8 @@ pub(crate) fn settings(config: &Config) -> Settings {
         },
         config_file: config.cluster_config_file.clone(),
         allowed_peers: config.cluster_allowed_peers.clone(),
-        node_timeout_ms: config.cluster_node_timeout,
-        ping_interval_ms: config.cluster_ping_interval,
+        node_timeout_ms: config.cluster_node_timeout.min(config::LONGEST_MS),
+        ping_interval_ms: config.cluster_ping_interval.min(config::LONGEST_MS),
         manual_failover_timeout_ms: u64::from(config.cluster_manual_failover_timeout),
         tolerates_failed_saves: config.cluster_config_save_behavior
             == config::ClusterConfigSaveBehavior::BestEffort,

@@ -5,6 +5,7 @@
 use super::conf::{canonical, yes_or_no};
 use super::group::GroupId;
 use super::{Refused, Sentinel, Simulated};
+use crate::config::LONGEST_MS;
 use crate::resp::is_one_line;
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
@@ -349,7 +350,8 @@ impl Sentinel {
                     "Unknown option or number of arguments for SENTINEL DEBUG '{spelled}'"
                 )));
             };
-            *period = number(value, 1).ok_or_else(|| {
+            let ms = number(value, 1).map(|ms| ms.min(LONGEST_MS));
+            *period = ms.ok_or_else(|| {
                 Refused::new(format!(
                     "Invalid argument '{}' for SENTINEL DEBUG '{spelled}'",
                     text(value)

@@ -12,6 +12,7 @@ use super::group::GroupId;
 use super::instance::{Instance, InstanceId, Kind};
 use super::links::Question;
 use super::{Refused, Sentinel};
+use crate::config::LONGEST_MS;
 use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
@@ -100,7 +101,7 @@ impl Sentinel {
         if !group.down || group.failover.is_some() {
             return;
         }
-        let pause_ms = group.failover_timeout_ms * 2;
+        let pause_ms = group.failover_timeout_ms.min(LONGEST_MS) * 2;
         let next_ms = group.attempted_ms.map_or(0, |at| at + pause_ms);
         if self.now_ms >= next_ms {
             return self.start_failover(id, Mode::Automatic);

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::node::{Node, client, config, later};
+use super::pair::{self, REPLICA};
 use crate::cluster::SLOTS;
 use crate::cluster::bus::{self, Body, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
@@ -194,6 +195,23 @@ fn talk(node: &mut Node, talk: Conversation) {
 
 /// KB-98: commands with several keys of a migrating slot get TRYAGAIN if only some of them are here, not ASK. Expired
 /// keys count as missing, and are not deleted by the commands.
+#[test]
+fn the_longest_node_timeout_finds_no_node_failed() {
+    let mut node = node(true, "");
+    let longest = format!("CONFIG SET cluster-node-timeout {}", i64::MAX);
+    assert_eq!(node.run(&longest), "+OK");
+    assert_eq!(node.run("CLUSTER MEET 127.0.0.1 3"), "+OK");
+    node.advance(200);
+    let conn = node.connected();
+    node.receive(conn, &pair::claim(REPLICA, "1", 0, OTHER));
+    node.advance(20_000);
+    let nodes = node.run("CLUSTER NODES");
+    assert!(
+        nodes.contains(REPLICA) && !nodes.contains("fail"),
+        "{nodes}"
+    );
+}
+
 #[test]
 fn multi_key_commands_during_slot_migration() {
     for due in [false, true] {

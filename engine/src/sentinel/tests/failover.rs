@@ -316,3 +316,20 @@ fn a_failover_that_a_later_one_has_overtaken_is_given_up() {
     let promotions: usize = world.servers.iter().map(|s| s.promotions).sum();
     assert_eq!(promotions, 0, "{}", world.logs());
 }
+
+#[test]
+fn the_longest_failover_timeout_allows_one_attempt() {
+    let mut world = World::new(1, 2);
+    world.run(5000);
+    world.kill(0);
+    let longest = alloc::format!("failover-timeout main {}", i64::MAX);
+    world.hosts[0].file.push(line(&longest));
+    world.kill_server(1);
+    world.start(0);
+    world.run(4 * TIMEOUT);
+    world.kill_server(0);
+    world.run(10 * TIMEOUT);
+    world.revive_server(1);
+    world.run(10 * TIMEOUT);
+    assert_eq!(world.count("+try-failover"), 1);
+}
