@@ -489,7 +489,8 @@ pub(crate) fn info(
          active_defrag_running:{defrag}\r\n\
          lazyfree_pending_objects:{}\r\n\
          lazyfreed_objects:{}\r\n",
-        o.used - o.counted,
+        // (What counts for clients is their last weight, which may be more than they have now.)
+        o.used.saturating_sub(o.counted),
         o.backlog,
         parts.replication.stream_buffer().0,
         o.replicas,

@@ -580,3 +580,36 @@ fn a_small_flush_in_a_transaction_is_not_lazy() {
         );
     }
 }
+
+#[test]
+fn a_client_whose_command_finds_the_limit_gone_keeps_no_weight() {
+    let mut engine = engine();
+    let other = join(&mut engine, 1);
+    run(
+        &mut engine,
+        "CONFIG SET maxmemory-clients 50% maxmemory 100mb",
+    );
+    send(&mut engine, other, after_ms(0), "PING");
+    let reads = [
+        (conn(), &b"CONFIG SET maxmemory 0\r\n"[..]),
+        (other, b"PING\r\n"),
+    ];
+    let mut turn = engine.receive(&reads);
+    while turn.step(after_ms(0)) {}
+    drop(turn);
+    assert_eq!(collect(&mut engine, other), "+PONG");
+    engine.invariants();
+}
+
+/// The client was last weighed with its queued commands.
+#[test]
+fn info_in_a_large_transaction_reports_no_negative_memory() {
+    let mut engine = engine();
+    run(&mut engine, "CONFIG SET maxmemory 100mb");
+    let large = format!("EXISTS {}", "k".repeat(50_000));
+    for line in ["MULTI", &large, "INFO memory"] {
+        run(&mut engine, line);
+    }
+    let info = run(&mut engine, "EXEC");
+    assert!(info.contains("mem_not_counted_for_evict:0"), "{info}");
+}

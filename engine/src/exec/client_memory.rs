@@ -38,11 +38,11 @@ pub(crate) fn enforce(parts: &mut Parts, current: Option<&mut Session>, now: Now
 fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
     let limit = limit(&parts.config);
     // (Clients' memory also counts against `maxmemory`.)
-    let counts = parts.config.maxmemory != 0;
-    parts
-        .sessions
-        .clients
-        .set_weighing(limit.is_some() || counts);
+    let weighs = limit.is_some() || parts.config.maxmemory != 0;
+    if let Some(session) = current.as_deref_mut().filter(|_| !weighs) {
+        parts.sessions.clients.unweigh(session);
+    }
+    parts.sessions.clients.set_weighing(weighs);
     parts.sessions.clients.set_total_only(limit.is_none());
     let Some(limit) = limit else {
         return;
