@@ -110,6 +110,8 @@ pub struct Context<'a> {
     pub history: &'a mut History,
     /// Violations seen.
     pub violations: &'a mut Vec<Violation>,
+    /// An operator may have caused any error.
+    pub expects_errors: bool,
 }
 
 impl Client {
@@ -608,6 +610,7 @@ impl Client {
             }
             // (A node has lost its connection to the one to which it had forwarded the command.)
             (None, last) if last.error_code() == Some(b"IOERR") => Outcome::Unknown,
+            (None, Reply::Error(_)) if env.expects_errors => Outcome::Unknown,
             (None, Reply::Nil) if guarded => Outcome::Refused(b"aborted by WATCH".to_vec()),
             (None, last) if single && !script => {
                 if last

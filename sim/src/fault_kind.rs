@@ -138,6 +138,8 @@ fault_kinds! {
     AclChanges = "OP-7" "acl-changes",
     /// An operator flushes or swaps databases.
     Flushes = "OP-8" "flushes",
+    /// An operator gives any orders to any nodes.
+    Blunders = "OP-9" "blunders",
 }
 
 impl FaultKind {
@@ -220,6 +222,7 @@ impl FaultKind {
                 plan.apps.retain(|app| app.job != Job::MoveSlots);
                 remove_directive(plan, "cluster-rebalance");
             }
+            Self::Blunders => plan.blunders.clear(),
             Self::AclChanges => plan.acl_client = false,
             _ => {}
         }

@@ -83,6 +83,7 @@ pub fn plan(seed: u64) -> Plan {
         script_debug_client: false,
         apps: Vec::new(),
         drops_keys: false,
+        blunders: Vec::new(),
         groups: 0,
         faults: Vec::new(),
         chaos_until: 400 * MS,

@@ -23,23 +23,16 @@ impl Layout {
     pub fn nodes_conf(&self, node: u16) -> String {
         let mut text = String::new();
         for other in 0..self.nodes() {
-            let (role, epoch, slots) = match other.checked_sub(self.primaries) {
+            let (role, epoch, slots) = match self.primary_of(other) {
                 None => {
-                    let (first, end) = (self.first_slot(other), self.first_slot(other + 1));
-                    (
-                        "master -".into(),
-                        other + 1,
-                        format!(" {first}-{}", end - 1),
-                    )
+                    let (first, last) = self.slots_of(other);
+                    ("master -".into(), other + 1, format!(" {first}-{last}"))
                 }
-                Some(replica) => {
-                    let primary = self.replicas_of[usize::from(replica)];
-                    (
-                        format!("slave {}", name(primary)),
-                        primary + 1,
-                        String::new(),
-                    )
-                }
+                Some(primary) => (
+                    format!("slave {}", name(primary)),
+                    primary + 1,
+                    String::new(),
+                ),
             };
             let myself = if other == node { "myself," } else { "" };
             let (name, ip) = (name(other), node::ip(other));
@@ -48,6 +41,17 @@ impl Layout {
             );
         }
         text + &format!("vars currentEpoch {} lastVoteEpoch 0\n", self.primaries)
+    }
+
+    /// The primary of a node, if that is a replica.
+    pub fn primary_of(&self, node: u16) -> Option<u16> {
+        let replica = node.checked_sub(self.primaries)?;
+        Some(self.replicas_of[usize::from(replica)])
+    }
+
+    /// The first and the last slot of a primary.
+    pub fn slots_of(&self, primary: u16) -> (u32, u32) {
+        (self.first_slot(primary), self.first_slot(primary + 1) - 1)
     }
 
     fn first_slot(&self, primary: u16) -> u32 {

@@ -25,6 +25,7 @@
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
 //! | [`members`] | nodes of a cluster that are reset, or change their addresses |
 //! | [`more_clients`], [`tuning`] | further clients, settings and orders, for worlds of any kind |
+//! | [`blunders`] | any orders to any nodes |
 //! | [`world`] | runs a plan: chaos, recovery, audit, restart |
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
@@ -35,6 +36,7 @@
 
 pub mod acl_client;
 pub mod apps;
+pub mod blunders;
 pub mod bus;
 pub mod bus_damage;
 pub mod checkers;
@@ -44,6 +46,7 @@ pub mod fault_kind;
 pub mod faults;
 pub mod fleet;
 pub mod full_load;
+mod grammar;
 pub mod history;
 pub mod layout;
 pub mod marks;

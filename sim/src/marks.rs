@@ -130,6 +130,7 @@ const COUNTED: &[&str] = &[
     "cluster.failure-judged",
     "cluster.forgotten",
     "cluster.new-address",
+    "cluster.rebuilt",
     "cluster.reset",
     "cluster.stranger",
     "cluster.upgraded",

@@ -37,6 +37,7 @@ impl Operator {
     }
 
     /// Queues a command for the next tick. Several, separated by ` ; `, go as a pipeline, and the first reply counts.
+    /// The word `''` is empty.
     pub fn add(&mut self, node: u16, line: String) {
         self.jobs.push(Job {
             node,
@@ -86,7 +87,8 @@ impl Operator {
             Notice::Connected => {
                 let mut bytes = Vec::new();
                 for command in self.jobs[index].line.split(" ; ") {
-                    resp::encode_request(&mut bytes, &Vec::from_iter(command.split(' ')));
+                    let words = command.split(' ').map(|word| word.trim_matches('\''));
+                    resp::encode_request(&mut bytes, &Vec::from_iter(words));
                 }
                 net.send(now, end, &bytes, 0);
             }

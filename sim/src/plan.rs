@@ -1,6 +1,7 @@
 //! A plan: everything that defines a world, as plain data. It is drawn from a seed; the shrinker reduces it.
 
-use crate::apps::AppPlan;
+use crate::apps::{AppPlan, Job};
+use crate::blunders::Blunder;
 use crate::checkers::Invariant;
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
@@ -199,6 +200,8 @@ pub struct Plan {
     pub groups: u16,
     /// Faults and their times.
     pub faults: Vec<(Micros, Fault)>,
+    /// What a careless operator orders, in the order of time.
+    pub blunders: Vec<Blunder>,
     /// When faults end.
     pub chaos_until: Micros,
     /// How long it may take after that until all requests are answered.
@@ -223,6 +226,11 @@ impl Plan {
     /// Whether the world must keep this invariant.
     pub fn checks(&self, invariant: Invariant) -> bool {
         !self.switches.unchecked.contains(&invariant)
+    }
+
+    /// Whether an operator sends [blunders](crate::blunders).
+    pub fn has_careless_operator(&self) -> bool {
+        self.apps.iter().any(|app| app.job == Job::Blunder)
     }
 
     /// The fewest replicas that a node's replies wait for at any time.

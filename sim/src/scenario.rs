@@ -253,6 +253,7 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
             && Rng::new(seed, Concern::HasScriptDebugClient).chance(300),
         apps: Vec::new(),
         drops_keys: false,
+        blunders: Vec::new(),
         groups,
         faults,
         chaos_until,

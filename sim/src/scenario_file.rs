@@ -3,6 +3,7 @@
 //! A seed stands for another world as soon as the generators change. A scenario file does not.
 
 use crate::apps::AppPlan;
+use crate::blunders::Blunder;
 use crate::checkers::{Invariant, Violation};
 use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
@@ -37,6 +38,8 @@ struct File {
     breaks: String,
     planted: Option<String>,
     faults: Vec<(Micros, Fault)>,
+    #[serde(default)]
+    blunders: Vec<Blunder>,
     operations: Vec<TimedOperation>,
     chaos_until: Micros,
     kind: Kind,
@@ -106,6 +109,7 @@ pub fn read(path: &Path) -> io::Result<Scenario> {
 pub fn parse(text: &str) -> Result<Scenario, String> {
     let mut file: File = ron::from_str(text).map_err(|error| error.to_string())?;
     file.check()?;
+    file.blunders.sort_by_key(|blunder| blunder.at_us);
     let invariant = |name: &String| {
         Invariant::of_name(name).ok_or_else(|| format!("there is no invariant {name}"))
     };
@@ -136,6 +140,7 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         drops_keys: file.drops_keys,
         groups: file.groups,
         faults: file.faults,
+        blunders: file.blunders,
         chaos_until: file.chaos_until,
         recovery_us: file.recovery_us,
         planted: file.planted.map(bug).transpose()?,
@@ -181,6 +186,10 @@ impl File {
                 return Err(format!("there is no node {node}: {fault}"));
             }
         }
+        let mut receivers = self.blunders.iter().map(|blunder| blunder.node);
+        if let Some(node) = receivers.find(|node| usize::from(*node) >= nodes) {
+            return Err(format!("there is no node {node} for a blunder"));
+        }
         match self
             .operations
             .iter()
@@ -221,6 +230,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
             one_line(&plan.planted.map(|bug| format!("{bug:?}"))),
         ),
         ("faults", list(faults)),
+        ("blunders", list(plan.blunders.iter().map(one_line))),
         ("operations", list(operations)),
         ("apps", list(plan.apps.iter().map(one_line))),
         ("chaos_until", one_line(&plan.chaos_until)),

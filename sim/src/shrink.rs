@@ -47,6 +47,11 @@ pub fn shrink(plan: &Plan, violation: &Violation, budget: Budget) -> (Plan, Viol
             |plan| plan.faults.clone(),
             |plan, faults| plan.faults = faults.to_vec(),
         );
+        search.minimise(
+            |plan| plan.blunders.clone(),
+            |plan, blunders| plan.blunders = blunders.to_vec(),
+        );
+        search.shorten_blunders();
         while search.attempt(remove_last_node) {}
         search.minimise(
             |plan| plan.apps.clone(),
@@ -150,6 +155,22 @@ impl Search {
         ];
         for change in changes {
             self.attempt(change);
+        }
+    }
+
+    /// Takes single commands out of the pipelines.
+    fn shorten_blunders(&mut self) {
+        for index in 0..self.best.blunders.len() {
+            for left_out in (0..self.best.blunders[index].line.split(" ; ").count()).rev() {
+                self.attempt(|plan| {
+                    let line = &mut plan.blunders[index].line;
+                    let mut commands = Vec::from_iter(line.split(" ; "));
+                    if commands.len() > 1 && !matches!(commands[left_out], "MULTI" | "EXEC") {
+                        commands.remove(left_out);
+                        *line = commands.join(" ; ");
+                    }
+                });
+            }
         }
     }
 
@@ -271,6 +292,7 @@ fn end_chaos(plan: &mut Plan, at: Micros) {
     let end = plan.chaos_until.min(at);
     plan.chaos_until = end;
     plan.faults.retain(|(at, _)| *at < end);
+    plan.blunders.retain(|blunder| blunder.at_us < end);
     let mut operations = plan.operations();
     operations.retain(|op| op.at_us < end);
     plan.set_operations(&operations);
@@ -298,6 +320,7 @@ fn remove_last_node(plan: &mut Plan) {
     plan.programs.pop();
     plan.clocks.pop();
     plan.plain_nodes.retain(|node| *node != last);
+    plan.blunders.retain(|blunder| blunder.node != last);
     plan.faults.retain_mut(|(_, fault)| {
         if let crate::faults::Fault::Split { mask, .. } = fault {
             *mask &= !(1 << last);

@@ -1,6 +1,7 @@
 //! Draws what operators tune on single servers: limits, timeouts and passwords, and orders that they give in trouble.
 
 use crate::apps::{AppPlan, Job};
+use crate::blunders;
 use crate::checkers::Invariant;
 use crate::faults::{Fault, Line};
 use crate::node::Program;
@@ -96,7 +97,7 @@ pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 19] = [
+    let variations: [(u64, Variation); 20] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -116,6 +117,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (100, add_stray_asking),
         (50, add_intruder),
         (150, add_reloads),
+        (40, blunders::add),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan

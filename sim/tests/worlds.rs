@@ -248,6 +248,7 @@ fn clusters_of_many_shapes_recover() {
         "cluster.epoch-collision",
         "cluster.forgotten",
         "cluster.new-address",
+        "cluster.rebuilt",
         "cluster.reset",
         "cluster.stranger",
         "disk.restored",

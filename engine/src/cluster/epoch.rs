@@ -338,10 +338,10 @@ impl Cluster {
         true
     }
 
-    /// Makes us a replica of a node. We must have no slots.
+    /// Makes us a replica of a node. As a primary we must have no slots.
     pub(super) fn set_primary(&mut self, primary: NodeKey) {
         let me = self.nodes.my_key();
-        debug_assert!(primary != me && self.nodes.me().slots.is_empty());
+        debug_assert!(primary != me && (self.is_replica() || self.nodes.me().slots.is_empty()));
         let before = if self.nodes.me().is_primary() {
             Some(me)
         } else {

@@ -91,6 +91,11 @@ impl ConfigError {
 }
 
 impl Directive {
+    /// All directives.
+    pub fn all() -> &'static [Directive] {
+        DIRECTIVES
+    }
+
     /// Finds a directive by name or alias, in any case.
     pub fn find(name: &[u8]) -> Option<&'static Directive> {
         DIRECTIVES.iter().find(|d| {

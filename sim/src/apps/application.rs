@@ -1,6 +1,7 @@
 //! What the world needs of an application.
 
 use super::cache::CachingClient;
+use super::careless::CarelessOperator;
 use super::durable::DurableWriter;
 use super::intruder::Intruder;
 use super::messages::Messages;
@@ -46,6 +47,7 @@ pub trait Application {
 /// An application of a world, on this host. It begins nothing after the end of chaos.
 pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Application> {
     match plan.job {
+        Job::Blunder => Box::new(CarelessOperator::new(world, host)),
         Job::Cache => Box::new(CachingClient::new(plan, world, host, rng)),
         Job::Intrude => Box::new(Intruder::new(plan, world, host, rng)),
         Job::Messages => Box::new(Messages::new(plan, world, host, rng)),

@@ -7,6 +7,7 @@
 mod application;
 mod bank;
 mod cache;
+mod careless;
 mod connection;
 mod durable;
 mod intruder;
@@ -69,6 +70,8 @@ pub enum Job {
     Messages,
     /// Has no password, and floods the servers.
     Intrude,
+    /// Sends the plan's blunders.
+    Blunder,
 }
 
 /// One application of a plan.

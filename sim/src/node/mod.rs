@@ -24,7 +24,7 @@ use crate::toy::Toy;
 use memchr::memmem::Finder;
 use process::Process;
 use reprise_engine::command::table::Index;
-use reprise_engine::config::Config;
+use reprise_engine::config::{Config, Directive};
 use reprise_engine::{
     Address, CertificateNames, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel,
     Status, Timer,
@@ -341,6 +341,15 @@ impl Node {
             && self.running()
         {
             let names = directives.iter().map(|(name, _)| *name).collect();
+            let config = Box::new(self.config(0));
+            self.inbox.push(Input::Reload { config, names });
+        }
+    }
+
+    /// Gives all directives the values that a new process would have.
+    pub fn restore_settings(&mut self) {
+        if self.running() {
+            let names = Directive::all().iter().map(|one| one.name).collect();
             let config = Box::new(self.config(0));
             self.inbox.push(Input::Reload { config, names });
         }

@@ -1,7 +1,7 @@
 //! Runs the applications, and checks that none stays blocked without a reason.
 
 use super::{Event, World};
-use crate::apps::{self, Application, QUEUE};
+use crate::apps::{self, Application, Job, QUEUE};
 use crate::node::Node;
 use reprise_engine::cluster::slot_of;
 
@@ -32,7 +32,11 @@ impl World<'_> {
 
     /// Whether the requests of all applications have ended, except those that rightly block for ever (L3).
     pub(super) fn apps_are_served(&self) -> bool {
-        let mut waiting = self.apps.iter().filter_map(|app| app.waits_for());
+        // (After blunders, the nodes between which a slot was moving may be gone.)
+        let is_excused = |job| job == Job::MoveSlots && self.plan.has_careless_operator();
+        let apps = self.apps.iter().zip(&self.plan.apps);
+        let mut waiting =
+            apps.filter_map(|(app, own)| app.waits_for().filter(|_| !is_excused(own.job)));
         let forwards = crate::resharding::forwards(self.plan);
         waiting.all(|(asked, for_ever)| {
             let mut nodes = self

@@ -295,6 +295,10 @@ impl World<'_> {
                 .extend(self.cluster.epochs.observe(id, self.now, &view.probe));
         }
         let own_slots = view.own_slots();
+        if !view.probe.primary && !own_slots.is_empty() {
+            let text = format!("n{id} is a replica, and has the slots {own_slots:?}");
+            (self.violations).push(Violation::new(Invariant::OwnerServes, self.now, text));
+        }
         self.cluster.descent.observe(&standing, &own_slots);
         self.cluster.ownership.observe(id, self.now, own_slots);
         self.cluster.suspicion.on_view(&view.owners);

@@ -49,6 +49,7 @@ mod membership;
 mod nodes;
 mod phases;
 mod refusals;
+mod repair;
 mod report;
 mod resharding;
 mod slot_table;
@@ -124,6 +125,10 @@ enum Phase {
     Chaos,
     /// Some nodes stay away; the core must serve every key.
     Core,
+    /// After blunders: settings are restored, and the nodes of a cluster emptied.
+    Repair,
+    /// These nodes form a new cluster.
+    Rebuild,
     /// All nodes are healed; every key is read.
     Audit,
     /// Replicas catch up, and slot maps agree.
@@ -445,6 +450,7 @@ impl<'p> World<'p> {
                     net: &mut self.net,
                     history: &mut self.history,
                     violations: &mut self.violations,
+                    expects_errors: self.plan.has_careless_operator(),
                 };
                 let before = client.wake_at;
                 client.on_notice(&mut env, end, &notice);
@@ -510,6 +516,7 @@ impl<'p> World<'p> {
                         net: &mut self.net,
                         history: &mut self.history,
                         violations: &mut self.violations,
+                        expects_errors: self.plan.has_careless_operator(),
                     };
                     client.tick(&mut env);
                     if let Some(at) = client.wake_at {
@@ -683,6 +690,11 @@ impl<'p> World<'p> {
         if self.options.story {
             for op in std::mem::take(&mut self.history.ops) {
                 self.story.add(op.invoke, What::Operation(op));
+            }
+            for blunder in (self.plan.blunders.iter()).take_while(|one| one.at_us <= self.now) {
+                let text = format!("is sent {}", blunder.line);
+                self.story
+                    .add(blunder.at_us, What::Note(blunder.node, text));
             }
             for violation in &violations {
                 self.story

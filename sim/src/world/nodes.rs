@@ -8,7 +8,7 @@ use crate::faults::Fault;
 use crate::history::{Fork, Stamp};
 use crate::network::{EndRef, Host};
 use crate::node::{BUS_PORT, NodeContext, TurnResult};
-use crate::plan::Durability;
+use crate::plan::{Durability, Kind};
 use crate::probe::Standing;
 use crate::story::What;
 use crate::time::{MS, Micros, SEC};
@@ -281,6 +281,7 @@ impl World<'_> {
         if std::mem::take(&mut node.shutdown_failed)
             && node.disk.failures == 0
             && !node.log_is_switched
+            && !self.plan.has_careless_operator()
         {
             let why = node.log.iter().rfind(|line| line.contains("can't exit"));
             let why = why.map_or("", String::as_str);
@@ -471,7 +472,12 @@ impl World<'_> {
             self.restarted.insert(id, dump);
         }
         let clean = *self.nodes[usize::from(id)].disk.faults() == Default::default();
-        if !orderly && !found_corruption && clean && self.nodes[usize::from(id)].disk.failures == 0
+        let is_ordered = code == 0 && self.plan.has_careless_operator();
+        if !orderly
+            && !is_ordered
+            && !found_corruption
+            && clean
+            && self.nodes[usize::from(id)].disk.failures == 0
         {
             let log = self.nodes[usize::from(id)]
                 .log
@@ -503,7 +509,10 @@ impl World<'_> {
             // compares it.
             // (The next migration may begin at any time.)
             let evicts = node.program.directive("maxmemory").is_some();
-            let is_quiet = self.phase == Phase::Restart && !self.plan.kind.moves_slots() && !evicts;
+            let is_unrepaired =
+                self.plan.has_careless_operator() && self.plan.kind == Kind::Sentinel;
+            let may_change = self.plan.kind.moves_slots() || evicts || is_unrepaired;
+            let is_quiet = self.phase == Phase::Restart && !may_change;
             let dump = node.content().filter(|_| is_quiet);
             self.shutting_down.insert(id, dump);
             self.schedule_node(id);

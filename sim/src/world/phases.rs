@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! Core       some nodes stay away; the others must serve every key                         (L1)
+//! Repair     instead, after blunders: see `repair`; in a cluster, Rebuild follows           (L2)
 //! Audit      all nodes are healed; every key group is read until it was answered once      (L3)
 //! Converge   replicas catch up, and slot maps agree                                        (L2, R1, C2, C5)
 //! Restart    all nodes are shut down gracefully, and come back with the same data          (D3)
@@ -45,7 +46,12 @@ impl World<'_> {
             }
             self.promote(self.intended_primary);
         }
-        if self.kept_away.is_empty() {
+        if self.plan.has_careless_operator() && self.plan.kind == Kind::Sentinel {
+            // (Its servers have rewritten their configuration.)
+            self.restart_all();
+        } else if self.plan.has_careless_operator() {
+            self.enter(Phase::Repair);
+        } else if self.kept_away.is_empty() {
             self.enter(Phase::Audit);
         } else {
             self.enter(Phase::Core);
@@ -53,6 +59,11 @@ impl World<'_> {
         }
         self.update_reachability_of_all();
         self.queue.push(now + SEC, Event::CheckPhase);
+    }
+
+    fn restart_all(&mut self) {
+        self.enter(Phase::Restart);
+        (0..self.nodes.len() as u16).for_each(|node| self.terminate(node));
     }
 
     fn heal_node(&mut self, id: u16) {
@@ -257,7 +268,9 @@ impl World<'_> {
             self.recovered_in = Some(now - self.phase_since);
             self.enter(Phase::Converge);
         }
-        if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
+        if self.plan.has_careless_operator() {
+            self.repair();
+        } else if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
             self.repair_membership();
         }
         // (A synchronous primary answers nobody without its replicas, and these replicas nobody without a primary.)
@@ -280,8 +293,7 @@ impl World<'_> {
             self.promote(self.intended_primary);
         }
         if self.phase == Phase::Converge && self.converged() {
-            self.enter(Phase::Restart);
-            nodes.clone().for_each(|node| self.terminate(node));
+            self.restart_all();
         } else if self.phase == Phase::Restart {
             let up = |node: &Node| match node.standing() {
                 Some(standing) => !standing.loading,

@@ -71,6 +71,7 @@ fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
         Saves => (KeepsRehearsals, Kind::Always, with_script_debugger, &[]),
         AclChanges => (ChecksQueuedOnly, Kind::Always, unchanged, &[]),
         Flushes => (KeepsCachesAtFlush, Kind::Always, with_flushed_key, &[Administration, Tracking]),
+        Blunders => (HidesKeysFromWrites, Kind::Replicated, with_careless_operator, &[]),
     }
 }
 

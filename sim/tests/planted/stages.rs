@@ -1,11 +1,13 @@
 //! Changes of a plan after which a rare bug shows in few worlds.
 
 use reprise_sim::apps::{AppPlan, Job};
+use reprise_sim::blunders;
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::faults::{Fault, Line};
 use reprise_sim::node::Program;
 use reprise_sim::plan::{Plan, TimedOperation};
 use reprise_sim::resharding::shard_of;
+use reprise_sim::rng::Rng;
 use reprise_sim::time::{MS, SEC};
 use reprise_sim::workload::{Act, Verb};
 
@@ -456,6 +458,12 @@ pub fn with_intruder_alone(plan: &mut Plan) {
     plan.configure("requirepass", "secret");
     plan.configure("tls-auth-clients-user", "CN");
     order(plan, SEC, [0], "CLIENT PAUSE 3000 ALL");
+}
+
+/// An operator blunders, and the only client sends random commands.
+pub fn with_careless_operator(plan: &mut Plan) {
+    plan.set_operations(&[]);
+    blunders::add(plan, &mut Rng::from_state(plan.seed));
 }
 
 /// A client with a cache sees one flush after the other.

@@ -555,6 +555,8 @@ impl World {
                     self.drain(host);
                     if self.random(16) == 0 {
                         self.c(host).invariants();
+                        let me = self.c(host).nodes().me();
+                        assert!(me.is_primary() || me.slots.is_empty());
                     }
                 }
             }

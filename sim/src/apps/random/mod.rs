@@ -3,7 +3,6 @@
 //! No model says what these reply. They are judged by what must be the same afterwards: the data of replicas (R1), that after
 //! a restart (D3), and the [seals](seal).
 
-mod grammar;
 mod patterns;
 mod seal;
 #[cfg(test)]
@@ -12,14 +11,14 @@ mod tests;
 use super::connection::{Connection, moved_to};
 use super::{AppPlan, Application, Context, Job, TIMEOUT_US, words};
 use crate::checkers::Violation;
+use crate::grammar::Grammar;
 use crate::network::{EndRef, Host, Notice};
 use crate::node::MEMCACHED_PORT;
 use crate::plan::Plan;
 use crate::resp::Reply;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
-use grammar::Grammar;
-use patterns::{MEMCACHED, OTHER_WRITES, READS, WRITES};
+use patterns::{MEMCACHED, OTHER_WRITES, READS, RULES, WRITES};
 
 /// The keys are in the slot of the first key group, and move with it.
 const PREFIX: &str = "{g0}any:";
@@ -155,6 +154,7 @@ impl RandomClient {
         let expires = self.plan.job != Job::SealedCommands;
         let mut grammar = Grammar {
             rng: &mut self.rng,
+            rules: RULES,
             prefix: if expires { PREFIX } else { SEALED_PREFIX },
             unix_ms,
             expires,

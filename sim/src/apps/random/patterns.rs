@@ -1,4 +1,4 @@
-//! Every command that changes data, as patterns of the [`grammar`](super::grammar).
+//! Every command that changes data, as patterns of the [`grammar`](crate::grammar).
 //!
 //! Nearly all that is drawn from them is valid, and often finds the keys, members and entries that it names.
 

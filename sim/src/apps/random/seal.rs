@@ -3,9 +3,10 @@
 //! One script executes the commands, and stores a digest of each key beside it: its seal. So the seals fit after any
 //! prefix of the writes, whether that has been replicated, loaded from a file, or moved to another shard.
 
-use super::{counted, grammar};
+use super::counted;
 use crate::apps::Breach;
 use crate::checkers::Invariant;
+use crate::grammar;
 use crate::resp::Reply;
 
 const SCRIPT: &str = include_str!("seal.lua");

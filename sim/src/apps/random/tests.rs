@@ -1,8 +1,8 @@
 //! The patterns and the seals, on one engine.
 
-use super::grammar::Grammar;
-use super::patterns::{OTHER_WRITES, READS, WRITES};
+use super::patterns::{OTHER_WRITES, READS, RULES, WRITES};
 use super::{seal, words};
+use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
 use reprise_engine::command::table::{Index, flag};
@@ -100,6 +100,7 @@ fn draw(rng: &mut Rng, patterns: &[&str]) -> Vec<String> {
     let pattern = *rng.pick(patterns);
     let mut grammar = Grammar {
         rng,
+        rules: RULES,
         prefix: "k",
         unix_ms: UNIX_MS,
         expires: false,

@@ -6,10 +6,9 @@
 //! | `[a b]` | these words once or a few times, now and then very often |
 //! | `<1..9>` | a number in this range |
 //! | `@h` | one of the keys for hashes, rarely one of another type; `@*` is any key, `@@` the prefix of all |
-//! | `$name` | one of the [`RULES`], or a text that [`Grammar::builtin`] makes |
+//! | `$name` | one of its rules, or a text that [`Grammar::builtin`] makes |
 //! | `\(` | this character |
 
-use super::patterns::RULES;
 use crate::rng::Rng;
 
 /// The letters of keys: strings, numbers, HyperLogLogs, lists, hashes, sets, sorted sets, places, streams, vector sets.
@@ -35,6 +34,8 @@ pub fn keys(prefix: &str) -> impl Iterator<Item = String> {
 #[derive(Debug)]
 pub struct Grammar<'a> {
     pub rng: &'a mut Rng,
+    /// Names and their patterns.
+    pub rules: &'a [(&'a str, &'a str)],
     pub prefix: &'a str,
     /// About the time of the servers.
     pub unix_ms: u64,
@@ -42,7 +43,18 @@ pub struct Grammar<'a> {
     pub expires: bool,
 }
 
-impl Grammar<'_> {
+impl<'a> Grammar<'a> {
+    /// For patterns without keys and deadlines.
+    pub fn new(rng: &'a mut Rng, rules: &'a [(&'a str, &'a str)]) -> Grammar<'a> {
+        Grammar {
+            rng,
+            rules,
+            prefix: "",
+            unix_ms: 0,
+            expires: false,
+        }
+    }
+
     /// The words of a command.
     pub fn draw(&mut self, pattern: &str) -> Vec<String> {
         let mut words = vec![String::new()];
@@ -77,7 +89,7 @@ impl Grammar<'_> {
                 }
                 '$' => {
                     let name = take_while(&mut pattern, |next| next.is_ascii_lowercase());
-                    if let Some((_, rule)) = RULES.iter().find(|(known, _)| *known == name) {
+                    if let Some((_, rule)) = self.rules.iter().find(|(known, _)| *known == name) {
                         self.expand(rule, words);
                         continue;
                     }
@@ -181,6 +193,7 @@ mod tests {
     fn a_pattern_gives_all_its_commands_and_no_other() {
         let mut grammar = Grammar {
             rng: &mut Rng::from_state(1),
+            rules: &[],
             prefix: "{a}",
             unix_ms: 0,
             expires: false,
