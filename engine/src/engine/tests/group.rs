@@ -3,7 +3,7 @@
 use alloc::format;
 
 use super::node::{Node, client, config};
-use super::replica::{acknowledge, replica_of};
+use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
 use crate::persistence::tests::disk::{Disk, Fault, Loss};
 
 /// A new primary. The clients 1 and 2 have begun a replica's handshake.
@@ -140,6 +140,30 @@ fn a_member_that_took_writes_without_its_group_keeps_them() {
         report(&mut node, 1, &format!("{term}.7"), group, term);
         let expected = if writes { "candidate" } else { "fetching" };
         assert_eq!(node.info("group_state"), expected, "{:?}", node.log);
+    }
+}
+
+/// As the primary of its next group it would wait for the members of the last one.
+#[test]
+fn a_member_without_data_leaves_its_group_before_it_has_read_its_file() {
+    for lines in ["cluster-enabled yes", ""] {
+        for restarts in [false, true] {
+            let mut node = Node::start(config(lines), disk_of_a_member());
+            if lines.is_empty() {
+                // It follows a server without a group.
+                synchronised(&mut node, 7, &payloads(&snapshot(&["SET k 1"]))[0]);
+                assert_eq!(node.run("CONFIG SET min-replicas-to-ack 1"), "+OK");
+                assert_eq!(node.run("REPLICAOF NO ONE"), "+OK");
+            } else {
+                assert_eq!(node.run("CLUSTER RESET"), "+OK");
+            }
+            if restarts {
+                node = node.restart(Loss::All, 0);
+            }
+            assert_eq!(node.run("CONFIG SET min-replicas-to-ack 1"), "+OK");
+            let name = node.info("group_myid");
+            assert_ne!(name, "000000000000000a", "{lines} {restarts}");
+        }
     }
 }
 

@@ -162,6 +162,11 @@ impl Membership {
     /// Our data is going to be, or has become, that of a server without a group.
     pub(super) fn leave(&mut self) {
         self.leaves |= self.stamp.take().is_some() || self.file.wanted().is_some();
+        // A server that has come back without data may have a promise of which it does not know yet.
+        self.leaves |= self.file.is_being_read();
+        if !self.leaves {
+            self.file.discard();
+        }
     }
 
     /// Our report as a replica.

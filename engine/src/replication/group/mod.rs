@@ -260,7 +260,7 @@ impl Replication {
     /// name: as a member it would later give up these writes for older data.
     pub(crate) fn note_changes(&mut self) {
         if !self.following() && !self.has_group() {
-            self.group.me.file.discard(&self.settings.group_file);
+            self.group.me.file.discard();
         }
     }
 
@@ -489,7 +489,7 @@ impl Replication {
     /// The next request for the disk. There is no other one until it has been answered.
     #[must_use]
     pub fn poll_disk(&mut self) -> Option<DiskRequest> {
-        self.group.me.file.request.take()
+        self.group.me.file.poll(&self.settings.group_file)
     }
 
     /// Handles the answer to that request.

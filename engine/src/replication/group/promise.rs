@@ -6,7 +6,7 @@
 //! roster                its leaders: those whose terms it has promised since it has had no stamp
 //! ```
 //!
-//! The file is read when a server first has to do with a group. A primary that takes a write before that deletes it.
+//! The file is read when a server first has to do with a group. A server that leaves its group before that deletes it.
 
 use super::stamp::{Id, Malformed, Roster, Term};
 use crate::replication::actions::Outbox;
@@ -54,14 +54,15 @@ pub struct PromiseFile {
     /// The last attempt to read or write it has failed.
     failing: bool,
     /// The next request for the disk.
-    pub request: Option<DiskRequest>,
+    request: Option<DiskRequest>,
 }
 
 #[derive(Debug)]
 enum State {
     /// It may be read from this time on, in monotonic milliseconds.
     Unread(u64),
-    /// Deleting it, and then making that durable.
+    /// To be deleted; deleting it, and then making that durable.
+    Unwanted,
     Removing,
     SyncingRemoval,
     Opening,
@@ -82,6 +83,11 @@ impl Default for State {
 impl PromiseFile {
     pub fn is_read(&self) -> bool {
         matches!(self.state, State::Read(_))
+    }
+
+    pub fn is_being_read(&self) -> bool {
+        use State::{Closing, Opening, Reading, Syncing};
+        matches!(self.state, Opening | Reading | Closing(_) | Syncing(_))
     }
 
     pub fn is_failing(&self) -> bool {
@@ -169,11 +175,19 @@ impl PromiseFile {
     }
 
     /// Deletes the file, once, unless it is being read.
-    pub fn discard(&mut self, path: &str) {
+    pub fn discard(&mut self) {
         if !self.discarded && matches!(self.state, State::Unread(_)) {
-            (self.discarded, self.path, self.state) = (true, path.into(), State::Removing);
-            self.request = Some(DiskRequest::Remove { path: path.into() });
+            (self.discarded, self.state) = (true, State::Unwanted);
         }
+    }
+
+    /// The next request for the disk.
+    pub fn poll(&mut self, path: &str) -> Option<DiskRequest> {
+        if let State::Unwanted = self.state {
+            (self.path, self.state) = (path.into(), State::Removing);
+            return Some(DiskRequest::Remove { path: path.into() });
+        }
+        self.request.take()
     }
 
     /// Begins to read the file, or to save a change.
