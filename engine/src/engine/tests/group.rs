@@ -167,6 +167,39 @@ fn a_member_without_data_leaves_its_group_before_it_has_read_its_file() {
     }
 }
 
+/// A primary gets its password before its replicas do. Without their stamps, nobody could tell which of them has all writes.
+#[test]
+fn a_member_stays_in_its_group_when_its_primary_refuses_it() {
+    for (code, stays) in [("NOAUTH", true), ("NOPERM", true), ("ERR", false)] {
+        let mut node = primary("");
+        become_members(&mut node);
+        let members = node.info("group_members");
+        assert_eq!(node.run("REPLICAOF 10.0.0.9 7000"), "+OK");
+        let conn = node.connected();
+        node.receive(conn, b"+PONG\r\n");
+        let asked = node.sent(conn);
+        let options = asked.windows(8).filter(|word| word == b"REPLCONF").count();
+        node.receive(conn, format!("-{code} no\r\n").repeat(options).as_bytes());
+        let info = node.run("INFO replication");
+        assert_eq!(info.contains(&members), stays, "{code}: {:?}", node.log);
+    }
+}
+
+/// It would count the offsets that it acknowledges from 0.
+#[test]
+fn a_member_never_asks_with_sync() {
+    let mut node = Node::start(config("replicaof 10.0.0.9 7000"), Disk::default());
+    let conn = node.connected();
+    node.receive(conn, b"+PONG\r\n+OK\r\n+OK\r\n+OK group\r\n");
+    let answer = b"+000000000000000b 3.000000000000000c.7 3.000000000000000c\r\n";
+    for _ in 0..2 {
+        node.receive(conn, answer);
+    }
+    assert!(node.sent(conn).ends_with(b"$2\r\n-1\r\n"), "{:?}", node.log);
+    node.receive(conn, b"-NOPERM no\r\n");
+    assert!(node.sent(conn).is_empty() && node.closed.contains(&conn));
+}
+
 #[test]
 fn a_membership_is_over_although_its_file_cannot_be_deleted() {
     let mut node = Node::start(config(""), disk_of_a_member());

@@ -1,6 +1,7 @@
 //! The handshake with a primary: each line of reply, and our next step.
 
 use super::{Dialect, Following, Probe, State, Step, parse_origin};
+use crate::planted::{self, Bug};
 use crate::replication::failover::Handover;
 use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
@@ -20,9 +21,14 @@ use bytes::Bytes;
 pub(super) const VERSION: [&[u8]; 5] =
     [b"REPLCONF", b"capa", ALL_HASH_FORMATS, b"version", b"9.0.0"];
 
-/// Refusals of PSYNC that end by themselves. After any other, SYNC is tried, whose link has no offsets and no
+/// Refusals of PSYNC that end by themselves. After another, SYNC may be tried, whose link has no offsets and no
 /// acknowledgements for as long as it lasts.
 const PASSING_ERRORS: [&[u8]; 4] = [b"-NOMASTERLINK", b"-LOADING", b"-BUSY", b"-MASTERDOWN"];
+
+/// Whether the reply is an error that does not come from the command itself, such as `NOAUTH`.
+fn is_refusal(line: &[u8]) -> bool {
+    line.starts_with(b"-") && !line.starts_with(b"-ERR") && !planted::is(Bug::GoesOnWhenRefused)
+}
 
 impl Following {
     pub(super) fn handle_reply(&mut self, cx: &mut Context<'_>, step: Step, line: &[u8]) {
@@ -45,6 +51,11 @@ impl Following {
             Step::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {
                 let line = "Another node has the address of our master. Waiting for its new one";
                 return self.retry_later(cx, line.into());
+            }
+            // It has said nothing of its group. And if it let us in a moment later, the link would lack our options.
+            Step::Port | Step::Ip | Step::Capa | Step::Version if is_refusal(line) => {
+                let line = format!("Error reply to REPLCONF from master: '{}'", text());
+                return self.retry_later(cx, line);
             }
             Step::Port | Step::Ip | Step::Capa if error => {
                 let option = match step {
@@ -188,6 +199,9 @@ impl Following {
                 "Master is currently unable to PSYNC but should be in the future: {text}"
             ));
             self.cut(cx);
+        } else if self.joining.offer == Offer::Group {
+            // A member must acknowledge offsets.
+            self.retry_later(cx, format!("Unexpected reply to PSYNC from master: {text}"));
         } else {
             if line.starts_with(b"-ERR") {
                 cx.out.notice(format!(

@@ -5,6 +5,7 @@ use super::world::{SECOND, World, settings};
 use crate::journal::Journal;
 use crate::replication::{Action, ReplconfReply, Replication, Settings, SyncReply, SyncRequest};
 use crate::{Address, ConnId, Now};
+use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use proptest::prelude::*;
@@ -439,5 +440,21 @@ proptest! {
             }
             prop_assert!(node.repl.needed_from(&node.journal) <= node.journal.end());
         }
+    }
+}
+
+/// The primary may let us in a moment later: that link would stay without our port and capabilities.
+#[test]
+fn a_replica_whose_options_are_refused_begins_again() {
+    for (refused, code) in [(0, "NOAUTH"), (1, "NOPERM"), (2, "BUSY")] {
+        let mut server = Server::replica();
+        let mut replies = ["+OK\r\n"; 3].map(String::from);
+        replies[refused] = format!("-{code} no\r\n");
+        server.receive(format!("+PONG\r\n{}", replies.concat()).as_bytes());
+        assert!(server.logged(&format!("Error reply to REPLCONF from master: '-{code}")));
+        assert!(
+            !server.sent.windows(4).any(|word| word == b"SYNC"),
+            "{code}"
+        );
     }
 }
