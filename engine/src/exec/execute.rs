@@ -399,6 +399,10 @@ pub fn reject(
     }
     if let Some((number, command)) = command {
         parts.stats.commands[number].rejected += 1;
+        // A node that forwards a transaction has sent the rest already, which must not run as single commands.
+        if command.name == "multi" && session.forwards == Some(false) {
+            session.set(alert::CLOSING, true);
+        }
         // An EXEC that is refused discards its transaction.
         if command.name == "exec" {
             let error = CommandError::showing(&[

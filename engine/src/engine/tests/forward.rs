@@ -1,6 +1,7 @@
 //! `cluster-forward` to a node that the test plays.
 
 use super::migration::node;
+use super::node::client;
 
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
 
@@ -38,6 +39,31 @@ fn a_forwarded_transaction_does_not_wait_for_this_nodes_replicas() {
     node.receive(call, b"+OK\r\n");
     node.receive(call, b"+OK\r\n+QUEUED\r\n*1\r\n+OK\r\n");
     assert_eq!(node.heard(0), "*1 +OK");
+}
+
+#[test]
+fn a_forwarded_transaction_is_not_executed_without_its_multi() {
+    let mut owner = node(false, "");
+    assert_eq!(owner.run("CLIENT FORWARD OFF"), "+OK");
+    assert_eq!(owner.run("ACL SETUSER default -multi"), "+OK");
+    owner.receive(client(0), b"MULTI\r\nSET 06S 1\r\nEXEC\r\n");
+    let refusal = owner.sent(client(0));
+    owner.join(1);
+    assert_eq!(owner.send(1, "EXISTS 06S"), ":0");
+
+    let mut node = node(false, "cluster-forward yes");
+    for line in ["MULTI", "SET {a}key 1", "EXEC"] {
+        node.run(line);
+    }
+    node.heard(0);
+    let call = node.called_with("FORWARD");
+    node.receive(call, b"+OK\r\n");
+    node.receive(call, &refusal);
+    let reply = node.heard(0);
+    assert!(
+        reply.starts_with("-IOERR") && reply.contains("NOPERM"),
+        "{reply}"
+    );
 }
 
 #[test]

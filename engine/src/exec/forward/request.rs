@@ -41,6 +41,7 @@ const PASSING: [&[u8]; 6] = [
 ];
 
 const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
+const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 
 pub(super) struct Request {
     states: Vec<State>,
@@ -275,8 +276,15 @@ impl Request {
             *lacking -= 1;
             if *lacking > 0 {
                 let passes = |error: &[u8]| PASSING.iter().any(|code| error.starts_with(code));
-                if RawReply(&reply).error().is_some_and(passes) {
-                    leg.early_error.get_or_insert(reply);
+                let part = &self.states[*index].part;
+                let is_of_multi = *lacking + 1 == part.count && part.commands.starts_with(MULTI);
+                match RawReply(&reply).error() {
+                    Some(error) if passes(error) => drop(leg.early_error.get_or_insert(reply)),
+                    // (A Redis executes the commands one by one.)
+                    Some(error) if is_of_multi => {
+                        return Err(Ended::Broken(String::from_utf8_lossy(error).into()));
+                    }
+                    _ => {}
                 }
                 continue;
             }
