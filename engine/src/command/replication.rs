@@ -43,9 +43,8 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 .replication
                 .unset_primary(s.now, &mut parts.keyspace.journal);
             own_keys::adopt(parts);
-            // Later commands of this turn are executed by a primary, and must be replicated.
+            // Later commands of this turn are executed by a primary.
             parts.update_conditions();
-            parts.keyspace.effects.wanted = true;
             let client = crate::exec::describe::describe(s.parts, s.session, s.now);
             s.parts.log(
                 LogLevel::Notice,

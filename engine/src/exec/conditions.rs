@@ -70,8 +70,13 @@ impl Parts {
     /// command of the same turn must see a change.
     pub fn update_conditions(&mut self) {
         let had_no_base = self.is(condition::NO_BASE);
+        let was_replica = self.is(condition::REPLICA);
         for (condition, holds) in self.derived_conditions() {
             self.set(condition, holds);
+        }
+        if was_replica && !self.is(condition::REPLICA | condition::LOADING) {
+            // Writes may come from now on. Whether the journal has a reader is known only at the end of the turn.
+            self.keyspace.effects.wanted = true;
         }
         if had_no_base && !self.is(condition::NO_BASE) {
             self.retry_waiting_commands();

@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::node::{Node, config};
+use super::node::{Node, client, config};
 use super::pair::{ME, OTHER};
 use super::replica::{payloads, snapshot, synchronised};
 use crate::persistence::tests::disk::{Disk, Loss};
@@ -45,6 +45,27 @@ fn others_continue_its_history_only_if_it_has_no_writes_of_its_own() {
         assert_eq!(node.run("REPLICAOF NO ONE"), "+OK");
         assert_eq!(node.info("master_replid2") == old, continues, "{command}");
     }
+}
+
+/// `CONFIG SET` is one of the commands after which the next ones of the turn see the new role.
+#[test]
+fn a_write_in_the_turn_of_a_failover_is_journalled() {
+    let mut node = Node::start(config(STRICT), Disk::default());
+    synchronised(&mut node, 7, &payloads(&snapshot(&["SET old 1"]))[0]);
+    let failover = format!("PSYNC {} 8 FAILOVER\r\n", node.info("master_replid"));
+    (1..4).for_each(|n| node.join(n));
+    let reads = [
+        (client(1), failover.as_bytes()),
+        (client(2), b"CONFIG SET hz 20\r\n"),
+        (client(3), b"SET new 1\r\n"),
+    ];
+    let mut turn = node.engine.receive(&reads);
+    while turn.step(node.now) {}
+    drop(turn);
+    node.advance(100);
+    assert_eq!(node.heard(3), "+OK");
+    assert!(node.sent(client(1)).windows(3).any(|word| word == b"new"));
+    assert_eq!(node.restart(Loss::All, 10).run("GET new"), "$1 1");
 }
 
 #[test]
