@@ -210,10 +210,19 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         client_info: &client,
     };
     let parts = &mut *s.parts;
-    match parts
-        .replication
-        .sync(s.now, &mut parts.keyspace.journal, &request)
-    {
+    if parts.config.cluster_enabled && request.wants_failover() {
+        return Err(CommandError::fixed(
+            "ERR PSYNC FAILOVER not allowed in cluster mode.",
+        ));
+    }
+    (parts.replication)
+        .obey_failover(s.now, &mut parts.keyspace.journal, &request)
+        .map_err(CommandError::text)?;
+    if !parts.replication.following() {
+        // Before the old primary is told whether it can continue.
+        own_keys::adopt(parts);
+    }
+    match (parts.replication).answer_sync(s.now, &mut parts.keyspace.journal, &request) {
         SyncReply::Error(error) => return Err(CommandError::text(error)),
         SyncReply::Ignored => {}
         SyncReply::Status(text) => s.session.out.simple(text),

@@ -265,13 +265,34 @@ impl Replication {
         journal: &mut Journal,
         request: &SyncRequest<'_>,
     ) -> SyncReply {
+        match self.obey_failover(now, journal, request) {
+            Ok(()) => self.answer_sync(now, journal, request),
+            Err(error) => SyncReply::Error(error),
+        }
+    }
+
+    /// The first half of [`Replication::sync`]: promotes this server if the request is `PSYNC … FAILOVER`.
+    pub(crate) fn obey_failover(
+        &mut self,
+        now: Now,
+        journal: &mut Journal,
+        request: &SyncRequest<'_>,
+    ) -> Result<(), String> {
+        match request.wants_failover() && !self.serving.is_replica(request.conn) {
+            true => self.promote_on_request(now, journal, request),
+            false => Ok(()),
+        }
+    }
+
+    /// Its second half.
+    pub(crate) fn answer_sync(
+        &mut self,
+        now: Now,
+        journal: &mut Journal,
+        request: &SyncRequest<'_>,
+    ) -> SyncReply {
         if self.serving.is_replica(request.conn) {
             return SyncReply::Ignored;
-        }
-        if request.wants_failover()
-            && let Err(error) = self.promote_on_request(now, journal, request)
-        {
-            return SyncReply::Error(error);
         }
         if self.failing_over() {
             let error = "NOMASTERLINK Can't SYNC while failing over";

@@ -47,6 +47,22 @@ fn others_continue_its_history_only_if_it_has_no_writes_of_its_own() {
     }
 }
 
+/// `FAILOVER`: the old primary asks to continue with the same command that promotes.
+#[test]
+fn the_old_primary_does_not_continue_without_those_writes() {
+    for (command, continues) in [("DEL nothing", true), ("SET own 1", false)] {
+        let mut node = writable_replica();
+        let old = node.info("master_replid");
+        node.run(command);
+        node.join(1);
+        node.feed(1, format!("PSYNC {old} 8 FAILOVER\r\n").as_bytes(), 0);
+        node.advance(100);
+        assert_eq!(node.info("role"), "master");
+        assert_eq!(node.info("sync_full") == "0", continues, "{command}");
+        assert_eq!(node.info("connected_slaves"), "1");
+    }
+}
+
 /// `CONFIG SET` is one of the commands after which the next ones of the turn see the new role.
 #[test]
 fn a_write_in_the_turn_of_a_failover_is_journalled() {
@@ -117,4 +133,14 @@ fn a_node_that_is_reset_before_its_promotion_is_saved_follows_nobody() {
     assert_eq!(node.info("role"), "slave");
     let replies = pipeline(&mut node, "CLUSTER FAILOVER TAKEOVER ; CLUSTER RESET");
     assert_eq!((&*replies, &*node.info("role")), ("+OK +OK", "master"));
+}
+
+/// It would stop replicating, and the cluster would still take it for a replica.
+#[test]
+fn psync_does_not_promote_the_replica_of_a_cluster() {
+    let mut node = replica_in_a_cluster();
+    let line = format!("PSYNC {} 1 FAILOVER", node.info("master_replid"));
+    let reply = node.run(&line);
+    assert!(reply.contains("not allowed in cluster mode"), "{reply}");
+    assert_eq!(node.info("role"), "slave");
 }

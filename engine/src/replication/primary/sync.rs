@@ -32,7 +32,7 @@ impl SyncRequest<'_> {
         self.args.len() >= 3 && self.args[0].eq_ignore_ascii_case(b"psync")
     }
 
-    pub(in crate::replication) fn wants_failover(&self) -> bool {
+    pub(crate) fn wants_failover(&self) -> bool {
         self.is_psync()
             && self
                 .args
