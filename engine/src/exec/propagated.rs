@@ -51,7 +51,9 @@ pub(crate) fn note_error(
     if session.is(alert::TRUSTED) && !session.is_script() {
         let origin = match parts.is(condition::LOADING) {
             true => Origin::File,
-            false => Origin::Primary,
+            false if parts.is(condition::REPLICA) => Origin::Primary,
+            // An import of keys, which reports its own failure.
+            false => return,
         };
         log_error(parts, origin.roles(), command, error);
     } else if session.is(alert::REPLICA) {

@@ -239,6 +239,18 @@ fn multi_key_commands_during_slot_migration() {
     }
 }
 
+/// The source has more `cluster-databases`. The migration fails and says why; no replica's data is in doubt.
+#[test]
+fn a_command_that_a_target_cannot_execute_is_no_error_of_replication() {
+    let mut node = node(false, "");
+    let begin = format!("CLUSTER TRANSFER BEGIN {} {OTHER} 15495", "4".repeat(40));
+    assert_eq!(node.run(&begin), "+OK");
+    let reply = node.run(r#"CLUSTER TRANSFER DATA "*2\r\n$6\r\nSELECT\r\n$1\r\n1\r\n""#);
+    assert!(reply.contains("SELECT is not allowed"), "{reply}");
+    assert_eq!(node.logged("CRITICAL"), 0);
+    assert_eq!(node.info("unexpected_error_replies"), "0");
+}
+
 /// The node crashes before `nodes.conf` has anything of the move.
 #[test]
 fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
