@@ -14,6 +14,9 @@ use alloc::string::{String, ToString};
 /// After a vote for another sentinel we wait before our own attempt; up to so much longer, at random.
 pub const DESYNC_MS: u64 = 1000;
 
+/// No sentinel is further ahead of another. An epoch near the end of the integers would leave none for later failovers.
+const LARGEST_LEAD: u64 = 1 << 40;
+
 /// The answer to `SENTINEL IS-MASTER-DOWN-BY-ADDR`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Opinion {
@@ -53,7 +56,8 @@ impl Sentinel {
         if candidate == "*" {
             return Ok(opinion);
         }
-        let epoch = u64::try_from(epoch).map_err(|_| Refused::new("Invalid epoch"))?;
+        let epoch = u64::try_from(epoch).ok().filter(|&n| self.is_plausible(n));
+        let epoch = epoch.ok_or_else(|| Refused::new("Invalid epoch"))?;
         if !super::is_id(candidate) {
             return Err(Refused::new("Invalid runid"));
         }
@@ -75,6 +79,11 @@ impl Sentinel {
             primary.is_some_and(|primary| self.is_at(&primary.address, host, port))
         });
         found.map(|(id, _)| *id)
+    }
+
+    /// Whether another sentinel may have come to this epoch.
+    pub(super) fn is_plausible(&self, epoch: u64) -> bool {
+        epoch.saturating_sub(self.current_epoch) <= LARGEST_LEAD
     }
 
     /// Another sentinel knows this epoch: no older one will get our vote.

@@ -153,11 +153,12 @@ impl Sentinel {
         let Some(group) = self.find_group(hello.group.as_bytes()) else {
             return;
         };
-        if hello.id == self.my_id {
+        let epoch = hello.epoch.max(hello.config_epoch);
+        if hello.id == self.my_id || !self.is_plausible(epoch) {
             return;
         }
         let sender = self.meet(group, &hello);
-        self.see_epoch(group, hello.epoch);
+        self.see_epoch(group, epoch);
         if let Some(sender) = sender {
             self.hear_of_primary(group, sender, &hello);
             if let Some(sender) = self.instances.get_mut(&sender) {

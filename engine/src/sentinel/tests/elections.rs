@@ -2,6 +2,8 @@
 
 use super::world::{Node, TIMEOUT, World};
 use crate::sentinel::reply::Reply;
+use crate::sentinel::{Address, Refused};
+use alloc::format;
 
 /// All sentinels begin at the same moment: at most one leads in an epoch (which the world checks), and in the end one
 /// does.
@@ -113,4 +115,36 @@ fn a_sentinel_with_a_full_disk_does_not_lead() {
     world.until(TIMEOUT * 6, |world| world.servers[1].primary.is_none());
     assert!(!world.leaders.values().any(|leader| *leader == 0));
     assert!(world.count("WARNING: Sentinel was not able to save") > 0);
+}
+
+/// The highest epoch spreads to all sentinels and their files, and each failover needs a higher one.
+#[test]
+fn one_wrong_epoch_does_not_end_all_failovers() {
+    for (epoch, config_epoch) in [(u64::MAX, 0), (i64::MAX as u64, 0), (0, u64::MAX), (0, 500)] {
+        let mut world = World::new(3, 2);
+        world.run(5000);
+        let now = world.now();
+        for n in 0..3 {
+            let other = world.hosts[(n + 1) % 3].sentinel.as_ref().unwrap();
+            let id = other.my_id.clone();
+            let sentinel = world.hosts[n].sentinel.as_mut().unwrap();
+            let group = sentinel.groups.values().next().unwrap();
+            let sender = sentinel.instances.values().find(|one| one.name == id);
+            let (from, primary) = (
+                &sender.unwrap().address,
+                &sentinel.instances[&group.primary],
+            );
+            let Address { host, port, .. } = primary.address.clone();
+            let hello = format!(
+                "{},{},{id},{epoch},{},{host},{port},{config_epoch}",
+                from.host, from.port, group.name
+            );
+            let heard = sentinel.publish(now, b"__sentinel__:hello", hello.as_bytes());
+            assert_eq!(heard, Ok(()));
+            let asked = sentinel.opinion(now, &host, port.into(), i64::MAX, &id);
+            assert_eq!(asked.err(), Some(Refused::new("Invalid epoch")));
+        }
+        world.kill_server(0);
+        world.until(TIMEOUT * 6, |world| world.agree_on(1));
+    }
 }
