@@ -4,7 +4,7 @@
 
 use super::conf::{canonical, yes_or_no};
 use super::group::GroupId;
-use super::{Refused, Sentinel, Simulated};
+use super::{Address, Refused, Sentinel, Simulated};
 use crate::config::LONGEST_MS;
 use crate::resp::is_one_line;
 use crate::value::glob::glob_match;
@@ -317,6 +317,14 @@ impl Sentinel {
                     log_level = Some(level.ok_or_else(invalid)?);
                 }
             }
+        }
+        let mut addresses = self.instances.values().map(|instance| &instance.address);
+        if !options.resolve_hostnames
+            && let Some(Address { host, .. }) = addresses.find(|address| address.ip.is_empty())
+        {
+            return Err(Refused::new(format!(
+                "resolve-hostnames is needed until the address of '{host}' is known"
+            )));
         }
         self.options = options;
         if seen.contains(&"sentinel-user") || seen.contains(&"sentinel-pass") {

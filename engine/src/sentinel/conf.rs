@@ -275,8 +275,12 @@ impl Sentinel {
             return;
         };
         let place = |address: &super::Address| {
-            let host = self.shown(address).to_string();
-            (host, address.port.to_string())
+            // (Without `resolve-hostnames`, a file with names cannot be read.)
+            let hostnames = self.options.announce_hostnames && self.options.resolve_hostnames;
+            (
+                address.shown(hostnames).to_string(),
+                address.port.to_string(),
+            )
         };
         let name = group.name.as_bytes();
         let (host, port) = place(address);

@@ -149,6 +149,26 @@ fn settings_can_be_changed() {
     assert_eq!(group.command("config"), "secret");
 }
 
+#[test]
+fn it_can_read_its_file_after_resolve_hostnames_no() {
+    let mut sentinel = start(
+        "sentinel resolve-hostnames yes\nsentinel announce-hostnames yes\nsentinel monitor main db 6379 2",
+    );
+    let turn_off = |sentinel: &mut Sentinel| {
+        sentinel.config_set(Now::default(), &[b"resolve-hostnames", b"no"])
+    };
+    let Refused(why) = turn_off(&mut sentinel).unwrap_err();
+    assert!(why.contains("'db'"), "{why}");
+    for instance in sentinel.instances.values_mut() {
+        instance.address.ip = "10.0.0.1".into();
+    }
+    assert_eq!(turn_off(&mut sentinel), Ok(None));
+    let new = rewrite_with_state(b"", &load(""), None, false, &sentinel.begin_save());
+    let new = String::from_utf8(new).unwrap();
+    assert!(new.contains("monitor main 10.0.0.1 6379 2"), "{new}");
+    assert!(conf::check(&load(&new)).is_ok());
+}
+
 /// A sentinel that was restarted knows the others and the new primary.
 #[test]
 fn a_restart_keeps_the_state() {
