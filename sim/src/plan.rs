@@ -346,11 +346,14 @@ impl Plan {
             Some(bug) => (" --features planted", format!(" --plant {bug:?}")),
             None => ("", String::new()),
         };
+        // What the seed leaves unchecked needs no option.
+        let drawn = crate::scenario::plan(self.seed, self.kind).switches;
+        let mut switches = self.switches.clone();
+        (switches.unchecked).retain(|invariant| !drawn.unchecked.contains(invariant));
         format!(
-            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant}{} --verbose",
+            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant}{switches} --verbose",
             self.kind.name(),
-            self.seed,
-            self.switches
+            self.seed
         )
     }
 

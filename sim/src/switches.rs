@@ -74,4 +74,11 @@ mod tests {
             "--seed 1 --only latency,lost-names --without latency --unchecked bank --verbose";
         assert!(plan.replay().ends_with(options), "{}", plan.replay());
     }
+
+    #[test]
+    fn what_a_seed_leaves_unchecked_is_no_switch() {
+        let mut plans = (0..1000).map(|seed| crate::scenario::plan(seed, Kind::Always));
+        let plan = plans.find(Plan::has_careless_operator).unwrap();
+        assert!(!plan.checks(Invariant::Bank) && !plan.replay().contains("--unchecked"));
+    }
 }
