@@ -5,8 +5,9 @@
 //! protocol: replies parse, one for each command, in order (P1).
 
 use crate::checkers::{Invariant, Violation};
-use crate::history::{History, Op, Outcome, Shape};
+use crate::history::{History, Op, Outcome, Shape, show};
 use crate::network::{EndRef, Host, Network, Notice};
+use crate::plan::Plan;
 use crate::resp::{self, Reply};
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
@@ -110,8 +111,38 @@ pub struct Context<'a> {
     pub history: &'a mut History,
     /// Violations seen.
     pub violations: &'a mut Vec<Violation>,
-    /// An operator may have caused any error.
-    pub expects_errors: bool,
+    /// What operators may have caused.
+    pub expected: ExpectedErrors,
+}
+
+/// The errors that are no violation in a world, beside those of a server that cannot serve now.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExpectedErrors {
+    /// No others.
+    None,
+    /// Nodes refuse the commands that others forward.
+    Lockouts,
+    /// Any, after blunders.
+    Any,
+}
+
+impl ExpectedErrors {
+    /// Those of this world.
+    pub fn of(plan: &Plan) -> ExpectedErrors {
+        match (plan.has_careless_operator(), plan.has_lockouts()) {
+            (true, _) => ExpectedErrors::Any,
+            (false, true) => ExpectedErrors::Lockouts,
+            (false, false) => ExpectedErrors::None,
+        }
+    }
+
+    fn is_lockout(self, reply: &Reply) -> bool {
+        let Reply::Error(text) = reply else {
+            return false;
+        };
+        let refuses = || String::from_utf8_lossy(text).contains("refuses forwarded commands");
+        self == ExpectedErrors::Lockouts && (text.starts_with(b"NOPERM") || refuses())
+    }
 }
 
 impl Client {
@@ -593,7 +624,7 @@ impl Client {
         let refusal = got
             .iter()
             .chain([&last])
-            .find(|reply| was_not_executed(reply))
+            .find(|reply| was_not_executed(reply) || env.expected.is_lockout(reply))
             .cloned();
         let single = got.is_empty();
         let script = env.history.ops[op].shape == Shape::Script;
@@ -610,14 +641,14 @@ impl Client {
             }
             // (A node has lost its connection to the one to which it had forwarded the command.)
             (None, last) if last.error_code() == Some(b"IOERR") => Outcome::Unknown,
-            (None, Reply::Error(_)) if env.expects_errors => Outcome::Unknown,
+            (None, Reply::Error(_)) if env.expected == ExpectedErrors::Any => Outcome::Unknown,
             (None, Reply::Nil) if guarded => Outcome::Refused(b"aborted by WATCH".to_vec()),
             (None, last) if single && !script => {
                 if last
                     .error_code()
                     .is_some_and(|code| code != b"WRONGTYPE" && code != b"ERR")
                 {
-                    let text = format!("client {}: unexpected {last:?}", self.id);
+                    let text = format!("client {}: unexpected {}", self.id, show(&last));
                     env.violations
                         .push(Violation::new(Invariant::Protocol, env.now, text));
                 }
@@ -627,7 +658,7 @@ impl Client {
                 Outcome::Done(replies)
             }
             (None, other) => {
-                let text = format!("client {}: EXEC was answered {other:?}", self.id);
+                let text = format!("client {}: EXEC was answered {}", self.id, show(&other));
                 env.violations
                     .push(Violation::new(Invariant::Protocol, env.now, text));
                 Outcome::Unknown

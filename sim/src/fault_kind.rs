@@ -183,6 +183,7 @@ impl FaultKind {
             Fault::Command { line, .. } => {
                 let line = line.trim_start_matches("SENTINEL ");
                 match line.trim_start_matches("CLUSTER ").split(' ').next() {
+                    Some("ACL") if line.starts_with("ACL SETUSER") => Self::AclChanges,
                     Some("FAILOVER") => Self::Failover,
                     Some("CANCELSLOTMIGRATIONS" | "DRAIN" | "MIGRATION") => Self::Resharding,
                     Some("REPLICAOF") => Self::ReplicaOf,

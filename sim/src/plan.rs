@@ -233,6 +233,12 @@ impl Plan {
         self.apps.iter().any(|app| app.job == Job::Blunder)
     }
 
+    /// Whether an operator takes rights from the user with which servers log in at each other.
+    pub fn has_lockouts(&self) -> bool {
+        let locks = |fault: &Fault| matches!(fault, Fault::Command { line, .. } if line.starts_with("ACL SETUSER peer"));
+        self.faults.iter().any(|(_, fault)| locks(fault))
+    }
+
     /// The fewest replicas that a node's replies wait for at any time.
     pub fn replicas_to_ack(&self, node: u16) -> usize {
         match self.programs[usize::from(node)].is_synchronous() {

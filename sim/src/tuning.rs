@@ -95,9 +95,23 @@ const BEGIN_GROUP: Line = "CONFIG SET min-replicas-to-ack 1";
 /// The way out of a replication group that has no quorum.
 pub(crate) const END_GROUP: Line = "CONFIG SET min-replicas-to-ack 0";
 
+/// Ways to keep other servers and Sentinels from logging in, or from doing some of their work.
+const LOCKOUTS: &[Line] = &[
+    "ACL SETUSER peer -@all",
+    "ACL SETUSER peer -@all ; CLIENT KILL USER peer",
+    "ACL SETUSER peer -@write resetkeys resetchannels",
+    "ACL SETUSER peer -cluster -info",
+    "ACL SETUSER peer -config -multi",
+    "ACL SETUSER peer -replicaof -slaveof",
+    "ACL SETUSER peer -replconf ; CLIENT KILL USER peer",
+    "ACL SETUSER peer off ; CLIENT KILL USER peer",
+];
+/// Ends them.
+pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
+
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 20] = [
+    let variations: [(u64, Variation); 21] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -118,6 +132,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (50, add_intruder),
         (150, add_reloads),
         (40, blunders::add),
+        (60, add_lockouts),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -265,6 +280,27 @@ fn add_password(plan: &mut Plan, _: &mut Rng) {
     plan.configure("masterauth", "secret");
     // (It expects to know all users.)
     plan.acl_client = false;
+}
+
+/// For a while, one server or all refuse the others. A refusal must not be taken for an answer.
+fn add_lockouts(plan: &mut Plan, rng: &mut Rng) {
+    if plan.programs[0].directive("masteruser").is_none() {
+        add_password(plan, rng);
+    }
+    for program in &mut plan.programs {
+        if let Program::Sentinel(directives) = program {
+            let login = ["auth-user mymaster peer", "auth-pass mymaster secret"];
+            directives.extend(login.map(|line| ("sentinel", line.into())));
+        }
+    }
+    for _ in 0..rng.log_range(1, 10) {
+        let (begin, line) = (rng.range(SEC, plan.chaos_until), *rng.pick(LOCKOUTS));
+        let (end, per_mille) = (begin + rng.log_range(MS, 8 * SEC), *rng.pick(&[400, 1000]));
+        for node in (0..plan.servers()).filter(|_| rng.chance(per_mille)) {
+            let orders = [(begin, line), (end, READMISSION)];
+            (plan.faults).extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
+        }
+    }
 }
 
 fn add_interventions(plan: &mut Plan, rng: &mut Rng) {

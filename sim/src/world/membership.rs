@@ -6,7 +6,7 @@ use crate::node::{Node, PORT, ip};
 use crate::resharding::shard_of;
 use crate::scenario::{name, number};
 use crate::time::{Micros, SEC};
-use crate::tuning::END_GROUP;
+use crate::tuning::{END_GROUP, READMISSION};
 use std::collections::BTreeSet;
 
 /// How long the operator waits for Sentinels that were reset.
@@ -130,6 +130,14 @@ impl World<'_> {
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
         self.end_passing_groups();
+        self.end_lockouts();
+    }
+
+    /// Gives the user of other servers its rights back.
+    fn end_lockouts(&mut self) {
+        if self.phase != Phase::Restart && self.plan.has_lockouts() {
+            (0..self.plan.servers()).for_each(|id| self.operate(id, READMISSION.into()));
+        }
     }
 
     /// Ends the replication groups that orders have begun.

@@ -19,7 +19,7 @@ use crate::checkers::tilt::Tilt;
 use crate::checkers::write_errors::WriteErrorChecker;
 use crate::checkers::write_pauses::WritePauses;
 use crate::checkers::{Invariant, Kind as Breach, Violation, linear, timeouts};
-use crate::client::{Client, Context};
+use crate::client::{Client, Context, ExpectedErrors};
 use crate::disk::{Disk, DiskEvent};
 use crate::faults::Fault;
 use crate::full_load;
@@ -191,6 +191,7 @@ struct World<'p> {
     followed: BTreeMap<u16, (Micros, [u8; 40])>,
     /// The intended primary (kind `replicated`).
     intended_primary: u16,
+    expected_errors: ExpectedErrors,
     /// Nodes that got SIGTERM, with their data at that time.
     shutting_down: BTreeMap<u16, Option<Vec<DumpedKey>>>,
     /// Nodes that were restarted after a graceful shutdown, with the data that they must have after loading.
@@ -390,6 +391,7 @@ impl<'p> World<'p> {
             kept_away: BTreeSet::new(),
             followed: BTreeMap::new(),
             intended_primary: 0,
+            expected_errors: ExpectedErrors::of(plan),
             shutting_down: BTreeMap::new(),
             restarted: BTreeMap::new(),
             reported_slots: BTreeSet::new(),
@@ -450,7 +452,7 @@ impl<'p> World<'p> {
                     net: &mut self.net,
                     history: &mut self.history,
                     violations: &mut self.violations,
-                    expects_errors: self.plan.has_careless_operator(),
+                    expected: self.expected_errors,
                 };
                 let before = client.wake_at;
                 client.on_notice(&mut env, end, &notice);
@@ -516,7 +518,7 @@ impl<'p> World<'p> {
                         net: &mut self.net,
                         history: &mut self.history,
                         violations: &mut self.violations,
-                        expects_errors: self.plan.has_careless_operator(),
+                        expected: self.expected_errors,
                     };
                     client.tick(&mut env);
                     if let Some(at) = client.wake_at {
