@@ -111,7 +111,7 @@ pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 21] = [
+    let variations: [(u64, Variation); 22] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -133,6 +133,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (150, add_reloads),
         (40, blunders::add),
         (60, add_lockouts),
+        (40, blunders::add_slips),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan

@@ -2,11 +2,12 @@
 
 use super::connection::Connection;
 use super::{Application, Context};
-use crate::blunders::Blunder;
+use crate::blunders::{Blunder, PAUSE};
 use crate::checkers::{Invariant, Violation};
 use crate::network::{EndRef, Host, Notice};
+use crate::node::Node;
 use crate::plan::Plan;
-use crate::resp::Reply;
+use crate::resp::{self, Reply};
 use crate::scenario;
 use crate::time::Micros;
 use std::collections::VecDeque;
@@ -16,6 +17,19 @@ const WAITING_MAX: usize = 4;
 
 /// The reply to a `PING` after the last command.
 const END: &str = "end of the orders";
+
+/// After a command that begins so, a connection no longer gets one reply for each.
+const UNCOUNTED: &[&str] = &[
+    "CLIENT REPLY",
+    "CLIENT TRACKING",
+    "HELLO",
+    "MONITOR",
+    "PSYNC",
+    "REPLCONF ACK",
+    "REPLCONF GETACK",
+    "SUBSCRIBE",
+    "SYNC",
+];
 
 /// See the module's documentation.
 #[derive(Debug)]
@@ -31,6 +45,8 @@ pub(super) struct CarelessOperator {
 struct Pipeline {
     connection: Connection,
     line: String,
+    /// The commands that wait for the next blunder.
+    unsent: VecDeque<String>,
     /// The number of replies that are still to come before [`END`].
     awaited: usize,
 }
@@ -46,30 +62,58 @@ impl CarelessOperator {
     }
 }
 
-/// A word of a blunder, as it is sent.
-fn resolve(env: &Context<'_>, word: &str) -> String {
-    match word.strip_prefix('%').and_then(|id| id.parse::<u16>().ok()) {
-        Some(id) => match env
-            .nodes
-            .get(usize::from(id))
-            .and_then(|node| node.cluster())
-        {
-            Some(view) => view.my_id,
-            None => scenario::name(id),
-        },
-        None if word == "''" => String::new(),
-        None => word.into(),
+/// A word of a blunder, as it is sent to this node.
+fn resolve(env: &Context<'_>, node: u16, word: &str) -> String {
+    let standing = || env.nodes[usize::from(node)].standing().unwrap_or_default();
+    let Some(name) = word.strip_prefix('%') else {
+        return if word == "''" { "" } else { word }.into();
+    };
+    if let Ok(id) = name.parse::<u16>() {
+        let view = env.nodes.get(usize::from(id)).and_then(Node::cluster);
+        view.map_or_else(|| scenario::name(id), |view| view.my_id)
+    } else if let Some(Ok(distance)) = name.strip_prefix("offset").map(str::parse) {
+        standing()
+            .offset
+            .saturating_add_signed(distance)
+            .to_string()
+    } else if name == "replid" {
+        String::from_utf8_lossy(&standing().replid).into()
+    } else {
+        let mut request = Vec::new();
+        resp::encode_request(&mut request, &Vec::from_iter(name.split(',')));
+        String::from_utf8_lossy(&request).into()
     }
 }
 
 impl Pipeline {
+    /// Sends the commands up to the next pause.
+    fn send(&mut self, env: &mut Context<'_>) {
+        while let Some(command) = self.unsent.pop_front() {
+            if command != PAUSE {
+                if UNCOUNTED.iter().any(|begin| command.starts_with(begin)) {
+                    self.connection.ignore_replies();
+                }
+                let node = self.connection.node;
+                let argv = Vec::from_iter(command.split(' ').map(|word| resolve(env, node, word)));
+                self.connection.send(env, &argv);
+                self.awaited += 1;
+            }
+            if self.unsent.is_empty() {
+                self.connection.send(env, &["PING", END]);
+            } else if command == PAUSE {
+                return;
+            }
+        }
+    }
+
     /// Returns whether more replies are to come.
     fn on_notice(&mut self, env: &mut Context<'_>, end: EndRef, notice: &Notice) -> bool {
         let received = self.connection.on_notice(env, end, notice);
         for (reply, _) in &received.replies {
             let is_end = matches!(reply, Reply::Bulk(text) if text == END.as_bytes());
-            // (A server that is busy or loading refuses the `PING`.)
-            let is_last = is_end || reply.error_code().is_some();
+            // (A server that is busy or loading refuses the `PING`, and an open transaction queues it.)
+            let is_queued = matches!(reply, Reply::Simple(text) if text == b"QUEUED");
+            let is_last = is_end || is_queued || reply.error_code().is_some();
             let wrong = match self.awaited {
                 0 if is_last => return false,
                 0 => "too many",
@@ -99,19 +143,13 @@ impl Application for CarelessOperator {
         while self.wake_at().is_some_and(|at| at <= env.now)
             && let Some(Blunder { node, line, .. }) = self.unsent.pop_front()
         {
-            let mut connection = Connection::open(env, self.host, node);
-            let mut awaited = 0;
-            for command in line.split(" ; ") {
-                let argv = Vec::from_iter(command.split(' ').map(|word| resolve(env, word)));
-                connection.send(env, &argv);
-                awaited += 1;
-            }
-            connection.send(env, &["PING", END]);
             self.waiting.push_back(Pipeline {
-                connection,
+                connection: Connection::open(env, self.host, node),
+                unsent: line.split(" ; ").map(String::from).collect(),
                 line,
-                awaited,
+                awaited: 0,
             });
+            (self.waiting.iter_mut()).for_each(|pipeline| pipeline.send(env));
         }
         let kept = if env.now < self.until { WAITING_MAX } else { 0 };
         let old = self.waiting.len().saturating_sub(kept);

@@ -51,6 +51,11 @@ impl Connection {
         env.net.close(env.now, self.end);
     }
 
+    /// Drops all that arrives from now on.
+    pub fn ignore_replies(&mut self) {
+        self.speaks_resp = false;
+    }
+
     /// Whether this is its end.
     pub fn is_at(&self, end: EndRef) -> bool {
         self.end == end

@@ -1,7 +1,7 @@
 //! What operators can order, as patterns of the [`grammar`](crate::grammar).
 //!
 //! The world adds the rules `$host` and `$node` (the address and the name of any node), `$used` (a slot with keys), `$around`
-//! (a range with such a slot) and `$setting` (a directive with a value that it accepts).
+//! (a range with such a slot), `$first` (the slot of `{g0}`) and `$setting` (a directive with a value that it accepts).
 
 /// Parts that several patterns have.
 #[rustfmt::skip]
@@ -13,13 +13,23 @@ pub const RULES: &[(&str, &str)] = &[
     ("ms", "(1|<1..50>|<1..3000>|<1..3000>|2147483647|9223372036854775807)"),
     ("key", "{g<0..2>}(s0|l0|h0|n0|any:s0)"),
     ("name", "(mymaster|mymaster|mymaster|other)"),
+    ("epoch", "($number|<0..10>|18446744073709551615)"),
+    ("id", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa<0..2>"),
     ("flush", "(SYNC|ASYNC|)"),
+    ("offset", "(%offset+1|%offset+1|%offset+0|%offset(+|-|-)<1..300>|-1|$number)"),
+    ("option", "(capa (eof|psync2|all-hash-times|dual-channel|rdb-channel-repl|shard-data|from=x)|listening-port (6379|6379|-1|$number)|ip-address $host\
+        |rdb-only 1|rdb-channel 1|rdb-filter-only (functions|'')|version 9.0.0|data-end $offset|(main-ch|set-rdb)-client-id <1..60>|group (-|fetch))"),
+    ("sync", "(SYNC|PSYNC ? -1|PSYNC %replid $offset|PSYNC %replid $offset)"),
+    ("ack", "REPLCONF (ACK $offset (FACK $offset|GROUP -||)|GETACK *|$option)"),
+    ("mode", "(MONITOR|RESET|MULTI|EXEC|DISCARD|WATCH $key|HELLO <2..3>|SELECT <0..1>|READONLY|ASKING|SUBSCRIBE c|CLIENT REPLY (ON|OFF|SKIP)\
+        |CLIENT TRACKING ON (BCAST|REDIRECT <1..60>|)|AUTH peer secret|BLPOP {g0}none <0..1>|WAIT 1 <0..500>|INCR {g0}any:n0|QUIT)"),
+    ("data", "%(INCR,{g0}any:n0|DEL,{g0}any:l0|SET,{g0}any:s0,x,PX,<1..300>|RPUSH,{g0}any:n0,x|SELECT,1|BLPOP,{g0}none,0|SET,other,x|MULTI|FLUSHALL)"),
 ];
 
 /// For any server with data.
 #[rustfmt::skip]
 pub const ANY: &[&str] = &[
-    "ACL SETUSER peer (on|off|reset|>secret +@all ~* &*|-@admin)",
+    r"ACL SETUSER peer (on|off|reset|>secret +\@all ~* &*|-\@admin)",
     "ACL (DELUSER peer|SAVE|LOAD)",
     "BGREWRITEAOF",
     "BGSAVE (SCHEDULE|CANCEL|)",
@@ -39,17 +49,39 @@ pub const ANY: &[&str] = &[
     "CONFIG SET import-mode (yes|yes|no)",
     "CONFIG SET (maxmemory-clients <1..50>%|notify-keyspace-events (AKEmno|'')|rdb-compatibility (redis|valkey)|shutdown-on-sigterm (no|)save)",
     "DEBUG (RELOAD|RELOAD|SET-ACTIVE-EXPIRE <0..1>|QUICKLIST-PACKED-THRESHOLD <1..50>)",
+    "DEBUG (CLUSTERLINK KILL (FROM|TO|ALL) (ALL|$node)|DIGEST)",
     "FAILOVER (TO $address (FORCE|)|) (TIMEOUT $ms|)",
     "FAILOVER ABORT",
     "(FLUSHALL|FLUSHDB|FUNCTION FLUSH|SCRIPT FLUSH) $flush",
-    "INFO everything",
+    "HOTKEYS (START METRICS 2 CPU NET (COUNT <1..10>|) (DURATION <1..2>|)|GET|STOP|RESET)",
+    "(INFO everything|CLIENT LIST|ROLE|MEMORY (STATS|DOCTOR|PURGE)|LATENCY (DOCTOR|HISTOGRAM|RESET)|SLOWLOG (GET|RESET))",
     "MIGRATE $address ($key <0..1> <1..500>|'' 0 <1..500>) (COPY|) (REPLACE|)",
     "MIGRATE $address '' 0 <1..500> (COPY|) (REPLACE|) KEYS [$key]",
-    "REPLICAOF (NO ONE|$address|$address)",
+    "REPLICAOF $address",
+    "REPLICAOF (NO ONE|NO ONE|$address)",
     "SAVE",
+    "(SCRIPT|FUNCTION) KILL",
     "SHUTDOWN (ABORT|(SAVE|NOSAVE|) (NOW|) (FORCE|))",
     "SWAPDB <0..1> <0..3>",
     "(WAIT <0..2>|WAITAOF <0..1> <0..2>) $ms",
+];
+
+/// What a faulty tool sends that poses as a replica, or as the source of a migration.
+#[rustfmt::skip]
+pub const TOOL: &[&str] = &[
+    "$ack",
+    "$mode",
+    "$mode ; $mode ; (... ;|) $mode",
+    "$sync",
+    "$mode ; $sync ; (... ;|) $mode",
+    "PSYNC %replid $offset FAILOVER (SYNCED|)",
+    "REPLCONF [$option] ; $sync",
+    "REPLCONF [$option] ; $sync ; ... ; $ack ; (... ;|) ($ack|$mode|$sync)",
+    "REPLCONF capa eof capa psync2 listening-port 6379 ; $sync ; ... ; $ack ; ... ; $ack ; ($mode|$ack)",
+    "REPLCONF capa eof capa (dual-channel|rdb-channel-repl) ; $sync ; (... ;|) REPLCONF [$option] ; $sync",
+    "CLUSTER PEER (PUSH $node $node ($first|$used|0-16383)|WEIGHTS (MEMORY|LOAD)|USER (peer|nobody))",
+    "CLUSTER TRANSFER (DATA $data|PREPARE|TAKE|OUTCOME $node ($first|$used|0-16383))",
+    "CLUSTER TRANSFER BEGIN $node $node ($first|$used) (; CLUSTER TRANSFER DATA $data|) (; ...|) (; CLUSTER TRANSFER PREPARE|) (; CLUSTER TRANSFER TAKE|)",
 ];
 
 /// Writes that come between the orders.
@@ -78,7 +110,8 @@ pub const CLUSTER: &[&str] = &[
     "CLUSTER SET-CONFIG-EPOCH $number",
     "CLUSTER SETSLOT $slot ((IMPORTING|MIGRATING|NODE) $node|STABLE)",
     "CONFIG SET cluster-announce-(ip|client-ipv4) ($host|'')",
-    "CONFIG SET cluster-(forward|allow-cross-slot|shard-failover) (yes|no)",
+    "CONFIG SET cluster-(allow-cross-slot|shard-failover) (yes|no)",
+    "CONFIG SET cluster-forward (yes|no)",
     "CONFIG SET cluster-rebalance (no|slots)",
     "CONFIG SET cluster-seeds ($host:6379|'')",
     "CONFIG SET cluster-preferred-endpoint-type (ip|hostname|unknown-endpoint)",
@@ -91,12 +124,13 @@ pub const SENTINEL: &[&str] = &[
     "CLIENT KILL TYPE (normal|pubsub)",
     "CLIENT PAUSE <0..1500>",
     "INFO",
+    "PUBLISH __sentinel__:hello $host,(6379|0|1),$id,$epoch,$name,$host,(6379|6379|0),$epoch",
     "SENTINEL (CKQUORUM|GET-MASTER-ADDR-BY-NAME|INFO-CACHE|MASTER|REPLICAS|SENTINELS) $name",
-    "SENTINEL CONFIG SET (announce-ip $host|announce-port (0|1|6379)|resolve-hostnames yes|announce-hostnames (yes|no)|sentinel-pass x)",
+    "SENTINEL CONFIG SET (announce-ip $host|announce-port (0|1|6379)|resolve-hostnames (yes|no)|announce-hostnames (yes|no)|sentinel-pass x)",
     "SENTINEL DEBUG ((INFO|PING|ASK|PUBLISH|TILT|MIN-LINK-RECONNECT)-PERIOD|TILT-TRIGGER|(ELECTION|SLAVE-RECONF)-TIMEOUT|DEFAULT-DOWN-AFTER) $ms",
     "SENTINEL FAILOVER $name (COORDINATED|)",
     "SENTINEL FLUSHCONFIG",
-    "SENTINEL IS-MASTER-DOWN-BY-ADDR $address <0..5000> (*|$node)",
+    "SENTINEL IS-MASTER-DOWN-BY-ADDR $address $epoch (*|$node)",
     "SENTINEL MONITOR $name $address (<1..3>|$number)",
     "SENTINEL REMOVE $name",
     "SENTINEL REMOVE mymaster ; SENTINEL MONITOR mymaster $address <1..3>",

@@ -268,7 +268,8 @@ impl World<'_> {
             self.recovered_in = Some(now - self.phase_since);
             self.enter(Phase::Converge);
         }
-        if self.plan.has_careless_operator() {
+        let is_rebuilt = self.plan.drops_keys || self.phase == Phase::Repair;
+        if self.plan.has_careless_operator() && is_rebuilt {
             self.repair();
         } else if (now - self.plan.chaos_until).is_multiple_of(3 * SEC) {
             self.repair_membership();

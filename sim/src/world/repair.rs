@@ -25,6 +25,7 @@ impl World<'_> {
         self.operator.forget();
         match self.phase {
             Phase::Repair if since <= SETTLE_US => self.restore_settings(),
+            Phase::Repair if !self.plan.drops_keys => self.keep_data(),
             Phase::Repair if self.plan.layout.is_none() => {
                 for id in 0..self.plan.servers() {
                     self.operate(id, format!("{CALM} ; FAILOVER ABORT"));
@@ -46,9 +47,29 @@ impl World<'_> {
         }
     }
 
+    /// After slips, which have cost no data.
+    fn keep_data(&mut self) {
+        let servers = 0..self.plan.servers();
+        if self.plan.layout.is_none() {
+            servers.for_each(|id| self.operate(id, "FAILOVER ABORT".into()));
+            self.promote(self.intended_primary);
+        } else {
+            // Two nodes that have both announced a wrong address do not find each other again.
+            for (id, other) in servers.skip(1).flat_map(|id| [(0, id), (id, 0)]) {
+                let address = ip(self.net.address_of(other));
+                self.operate(id, format!("CLUSTER MEET {address} {PORT}"));
+            }
+        }
+        self.enter(Phase::Audit);
+    }
+
     fn reset_all(&mut self) {
         for id in 0..self.plan.servers() {
-            let how = ["HARD", "SOFT"][(self.plan.seed + u64::from(id) / 3) as usize % 2];
+            // (Other nodes take packets with such an epoch for damaged.)
+            let view = self.nodes[usize::from(id)].cluster();
+            let is_far_ahead = view.is_some_and(|view| view.current_epoch >= 1 << 40);
+            let is_hard = is_far_ahead || (self.plan.seed + u64::from(id) / 3).is_multiple_of(2);
+            let how = if is_hard { "HARD" } else { "SOFT" };
             self.operate(id, format!("{CALM} ; FLUSHALL ; CLUSTER RESET {how}"));
         }
     }
