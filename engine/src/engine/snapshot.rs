@@ -3,6 +3,7 @@
 use super::Engine;
 use crate::cluster::ledger::{self, Ledger};
 use crate::config::{MaxmemoryPolicy, RdbCompatibility};
+use crate::exec::parts::condition;
 use crate::face::{LogLevel, Now};
 use crate::persistence::Walked;
 use crate::rdb::LEDGER_AUX;
@@ -185,6 +186,11 @@ impl Engine {
         }
         let parts = &mut self.parts;
         parts.stats.snapshots += 1;
+        // The journal may have its first reader from here on, and this turn more changes.
+        let is_continued = parts.replication.wants_journal() || parts.config.appendonly;
+        if is_continued && !parts.replication.following() && !parts.is(condition::LOADING) {
+            parts.keyspace.effects.want(true);
+        }
         let step_size = StepSize::new(parts.stats.processed);
         let sizes = filter
             .data

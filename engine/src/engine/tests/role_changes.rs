@@ -3,9 +3,10 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::node::{Node, client, config};
+use super::node::{Node, client, config, later};
 use super::pair::{ME, OTHER};
 use super::replica::{payloads, snapshot, synchronised};
+use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Loss};
 
 const STRICT: &str = "appendonly yes\nappendfsync always";
@@ -143,4 +144,33 @@ fn psync_does_not_promote_the_replica_of_a_cluster() {
     let reply = node.run(&line);
     assert!(reply.contains("not allowed in cluster mode"), "{reply}");
     assert_eq!(node.info("role"), "slave");
+}
+
+/// A pause ends in the turn in which the journal gets its first reader: the pop comes after the snapshot has begun.
+#[test]
+fn what_follows_the_first_snapshot_in_its_turn_is_journalled() {
+    for order in ["PSYNC ? -1", "CONFIG SET appendonly yes"] {
+        let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
+        (1..3).for_each(|n| node.join(n));
+        assert_eq!(node.send(1, "BLPOP list 0"), "");
+        node.receive(
+            client(0),
+            b"MULTI\r\nRPUSH list x\r\nCLIENT PAUSE 50 WRITE\r\nEXEC\r\n",
+        );
+        assert_eq!(node.heard(1), "");
+        node.feed(2, format!("{order}\r\n").as_bytes(), 0);
+        node.now = later(node.now, 60);
+        node.engine.handle(node.now, Input::Tick);
+        node.advance(500);
+        assert_eq!(node.heard(1), "*2 $4 list $1 x");
+        if order.starts_with("PSYNC") {
+            assert!(node.sent(client(2)).windows(4).any(|word| word == b"LPOP"));
+        } else {
+            assert_eq!(
+                node.restart_as(config(STRICT), Loss::Nothing, 10)
+                    .run("LLEN list"),
+                ":0"
+            );
+        }
+    }
 }
