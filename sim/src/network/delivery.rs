@@ -90,7 +90,8 @@ impl Network {
         let conn = &mut self.conns[end.conn.index as usize];
         let host = conn.ends[side].host;
         let state = &self.hosts[usize::from(host)];
-        let listening = state.up && !state.refusing && state.ports.contains(&conn.port);
+        let is_meant = state.address == conn.address && state.ports.contains(&conn.port);
+        let listening = state.up && !state.refusing && is_meant;
         let (peer, port, peer_port) = (conn.ends[1 - side].host, conn.port, conn.peer_port);
         if !state.up {
             match item {

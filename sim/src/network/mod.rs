@@ -213,6 +213,8 @@ struct Link {
 struct Conn {
     serial: u32,
     live: bool,
+    /// The address and the port to which it was opened.
+    address: u16,
     port: u16,
     peer_port: u16,
     chop: Chop,
@@ -314,6 +316,7 @@ impl Network {
         let conn = Conn {
             serial,
             live: true,
+            address: self.address_of(to),
             port,
             peer_port: self.next_port,
             chop,

@@ -148,6 +148,16 @@ fn an_address_that_no_host_has_is_refused() {
 }
 
 #[test]
+fn a_connection_does_not_follow_a_host_to_its_next_address() {
+    let mut bench = Bench::new(settings(Chop::Whole), 1);
+    let end = bench.net.connect(bench.now, A, B, 1);
+    bench.net.set_address(B, 100);
+    bench.run(10 * SEC);
+    assert_eq!(bench.closed(end), Some("Connection refused"));
+    bench.open();
+}
+
+#[test]
 fn full_window_stops_the_sender() {
     let config = NetSettings {
         window: 100,
