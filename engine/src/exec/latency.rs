@@ -224,7 +224,7 @@ fn report(events: &BTreeMap<&'static str, Series>) -> String {
         let mean = sum.checked_div(count).unwrap_or(0);
         let deviation: u64 = series.samples.iter().map(|s| s.1.abs_diff(mean)).sum();
         let span = match (series.samples.front(), series.samples.back()) {
-            (Some(first), Some(last)) => last.0 - first.0,
+            (Some(first), Some(last)) => last.0.saturating_sub(first.0),
             _ => 0,
         };
         let _ = writeln!(
@@ -338,6 +338,22 @@ mod tests {
         histogram.add(u64::MAX);
         assert!((500..=511).contains(&histogram.percentile(50.0)));
         assert_eq!(histogram.by_powers()[..4], [(1, 1), (2, 2), (4, 4), (8, 8)]);
+    }
+
+    #[test]
+    fn the_report_stands_a_clock_that_was_set_back() {
+        let mut latency = Latency::default();
+        for unix_us in [60_000_000, 1_000_000] {
+            latency.add(
+                Now {
+                    mono_us: 0,
+                    unix_us,
+                },
+                "command",
+                5,
+            );
+        }
+        assert!(report(&latency.events).contains("period 0.00 sec"));
     }
 
     #[test]
