@@ -7,6 +7,7 @@ mod patterns;
 
 use crate::apps::{AppPlan, Job};
 use crate::checkers::Invariant;
+use crate::fault_kind::FaultKind;
 use crate::grammar::Grammar;
 use crate::plan::{Kind, Plan};
 use crate::rng::Rng;
@@ -57,6 +58,7 @@ const COSTLY: &[&str] = &[
     "FLUSHALL", "FLUSHSLOT", "IMPORT-FROM", "MIGRATE ", "SHUTDOWN", "SWAPDB", "import-mode", "maxmemory",
     "append", "cluster-forward", "min-replicas", "save", "shutdown", "-failover-timeout", "-pause-timeout",
     "ADDSLOTS", "CLUSTER FORGET", "CLUSTER REPLICATE", "CLUSTER RESET", "NO ONE", "$offset FAILOVER", "SETSLOT", "TRANSFER",
+    "SET-CONFIG-EPOCH",
 ];
 
 /// Parts of those that move slots. Only in worlds of the kind `resharding` do the checkers follow a key to another shard.
@@ -146,6 +148,8 @@ pub fn add_slips(plan: &mut Plan, rng: &mut Rng) {
             Kind::Resharding => COSTLY.to_vec(),
             _ => [COSTLY, MOVES].concat(),
         };
+        // (One that was met could be given slots, and vanish with them.)
+        FaultKind::Stranger.remove_from(plan);
         add_operator(plan, rng, &[PROMISES, DATA_PROMISES].concat(), &left_out);
     }
 }

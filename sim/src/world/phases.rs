@@ -280,8 +280,10 @@ impl World<'_> {
             .is_none();
         let needs_links = self.phase == Phase::Converge
             || reading && (self.plan.kind.is_synchronous() || !serves_stale_data);
+        // (Pauses in a row may have outlasted the orders of the repair.)
+        let may_follow = self.plan.has_careless_operator() && self.plan.layout.is_none();
         if needs_links
-            && self.plan.kind.has_operator()
+            && (self.plan.kind.has_operator() || may_follow)
             && (now - self.phase_since) % (10 * SEC) >= 10 * SEC - 100 * MS
         {
             if !serves_stale_data {

@@ -33,7 +33,10 @@ impl World<'_> {
                 self.promote(self.intended_primary);
                 self.enter(Phase::Audit);
             }
-            Phase::Repair if self.nodes.iter().all(is_blank) => self.enter(Phase::Rebuild),
+            // (Also blank nodes are reset once: they may ban each other.)
+            Phase::Repair if since > SETTLE_US + SEC && self.nodes.iter().all(is_blank) => {
+                self.enter(Phase::Rebuild);
+            }
             Phase::Repair => self.reset_all(),
             _ => self.create_cluster(),
         }
