@@ -81,6 +81,8 @@ pub(super) struct Following {
     offset: u64,
     /// The primary does not know REPLCONF data-end.
     data_end_unknown: bool,
+    /// So many handshakes in a row have ended because the primary refused our options.
+    refusals: u32,
     /// The primary could not continue from our end: the next request is for what follows the data before the last
     /// keepalives, which we undo.
     from_data_end: bool,
@@ -172,6 +174,7 @@ impl Following {
             taken_over: None,
             offset: 0,
             data_end_unknown: false,
+            refusals: 0,
             from_data_end: false,
             received: Received::default(),
             channel: None,

@@ -52,7 +52,7 @@ const DATA_PROMISES: &[Invariant] = &[
     Invariant::Tickets,
 ];
 
-/// Parts of the patterns and directives that delete data, or give up a promise about it.
+/// Parts of the patterns and directives that delete data, give up a promise about it, or that the checkers cannot follow.
 #[rustfmt::skip]
 const COSTLY: &[&str] = &[
     "FLUSHALL", "FLUSHSLOT", "IMPORT-FROM", "MIGRATE ", "SHUTDOWN", "SWAPDB", "import-mode", "maxmemory",

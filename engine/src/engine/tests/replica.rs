@@ -759,3 +759,17 @@ fn a_replica_is_loading_until_it_has_data_of_its_primary() {
         assert_eq!(state(&mut node), ["0", "0"]);
     }
 }
+
+#[test]
+fn only_outside_groups_does_a_replica_do_without_replconf_in_the_end() {
+    for (lines, expected) in [("", Some(30)), ("min-replicas-to-ack 1", None)] {
+        let settings = config(&format!("replicaof 10.0.0.9 7000\n{lines}"));
+        let mut node = Node::start(settings, Disk::default());
+        let first = (0..40).position(|_| {
+            let conn = node.connected();
+            node.receive(conn, b"+PONG\r\n-NOPERM no\r\n-NOPERM no\r\n-NOPERM no\r\n");
+            node.sent(conn).windows(5).any(|word| word == b"PSYNC")
+        });
+        assert_eq!(first, expected, "{lines}");
+    }
+}

@@ -25,6 +25,9 @@ pub(super) const VERSION: [&[u8]; 5] =
 /// acknowledgements for as long as it lasts.
 const PASSING_ERRORS: [&[u8]; 4] = [b"-NOMASTERLINK", b"-LOADING", b"-BUSY", b"-MASTERDOWN"];
 
+/// After so many refusals in a row, our user is meant to have no `REPLCONF`: outside groups we do without, as Redis does.
+const MOST_REFUSALS: u32 = 30;
+
 /// Whether the reply is an error that does not come from the command itself, such as `NOAUTH`.
 fn is_refusal(line: &[u8]) -> bool {
     line.starts_with(b"-") && !line.starts_with(b"-ERR") && !planted::is(Bug::GoesOnWhenRefused)
@@ -53,7 +56,10 @@ impl Following {
                 return self.retry_later(cx, line.into());
             }
             // It has said nothing of its group. And if it let us in a moment later, the link would lack our options.
-            Step::Port | Step::Ip | Step::Capa | Step::Version if is_refusal(line) => {
+            Step::Port | Step::Ip | Step::Capa | Step::Version
+                if is_refusal(line) && self.insists_on_options(cx) =>
+            {
+                self.refusals = self.refusals.saturating_add(1);
                 let line = format!("Error reply to REPLCONF from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
@@ -68,7 +74,12 @@ impl Following {
                     text()
                 ));
             }
-            Step::Version => self.joining.offer = Offer::of(line),
+            Step::Version => {
+                self.joining.offer = Offer::of(line);
+                if !is_refusal(line) {
+                    self.refusals = 0;
+                }
+            }
             Step::DataEnd => self.data_end_unknown = error,
             Step::Group => return self.handle_group_reply(cx, line),
             _ => {}
@@ -76,6 +87,11 @@ impl Following {
         if matches!(&self.state, State::Handshake(steps) if steps.is_empty()) {
             self.join(cx);
         }
+    }
+
+    fn insists_on_options(&self, cx: &Context<'_>) -> bool {
+        let needs_group = cx.group.me.has_stamp() || cx.settings.min_replicas_to_ack > 0;
+        needs_group || self.refusals < MOST_REFUSALS
     }
 
     /// Sends everything that does not depend on a reply.
