@@ -11,7 +11,7 @@
 //! Sources: <https://prometheus.io/docs/instrumenting/exposition_formats/>,
 //! <https://github.com/oliver006/redis_exporter> (names).
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -270,7 +270,9 @@ fn from_info(lines: &str, unix_s: u64) -> String {
             .lines()
             .filter_map(|line| line.trim_end().split_once(':'))
     };
-    let field = |name: &str| pairs().find(|(found, _)| *found == name).map(|(_, v)| v);
+    // (From the end, so that the first of two lines with one name counts.)
+    let by_name: BTreeMap<&str, &str> = pairs().rev().collect();
+    let field = |name: &str| by_name.get(name).copied();
     metrics.instance(&field, unix_s);
     for (name, value) in pairs() {
         if let Some(&(_, metric, kind)) = FIELDS.iter().find(|(field, ..)| *field == name) {
@@ -461,11 +463,12 @@ impl Metrics {
             parts.filter_map(|part| part.strip_prefix('p')?.split_once('='))
         };
         // Quantiles as fractions, as Prometheus defines them, and as percentages, as redis_exporter reports them.
+        let mut quantiles = BTreeSet::new();
         for per_unit in [100.0, 1.0] {
             for (percent, micros) in percentiles() {
                 let quantile = scaled(percent, per_unit);
                 let tail = labels(&[("cmd", command), ("quantile", &quantile)]);
-                if !self.has(NAME, &tail) {
+                if quantiles.insert(quantile) {
                     self.add(NAME, Summary, HELP, tail, micros);
                 }
             }
@@ -635,6 +638,18 @@ mod tests {
         assert_eq!(series.len(), all, "each series is there once\n{text}");
         assert!(text.contains("maxmemory_policy=\"a\\\"b\\\\c\""));
         assert!(!text.contains("human"));
+    }
+
+    #[test]
+    fn each_command_has_each_quantile_once() {
+        let info = "latency_percentiles_usec_get:p50=2,p0.5=1\r\nlatency_percentiles_usec_set:p50=4,p0.5=3\r\n";
+        let text = from_info(info, 0);
+        let medians = text.lines().filter(|line| line.contains("\"0.5\""));
+        let expected = [
+            "redis_latency_percentiles_usec{cmd=\"get\",quantile=\"0.5\"} 2",
+            "redis_latency_percentiles_usec{cmd=\"set\",quantile=\"0.5\"} 4",
+        ];
+        assert_eq!(Vec::from_iter(medians), expected);
     }
 
     #[test]
