@@ -427,9 +427,7 @@ impl Cluster {
         self.handovers.clear();
         self.forgotten = Default::default();
         self.moves.ledger.clear();
-        for slot in 0..SLOTS {
-            self.nodes.assign(slot, None);
-        }
+        self.nodes.assign_range(0..SLOTS, None);
         for key in self.nodes.keys() {
             self.remove_node(key);
         }

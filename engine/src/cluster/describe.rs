@@ -6,7 +6,6 @@ use super::node::{Flags, Node, NodeId, NodeKey};
 use super::settings::EndpointType;
 use super::state::State;
 use super::{ClientSide, Cluster, Refused};
-use crate::value::slot::SLOTS;
 use crate::{ConnId, Now};
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -104,17 +103,11 @@ impl Cluster {
     /// CLUSTER INFO.
     pub fn info(&self, now: Now) -> String {
         let (mut ok, mut pfail, mut fail) = (0, 0, 0);
-        for slot in 0..SLOTS {
-            match self
-                .nodes
-                .slots
-                .owner(slot)
-                .and_then(|key| self.nodes.get(key))
-            {
-                None => {}
-                Some(node) if node.failed() => fail += 1,
-                Some(node) if node.suspected() => pfail += 1,
-                Some(_) => ok += 1,
+        for (_, node) in self.nodes.iter() {
+            match node.slots.len() {
+                slots if node.failed() => fail += slots,
+                slots if node.suspected() => pfail += slots,
+                slots => ok += slots,
             }
         }
         let me = self.nodes.me();
