@@ -3,7 +3,7 @@
 //! Most marks are recognised by the server's log lines; the world counts the others itself. Each test in
 //! `sim/tests/worlds.rs` names the marks that its worlds must reach.
 
-use aho_corasick::AhoCorasick;
+use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
@@ -198,7 +198,10 @@ impl Marks {
     /// Counts the marks of a log line.
     pub fn log(&mut self, line: &str) {
         static WORDS: LazyLock<AhoCorasick> = LazyLock::new(|| {
-            AhoCorasick::new(LOGS.iter().map(|(_, words)| words)).expect("they are few and short")
+            AhoCorasick::builder()
+                .kind(Some(AhoCorasickKind::DFA))
+                .build(LOGS.iter().map(|(_, words)| words))
+                .expect("they are few and short")
         });
         for found in WORDS.find_overlapping_iter(line) {
             self.hit(LOGS[found.pattern()].0);

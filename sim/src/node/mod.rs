@@ -55,8 +55,12 @@ const TIMER_SLACK_US: Micros = 50;
 /// One turn in so many has a step of defragmentation.
 const DEFRAG_TURNS: u32 = 8;
 
-/// With a `metrics-port`, the metrics are read in one turn of so many: a multiple of [`DEFRAG_TURNS`].
-const SCRAPE_TURNS: u32 = 64;
+/// With a `metrics-port`, the metrics are read in one turn of so many: a multiple of [`DEFRAG_TURNS`]. That takes as long as a
+/// hundred turns.
+const SCRAPE_TURNS: u32 = 512;
+
+/// The same in the middle of a script or transaction, where no client gets `INFO`.
+const SUSPENDED_SCRAPE_TURNS: u32 = 64;
 
 /// How long a step of a script takes once the server is busy: so a few steps make a long script (NODE-10).
 const BUSY_STEP_US: Micros = 2_000;
@@ -459,8 +463,11 @@ impl Node {
         {
             // Defragmentation must not be noticed, whatever it moves and whenever.
             engine.defragment(1, &|_| true, &mut Default::default());
-            // Unlike `INFO`, these are also made in the middle of a script or transaction.
-            if self.turns.is_multiple_of(SCRAPE_TURNS) && engine.config().metrics_port != 0 {
+            let period = match engine.is_suspended() {
+                true => SUSPENDED_SCRAPE_TURNS,
+                false => SCRAPE_TURNS,
+            };
+            if self.turns.is_multiple_of(period) && engine.config().metrics_port != 0 {
                 std::hint::black_box((engine.metrics(now), engine.crash_report()));
             }
         }

@@ -213,7 +213,9 @@ struct World<'p> {
 pub fn run(plan: &Plan, options: Options) -> Outcome {
     #[cfg(feature = "planted")]
     reprise_engine::planted::plant(plan.planted);
-    panics::enter_world(plan.replay());
+    if cfg!(panic = "abort") {
+        panics::enter_world(plan.replay());
+    }
     let run = AssertUnwindSafe(|| {
         if plan.kind == Kind::FullLoad {
             return full_load::run(plan);
