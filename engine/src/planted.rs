@@ -238,6 +238,8 @@ bugs! {
     LeadsWithoutMajority,
     /// A candidate leads its replication group without asking the members.
     LeadsWithoutQuorum,
+    /// When a forwarded command fails on one node, its connections to others stay open for ever.
+    LeaksForwardingLinks,
     /// A replication group that has two primaries keeps both.
     LeavesGroupSplit,
     /// `CONFIG SET appendonly yes` does nothing.

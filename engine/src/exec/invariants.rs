@@ -19,6 +19,7 @@ impl Parts {
         keyspace.journal.invariants();
         self.replication.invariants(&keyspace.journal);
         self.persistence.invariants(&keyspace.journal);
+        self.forwarding.invariants();
         self.check_blocked();
         super::long::invariants(self);
         for (condition, holds) in self.derived_conditions() {

@@ -195,6 +195,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
         (Bug::LeadsWithOldData, Kind::Synchronous, 150, unchanged),
         (Bug::LeadsWithoutMajority, Kind::Sentinel, 600, unchanged),
         (Bug::LeadsWithoutQuorum, Kind::Synchronous, 150, unchanged),
+        (
+            Bug::LeaksForwardingLinks,
+            Kind::Resharding,
+            20,
+            with_forwarded_flushes,
+        ),
         (Bug::LeavesOldPrimary, Kind::Sentinel, 60, unchanged),
         (Bug::RejoinsAtOnce, Kind::Cluster, 60, unchanged),
         (Bug::RepeatsScripts, Kind::Always, 150, unchanged),

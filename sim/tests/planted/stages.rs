@@ -221,6 +221,12 @@ pub fn with_asking_client(plan: &mut Plan) {
     plan.clients[0].settings.always_asks = true;
 }
 
+/// The same without the queue: only the ordinary clients can miss a key.
+pub fn with_tight_memory_alone(plan: &mut Plan) {
+    with_tight_memory(plan);
+    plan.apps.clear();
+}
+
 /// A client caches a key that nobody touches until it expires.
 pub fn with_expiring_key(plan: &mut Plan) {
     plan.set_operations(&[]);
@@ -318,6 +324,28 @@ pub fn with_flushed_key(plan: &mut Plan) {
     with_expiring_key(plan);
     plan.drops_keys = true;
     order(plan, 1200 * MS, [0], "FLUSHALL");
+}
+
+/// Primaries are flushed while their slots move, which takes a while.
+pub fn with_flushes_during_moves(plan: &mut Plan) {
+    plan.net.link.latency_min_us = 50 * MS;
+    plan.drops_keys = true;
+    plan.apps.clear();
+    (plan.faults).retain(|(_, fault)| matches!(fault, Fault::Reshard { .. }));
+    for (turn, (at, _)) in (0..).zip(plan.faults.clone()) {
+        order(plan, at + 450 * MS, [turn % 3], "FLUSHALL");
+    }
+}
+
+/// Commands go to all primaries, while the first one closes its connections.
+pub fn with_forwarded_flushes(plan: &mut Plan) {
+    plan.configure("cluster-forward", "yes");
+    plan.drops_keys = true;
+    plan.apps.clear();
+    for at in (2 * SEC..plan.chaos_until).step_by(100_000) {
+        order(plan, at, [1], "FLUSHALL");
+        order(plan, at, [0], "CLIENT KILL TYPE normal");
+    }
 }
 
 /// The nodes write no other file than `nodes.conf`, unless they are told to.

@@ -1,7 +1,8 @@
 //! `cluster-forward` to a node that the test plays.
 
 use super::migration::node;
-use super::node::client;
+use super::node::{Node, client};
+use crate::face::ConnId;
 
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
 
@@ -79,4 +80,41 @@ fn a_forwarded_reply_does_not_wait_for_this_nodes_disk() {
     node.receive(call, b"+OK\r\n");
     node.receive(call, b"$-1\r\n");
     assert_eq!((node.heard(0), node.heard(1)), ("$-1".into(), "".into()));
+}
+
+/// A node that has sent the parts of a command to the other node and to itself, on these connections.
+fn divided(line: &str) -> (Node, [ConnId; 2]) {
+    let mut node = node(false, "cluster-forward yes\ncluster-forward-timeout 1000");
+    assert_eq!(node.run(line), "");
+    let calls = [(); 2].map(|()| node.called_with("FORWARD"));
+    for call in calls {
+        node.receive(call, b"+OK\r\n");
+    }
+    (node, calls)
+}
+
+#[test]
+fn a_write_that_loses_one_connection_closes_the_others() {
+    for lost in 0..2 {
+        let (mut node, calls) = divided("MSET a 1 06S 2");
+        node.lose(calls[lost]);
+        assert!(node.heard(0).starts_with("-IOERR"));
+        assert!(node.closed.contains(&calls[1 - lost]), "{lost}");
+    }
+}
+
+#[test]
+fn the_error_of_a_divided_write_says_if_a_part_was_executed() {
+    let answer = |line, replies: [&str; 2]| {
+        let (mut node, calls) = divided(line);
+        for (call, reply) in calls.into_iter().zip(replies) {
+            node.receive(call, &[reply.as_bytes(), b"\r\n"].concat());
+        }
+        node.heard(0)
+    };
+    let in_part = "-OOM (other parts of the command may have been executed)";
+    assert_eq!(answer("MSET a 1 06S 2", ["-OOM", "+OK"]), in_part);
+    assert_eq!(answer("FLUSHALL", ["+OK", "-OOM"]), in_part);
+    assert_eq!(answer("MSET a 1 06S 2", ["-OOM", "-OOM"]), "-OOM");
+    assert_eq!(answer("EXISTS a 06S", ["-BUSY", ":1"]), "-BUSY");
 }

@@ -65,6 +65,21 @@ impl Forwarding {
     pub(crate) fn deadline(&self) -> Option<u64> {
         self.has_retries.then_some(self.next_us)
     }
+
+    /// Checks that each connection that works for a client has a request that will release it.
+    pub(crate) fn invariants(&self) {
+        for (call, client) in &self.owners {
+            let mut calls = self
+                .requests
+                .get(client)
+                .into_iter()
+                .flat_map(Request::calls);
+            assert!(
+                calls.any(|own| own == *call),
+                "a forwarded command has left a connection behind"
+            );
+        }
+    }
 }
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a

@@ -15,6 +15,7 @@ use crate::cluster::{ClientSide, Cluster};
 use crate::exec::calls::{Ended, Peer};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
+use crate::planted::{self, Bug};
 use crate::resp::RawReply;
 
 /// So many redirections are followed at once. Then the nodes are given time to agree.
@@ -123,6 +124,11 @@ impl Request {
         self.legs.is_empty()
     }
 
+    /// The connections on which it waits for replies.
+    pub fn calls(&self) -> impl Iterator<Item = ConnId> {
+        self.legs.iter().map(|leg| leg.lease.call)
+    }
+
     /// Closes its connections.
     pub fn abandon(self, parts: &mut Parts) {
         let leases = self.legs.into_iter().map(|leg| leg.lease);
@@ -134,10 +140,30 @@ impl Request {
 
     /// Does what can be done now; returns the client's reply in the end.
     pub fn advance(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
+        let reply = self.advance_parts(parts, now, client)?;
+        Some(match RawReply(&reply).error() {
+            // On its own, a refusal would say that nothing has changed.
+            Some(why) if self.may_have_written() => error(&format!(
+                "{} (other parts of the command may have been executed)",
+                String::from_utf8_lossy(why)
+            )),
+            _ => reply,
+        })
+    }
+
+    /// Whether it is a write of which a part has succeeded, or is under way.
+    fn may_have_written(&self) -> bool {
+        let mut replies = self.states.iter().filter_map(|state| state.reply.as_ref());
+        self.writes
+            && (!self.legs.is_empty() || replies.any(|reply| RawReply(reply).error().is_none()))
+    }
+
+    fn advance_parts(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
         if self.merge == Merge::Abort {
             return Some(plan::aborted(self.identity.resp3));
         }
-        for mut leg in core::mem::take(&mut self.legs) {
+        let mut legs = core::mem::take(&mut self.legs).into_iter();
+        while let Some(mut leg) = legs.next() {
             let result = self.read(parts, now, &mut leg);
             if result.is_ok() && !leg.waiting.is_empty() {
                 self.legs.push(leg);
@@ -149,6 +175,10 @@ impl Request {
                 Err(ended) => {
                     parts.calls.close(leg.lease.call);
                     if let Some(reply) = self.on_ended(now, &leg, ended) {
+                        // For `abandon` to close.
+                        if !planted::is(Bug::LeaksForwardingLinks) {
+                            self.legs.extend(legs);
+                        }
                         return Some(reply);
                     }
                 }
