@@ -72,6 +72,8 @@ bugs! {
     DeletesOnHearsay,
     /// The leader of a replication group deletes the keys of slots that a second primary of the group owns.
     DeletesRivalsKeys,
+    /// A MIGRATE that fails also deletes the keys that its target has not acknowledged.
+    DeletesUnconfirmedKeys,
     /// `cluster-drop-foreign-keys` deletes keys of slots that only the ledger knows to be coming.
     DropsArrivingKeys,
     /// A replica that is promoted during a reload leaves out expired keys, and tells nobody.
@@ -256,6 +258,8 @@ bugs! {
     MovesWithoutChanges,
     /// A collection whose slot moves loses its deadline.
     MovesWithoutDeadline,
+    /// A migration of slots goes on after its source was flushed.
+    MovesWithoutFlush,
     /// The invalidation of all keys has the null of RESP3, also for a listener that speaks RESP2.
     NullsAsInResp3,
     /// A replica obeys another's request to pause for `CLUSTER FAILOVER`, and takes it for an order to itself.

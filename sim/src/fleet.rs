@@ -49,10 +49,10 @@ pub struct Report {
     pub simulated_us: u64,
     /// Operations that were answered.
     pub answered: usize,
+    /// Those of them for which the linearizability search has found an order.
+    pub explained: usize,
     /// Faults that were injected.
     pub faults: usize,
-    /// Linearizability searches that were given up, and their total.
-    pub undecided: [usize; 2],
     /// For each world: time from the healing of all nodes until all key groups were read.
     pub recoveries: Vec<u64>,
     /// For each world: time until the core served all keys while other servers were down.
@@ -114,9 +114,8 @@ impl Report {
         self.worlds += 1;
         self.simulated_us += outcome.lasted;
         self.answered += outcome.fates[0];
+        self.explained += outcome.explained;
         self.faults += outcome.faults;
-        self.undecided[0] += outcome.decided[1];
-        self.undecided[1] += outcome.decided[0];
         self.recoveries.extend(outcome.recovered_in);
         self.cores.extend(outcome.core_served_in);
         self.marks.add(&outcome.marks);
@@ -151,13 +150,12 @@ impl Report {
             found.map_or(0.0, |us| *us as f64 / 1e6)
         };
         format!(
-            "{} worlds, {:.0} simulated s, {} answers, {} faults, {}/{} searches given up, recovered in {:.1} s (p50) {:.1} s (p99), {} cores served in {:.1} s (p50) {:.1} s (p99)",
+            "{} worlds, {:.0} simulated s, {} answers ({} explained), {} faults, recovered in {:.1} s (p50) {:.1} s (p99), {} cores served in {:.1} s (p50) {:.1} s (p99)",
             self.worlds,
             self.simulated_us as f64 / 1e6,
             self.answered,
+            self.explained,
             self.faults,
-            self.undecided[0],
-            self.undecided[0] + self.undecided[1],
             at(&self.recoveries, 50),
             at(&self.recoveries, 99),
             self.cores.len(),

@@ -438,7 +438,7 @@ impl<'p> World<'p> {
             lasted: self.now,
             events: self.events,
             fates: [self.answered, self.refused, 0],
-            decided: [0; 2],
+            explained: 0,
             terms: 1,
             faults: 0,
             recovered_in: None,

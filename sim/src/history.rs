@@ -12,8 +12,11 @@ use crate::resp::Reply;
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The [`Op::client`] of an operator.
+pub const OPERATOR: u16 = u16::MAX;
+
 /// The input of the checkers of client-visible behaviour.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct History {
     /// Operations in order of invocation.
     pub ops: Vec<Op>,
@@ -202,6 +205,16 @@ impl History {
         }
     }
 
+    /// Forgets what the clients have sent and learnt from this time on.
+    pub fn cut_off(&mut self, at: Micros) {
+        self.ops.retain(|op| op.invoke < at);
+        for op in &mut self.ops {
+            if matches!(op.outcome, Outcome::Done(_)) && op.ended >= Some(at) {
+                op.outcome = Outcome::Unknown;
+            }
+        }
+    }
+
     /// The term in which an operation was executed, if its reply shows that.
     ///
     /// A reply may wait for the disk, for replicas or for a slow reader while its node changes its role. A write is then
@@ -260,6 +273,22 @@ impl History {
 }
 
 impl Op {
+    /// What an operator has just sent.
+    pub fn of_operator(cmds: Vec<Argv>, now: Micros, node: u16, conn: ConnRef) -> Op {
+        Op {
+            client: OPERATOR,
+            group: 0,
+            cmds,
+            shape: Shape::Single,
+            invoke: now,
+            ended: None,
+            outcome: Outcome::Unknown,
+            node,
+            conn: Some(conn),
+            stamp: 0,
+        }
+    }
+
     /// A command that node 0 has answered.
     #[cfg(test)]
     pub(crate) fn for_test(line: &str, time: std::ops::Range<Micros>, reply: Reply) -> Op {
@@ -292,9 +321,13 @@ impl Op {
         let seconds = |at: Micros| format!("{:.6}", at as f64 / 1e6);
         let (from, until) = (seconds(self.invoke), self.ended.map_or("…".into(), seconds));
         let (request, result) = (self.request(), self.result());
+        let sender = match self.client {
+            OPERATOR => "operator".into(),
+            client => format!("c{client}"),
+        };
         format!(
-            "[{from} .. {until}] c{} → n{}: {request} → {result}",
-            self.client, self.node
+            "[{from} .. {until}] {sender} → n{}: {request} → {result}",
+            self.node
         )
     }
 

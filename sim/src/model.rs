@@ -3,6 +3,8 @@
 //! A sequential model cannot know when exactly a key expires: an operation is executed some time between call and
 //! reply, and the node's clock may be off. A deadline is therefore a window. A read within it may see the key or not
 //! ([`Keyspace::expiry_state`]); once it was seen expired, it stays expired.
+//!
+//! Of the operators' commands it knows `FLUSHALL`, `FLUSHDB`, `SWAPDB 0 1`, and `MIGRATE key [REPLACE]` for one that has failed.
 
 use crate::resp::Reply;
 use crate::shared::Shared;
@@ -74,6 +76,18 @@ type Entry = (Shared<Value>, Option<Window>);
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Keyspace {
     keys: BTreeMap<Rc<[u8]>, Entry>,
+    /// Those that `SWAPDB` has put into the other database.
+    swapped: BTreeMap<Rc<[u8]>, Entry>,
+    strays: BTreeSet<StrayCopy>,
+}
+
+/// What a failed `MIGRATE` may have left on its target, or on the way there.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct StrayCopy {
+    key: Rc<[u8]>,
+    entry: Entry,
+    /// It was sent with `REPLACE`, so it overwrites the key if it arrives late.
+    replaces: bool,
 }
 
 /// Whether a key has expired at some time.
@@ -112,7 +126,25 @@ impl Keyspace {
         }
     }
 
-    /// Deletes an expired key.
+    /// Whether a key has a deadline.
+    pub fn is_volatile(&self, key: &[u8]) -> bool {
+        (self.keys.get(key)).is_some_and(|(_, deadline)| deadline.is_some())
+    }
+
+    /// The states in which a copy that a failed `MIGRATE` has left takes the place of this key.
+    pub fn with_stray_copies(&self, key: &[u8]) -> Vec<Keyspace> {
+        let may_show = |copy: &&StrayCopy| {
+            *copy.key == *key && (copy.replaces || !self.keys.contains_key(key))
+        };
+        let show = |copy: &StrayCopy| {
+            let mut next = self.clone();
+            next.keys.insert(copy.key.clone(), copy.entry.clone());
+            next
+        };
+        self.strays.iter().filter(may_show).map(show).collect()
+    }
+
+    /// Deletes an expired or evicted key.
     pub fn expire(&mut self, key: &[u8]) {
         self.keys.remove(key);
     }
@@ -318,6 +350,26 @@ impl Keyspace {
                 None => Ok(Reply::Array(Vec::new())),
                 _ => Err(WRONGTYPE),
             },
+            b"FLUSHALL" | b"FLUSHDB" => {
+                self.keys.clear();
+                if name == b"FLUSHALL" {
+                    self.swapped.clear();
+                }
+                Ok(Reply::ok())
+            }
+            b"SWAPDB" => {
+                std::mem::swap(&mut self.keys, &mut self.swapped);
+                Ok(Reply::ok())
+            }
+            b"MIGRATE" => {
+                let copy = self.keys.get(key).map(|entry| StrayCopy {
+                    key: key.into(),
+                    entry: entry.clone(),
+                    replaces: arg(2) == b"REPLACE",
+                });
+                self.strays.extend(copy);
+                Ok(Reply::ok())
+            }
             _ => Err(b"ERR unknown command".as_slice()),
         };
         self.keys.retain(|_, (value, _)| !value.is_empty());
@@ -542,9 +594,15 @@ fn stream_id(text: &[u8]) -> Option<StreamId> {
     Some((ms.parse().ok()?, number.parse().ok()?))
 }
 
+/// Whether the command with this name takes all keys away.
+pub fn is_flush(name: &[u8]) -> bool {
+    matches!(name, b"FLUSHALL" | b"FLUSHDB" | b"SWAPDB")
+}
+
 /// The keys of a command.
 pub fn keys_of(argv: &[Vec<u8>]) -> Vec<&[u8]> {
     match argv[0].to_ascii_uppercase().as_slice() {
+        name if is_flush(name) => Vec::new(),
         b"MSET" => argv[1..].chunks(2).map(|pair| pair[0].as_slice()).collect(),
         b"DEL" | b"UNLINK" | b"SUNIONSTORE" => argv[1..].iter().map(Vec::as_slice).collect(),
         b"BLMOVE" | b"LMOVE" | b"RENAME" | b"SMOVE" => {

@@ -1,6 +1,8 @@
 //! The operator: sends single commands to nodes, and repeats each until it is answered without an error.
 
 use crate::client::CLIENT_PORT;
+use crate::history::{Op, Outcome};
+use crate::model::{Argv, is_flush};
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
 use crate::time::{MS, Micros};
@@ -15,6 +17,8 @@ pub struct Operator {
     jobs: Vec<Job>,
     /// The time for which [`Operator::tick`] has last asked.
     next_tick: Option<Micros>,
+    /// Each `FLUSHALL`, `FLUSHDB` and `SWAPDB` that it has sent.
+    pub flushes: Vec<Op>,
 }
 
 #[derive(Debug)]
@@ -33,6 +37,7 @@ impl Operator {
             host,
             jobs: Vec::new(),
             next_tick: None,
+            flushes: Vec::new(),
         }
     }
 
@@ -91,9 +96,19 @@ impl Operator {
                     resp::encode_request(&mut bytes, &Vec::from_iter(words));
                 }
                 net.send(now, end, &bytes, 0);
+                let Job { node, line, .. } = &self.jobs[index];
+                let argv: Argv = line.split(' ').map(Vec::from).collect();
+                if is_flush(&argv[0]) {
+                    (self.flushes).push(Op::of_operator(vec![argv], now, *node, end.conn));
+                }
             }
             Notice::Readable => {
-                if let Ok(Some((reply, _))) = resp::parse(net.readable(end)) {
+                if let Ok(Some((reply, len))) = resp::parse(net.readable(end)) {
+                    let is_this = |op: &&mut Op| op.conn == Some(end.conn);
+                    if let Some(op) = self.flushes.iter_mut().find(is_this) {
+                        (op.ended, op.stamp) = (Some(now), net.stamps(end).at(len - 1));
+                        op.outcome = outcome(&reply);
+                    }
                     net.close(now, end);
                     self.jobs[index].end = None;
                     if !matches!(reply, Reply::Error(_)) {
@@ -107,6 +122,19 @@ impl Operator {
             }
             Notice::Accepted { .. } | Notice::Writable => {}
         }
+    }
+}
+
+fn outcome(reply: &Reply) -> Outcome {
+    match reply {
+        // It was forwarded.
+        Reply::Error(text)
+            if text.starts_with(b"IOERR") || text.ends_with(b"may have been executed)") =>
+        {
+            Outcome::Unknown
+        }
+        Reply::Error(text) => Outcome::Refused(text.clone()),
+        _ => Outcome::Done(vec![reply.clone()]),
     }
 }
 

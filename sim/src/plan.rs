@@ -194,7 +194,7 @@ pub struct Plan {
     pub script_debug_client: bool,
     /// The applications.
     pub apps: Vec<AppPlan>,
-    /// Whether operators or eviction remove keys, so that the clients' history cannot be checked.
+    /// Whether operators or eviction remove keys, so that applications cannot rely on theirs.
     pub drops_keys: bool,
     /// Number of key groups.
     pub groups: u16,

@@ -110,17 +110,18 @@ impl Tally {
     /// A table with a row for each kind.
     pub fn table(&self) -> String {
         let mut text = format!(
-            "{:<17} {:>8} {:>12} {:>11} {:>9} {:>7}\n",
-            "kind", "worlds", "simulated s", "answers", "faults", "failed"
+            "{:<17} {:>8} {:>12} {:>11} {:>11} {:>9} {:>7}\n",
+            "kind", "worlds", "simulated s", "answers", "explained", "faults", "failed"
         );
         for (kind, report) in &self.0 {
             let _ = writeln!(
                 text,
-                "{:<17} {:>8} {:>12} {:>11} {:>9} {:>7}",
+                "{:<17} {:>8} {:>12} {:>11} {:>11} {:>9} {:>7}",
                 kind.name(),
                 report.worlds,
                 report.simulated_us / 1_000_000,
                 report.answered,
+                report.explained,
                 report.faults,
                 report.failures.len()
             );

@@ -44,6 +44,11 @@ fn check_seeds(kind: Kind, first: u64, worlds: u64) -> fleet::Report {
     assert_eq!(report.worlds, worlds);
     // A world without answers or faults proves nothing.
     assert!(report.answered as u64 > worlds * 50, "{}", report.figures());
+    assert!(
+        report.explained > report.answered * 4 / 5,
+        "{}",
+        report.figures()
+    );
     assert!(report.faults as u64 > worlds * 2, "{}", report.figures());
     report
 }

@@ -8,6 +8,7 @@ use super::messages::Messages;
 use super::random::RandomClient;
 use super::slot_mover::SlotMover;
 use super::{App, AppPlan, Context, Job};
+use crate::history::Op;
 use crate::network::{EndRef, Host, Notice};
 use crate::node::Node;
 use crate::plan::Plan;
@@ -33,9 +34,9 @@ pub trait Application {
         None
     }
 
-    /// Whether it may have left keys of this group on two nodes, so that their history cannot be checked.
-    fn has_doubts_about(&self, _group: u16) -> bool {
-        false
+    /// Its `MIGRATE` commands that may have left keys on two nodes, as the [model](crate::model) knows them.
+    fn failed_migrations(&self) -> &[Op] {
+        &[]
     }
 
     /// What it waits for, for a failure report.

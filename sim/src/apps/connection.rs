@@ -5,7 +5,7 @@ use crate::checkers::protocol_version::ProtocolVersion;
 use crate::checkers::{Invariant, Violation};
 use crate::client::{CLIENT_PORT, node_of_address};
 use crate::history::Stamp;
-use crate::network::{EndRef, Host, Network, Notice};
+use crate::network::{ConnRef, EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
 
 /// Sends commands, and parses replies and pushes (P1).
@@ -54,6 +54,10 @@ impl Connection {
     /// Drops all that arrives from now on.
     pub fn ignore_replies(&mut self) {
         self.speaks_resp = false;
+    }
+
+    pub fn conn(&self) -> ConnRef {
+        self.end.conn
     }
 
     /// Whether this is its end.

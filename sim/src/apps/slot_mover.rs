@@ -5,6 +5,7 @@
 
 use super::connection::Connection;
 use super::{AppPlan, Application, Context, words};
+use crate::history::Op;
 use crate::network::{EndRef, Host, Notice};
 use crate::node::{self, Node};
 use crate::plan::Plan;
@@ -14,7 +15,6 @@ use crate::rng::Rng;
 use crate::scenario::{name, number};
 use crate::time::{MS, Micros, SEC};
 use crate::workload;
-use std::collections::BTreeSet;
 
 /// See the module's documentation.
 #[derive(Debug)]
@@ -28,8 +28,8 @@ pub(super) struct SlotMover {
     current: Option<Move>,
     /// It waits for the reply however long that takes, so that no order overtakes an earlier one.
     connection: Option<Connection>,
-    /// The groups for which a `MIGRATE` had an unknown outcome.
-    in_doubt: BTreeSet<u16>,
+    /// Each `MIGRATE` with an unknown outcome, also the one that is under way.
+    in_doubt: Vec<Op>,
     wake_at: Option<Micros>,
 }
 
@@ -74,7 +74,7 @@ impl SlotMover {
             planned,
             current: None,
             connection: None,
-            in_doubt: BTreeSet::new(),
+            in_doubt: Vec::new(),
             // (A primary that has just started serves after two seconds.)
             wake_at: Some(2 * SEC),
         }
@@ -100,10 +100,11 @@ impl SlotMover {
         let says = |start: &str| matches!(&reply, Some(Reply::Error(text)) if text.starts_with(start.as_bytes()));
         // (The target's error may answer a second attempt, after it has executed the first.)
         if matches!(current.step, Step::Migrate(_))
+            && let Some(op) = self.in_doubt.pop()
             && (reply.is_none() || says("IOERR") || says("ERR Target") || says("UNBLOCKED"))
         {
             env.marks.hit("keys.in-doubt");
-            self.in_doubt.insert(current.group);
+            self.in_doubt.push(op);
         }
         current.step = match (&current.step, &reply) {
             _ if says("ERR I'm already the owner") || says("ERR I'm not the owner") => {
@@ -200,9 +201,22 @@ impl Application for SlotMover {
                 ..
             }) => self.check(env, *tries),
             Some(current) => {
-                let (node, line) =
-                    current.order(self.in_doubt.contains(&current.group), &mut self.rng);
+                let replaces = self.in_doubt.iter().any(|op| op.group == current.group);
+                let (node, line) = current.order(replaces, &mut self.rng);
                 let mut connection = Connection::open(env, self.host, node);
+                if let Step::Migrate(keys) = &current.step {
+                    let cmds = keys.iter().map(|key| {
+                        let words = ["MIGRATE", key].into_iter();
+                        words
+                            .chain(replaces.then_some("REPLACE"))
+                            .map(Vec::from)
+                            .collect()
+                    });
+                    self.in_doubt.push(Op {
+                        group: current.group,
+                        ..Op::of_operator(cmds.collect(), env.now, node, connection.conn())
+                    });
+                }
                 connection.send(env, &words(&line));
                 (self.connection, self.wake_at) = (Some(connection), None);
             }
@@ -234,8 +248,8 @@ impl Application for SlotMover {
         ))
     }
 
-    fn has_doubts_about(&self, group: u16) -> bool {
-        self.in_doubt.contains(&group)
+    fn failed_migrations(&self) -> &[Op] {
+        &self.in_doubt
     }
 }
 

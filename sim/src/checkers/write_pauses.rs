@@ -29,37 +29,25 @@ impl WritePauses {
         }
     }
 
-    /// The history without the reads that may have seen such a key: those in a pause, of keys that had a deadline.
-    /// `None` if there was no pause.
-    pub fn without_hidden_keys(&self, history: &History) -> Option<History> {
-        if self.0.is_empty() {
-            return None;
-        }
+    /// Removes the reads that may have seen such a key: those in a pause, of keys that had a deadline.
+    pub fn remove_hidden_keys(&self, history: &mut History) {
         let mut volatile = BTreeSet::new();
         for argv in history.ops.iter().flat_map(|op| &op.cmds) {
             if argv[0] == b"PEXPIRE" || argv.iter().any(|word| word == b"PX") {
-                volatile.insert(&argv[1][..]);
-            } else if argv[0] == b"RENAME" && volatile.contains(&argv[1][..]) {
-                volatile.insert(&argv[2][..]);
+                volatile.insert(argv[1].clone());
+            } else if argv[0] == b"RENAME" && volatile.contains(&argv[1]) {
+                volatile.insert(argv[2].clone());
             }
         }
         let is_excused = |op: &Op| {
             let is_during = |&(node, start, end): &(u16, Micros, Micros)| {
                 op.node == node && op.invoke <= end && op.ended.is_some_and(|at| at >= start)
             };
-            op.only_reads() && self.0.iter().any(is_during) && !op.keys().is_disjoint(&volatile)
+            op.only_reads()
+                && self.0.iter().any(is_during)
+                && op.keys().iter().any(|key| volatile.contains(*key))
         };
-        Some(History {
-            ops: history
-                .ops
-                .iter()
-                .filter(|op| !is_excused(op))
-                .cloned()
-                .collect(),
-            terms: history.terms.clone(),
-            stamps: history.stamps.clone(),
-            server_closed: history.server_closed.clone(),
-        })
+        history.ops.retain(|op| !is_excused(op));
     }
 }
 
@@ -94,19 +82,17 @@ mod tests {
             (0, 203, "DEL a"),
             (0, 2000, "GET a"),
         ];
-        let history = History {
+        let mut history = History {
             ops: ops.map(op).into(),
             ..History::default()
         };
         let mut pauses = WritePauses::default();
-        assert!(pauses.without_hidden_keys(&history).is_none());
+        pauses.remove_hidden_keys(&mut history);
+        assert_eq!(history.ops.len(), ops.len());
         pauses.on_log(0, 100 * MS, "FAILOVER requested to any replica.");
-        let kept = pauses
-            .without_hidden_keys(&history)
-            .expect("there was a pause")
-            .ops;
+        pauses.remove_hidden_keys(&mut history);
         assert_eq!(
-            Vec::from_iter(kept.iter().map(|op| op.invoke / MS)),
+            Vec::from_iter(history.ops.iter().map(|op| op.invoke / MS)),
             [1, 50, 201, 202, 203, 2000]
         );
     }
@@ -114,16 +100,16 @@ mod tests {
     #[test]
     fn the_pause_of_a_shutdown_ends_with_the_restart() {
         let ops = [(0, 1, "SET a x PX 5"), (0, 200, "GET a"), (0, 400, "GET a")];
-        let history = History {
+        let mut history = History {
             ops: ops.map(op).into(),
             ..History::default()
         };
         let mut pauses = WritePauses::default();
         pauses.on_log(0, 100 * MS, "Waiting for replicas before shutting down.");
         pauses.on_log(0, 300 * MS, "Ready to accept connections tcp");
-        let kept = pauses.without_hidden_keys(&history).expect("a pause").ops;
+        pauses.remove_hidden_keys(&mut history);
         assert_eq!(
-            Vec::from_iter(kept.iter().map(|op| op.invoke / MS)),
+            Vec::from_iter(history.ops.iter().map(|op| op.invoke / MS)),
             [1, 400]
         );
     }

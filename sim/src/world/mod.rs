@@ -18,7 +18,7 @@ use crate::checkers::stream::Stream;
 use crate::checkers::tilt::Tilt;
 use crate::checkers::write_errors::WriteErrorChecker;
 use crate::checkers::write_pauses::WritePauses;
-use crate::checkers::{Invariant, Kind as Breach, Violation, linear, timeouts};
+use crate::checkers::{Invariant, Kind as Breach, Violation, timeouts};
 use crate::client::{Client, Context, ExpectedErrors};
 use crate::disk::{Disk, DiskEvent};
 use crate::faults::Fault;
@@ -29,7 +29,7 @@ use crate::network::{NetEvent, Network};
 use crate::node::{Node, Program};
 use crate::operator::Operator;
 use crate::panics;
-use crate::plan::{Durability, Kind, Plan};
+use crate::plan::{Kind, Plan};
 use crate::probe::DumpedKey;
 use crate::rng::{Concern, Rng};
 use crate::scenario;
@@ -45,6 +45,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 mod apps;
 mod cluster;
 mod faults;
+mod history;
 mod membership;
 mod nodes;
 mod phases;
@@ -81,8 +82,8 @@ pub struct Outcome {
     pub events: u64,
     /// Number of operations that were answered, refused, and of unknown outcome.
     pub fates: [usize; 3],
-    /// Number of linearizability searches that were completed, and that were given up.
-    pub decided: [usize; 2],
+    /// Number of answered operations for which the linearizability search has found an order.
+    pub explained: usize,
     /// Number of primary terms.
     pub terms: usize,
     /// Number of faults that were injected.
@@ -606,35 +607,8 @@ impl<'p> World<'p> {
     }
 
     fn judge(mut self) -> Outcome {
-        let slack = self.plan.clock_slack_us;
-        let limits = linear::Limits {
-            clock_slack_us: slack,
-            ..linear::Limits::default()
-        };
         let forwards = crate::resharding::forwards(self.plan);
-        let excused = (slack == u64::MAX)
-            .then(|| self.write_pauses.without_hidden_keys(&self.history))
-            .flatten();
-        let history = excused.as_ref().unwrap_or(&self.history);
-        let verdict = match (self.plan.kind, self.plan.durability) {
-            _ if self.plan.drops_keys || self.promises_nothing => linear::Verdict::default(),
-            (Kind::Resharding | Kind::KeyByKey, Durability::All) => {
-                let mut history = history.as_one_term(&self.shards, forwards);
-                history
-                    .ops
-                    .retain(|op| !self.apps.iter().any(|app| app.has_doubts_about(op.group)));
-                let mut verdict = linear::check(&history, limits);
-                for found in &mut verdict.violations {
-                    if found.invariant == Invariant::Linearizability {
-                        found.invariant = Invariant::OneCopy;
-                    }
-                }
-                verdict
-            }
-            // What an asynchronous failover may lose is not followed from shard to shard.
-            (Kind::Resharding, _) => linear::Verdict::default(),
-            _ => linear::check(history, limits),
-        };
+        let verdict = self.check_history();
         // If one bug broke several invariants, what the clients saw explains it best: it comes first.
         let mut violations = verdict.violations;
         violations.append(&mut self.violations);
@@ -711,7 +685,7 @@ impl<'p> World<'p> {
             lasted: self.now,
             events: self.events,
             fates,
-            decided: [verdict.decided, verdict.undecided],
+            explained: verdict.explained,
             terms: self.history.terms.len(),
             faults: self.faults,
             recovered_in: self.recovered_in.filter(|&time| time != Micros::MAX),

@@ -180,7 +180,8 @@ impl Export {
     fn read_journal(&mut self, parts: &mut Parts) -> Result<(), String> {
         let journal = &mut parts.keyspace.journal;
         let is_kept = (journal.start()..=journal.end()).contains(&self.offset);
-        if !is_kept || parts.keyspace.store.flushes() != self.flushes {
+        let is_flushed = parts.keyspace.store.flushes() != self.flushes;
+        if !is_kept || is_flushed && !planted::is(Bug::MovesWithoutFlush) {
             return Err("the source's data was flushed or reloaded".into());
         }
         if self.offset == journal.end() {
@@ -228,7 +229,10 @@ impl Export {
         if command.name == "select" {
             self.db = parse_i64(words[1]).unwrap_or(0) as usize;
         }
-        if !changes_keys(command.name, command.flags) || planted::is(Bug::MovesWithoutChanges) {
+        if !changes_keys(command.name, command.flags)
+            || planted::is(Bug::MovesWithoutChanges)
+            || planted::is(Bug::MovesWithoutFlush) && command.name.starts_with("flush")
+        {
             return;
         }
         let store = &parts.keyspace.store;

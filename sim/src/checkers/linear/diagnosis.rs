@@ -1,12 +1,11 @@
 //! Names the invariant that a history without an explanation breaks: the one without which it could be explained.
 
-use super::{Finding, Limits, by_group, check_group};
+use super::{Finding, Limits, search_terms};
 use crate::checkers::Invariant;
 use crate::history::{Fork, History, Op, Outcome, Shape};
 
 /// The invariant that is broken, for a group whose operations in `term` no order explains.
-pub(super) fn broken(history: &History, limits: Limits, group: u16, term: usize) -> Invariant {
-    let ops: Vec<Op> = (history.ops.iter().filter(|op| op.group == group).cloned()).collect();
+pub(super) fn broken(history: &History, limits: Limits, ops: &[&Op], term: usize) -> Invariant {
     let with = |ops: Vec<Op>| History {
         ops,
         terms: history.terms[..=term].to_vec(),
@@ -19,16 +18,15 @@ pub(super) fn broken(history: &History, limits: Limits, group: u16, term: usize)
         ..limits
     };
     // Operations of later terms would count as unanswered.
-    let is_early = |op: &Op| {
+    let is_early = |op: &&Op| {
         history
             .executed_in(op)
             .is_none_or(|executed| executed <= term)
     };
-    let ops: Vec<Op> = ops.into_iter().filter(is_early).collect();
+    let ops: Vec<Op> = ops.iter().copied().filter(is_early).cloned().collect();
     let is_explained = |history: &History, limits| {
-        let terms = by_group(history).remove(&group).unwrap_or_default();
         matches!(
-            check_group(history, limits, group, &terms).get(&term),
+            search_terms(history, limits, &Vec::from_iter(&history.ops)).get(&term),
             Some(Finding::Explained)
         )
     };

@@ -1,58 +1,77 @@
-//! The states to which one operation can lead, given its reply.
+//! What one operation can make of one [part](super::parts) of its key group, given its replies.
 
-use super::Step;
-use crate::history::{Outcome, Shape};
-use crate::model::{ExpiryState, Keyspace, Value, Window, canonical};
+use super::Evictable;
+use super::parts::{self, Part};
+use crate::history::{Op, Outcome, Shape};
+use crate::model::{ExpiryState, Keyspace, Value, Window, canonical, keys_of};
 use crate::resp::Reply;
 
-/// The states after `step`, if the client's reply is possible in `state`.
-pub(super) fn outcomes(step: &Step<'_>, state: &Keyspace) -> Vec<Keyspace> {
-    let mut results = Vec::new();
-    let mut doubtful: Vec<&[u8]> = Vec::new();
-    let mut base = state.clone();
-    let watched = match &step.op.shape {
-        Shape::Guarded { key, .. } => Some(key.as_slice()),
-        _ => None,
-    };
-    for key in step.keys.iter().copied().chain(watched) {
-        match state.expiry_state(key, step.during) {
-            ExpiryState::Alive => {}
-            ExpiryState::Gone => base.expire(key),
-            ExpiryState::Either if !doubtful.contains(&key) => doubtful.push(key),
-            ExpiryState::Either => {}
-        }
-    }
-    for (choice, mut next) in std::iter::repeat_n(base, 1 << doubtful.len()).enumerate() {
-        for (index, key) in doubtful.iter().enumerate() {
-            if choice >> index & 1 == 1 {
-                next.expire(key);
-            }
-        }
-        if let Shape::Guarded { key, seen } = &step.op.shape {
-            let now = next.execute(&[b"GET".to_vec(), key.clone()], step.during, None);
-            if now != seen.clone().map_or(Reply::Nil, Reply::Bulk) {
-                continue;
-            }
-        }
-        let replies = match &step.op.outcome {
+/// An operation, and the circumstances under which it was executed.
+pub(super) struct Effect<'a> {
+    pub op: &'a Op,
+    pub during: Window,
+    pub evictable: Evictable,
+}
+
+impl Effect<'_> {
+    /// The states of a part after the operation; none if the client's replies are impossible in `state`.
+    pub fn outcomes(&self, part: &Part<'_>, state: &Keyspace) -> Vec<Keyspace> {
+        let replies = match &self.op.outcome {
             Outcome::Done(replies) => Some(replies),
             _ => None,
         };
-        if replies.is_none() && step.op.cmds[0][0] == b"SPOP" {
-            // The reply was lost: any member may have been popped.
-            results.extend(each_pop(&step.op.cmds[0], &next, step.during));
-            continue;
+        let (mut states, mut used) = (vec![state.clone()], Vec::new());
+        if let Shape::Guarded { key, seen } = &self.op.shape
+            && part.contains(&key[..])
+        {
+            used.push(&key[..]);
+            self.add_unseen_changes(&mut states, key);
+            let get = [b"GET".to_vec(), key.clone()];
+            let seen = seen.clone().map_or(Reply::Nil, Reply::Bulk);
+            states.retain_mut(|state| state.execute(&get, self.during, None) == seen);
         }
-        let fits = step.op.cmds.iter().enumerate().all(|(index, argv)| {
+        for (index, argv) in parts::commands(self.op, part) {
+            for key in keys_of(argv) {
+                // (A failed MIGRATE shows nothing of its keys.)
+                if !used.contains(&key) && argv[0] != b"MIGRATE" {
+                    used.push(key);
+                    self.add_unseen_changes(&mut states, key);
+                }
+            }
+            if replies.is_none() && argv[0] == b"SPOP" {
+                // The reply was lost: any member may have been popped.
+                let pop = |state| each_pop(argv, state, self.during);
+                states = states.iter().flat_map(pop).collect();
+                continue;
+            }
             let seen = replies.and_then(|replies| replies.get(index));
-            let expected = next.execute(argv, step.during, seen);
-            seen.is_none_or(|seen| agree(argv, &expected, seen))
-        });
-        if fits && !results.contains(&next) {
-            results.push(next);
+            states.retain_mut(|state| {
+                let expected = state.execute(argv, self.during, seen);
+                seen.is_none_or(|seen| agree(argv, &expected, seen))
+            });
+        }
+        states
+    }
+
+    /// Adds what may have become of a key since its last use: it has expired, was evicted, or a stray copy shows.
+    fn add_unseen_changes(&self, states: &mut Vec<Keyspace>, key: &[u8]) {
+        for index in 0..states.len() {
+            let state = &mut states[index];
+            match state.expiry_state(key, self.during) {
+                ExpiryState::Gone => state.expire(key),
+                ExpiryState::Alive if !self.evictable.includes(state, key) => {}
+                ExpiryState::Alive | ExpiryState::Either => {
+                    let mut without = state.clone();
+                    without.expire(key);
+                    states.push(without);
+                }
+            }
+        }
+        for index in 0..states.len() {
+            let copies = states[index].with_stray_copies(key);
+            states.extend(copies);
         }
     }
-    results
 }
 
 fn each_pop(argv: &[Vec<u8>], state: &Keyspace, during: Window) -> Vec<Keyspace> {
@@ -67,13 +86,7 @@ fn each_pop(argv: &[Vec<u8>], state: &Keyspace, during: Window) -> Vec<Keyspace>
     members.iter().map(pop).collect()
 }
 
-/// Whether no key of the operation is within its expiry window.
-pub(super) fn certain(step: &Step<'_>, state: &Keyspace) -> bool {
-    let mut keys = step.keys.iter();
-    keys.all(|key| state.expiry_state(key, step.during) == ExpiryState::Alive)
-}
-
-pub(super) fn agree(argv: &[Vec<u8>], expected: &Reply, seen: &Reply) -> bool {
+fn agree(argv: &[Vec<u8>], expected: &Reply, seen: &Reply) -> bool {
     match (expected, seen) {
         (Reply::Error(_), Reply::Error(_)) => expected.error_code() == seen.error_code(),
         _ => expected == seen || canonical(argv, expected) == canonical(argv, seen),

@@ -1,6 +1,7 @@
 //! Histories that can and cannot be explained.
 
 use super::*;
+use crate::checkers::Invariant;
 use crate::checkers::primary_terms::NO_TERM;
 use crate::history::{PrimaryTerm, Shape, Stamp};
 use crate::network::ConnRef;
@@ -86,12 +87,19 @@ fn history(forks: &[Fork], lines: &[(u32, &str)]) -> History {
 }
 
 fn holds(forks: &[Fork], lines: &[(u32, &str)]) -> bool {
+    holds_with(Evictable::None, forks, lines)
+}
+
+fn holds_with(evictable: Evictable, forks: &[Fork], lines: &[(u32, &str)]) -> bool {
     let limits = Limits {
         clock_slack_us: 0,
+        evictable,
         ..Limits::default()
     };
-    let verdict = check(&history(forks, lines), limits);
-    assert_eq!(verdict.undecided, 0);
+    let history = history(forks, lines);
+    let verdict = check(&history, limits);
+    let answers = history.ops.iter().filter_map(|op| history.executed_in(op));
+    assert!(!verdict.violations.is_empty() || verdict.explained == answers.count());
     verdict.violations.is_empty()
 }
 
@@ -339,6 +347,130 @@ fn random_results_must_be_possible() {
         ));
     }
     assert!(!holds(&[], &[add, unseen, (0, "7..8 SPOP s → nil")]));
+}
+
+/// Whether operations can be explained that come one after the other.
+fn holds_in_order(evictable: Evictable, lines: &[&str]) -> bool {
+    let timed = |(at, line)| format!("{at}0..{at}1 {line}");
+    let lines = Vec::from_iter((1..).zip(lines).map(timed));
+    holds_with(
+        evictable,
+        &[],
+        &Vec::from_iter(lines.iter().map(|line| (0, &line[..]))),
+    )
+}
+
+#[test]
+fn eviction_takes_only_the_keys_of_its_policy() {
+    for (evictable, expected) in [
+        (Evictable::None, [false, false]),
+        (Evictable::Volatile, [true, false]),
+        (Evictable::All, [true, true]),
+    ] {
+        let vanishes = |set| holds_in_order(evictable, &[set, "GET a → nil"]);
+        assert_eq!(
+            ["SET a x PX 900 → OK", "SET a x → OK"].map(vanishes),
+            expected
+        );
+    }
+}
+
+#[test]
+fn a_key_is_evicted_for_good_and_not_within_a_transaction() {
+    let holds = |lines: &[&str]| holds_in_order(Evictable::All, lines);
+    assert!(holds(&["INCR n → :1", "INCR n → :1", "INCR n → :2"]));
+    assert!(!holds(&["INCR n → :1", "GET n → nil", "INCR n → :2"]));
+    assert!(!holds(&["INCR n; INCR n → :1; :1"]));
+}
+
+#[test]
+fn a_flush_takes_all_keys_or_none() {
+    let holds = |flush, read| holds_in_order(Evictable::None, &["MSET a x b y → OK", flush, read]);
+    let reads = [
+        "GET a; GET b → nil; nil",
+        "GET a; GET b → x; y",
+        "GET a; GET b → x; nil",
+    ];
+    assert_eq!(
+        reads.map(|read| holds("FLUSHALL ASYNC → OK", read)),
+        [true, false, false]
+    );
+    assert_eq!(
+        reads.map(|read| holds("FLUSHALL → ?", read)),
+        [true, true, false]
+    );
+}
+
+#[test]
+fn swapped_keys_come_back_unless_all_were_flushed() {
+    let swap = "SWAPDB 0 1 → OK";
+    let is_back_after = |line| {
+        holds_in_order(
+            Evictable::None,
+            &["SET a x → OK", swap, line, swap, "GET a → x"],
+        )
+    };
+    assert!(is_back_after("GET a → nil") && is_back_after("FLUSHDB → OK"));
+    assert!(!is_back_after("GET a → x") && !is_back_after("FLUSHALL → OK"));
+}
+
+#[test]
+fn a_failed_migrate_may_leave_a_copy_but_loses_nothing() {
+    let holds = |migrate, write, read| {
+        holds_in_order(Evictable::None, &["SET a x → OK", migrate, write, read])
+    };
+    let (plain, replacing) = ("MIGRATE a → OK", "MIGRATE a REPLACE → OK");
+    assert!(holds(plain, "DEL a → :1", "GET a → x"));
+    assert!(holds(plain, "DEL a → :1", "GET a → nil"));
+    assert!(!holds("MIGRATE b → OK", "DEL a → :1", "GET a → x"));
+    assert!(!holds(plain, "SET a y → OK", "GET a → x"));
+    assert!(holds(replacing, "SET a y → OK", "GET a → x"));
+    assert!(!holds(replacing, "SET b y → OK", "GET a → nil"));
+}
+
+#[test]
+fn a_loss_is_found_behind_many_unknown_outcomes() {
+    // The second term may begin in 2^20 states.
+    let unknown = Vec::from_iter((0..20).map(|key| format!("5..6 SET k{key} x → ?")));
+    let after = |read| {
+        let mut lines = vec![
+            (0, "1..2 SET a x; INCR n → OK; :1"),
+            (0, "3..4 RENAME a b → OK"),
+            (1, read),
+        ];
+        lines.extend(unknown.iter().map(|line| (0, &line[..])));
+        holds(&[Fork::Nothing], &lines)
+    };
+    assert!(after("1001..1002 GET n; GET k3; GET b → 1; x; x"));
+    assert!(!after("1001..1002 GET n; GET k3; GET b → 1; x; nil"));
+}
+
+#[test]
+fn what_no_search_reaches_does_not_count_as_explained() {
+    let unknown = Vec::from_iter((0..6).map(|text| format!("5..6 APPEND a {text} → ?")));
+    let mut lines = vec![
+        (1, "1001..1002 GET a → wrong"),
+        (1, "1003..1004 GET b → nil"),
+    ];
+    lines.extend(unknown.iter().map(|line| (0, &line[..])));
+    let verdict = check(&history(&[Fork::Nothing], &lines), Limits::default());
+    assert_eq!((verdict.violations.len(), verdict.explained), (0, 1));
+}
+
+#[test]
+fn a_history_that_is_cut_off_keeps_late_writes_as_unknown() {
+    let lines = [
+        "1..9 SET a x → OK",
+        "2..3 GET a → x",
+        "4..8 GET a → y",
+        "7..8 GET a → z",
+    ];
+    let is_broken = |at| {
+        let mut history = history(&[], &lines.map(|line| (0, line)));
+        history.cut_off(at);
+        broken(&history).is_some()
+    };
+    assert_eq!([5, 9].map(is_broken), [false, true]);
 }
 
 fn broken(history: &History) -> Option<Invariant> {
