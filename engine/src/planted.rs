@@ -262,6 +262,8 @@ bugs! {
     MovesWithoutFlush,
     /// The invalidation of all keys has the null of RESP3, also for a listener that speaks RESP2.
     NullsAsInResp3,
+    /// `CLUSTER SETSLOT … MIGRATING` has a source serve a slot again that the target of a migration may have taken.
+    OpensOfferedSlots,
     /// A replica obeys another's request to pause for `CLUSTER FAILOVER`, and takes it for an order to itself.
     PausesAsReplica,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.

@@ -7,7 +7,8 @@ use super::bus::MessageFlags;
 use super::marks::{Mark, Step};
 use super::node::{NodeId, NodeKey};
 use super::slots::SlotSet;
-use super::{Cluster, Decision};
+use super::{Cluster, Decision, Offer};
+use crate::planted::{self, Bug};
 use crate::resp::error_text;
 use crate::value::slot::SLOTS;
 use crate::{LogLevel, Now};
@@ -39,6 +40,11 @@ impl From<String> for Refused {
 }
 
 type CommandResult = Result<(), Refused>;
+
+fn changing_hands(slot: u16) -> Refused {
+    format!("ERR Hash slot {slot} is changing hands by a migration. Try again when that has ended")
+        .into()
+}
 
 impl Cluster {
     /// CLUSTER MEET. `address` is the IP address as sent by the client; the ports are parsed.
@@ -151,6 +157,10 @@ impl Cluster {
             return Err(format!("ERR I'm not the owner of hash slot {slot}").into());
         }
         let to = self.migration_peer(to)?;
+        // Without the record we would serve the slot, although its target may do so, too.
+        if self.offer_of(slot) != Offer::Open && !planted::is(Bug::OpensOfferedSlots) {
+            return Err(changing_hands(slot));
+        }
         self.imported.remove(&slot);
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.migrating.insert(slot, to);
@@ -171,6 +181,10 @@ impl Cluster {
             return Err(format!("ERR I'm already the owner of hash slot {slot}").into());
         }
         let from = self.migration_peer(from)?;
+        // Without the record we would not claim the slot, although its source gives it up.
+        if self.moves.ledger.has_taken(slot) {
+            return Err(changing_hands(slot));
+        }
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.importing.insert(slot, from);
         self.mark(slot, Step::Importing, from);

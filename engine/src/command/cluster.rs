@@ -237,6 +237,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             }
         }
         Some(id) if args.len() == 5 && is(b"importing") => {
+            if moves::has_old_keys(s.parts, slot) {
+                // A key that was deleted on the source meanwhile would be back.
+                return Err(CommandError::text(format!(
+                    "ERR I still have a copy of hash slot {slot} from a migration. Try again when that has ended"
+                )));
+            }
             cluster(s)?.set_slot_importing(now, slot, id)?;
         }
         Some(id) if args.len() == 5 && is(b"node") => {

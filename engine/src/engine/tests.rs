@@ -10,6 +10,7 @@ mod key_import;
 mod loading;
 mod long_writes;
 mod migration;
+mod mixed_moves;
 mod node;
 mod pair;
 mod propagation;

@@ -1,15 +1,15 @@
 //! Changes of a plan after which a rare bug shows in few worlds.
 
 use reprise_sim::apps::{AppPlan, Job};
-use reprise_sim::blunders;
+use reprise_sim::blunders::{self, Blunder};
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::faults::{Fault, Line};
 use reprise_sim::node::Program;
 use reprise_sim::plan::{Plan, TimedOperation};
-use reprise_sim::resharding::shard_of;
+use reprise_sim::resharding::{SHARDS, shard_of};
 use reprise_sim::rng::Rng;
 use reprise_sim::time::{MS, SEC};
-use reprise_sim::workload::{Act, Verb};
+use reprise_sim::workload::{self, Act, Verb};
 
 pub type Stage = fn(&mut Plan);
 
@@ -126,6 +126,31 @@ pub fn with_target_cut_off(plan: &mut Plan) {
         for_us: plan.chaos_until - end,
     };
     plan.faults.push((end, crash));
+}
+
+/// While slots move over slow links, an operator opens each on its source for a move key by key, and closes it again.
+pub fn with_slots_opened_during_moves(plan: &mut Plan) {
+    let rng = &mut Rng::from_state(plan.seed);
+    plan.net.link.latency_min_us = 50 * MS;
+    plan.faults.clear();
+    blunders::add_slips(plan, rng);
+    plan.blunders.clear();
+    for group in 0..plan.groups {
+        let reshard = Fault::Reshard {
+            group,
+            step: 1,
+            around: 0,
+            pulls: false,
+        };
+        plan.faults.push((3 * SEC, reshard));
+        let (slot, at_us) = (workload::slot(group), rng.range(3300 * MS, 3900 * MS));
+        for node in 0..SHARDS {
+            let (order, other) = (format!("CLUSTER SETSLOT {slot}"), (node + 1) % SHARDS);
+            let line = format!("MULTI ; {order} MIGRATING %{other} ; {order} STABLE ; EXEC");
+            plan.blunders.push(Blunder { at_us, node, line });
+        }
+    }
+    plan.blunders.sort_by_key(|blunder| blunder.at_us);
 }
 
 /// The first primary is cut off from its replicas while operators begin to move its slots key by key, and then loses

@@ -137,8 +137,13 @@ impl Export {
             return Err(CANCELLED.into());
         }
         check_slots(parts, order)?;
-        if self.phase == Phase::Beginning {
-            return Ok(Step::Running);
+        match self.phase {
+            Phase::Beginning => return Ok(Step::Running),
+            // A slot that the record lacks would be served here while the target takes it.
+            Phase::Preparing(_) if !is_offered_whole(parts, order) => {
+                return Err("an operator has ended it".into());
+            }
+            _ => {}
         }
         self.read_journal(parts)?;
         if may_copy {
@@ -341,6 +346,11 @@ impl Export {
 /// Whether a command of the journal changes keys. (PFCOUNT writes its cache.)
 pub(super) fn changes_keys(name: &str, flags: u32) -> bool {
     flags & flag::WRITE != 0 || name == "pfcount"
+}
+
+fn is_offered_whole(parts: &Parts, order: &Order) -> bool {
+    let record = parts.in_cluster().ledger().get(order.id);
+    record.is_some_and(|record| order.slots.is_subset(&record.slots))
 }
 
 /// Checks that the slots can still move.

@@ -331,8 +331,13 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
                 continue;
             }
             Ok(true) => Ok(()),
-            // (Its record has no connection now, so the keys are deleted.)
-            Err(why) => Err(why),
+            Err(why) => {
+                // (Its record is dropped, too. But an operator may have taken slots out of that.)
+                if is_primary(parts) && import.awaits != Some(Awaited::Claim) {
+                    trim(parts, import.slots.iter());
+                }
+                Err(why)
+            }
         };
         (import.source).answer(
             parts,

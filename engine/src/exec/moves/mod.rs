@@ -45,7 +45,7 @@ use by_keys::ByKeys;
 use export::Export;
 pub(crate) use orders::order;
 use reports::{Progress, Report, Reports};
-pub(crate) use trim::{report_left_over_keys, trim, trim_step};
+pub(crate) use trim::{has_old_keys, report_left_over_keys, trim, trim_step};
 
 /// How often everything is looked at that waits for time or for other nodes, in microseconds.
 const PERIOD_US: u64 = 100_000;

@@ -24,6 +24,15 @@ pub(crate) fn trim(parts: &mut Parts, slots: impl Iterator<Item = u16>) {
     hide(parts);
 }
 
+/// Whether a slot of another shard has keys here that are arriving by a migration, or are to be deleted.
+pub(crate) fn has_old_keys(parts: &Parts, slot: u16) -> bool {
+    let cluster = parts.in_cluster();
+    (parts.moves.trimming.contains(slot) || cluster.ledger().of_slot(slot).is_some())
+        && !cluster.shard_slots().contains(slot)
+        && !cluster.is_open(slot)
+        && parts.keyspace.store.slot_size(slot) > 0
+}
+
 /// Has our copy of the keys deleted that another primary of our shard serves. In a replication group they stay: that one
 /// may yet have to fetch them.
 pub(super) fn trim_split_shard(parts: &mut Parts, now: Now) {
