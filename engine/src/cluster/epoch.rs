@@ -5,6 +5,7 @@
 //! may pick the same, and one of them must pick again.
 
 use super::bus::MessageFlags;
+use super::marks::Step;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, SlotSet};
 use super::{Cluster, Decision};
@@ -148,12 +149,15 @@ impl Cluster {
                     ours.extend(run.clone());
                 }
             }
+            // (It may be a late packet of the source's own source, and SETSLOT has to know whose claim to outbid.)
+            let is_doubtful =
+                self.nodes.slots.is_unclaimed(slot) && !self.are_of_one_shard(me, claim.node);
             if let Some(source) = self
                 .nodes
                 .slots
                 .importing
                 .get_mut(&slot)
-                .filter(|source| Some(**source) == owner)
+                .filter(|source| Some(**source) == owner && !is_doubtful)
             {
                 // After a failover the slot that we import has a new owner: continue with that one.
                 *source = claim.node;
@@ -208,10 +212,7 @@ impl Cluster {
 
     fn claim_wins(&self, slot: u16, claim: &Claim<'_>) -> bool {
         if self.nodes.slots.is_unclaimed(slot) {
-            // While we import a slot, only SETSLOT completes the import: here, or on the primary before us.
-            return !self.nodes.slots.importing.contains_key(&slot)
-                || self.nodes.slots.owner(slot).is_none()
-                || self.are_of_one_shard(self.nodes.my_key(), claim.node);
+            return !self.is_left_to_us(slot, claim.node);
         }
         let Some(owner) = self
             .nodes
@@ -231,6 +232,20 @@ impl Cluster {
         owner.config_epoch < claim.epoch
             || yields
             || self.has_handed_over(slot, claim.node, claim.epoch)
+    }
+
+    /// Whether a slot that we import, and that its owner has given up, waits for SETSLOT in spite of this node's claim. Not if
+    /// the primary before us has had that order, nor if the slot has gone to a third shard instead.
+    fn is_left_to_us(&self, slot: u16, claimant: NodeKey) -> bool {
+        let table = &self.nodes.slots;
+        let Some(owner) = table.owner(slot) else {
+            return false;
+        };
+        let mark = self.moves.ledger.mark_of(slot);
+        let is_complete = mark.is_some_and(|mark| mark.step == Step::Imported);
+        table.importing.contains_key(&slot)
+            && !self.are_of_one_shard(self.nodes.my_key(), claimant)
+            && (is_complete || self.are_of_one_shard(owner, claimant))
     }
 
     /// Returns false if we follow another node now.

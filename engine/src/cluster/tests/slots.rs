@@ -179,6 +179,27 @@ fn a_primary_without_slots_follows_the_new_owner() {
     });
 }
 
+/// An import was left open, and the slot goes elsewhere.
+#[test]
+fn an_importer_learns_that_the_slot_has_gone_to_a_third_shard() {
+    let mut world = World::new(3, 24);
+    world.create(3);
+    world.run(TIMEOUT);
+    let [zero, two] = [0, 2].map(|host| world.id(host));
+    for host in [1, 2] {
+        let import = world.order(host, |c, now| c.set_slot_importing(now, 7, zero.as_bytes()));
+        import.unwrap();
+    }
+    // The source's packet without the slot comes first.
+    for host in [0, 2] {
+        let assign = world.order(host, |c, now| c.set_slot_node(now, 7, two.as_bytes(), 0));
+        assign.unwrap();
+        world.run(TIMEOUT);
+    }
+    assert!((0..3).all(|host| world.owner(host, 7) == Some(2)));
+    assert!(world.my_line(1).ends_with(&alloc::format!("[7-<-{zero}]")));
+}
+
 #[test]
 fn an_import_survives_a_failover_of_the_source() {
     let mut world = World::new(6, 24);
