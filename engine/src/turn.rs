@@ -159,7 +159,7 @@ impl<'a> Turn<'a> {
             if self.engine.parts.suspended.transfers.suspends_server()
                 && self.engine.parts.suspended.busy().is_none()
             {
-                return false;
+                return self.serve_only_links(now);
             }
             if !scripting::advance(&mut self.engine.parts, now) {
                 self.engine.begin(now);
@@ -171,7 +171,7 @@ impl<'a> Turn<'a> {
             return true;
         }
         if self.engine.parts.debug.reloading {
-            return false;
+            return self.serve_only_links(now);
         }
         loop {
             if self.at == self.scratch.batch.requests.len() && !self.next_batch(now) {
@@ -186,6 +186,15 @@ impl<'a> Turn<'a> {
                 return true;
             }
         }
+    }
+
+    /// The last step of a turn in which clients wait. The links' bytes, handled at its end, need its time.
+    #[cold]
+    fn serve_only_links(&mut self, now: Now) -> bool {
+        if self.link_reads {
+            self.engine.begin(now);
+        }
+        false
     }
 
     /// Does a step of a long command, unless this turn has had its share.

@@ -333,6 +333,22 @@ fn a_source_sends_nobody_to_the_target_for_a_key_that_it_has_not_loaded_yet() {
     assert_eq!(node.run("GET {a}gone"), ASK);
 }
 
+/// Leases and the wait of an election count from a packet's time.
+#[test]
+fn a_packet_that_arrives_during_a_reload_has_the_time_of_its_turn() {
+    let (mut node, bus) = loading_after_an_import(false);
+    node.advance(2000);
+    node.run("CONFIG SET rdb-key-save-delay 500000");
+    assert_eq!(node.run("DEBUG RELOAD"), "");
+    node.now = later(node.now, 1);
+    let arrival_ms = node.now.unix_ms();
+    node.receive(bus, &pong(false));
+    node.advance(2000);
+    assert_eq!(node.heard(0), "+OK");
+    let nodes = node.run("CLUSTER NODES");
+    assert!(nodes.contains(&format!(" {arrival_ms} 1 ")), "{nodes}");
+}
+
 /// A reload leaves the marks as they are.
 #[test]
 fn an_imported_slot_that_is_lost_in_a_reload_is_open_again() {
