@@ -16,6 +16,7 @@ use crate::faults::Fault;
 use crate::node::Node;
 use crate::plan::Kind;
 use crate::probe::Standing;
+use crate::scenario::name;
 use crate::story::What;
 use crate::time::{MS, Micros, SEC};
 use std::collections::BTreeSet;
@@ -171,6 +172,7 @@ impl World<'_> {
                     && !self.nodes[usize::from(*replica)].shutdown_requested
                     && !self.nodes[usize::from(*replica)].program.is_passive()
                     && at + recent_us > self.now
+                    && !self.is_taken_for_empty(*replica, owner)
                     // (It may have been told to follow another primary meanwhile.)
                     && self.nodes[usize::from(*replica)].follows(&self.net) == Some(owner)
                     && self.terms.last_primary(replid, &self.history) == Some(owner)
@@ -197,6 +199,17 @@ impl World<'_> {
         keeps_majority(owners)
             && self.owners.iter().all(keeps_majority)
             && lost.copied().all(has_heir)
+    }
+
+    /// Whether voters refuse a replica, because it is at offset 0 and another one of its primary is not.
+    fn is_taken_for_empty(&self, replica: u16, primary: u16) -> bool {
+        let offset = |node: &Node| node.standing().unwrap_or_default().offset;
+        let is_sibling = |node: &Node| {
+            let mut members = node.members().into_iter();
+            members.any(|one| one.id == name(node.id) && one.follows == Some(name(primary)))
+        };
+        offset(&self.nodes[usize::from(replica)]) == 0
+            && (self.nodes.iter()).any(|node| offset(node) > 0 && is_sibling(node))
     }
 
     /// Isolates or kills the chosen nodes (`away`), or brings them back.
