@@ -48,6 +48,8 @@ pub(super) struct Moves {
     offers: BTreeMap<NodeId, Offer>,
     /// The records `taken` whose source has since sent a claim without their slots.
     released: BTreeSet<NodeId>,
+    /// The nodes whose last packet has said that they do not serve.
+    down: BTreeSet<NodeKey>,
     /// A former replica has taken slots of our shard, but not all.
     replaced_by: Option<NodeKey>,
     /// This node has taken the last slots of our shard while our files were being loaded.
@@ -162,6 +164,20 @@ impl Cluster {
             self.ping(now, *conn, Kind::Ping);
         }
         !unheard.is_empty() || self.shard_slots().overlaps(&self.nodes.slots.unclaimed)
+    }
+
+    /// Notes whether a node serves, by its packet.
+    pub(super) fn note_down(&mut self, node: NodeKey, is_down: bool) {
+        match is_down {
+            true => self.moves.down.insert(node),
+            false => self.moves.down.remove(&node),
+        };
+    }
+
+    /// Whether an owner of some of these slots says that it does not serve: it may be loading, or lack its quorum.
+    pub(crate) fn has_owner_that_is_down(&self, slots: &SlotSet) -> bool {
+        let mut down = (self.moves.down.iter()).filter_map(|key| self.nodes.get(*key));
+        down.any(|node| node.slots.overlaps(slots))
     }
 
     /// Whether all nodes answer.

@@ -93,6 +93,7 @@ impl Cluster {
             self.current_epoch = header.current_epoch;
             self.touch(true);
         }
+        self.note_down(sender, header.down);
         if header.message.any(MessageFlags::PAUSED) {
             self.on_paused_offset(now, sender, header.offset);
         }

@@ -87,6 +87,11 @@ impl Pair {
 
 /// A PONG in which a primary of this shard claims slots.
 pub fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
+    pong(sender, slots, epoch, shard, false)
+}
+
+/// The same; with `down` that primary says that it does not serve them.
+pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, down: bool) -> Vec<u8> {
     let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
     let slots = SlotSet::parse(slots.as_bytes()).unwrap();
     let header = Header {
@@ -101,7 +106,7 @@ pub fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
         primary: None,
         ip: "127.0.0.1",
         flags: Flags::PRIMARY,
-        down: false,
+        down,
         message: MessageFlags::REPRISE,
     };
     let body = Body::Ping {

@@ -4,7 +4,7 @@ use alloc::format;
 
 use super::group::report;
 use super::node::{Node, config};
-use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, claim};
+use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
 use crate::persistence::tests::disk::{Disk, Loss};
 
@@ -18,6 +18,23 @@ fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {
     pair.answer_for(60_000, &claim(OTHER, "8000-14999", 1, OTHER));
     pair.hear(&claim(REPLICA, "8000-16383", 9, OTHER));
     assert!(pair.has_keys_in(15495));
+}
+
+/// A source that is loading, or has no quorum, cannot ask for the outcome. One that serves the slot has got it back long ago.
+#[test]
+fn a_found_record_waits_for_the_question_of_a_source_that_does_not_serve() {
+    for (is_down, outcome) in [(true, "+TAKEN"), (false, "+DROPPED")] {
+        let mut pair = Pair::new("");
+        let record = format!("taken {MIGRATION} {OTHER} 15495");
+        let cluster = pair.node.engine.parts.in_cluster_mut();
+        assert!(cluster.ledger_mut().load(record.as_bytes()));
+        assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
+        let answer = pong(OTHER, "8000-16383", 1, OTHER, is_down);
+        pair.answer_for(20_000, &answer);
+        let question = format!("CLUSTER TRANSFER OUTCOME {MIGRATION} 15495");
+        pair.node.run(&question);
+        assert_eq!(pair.node.run(&question), outcome);
+    }
 }
 
 #[test]
