@@ -144,11 +144,10 @@ pub fn with_slots_opened_during_moves(plan: &mut Plan) {
         };
         plan.faults.push((3 * SEC, reshard));
         let (slot, at_us) = (workload::slot(group), rng.range(3300 * MS, 3900 * MS));
-        for node in 0..SHARDS {
-            let (order, other) = (format!("CLUSTER SETSLOT {slot}"), (node + 1) % SHARDS);
-            let line = format!("MULTI ; {order} MIGRATING %{other} ; {order} STABLE ; EXEC");
-            plan.blunders.push(Blunder { at_us, node, line });
-        }
+        let node = [5461, 10923].partition_point(|first| *first <= slot) as u16;
+        let (order, other) = (format!("CLUSTER SETSLOT {slot}"), (node + 1) % SHARDS);
+        let line = format!("MULTI ; {order} MIGRATING %{other} ; {order} STABLE ; EXEC");
+        plan.blunders.push(Blunder { at_us, node, line });
     }
     plan.blunders.sort_by_key(|blunder| blunder.at_us);
 }
