@@ -265,7 +265,9 @@ impl Cluster {
         let may_replace = node.shard.is_none() && claimed == ours.len();
         if !ours.is_empty() && emptied && self.nodes.me().slots.is_empty() {
             // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
-            let leaves = self.settings.allow_replica_migration || may_replace && !self.is_replica();
+            let leaves = self.settings.allow_replica_migration
+                || may_replace && !self.is_replica()
+                || self.has_successor();
             if replaces {
                 self.follow_successor(claim.node);
                 return false;
@@ -302,16 +304,27 @@ impl Cluster {
     /// Follows a node of another shard that has taken these slots, our last. But a primary whose shard goes on without it
     /// follows its successor there.
     pub(super) fn leave_for(&mut self, heir: NodeKey, lost: Vec<u16>) {
-        let me = self.nodes.my_key();
-        let successor = (self.nodes.iter())
-            .filter(|(key, node)| node.votes() && self.are_of_one_shard(me, *key))
-            .max_by_key(|(_, node)| node.config_epoch)
-            .map(|(key, _)| key)
-            .filter(|key| *key != heir && !self.is_replica());
+        let successor = self.newest_of_shard().filter(|key| *key != heir);
         if successor.is_some() {
             self.drop_channels(lost);
         }
         self.follow_successor(successor.unwrap_or(heir));
+    }
+
+    /// For a primary: the node of its shard that has slots under the highest epoch.
+    fn newest_of_shard(&self) -> Option<NodeKey> {
+        let me = self.nodes.my_key();
+        (self.nodes.iter())
+            .filter(|(key, node)| node.votes() && self.are_of_one_shard(me, *key))
+            .max_by_key(|(_, node)| node.config_epoch)
+            .map(|(key, _)| key)
+            .filter(|_| !self.is_replica())
+    }
+
+    /// Whether we are a primary whose shard goes on under a later one.
+    fn has_successor(&self) -> bool {
+        let epoch = |key| self.nodes.node(key).config_epoch;
+        self.newest_of_shard().map(epoch) > Some(self.nodes.me().config_epoch)
     }
 
     /// Becomes a replica of the node that has our shard's data now.

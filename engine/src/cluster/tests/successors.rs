@@ -3,6 +3,8 @@
 use super::handovers::take_all_slots;
 use super::world::{TIMEOUT, World};
 use crate::cluster::Decision;
+use crate::cluster::epoch::Claim;
+use crate::cluster::slots::SlotSet;
 
 /// Three primaries, whose replicas are 3, 4 and 5, then 6, 7 and 8, and stay where they are put.
 fn without_replica_migration(hosts: usize, seed: u64) -> World {
@@ -196,4 +198,29 @@ fn kept_keys_stay_if_their_slot_is_coming_back() {
     world.heal();
     world.run(3 * TIMEOUT);
     assert!(!has_deleted(&world, 0));
+}
+
+/// Its successor may be a Redis, which names no shard: so the claim to the last slot is the only occasion.
+#[test]
+fn an_old_primary_follows_its_successor_when_its_last_slot_goes_to_another_shard() {
+    let mut world = without_replica_migration(6, 9);
+    let (successor, other) = (world.id(3), world.id(1));
+    world.order(0, |c, _| {
+        let mut most = c.nodes.me().slots.clone();
+        most.remove(7);
+        let epoch = c.max_epoch() + 1;
+        for (id, slots) in [(successor, most), (other, SlotSet::from_iter([7]))] {
+            let node = c.nodes.find(&id).unwrap();
+            assert!(!c.is_replica());
+            c.nodes.make_primary(node);
+            c.nodes.node_mut(node).config_epoch = epoch;
+            c.on_claim(&Claim {
+                node,
+                epoch,
+                slots: slots.bitmap(),
+                serving: true,
+            });
+        }
+        assert_eq!(c.nodes.me().primary, c.nodes.find(&successor));
+    });
 }
