@@ -292,6 +292,9 @@ impl Cluster {
         }
         extensions.extend(me.for_clients.extensions());
         extensions.extend(shard);
+        if to.is_some_and(|to| self.awaits_outcome_from(to)) {
+            extensions.push(Extension::AWAITS_OUTCOME);
+        }
         let still_banned = self.forgotten.still_banned(now.mono_ms());
         extensions.extend(still_banned.map(|(node, ttl_s)| Extension::Forgotten { node, ttl_s }));
         let Some(packet) = self.flagged_packet(
@@ -449,6 +452,7 @@ impl Cluster {
         sender: NodeKey,
         extensions: &[Extension<'_>],
     ) {
+        self.note_awaiting(sender, extensions.contains(&Extension::AWAITS_OUTCOME));
         let (mut hostname, mut human_name) = ("", "");
         let mut for_clients = ClientAddress::default();
         for extension in extensions {

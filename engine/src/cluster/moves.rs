@@ -1,7 +1,7 @@
 //! The cluster's part in moving slots as a whole: who serves and claims the slots of the [ledger](super::ledger).
 
 use super::Cluster;
-use super::bus::Kind;
+use super::bus::{Kind, MessageFlags};
 use super::deferred::Deferred;
 use super::ledger::{Ledger, Record, Stage};
 use super::node::{Node, NodeId, NodeKey};
@@ -50,6 +50,8 @@ pub(super) struct Moves {
     released: BTreeSet<NodeId>,
     /// The nodes whose last packet has said that they do not serve.
     down: BTreeSet<NodeKey>,
+    /// Those whose last ping has said that they await the outcome of an offer to our shard.
+    awaiting: BTreeSet<NodeKey>,
     /// A former replica has taken slots of our shard, but not all.
     replaced_by: Option<NodeKey>,
     /// This node has taken the last slots of our shard while our files were being loaded.
@@ -174,10 +176,34 @@ impl Cluster {
         };
     }
 
-    /// Whether an owner of some of these slots says that it does not serve: it may be loading, or lack its quorum.
-    pub(crate) fn has_owner_that_is_down(&self, slots: &SlotSet) -> bool {
-        let mut down = (self.moves.down.iter()).filter_map(|key| self.nodes.get(*key));
-        down.any(|node| node.slots.overlaps(slots))
+    /// Whether we still own slots that we have offered to the shard of this primary of Reprise. Our pings say so, since our
+    /// question may not get through for a long time.
+    pub(super) fn awaits_outcome_from(&self, node: NodeKey) -> bool {
+        let Some(node) = self.nodes.get(node) else {
+            return false;
+        };
+        let is_open = |record: &Record| {
+            record.stage == Stage::Offered
+                && record.slots.overlaps(&self.nodes.me().slots)
+                && (self.successor_of(record.peer)).is_some_and(|target| target.id == node.id)
+        };
+        node.has_said(MessageFlags::REPRISE) && self.ledger().records().iter().any(is_open)
+    }
+
+    /// Notes whether a node's ping has said that.
+    pub(super) fn note_awaiting(&mut self, node: NodeKey, awaits: bool) {
+        match awaits {
+            true => self.moves.awaiting.insert(node),
+            false => self.moves.awaiting.remove(&node),
+        };
+    }
+
+    /// Whether an owner of some of these slots may yet ask for the outcome of an offer. It says so, or that it does not serve:
+    /// one that is loading, or lacks its quorum, does not know its ledger yet.
+    pub(crate) fn has_owner_that_may_ask(&self, slots: &SlotSet) -> bool {
+        let keys = self.moves.down.iter().chain(&self.moves.awaiting);
+        let mut nodes = keys.filter_map(|key| self.nodes.get(*key));
+        nodes.any(|node| node.slots.overlaps(slots))
     }
 
     /// Whether all nodes answer.

@@ -1,6 +1,7 @@
 //! A primary of a cluster beside another one, which the test plays.
 
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::node::{Node, client, config};
@@ -65,6 +66,22 @@ impl Pair {
         false
     }
 
+    /// The pings and pongs that the node has sent to the other primary since the last call: the slots that each claims, and
+    /// whether it announces a question.
+    pub fn sent_pings(&mut self) -> Vec<(String, bool)> {
+        let sent = self.node.sent(self.link);
+        let (mut rest, mut pings) = (&sent[..], Vec::new());
+        while let Some(len) = bus::frame_len(rest).unwrap() {
+            let Packet { header, body } = bus::decode(&rest[..len]).unwrap();
+            if let Body::Ping { extensions, .. } = body {
+                let slots = SlotSet::from_bitmap(header.slots).text();
+                pings.push((slots, extensions.contains(&Extension::AWAITS_OUTCOME)));
+            }
+            rest = &rest[len..];
+        }
+        pings
+    }
+
     /// Whether the node has keys in a slot, hidden or not.
     pub fn has_keys_in(&self, slot: u16) -> bool {
         self.node.engine.parts.keyspace.store.slot_size(slot) > 0
@@ -87,11 +104,19 @@ impl Pair {
 
 /// A PONG in which a primary of this shard claims slots.
 pub fn claim(sender: &str, slots: &str, epoch: u64, shard: &str) -> Vec<u8> {
-    pong(sender, slots, epoch, shard, false)
+    pong(sender, slots, epoch, shard, Says::Nothing)
 }
 
-/// The same; with `down` that primary says that it does not serve them.
-pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, down: bool) -> Vec<u8> {
+/// What a primary says besides its claim.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Says {
+    Nothing,
+    Down,
+    AwaitsOutcome,
+}
+
+/// The same, with more.
+pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, says: Says) -> Vec<u8> {
     let id = |name: &str| NodeId::parse(name.as_bytes()).unwrap();
     let slots = SlotSet::parse(slots.as_bytes()).unwrap();
     let header = Header {
@@ -106,13 +131,15 @@ pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, down: bool) -> V
         primary: None,
         ip: "127.0.0.1",
         flags: Flags::PRIMARY,
-        down,
+        down: says == Says::Down,
         message: MessageFlags::REPRISE,
     };
+    let mut extensions = alloc::vec![Extension::Shard(id(shard))];
+    extensions.extend((says == Says::AwaitsOutcome).then_some(Extension::AWAITS_OUTCOME));
     let body = Body::Ping {
         kind: Kind::Pong,
         gossip: Vec::new(),
-        extensions: alloc::vec![Extension::Shard(id(shard))],
+        extensions,
     };
     bus::encode(&Packet { header, body })
 }

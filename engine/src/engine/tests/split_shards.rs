@@ -4,7 +4,7 @@ use alloc::format;
 
 use super::group::report;
 use super::node::{Node, config};
-use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, claim, pong};
+use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
 use crate::persistence::tests::disk::{Disk, Loss};
 
@@ -20,20 +20,38 @@ fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {
     assert!(pair.has_keys_in(15495));
 }
 
-/// A source that is loading, or has no quorum, cannot ask for the outcome. One that serves the slot has got it back long ago.
+/// A source that is loading, has no quorum or cannot log in does not ask for the outcome. One that says nothing has got the slot
+/// back long ago.
 #[test]
-fn a_found_record_waits_for_the_question_of_a_source_that_does_not_serve() {
-    for (is_down, outcome) in [(true, "+TAKEN"), (false, "+DROPPED")] {
+fn a_found_record_waits_for_the_question_of_a_source_that_cannot_ask() {
+    for (says, outcome) in [
+        (Says::Down, "+TAKEN"),
+        (Says::AwaitsOutcome, "+TAKEN"),
+        (Says::Nothing, "+DROPPED"),
+    ] {
         let mut pair = Pair::new("");
         let record = format!("taken {MIGRATION} {OTHER} 15495");
         let cluster = pair.node.engine.parts.in_cluster_mut();
         assert!(cluster.ledger_mut().load(record.as_bytes()));
         assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
-        let answer = pong(OTHER, "8000-16383", 1, OTHER, is_down);
+        let answer = pong(OTHER, "8000-16383", 1, OTHER, says);
         pair.answer_for(20_000, &answer);
         let question = format!("CLUSTER TRANSFER OUTCOME {MIGRATION} 15495");
         pair.node.run(&question);
         assert_eq!(pair.node.run(&question), outcome);
+    }
+}
+
+#[test]
+fn a_source_announces_its_question_as_long_as_it_owns_the_slots() {
+    let mut pair = Pair::new("");
+    let record = format!("offered {MIGRATION} {OTHER} 3300");
+    let cluster = pair.node.engine.parts.in_cluster_mut();
+    assert!(cluster.ledger_mut().load(record.as_bytes()));
+    for (slots, epoch, awaits) in [("8000-16383", 1, true), ("3300 8000-16383", 3, false)] {
+        pair.sent_pings();
+        pair.answer_for(1500, &claim(OTHER, slots, epoch, OTHER));
+        assert_eq!(pair.sent_pings().last().unwrap().1, awaits);
     }
 }
 

@@ -136,8 +136,8 @@ impl Watch {
         }
         // (The source may have had the slots from any shard.)
         let is_awaited = has_group(parts) && !record.slots.is_empty() && !cluster.hears_all();
-        // A source asks for the outcome only when it serves. Until then its silence does not show that the record is outdated.
-        let may_ask_later = cluster.has_owner_that_is_down(&lacking);
+        // The silence of a source that cannot ask does not show that the record is outdated.
+        let may_ask_later = cluster.has_owner_that_may_ask(&lacking);
         let is_calm = cluster.hears_shard_of(record.peer) && !is_awaited && !may_ask_later;
         if self.is_over(parts, now, is_calm && !is_offered) {
             trim(parts, lacking.iter());
