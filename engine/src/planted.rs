@@ -264,6 +264,8 @@ bugs! {
     NullsAsInResp3,
     /// `CLUSTER SETSLOT … MIGRATING` has a source serve a slot again that the target of a migration may have taken.
     OpensOfferedSlots,
+    /// `CLUSTER SETSLOT … MIGRATING` has a target forget that it has taken a slot which its source still claims.
+    OpensTakenSlots,
     /// A replica obeys another's request to pause for `CLUSTER FAILOVER`, and takes it for an order to itself.
     PausesAsReplica,
     /// A primary pauses its writes for `CLUSTER FAILOVER` only for a millisecond.

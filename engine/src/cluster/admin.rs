@@ -161,6 +161,11 @@ impl Cluster {
         if self.offer_of(slot) != Offer::Open && !planted::is(Bug::OpensOfferedSlots) {
             return Err(changing_hands(slot));
         }
+        // Without the record nothing would defend the slot against its last source.
+        let is_contested = self.contender(&SlotSet::from_iter([slot])).is_some();
+        if is_contested && !planted::is(Bug::OpensTakenSlots) {
+            return Err(changing_hands(slot));
+        }
         self.imported.remove(&slot);
         self.moves.ledger.forget_slot(slot);
         self.nodes.slots.migrating.insert(slot, to);

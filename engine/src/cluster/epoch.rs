@@ -167,6 +167,7 @@ impl Cluster {
             self.todo.update_state = true;
             self.touch(true);
         }
+        self.announce_release(&lost);
         self.contested_import = keep_imported_slot.or(self.contested_import);
         self.keep_imported_slot();
         if is_first && former.is_some() && former == my_primary && !ours.is_empty() {

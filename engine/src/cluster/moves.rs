@@ -247,6 +247,16 @@ impl Cluster {
         self.nodes.node(claimant).id == taker || self.node_named(taker).is_some_and(is_later)
     }
 
+    /// We have lost these slots. If we had offered them, their target waits for a packet without them: see
+    /// [`Cluster::contender`].
+    pub(super) fn announce_release(&mut self, lost: &[u16]) {
+        let mut records = lost.iter().filter_map(|slot| self.ledger().of_slot(*slot));
+        if records.any(|record| record.stage == Stage::Offered) {
+            let version = self.touch(true);
+            self.defer(version, Deferred::Pong);
+        }
+    }
+
     /// A primary has claimed these slots itself: notes which of those that we have taken from it are not among them.
     pub(super) fn note_released(&mut self, by: NodeKey, claimed: &Bitmap) {
         let id = self.nodes.node(by).id;

@@ -233,6 +233,12 @@ fn planted_bugs_are_found_and_harmless_changes_pass() {
             200,
             with_slots_opened_during_moves,
         ),
+        (
+            Bug::OpensTakenSlots,
+            Kind::Resharding,
+            200,
+            with_slots_opened_during_moves,
+        ),
         (Bug::ServesBeforeSync, Kind::Cluster, 20, unchanged),
         (Bug::ServesOfferedSlots, Kind::Resharding, 60, unchanged),
         (Bug::SkipsLongWrites, Kind::Replicated, 40, unchanged),

@@ -128,7 +128,7 @@ pub fn with_target_cut_off(plan: &mut Plan) {
     plan.faults.push((end, crash));
 }
 
-/// While slots move over slow links, an operator opens each on its source for a move key by key, and closes it again.
+/// While slots move over slow links, an operator opens each on every primary for a move key by key, and closes it again.
 pub fn with_slots_opened_during_moves(plan: &mut Plan) {
     let rng = &mut Rng::from_state(plan.seed);
     plan.net.link.latency_min_us = 50 * MS;
@@ -144,10 +144,11 @@ pub fn with_slots_opened_during_moves(plan: &mut Plan) {
         };
         plan.faults.push((3 * SEC, reshard));
         let (slot, at_us) = (workload::slot(group), rng.range(3300 * MS, 3900 * MS));
-        let node = [5461, 10923].partition_point(|first| *first <= slot) as u16;
-        let (order, other) = (format!("CLUSTER SETSLOT {slot}"), (node + 1) % SHARDS);
-        let line = format!("MULTI ; {order} MIGRATING %{other} ; {order} STABLE ; EXEC");
-        plan.blunders.push(Blunder { at_us, node, line });
+        for node in 0..SHARDS {
+            let (order, other) = (format!("CLUSTER SETSLOT {slot}"), (node + 1) % SHARDS);
+            let line = format!("MULTI ; {order} MIGRATING %{other} ; {order} STABLE ; EXEC");
+            plan.blunders.push(Blunder { at_us, node, line });
+        }
     }
     plan.blunders.sort_by_key(|blunder| blunder.at_us);
 }

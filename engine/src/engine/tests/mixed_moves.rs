@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use super::pair::{MIGRATION, OTHER, Pair, claim};
 use crate::exec::moves;
@@ -103,4 +104,30 @@ fn the_copy_of_a_slot_is_deleted_if_an_operator_takes_it_out_of_its_import() {
     assert_eq!(pair.node.send(1, "CLUSTER DELSLOTS 15495"), "+OK");
     pair.answer_for(200, &claim(OTHER, "8000-16383", 1, OTHER));
     assert!(!pair.has_keys_in(15495));
+}
+
+#[test]
+fn a_slot_that_was_taken_is_opened_only_when_its_source_has_stopped_claiming_it() {
+    let mut pair = importing();
+    for step in ["PREPARE", "TAKE"] {
+        assert_eq!(pair.node.run(&format!("CLUSTER TRANSFER {step}")), "+OK");
+    }
+    let open = format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}");
+    pair.answer_for(200, &claim(OTHER, "8000-16383", 1, OTHER));
+    let reply = pair.node.send(1, &open);
+    assert!(reply.contains("is changing hands"), "{reply}");
+    pair.answer_for(100, &claim(OTHER, "8000-15494 15497-16383", 1, OTHER));
+    assert_eq!(pair.node.send(1, &open), "+OK");
+}
+
+#[test]
+fn a_source_says_at_once_that_it_has_given_its_slots_up() {
+    let (mut pair, call) = preparing();
+    pair.node.receive(call, OK);
+    pair.node.receive(call, OK);
+    pair.sent_pings();
+    let taken = claim(OTHER, "3300-3301 8000-16383", 3, OTHER);
+    pair.node.receive(pair.link, &taken);
+    let claims: Vec<_> = pair.sent_pings().into_iter().map(|ping| ping.0).collect();
+    assert_eq!(claims, ["0-3299 3302-7999"]);
 }
