@@ -349,6 +349,21 @@ fn a_packet_that_arrives_during_a_reload_has_the_time_of_its_turn() {
     assert!(nodes.contains(&format!(" {arrival_ms} 1 ")), "{nodes}");
 }
 
+#[test]
+fn a_packet_that_arrives_while_a_script_migrates_has_the_time_of_its_turn() {
+    let pair::Pair { mut node, link } = pair::Pair::new("");
+    assert_eq!(node.run("SET {b} 1"), "+OK");
+    let script = "redis.pcall('MIGRATE', '127.0.0.1', 1, KEYS[1], 0, 500)";
+    assert_eq!(node.run(&format!("EVAL \"{script}\" 1 {{b}}")), "");
+    node.now = later(node.now, 1);
+    let arrival_ms = node.now.unix_ms();
+    node.receive(link, &pair::claim(OTHER, "8000-16383", 1, OTHER));
+    node.advance(600);
+    assert_eq!(node.heard(0), "$-1");
+    let nodes = node.run("CLUSTER NODES");
+    assert!(nodes.contains(&format!(" {arrival_ms} 1 ")), "{nodes}");
+}
+
 /// A reload leaves the marks as they are.
 #[test]
 fn an_imported_slot_that_is_lost_in_a_reload_is_open_again() {
