@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::pair::{MIGRATION, OTHER, Pair, claim};
+use super::pair::{MIGRATION, OTHER, Pair, Says, claim, pong};
 use crate::exec::moves;
 use crate::face::ConnId;
 
@@ -130,4 +130,25 @@ fn a_source_says_at_once_that_it_has_given_its_slots_up() {
     pair.node.receive(pair.link, &taken);
     let claims: Vec<_> = pair.sent_pings().into_iter().map(|ping| ping.0).collect();
     assert_eq!(claims, ["0-3299 3302-7999"]);
+}
+
+#[test]
+fn a_slot_that_was_taken_goes_on_to_a_redis_only_when_its_source_has_stopped_claiming_it() {
+    let mut pair = Pair::new("");
+    let record = format!("taken {MIGRATION} {OTHER} 3300");
+    let cluster = pair.node.engine.parts.in_cluster_mut();
+    assert!(cluster.ledger_mut().load(record.as_bytes()));
+    let claim = |slots| pong(OTHER, slots, 1, OTHER, Says::IsRedis);
+    pair.answer_for(100, &claim("3300 8000-16383"));
+    let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE {OTHER}");
+    assert_eq!(pair.node.run(&order), "+OK");
+    for (slots, has_begun) in [("3300 8000-16383", false), ("8000-16383", true)] {
+        pair.answer_for(200, &claim(slots));
+        let calls = core::mem::take(&mut pair.node.asked_for);
+        let is_import = |call| {
+            pair.node.open(call);
+            sent(&mut pair, call).contains("IMPORTING")
+        };
+        assert_eq!(calls.into_iter().any(is_import), has_begun);
+    }
 }

@@ -113,6 +113,8 @@ pub enum Says {
     Nothing,
     Down,
     AwaitsOutcome,
+    /// It lacks the flag of Reprise.
+    IsRedis,
 }
 
 /// The same, with more.
@@ -132,7 +134,10 @@ pub fn pong(sender: &str, slots: &str, epoch: u64, shard: &str, says: Says) -> V
         ip: "127.0.0.1",
         flags: Flags::PRIMARY,
         down: says == Says::Down,
-        message: MessageFlags::REPRISE,
+        message: match says {
+            Says::IsRedis => MessageFlags::default(),
+            _ => MessageFlags::REPRISE,
+        },
     };
     let mut extensions = alloc::vec![Extension::Shard(id(shard))];
     extensions.extend((says == Says::AwaitsOutcome).then_some(Extension::AWAITS_OUTCOME));

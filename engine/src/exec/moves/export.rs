@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::reports::{CANCELLED, Progress};
-use super::{Order, Step, is_primary, is_safe, journal_ledger, leads, note, records, working};
+use super::{Order, Step, is_primary, is_safe, journal_ledger, leads, note, records};
+use super::{waits_for_last_source, working};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
@@ -369,13 +370,7 @@ fn check_slots(parts: &Parts, order: &Order) -> Result<(), String> {
     {
         return Err(format!("migration {} has some of the slots", rival.id));
     }
-    let contender = parts.in_cluster().contender(&order.slots);
-    if let Some(node) = contender.filter(|node| node.failed()) {
-        return Err(format!(
-            "node {} has failed, and may still claim some of the slots",
-            node.id
-        ));
-    }
+    waits_for_last_source(parts, order)?;
     let mut open = nodes.slots.migrating.keys();
     match open.find(|slot| order.slots.contains(**slot)) {
         Some(slot) => Err(format!("slot {slot} is being moved by CLUSTER SETSLOT")),

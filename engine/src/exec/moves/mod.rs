@@ -430,16 +430,32 @@ fn working(parts: &Parts, id: NodeId) -> Result<&Node, String> {
     }
 }
 
+/// Whether the node from which we have taken some of the slots may still claim them. If it has failed, so does the migration.
+fn waits_for_last_source(parts: &Parts, order: &Order) -> Result<bool, String> {
+    match parts.in_cluster().contender(&order.slots) {
+        Some(node) if node.failed() => Err(format!(
+            "node {} has failed, and may still claim some of the slots",
+            node.id
+        )),
+        contender => Ok(contender.is_some()),
+    }
+}
+
 fn choose_work(parts: &mut Parts, now: Now, order: &Order) -> Result<Work, String> {
     let (source, target) = (working(parts, order.source)?, working(parts, order.target)?);
     if source.says.is_none() || target.says.is_none() {
         return Ok(Work::Waiting);
     }
     let is_whole = [source, target].map(|node| node.has_said(MessageFlags::REPRISE)) == [true; 2];
+    // SETSLOT would be refused here, after the target has opened the slots.
+    let is_ours = order.source == parts.in_cluster().my_id();
+    if !is_whole && is_ours && waits_for_last_source(parts, order)? {
+        return Ok(Work::Waiting);
+    }
     let (source, target) = (Peer::of(source), Peer::of(target));
     Ok(if !is_whole {
         Work::ByKeys(Box::new(ByKeys::begin(parts, now, order, source, target)))
-    } else if order.source == parts.in_cluster().nodes().me().id {
+    } else if is_ours {
         Work::Export(Box::new(Export::begin(parts, now, order, target)))
     } else {
         let (call, slots) = (parts.call(source), order.slots.text());
