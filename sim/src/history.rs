@@ -26,6 +26,8 @@ pub struct History {
     pub stamps: Vec<Stamp>,
     /// When the server closed its end of a connection: what was sent on it is not executed after that.
     pub server_closed: BTreeMap<ConnRef, Micros>,
+    /// Terms and key groups: that primary may have deleted its copy of the group, which another one served.
+    pub deleted_copies: BTreeSet<(usize, u16)>,
 }
 
 /// An operation: a command or a transaction on the keys of one group.
@@ -202,6 +204,7 @@ impl History {
             }],
             stamps: vec![Stamp::default()],
             server_closed: self.server_closed.clone(),
+            deleted_copies: BTreeSet::new(),
         }
     }
 

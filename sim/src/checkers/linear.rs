@@ -222,10 +222,13 @@ fn search_terms(history: &History, limits: Limits, ops: &[&Op]) -> BTreeMap<usiz
             all.extend(states);
         }
         for ((child, fork), states) in children.into_iter().zip(search.fork_states) {
-            let states = match fork {
+            let mut states = match fork {
                 Fork::Everything => empty.clone(),
                 _ => states,
             };
+            if history.deleted_copies.contains(&(index, group)) {
+                states.extend(empty.iter().cloned());
+            }
             starts.insert(child, states);
         }
         passed.insert(index, all);

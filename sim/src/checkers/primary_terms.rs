@@ -190,6 +190,14 @@ impl PrimaryTerms {
         }
     }
 
+    /// The node has deleted its copy of these key groups. That shows if a `TAKEOVER` carries its data to their shard.
+    pub fn on_copies_deleted(&self, history: &mut History, node: u16, groups: &[u16]) {
+        let state = &self.nodes[usize::from(node)];
+        if let Some(term) = state.term.filter(|_| !state.synchronous) {
+            (history.deleted_copies).extend(groups.iter().map(|group| (term as usize, *group)));
+        }
+    }
+
     /// The node's process ended. After its restart it may lack the operations of `fork`.
     pub fn gone(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
         let state = &mut self.nodes[usize::from(node)];

@@ -226,10 +226,18 @@ impl World<'_> {
         self.write_pauses.on_log(id, now, line);
         self.refusals.on_log(node, now, line);
         if line.ends_with("that another primary of this shard serves")
-            && (node.cluster())
-                .is_some_and(|view| view.slots.iter().all(|(.., id)| *id != view.my_id))
+            && let Some(view) = node.cluster()
         {
-            self.terms.on_data_deleted(&mut self.history, id);
+            let own = Vec::from_iter(view.slots.iter().filter(|(.., id)| *id == view.my_id));
+            if own.is_empty() {
+                self.terms.on_data_deleted(&mut self.history, id);
+            }
+            let is_foreign = |group: &u16| {
+                let slot = crate::workload::slot(*group);
+                !(own.iter()).any(|(first, last, _)| (*first..=*last).contains(&slot))
+            };
+            let groups = Vec::from_iter((0..self.plan.groups).filter(is_foreign));
+            (self.terms).on_copies_deleted(&mut self.history, id, &groups);
         }
         if let Some(slots) = super::resharding::reported_slots(line) {
             self.reported_slots.extend(slots.iter());

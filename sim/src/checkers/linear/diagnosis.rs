@@ -11,6 +11,7 @@ pub(super) fn broken(history: &History, limits: Limits, ops: &[&Op], term: usize
         terms: history.terms[..=term].to_vec(),
         stamps: history.stamps.clone(),
         server_closed: history.server_closed.clone(),
+        deleted_copies: history.deleted_copies.clone(),
     };
     let limits = Limits {
         configurations: 3 * limits.configurations,

@@ -429,6 +429,19 @@ fn a_failed_migrate_may_leave_a_copy_but_loses_nothing() {
 }
 
 #[test]
+fn a_copy_that_a_primary_has_deleted_may_be_missing_only_after_its_term() {
+    let holds = |deleted, term| {
+        let read = format!("{term}003..{term}004 GET a → nil");
+        let lines = [(0, "1..2 SET a x → OK"), (term, &read[..])];
+        let mut history = history(&[Fork::Nothing; 3], &lines);
+        history.deleted_copies.insert(deleted);
+        broken(&history).is_none()
+    };
+    assert!(holds((1, 0), 2) && holds((1, 0), 3));
+    assert!(!holds((1, 0), 1) && !holds((1, 1), 2));
+}
+
+#[test]
 fn a_loss_is_found_behind_many_unknown_outcomes() {
     // The second term may begin in 2^20 states.
     let unknown = Vec::from_iter((0..20).map(|key| format!("5..6 SET k{key} x → ?")));
