@@ -259,13 +259,13 @@ impl Cluster {
     }
 
     fn load(&mut self, now: Now, conf: conf::Conf) {
-        let mut nodes = None;
         // A nodes.conf of Redis 7.0 contains no shard name: keep the random one.
         let fresh = self.nodes.me().shard;
-        if let Some(me) = conf.nodes.iter().find(|node| node.flags.any(Flags::MYSELF)) {
-            nodes = Some(Nodes::new(Node::new(me.id, Flags::MYSELF, now)));
-        }
-        let Some(mut nodes) = nodes else { return };
+        let Some(me) = conf.nodes.iter().find(|node| node.flags.any(Flags::MYSELF)) else {
+            return;
+        };
+        let my_epoch = me.config_epoch;
+        let mut nodes = Nodes::new(Node::new(me.id, Flags::MYSELF, now));
         let key_of = |nodes: &mut Nodes, id: NodeId| {
             nodes
                 .find(&id)
@@ -323,6 +323,7 @@ impl Cluster {
                 }
             }
         }
+        rollback::keep_forgotten_epoch(&mut nodes, my_epoch);
         let me = nodes.me_mut();
         if !me.is_primary() && !me.is_replica() {
             me.flags.set(Flags::PRIMARY);

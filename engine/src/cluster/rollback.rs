@@ -6,10 +6,20 @@
 use super::Cluster;
 use super::bus::Header;
 use super::node::NodeKey;
+use super::nodes::Nodes;
 use super::slots::SlotSet;
 use crate::planted::{self, Bug};
 use crate::{LogLevel, Now};
 use alloc::format;
+
+/// After loading nodes.conf, with the epoch of our own line. If our primary follows us, that is the epoch of the promotion that
+/// it has forgotten, and our packets have to go on repeating it.
+pub(super) fn keep_forgotten_epoch(nodes: &mut Nodes, epoch: u64) {
+    let follows_us = |key: &NodeKey| nodes.node(*key).primary == Some(nodes.my_key());
+    if let Some(primary) = nodes.me().primary.filter(follows_us) {
+        nodes.node_mut(primary).config_epoch = epoch;
+    }
+}
 
 impl Cluster {
     /// Replaces our primary, if the sender follows us under a newer claim to its slots than it has itself.

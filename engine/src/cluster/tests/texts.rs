@@ -158,3 +158,15 @@ fn info_counts_failed_nodes_and_bytes_as_valkey_does() {
     assert!(field("cluster_stats_bytes_sent") > 2000 * field("cluster_stats_messages_sent"));
     assert_eq!(field("cluster_stats_pubsub_bytes_received"), 0);
 }
+
+/// That primary has an older nodes.conf, and learns of its promotion only from this epoch.
+#[test]
+fn a_replica_whose_primary_follows_it_still_names_its_epoch_after_a_restart() {
+    let (me, primary) = ("1".repeat(40), "2".repeat(40));
+    let cluster = cluster_from_file(&alloc::format!(
+        "{me} 127.0.0.1:1@10001 myself,slave {primary} 0 0 8 connected\n\
+         {primary} 127.0.0.1:2@10002 slave {me} 0 0 1 connected\n\
+         vars currentEpoch 8 lastVoteEpoch 8\n"
+    ));
+    assert_eq!(cluster.claims().config_epoch, 8);
+}
