@@ -196,6 +196,11 @@ impl Client {
         )
     }
 
+    /// From now on it sends `ASKING` only when it is told to.
+    pub fn stop_stray_asking(&mut self) {
+        self.settings.always_asks = false;
+    }
+
     /// Whether all groups of the audit were read.
     pub fn audited(&self) -> bool {
         self.audits.is_empty()

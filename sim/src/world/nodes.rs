@@ -239,6 +239,10 @@ impl World<'_> {
             let groups = Vec::from_iter((0..self.plan.groups).filter(is_foreign));
             (self.terms).on_copies_deleted(&mut self.history, id, &groups);
         }
+        if line.ends_with("Setting it to importing state.") {
+            // That node believes a client's ASKING now, as in Redis.
+            (self.clients.iter_mut()).for_each(|client| client.stop_stray_asking());
+        }
         if let Some(slots) = super::resharding::reported_slots(line) {
             self.reported_slots.extend(slots.iter());
         }
