@@ -267,9 +267,11 @@ fn a_takeover_in_a_group_waits_until_the_owners_of_slots_have_answered() {
 
 #[test]
 fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
-    for answer in [None, Some(claim(OTHER, "9000-16383", 1, OTHER))] {
+    for (answers, slots) in [(false, "8000-16383"), (true, "9000-16383")] {
         let mut pair = new_replica("min-replicas-to-ack 1");
-        answer.iter().for_each(|pong| pair.answer_for(100, pong));
+        if answers {
+            pair.answer_for(100, &claim(OTHER, slots, 1, OTHER));
+        }
         pair.node.join(1);
         assert_eq!(pair.node.run("CLUSTER FAILOVER TAKEOVER"), "");
         assert_eq!(pair.node.send(1, "CLUSTER FAILOVER TAKEOVER"), "");
@@ -280,6 +282,8 @@ fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
         let refusal = "-ERR You should send CLUSTER FAILOVER to a replica";
         assert_eq!(pair.node.heard(1), refusal);
         assert_eq!(pair.node.logged("may be old"), 1);
+        let claimed = pair.node.engine.parts.in_cluster().shard_slots();
+        assert_eq!(claimed.text(), slots, "none that its primary has given up");
     }
 }
 
