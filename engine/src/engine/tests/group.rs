@@ -170,7 +170,13 @@ fn a_member_without_data_leaves_its_group_before_it_has_read_its_file() {
 /// A primary gets its password before its replicas do. Without their stamps, nobody could tell which of them has all writes.
 #[test]
 fn a_member_stays_in_its_group_when_its_primary_refuses_it() {
-    for (code, stays) in [("NOAUTH", true), ("NOPERM", true), ("ERR", false)] {
+    for (code, stays) in [
+        ("NOAUTH", true),
+        ("NOPERM", true),
+        // A Sentinel, named by mistake.
+        ("ERR unknown command", true),
+        ("ERR", false),
+    ] {
         let mut node = primary("");
         become_members(&mut node);
         let members = node.info("group_members");

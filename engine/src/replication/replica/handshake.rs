@@ -63,6 +63,11 @@ impl Following {
                 let line = format!("Error reply to REPLCONF from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
+            // It may be a Sentinel, whose silence about groups would make us leave ours, and get nothing for it.
+            Step::Port if line.starts_with(b"-ERR unknown command") && cx.group.me.has_stamp() => {
+                let line = format!("The master does not know REPLCONF: '{}'", text());
+                return self.retry_later(cx, line);
+            }
             Step::Port | Step::Ip | Step::Capa if error => {
                 let option = match step {
                     Step::Port => "listening-port",
