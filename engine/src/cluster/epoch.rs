@@ -138,7 +138,7 @@ impl Cluster {
                 keep_imported_slot = Some(slot);
                 continue;
             }
-            if owner == Some(me) && self.may_have_imported_from(slot, claim.node) {
+            if owner == Some(me) && self.may_have_imported_from(slot, claim.node, is_first) {
                 // The keys stay, and an operator completes the import once more.
                 (self.nodes.slots.importing).extend(run.clone().map(|slot| (slot, claim.node)));
             } else {

@@ -211,15 +211,16 @@ impl Cluster {
         self.take_slots(now, &slots);
     }
 
-    /// Whether a slot has just come here key by key, from a shard to which this node of another one may belong.
+    /// Whether a slot has just come here key by key, from a shard to which this node of another one may belong. The
+    /// source may have had the slot from any shard: so that also holds if this `is_first` claim may come from an election.
     /// During the start the marks cannot tell. Then [`Cluster::reconcile`] goes by the keys.
-    pub(super) fn may_have_imported_from(&self, slot: u16, node: NodeKey) -> bool {
+    pub(super) fn may_have_imported_from(&self, slot: u16, node: NodeKey, is_first: bool) -> bool {
         let mark = self.moves.ledger.mark_of(slot);
         let source = mark
             .filter(|mark| mark.step != Step::Migrating && !self.is_replaying_ledger())
             .and_then(|mark| self.node_named(mark.peer));
         let shards = source.map(|source| source.shard.zip(self.nodes.node(node).shard));
-        shards.is_some_and(|known| known.is_none_or(|(one, other)| one == other))
+        shards.is_some_and(|known| is_first || known.is_none_or(|(one, other)| one == other))
             && !self.are_of_one_shard(self.nodes.my_key(), node)
     }
 

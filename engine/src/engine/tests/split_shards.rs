@@ -3,7 +3,7 @@
 use alloc::format;
 
 use super::group::report;
-use super::node::{Node, config};
+use super::node::{Node, client, config};
 use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
 use crate::persistence::tests::disk::{Disk, Loss};
@@ -55,20 +55,28 @@ fn a_source_announces_its_question_as_long_as_it_owns_the_slots() {
     }
 }
 
+/// The replica may also be of the shard from which the source had the slot.
 #[test]
 fn keys_that_came_one_by_one_outlast_such_a_claim() {
-    let mut pair = Pair::new("");
-    let importing = format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}");
-    for command in [
-        &importing,
-        &format!("CLUSTER SETSLOT 15495 NODE {ME}"),
-        "SET {a}new 1",
-    ] {
-        assert_eq!(pair.node.run(command), "+OK");
+    for (shard, after_ms) in [(OTHER, 60_000), (REPLICA, 500)] {
+        let mut pair = Pair::new("");
+        let importing = format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}");
+        for command in [
+            &importing,
+            &format!("CLUSTER SETSLOT 15495 NODE {ME}"),
+            "SET {a}new 1",
+        ] {
+            assert_eq!(pair.node.run(command), "+OK");
+        }
+        pair.answer_for(after_ms, &claim(OTHER, "8000-15494 15496-16383", 1, OTHER));
+        // (Its first packet only names a third shard.)
+        let elected = claim(REPLICA, "8000-16383", 9, shard);
+        let named = claim(REPLICA, "", 1, shard);
+        pair.hear(if shard == OTHER { &elected } else { &named });
+        pair.node.receive(client(5), &elected);
+        pair.node.advance(200);
+        assert!(pair.has_keys_in(15495), "{shard}");
     }
-    pair.answer_for(60_000, &claim(OTHER, "8000-15494 15496-16383", 1, OTHER));
-    pair.hear(&claim(REPLICA, "8000-16383", 9, OTHER));
-    assert!(pair.has_keys_in(15495));
 }
 
 #[test]
