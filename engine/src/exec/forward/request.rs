@@ -83,6 +83,8 @@ struct Leg {
     waiting: VecDeque<(usize, usize)>,
     /// An error that the first of these parts has got before its last reply.
     early_error: Option<Bytes>,
+    /// How many of that part's commands the node has queued.
+    queued: usize,
 }
 
 fn error(text: &str) -> Bytes {
@@ -293,6 +295,7 @@ impl Request {
                 node,
                 waiting,
                 early_error: None,
+                queued: 0,
             });
         }
     }
@@ -308,6 +311,7 @@ impl Request {
                 let passes = |error: &[u8]| PASSING.iter().any(|code| error.starts_with(code));
                 let part = &self.states[*index].part;
                 let is_of_multi = *lacking + 1 == part.count && part.commands.starts_with(MULTI);
+                leg.queued += usize::from(RawReply(&reply).text() == Some(b"QUEUED"));
                 match RawReply(&reply).error() {
                     Some(error) if passes(error) => drop(leg.early_error.get_or_insert(reply)),
                     // (A Redis executes the commands one by one.)
@@ -320,7 +324,14 @@ impl Request {
             }
             let index = *index;
             leg.waiting.pop_front();
-            let reply = leg.early_error.take().unwrap_or(reply);
+            let has_keys = core::mem::take(&mut leg.queued) > self.states[index].part.keyless;
+            let reply = match leg.early_error.take() {
+                // The target would execute it if a failed MIGRATE has left old copies of those keys there.
+                Some(early) if has_keys && early.starts_with(b"-ASK ") => {
+                    error("TRYAGAIN Some of the transaction's keys have not moved yet")
+                }
+                early => early.unwrap_or(reply),
+            };
             self.on_reply(parts, now, index, reply);
         }
         Ok(())
