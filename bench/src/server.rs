@@ -209,7 +209,7 @@ impl Server {
         Ok(threads)
     }
 
-    /// Memory in bytes. Pages that it shares with a child that writes a snapshot count once.
+    /// Memory in bytes, without code. Pages that it shares with a child that writes a snapshot count once.
     pub fn memory(&self) -> Result<u64> {
         // A child may have ended.
         let children: u64 = self.children()?.into_iter().flat_map(share_of).sum();
@@ -301,18 +301,51 @@ impl CpuTime {
     }
 }
 
-/// The proportional set size (PSS) of a process: shared pages count in part.
+/// The proportional set size (PSS) of a process's anonymous memory: shared pages count in part.
+///
+/// Code is left out, since its share changes by megabytes whenever another process of the same program starts or ends.
 fn share_of(process: u32) -> Result<u64> {
     let text = fs::read_to_string(format!("/proc/{process}/smaps_rollup"))?;
-    let kib = text
-        .lines()
-        .find_map(|line| line.strip_prefix("Pss:")?.trim().strip_suffix(" kB"));
+    let field = |name| {
+        text.lines()
+            .find_map(|line| line.strip_prefix(name)?.trim().strip_suffix(" kB"))
+    };
+    // Linux before 5.3 has only the sum.
+    let kib = field("Pss_Anon:").or_else(|| field("Pss:"));
     Ok(kib.ok_or("no Pss in smaps_rollup")?.trim().parse::<u64>()? << 10)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::io::{Read, Write};
+    use std::process::Stdio;
+
+    /// A process that has started, and waits for input.
+    fn idle_cat() -> Result<Child> {
+        let mut cat = Command::new("cat")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()?;
+        for _ in 0..2 {
+            cat.stdin.as_mut().ok_or("no input")?.write_all(b"\n")?;
+            let output = cat.stdout.as_mut().ok_or("no output")?;
+            output.read_exact(&mut [0])?;
+        }
+        Ok(cat)
+    }
+
+    #[test]
+    fn memory_does_not_depend_on_other_processes_of_the_program() -> Result<()> {
+        let mut first = idle_cat()?;
+        let alone = share_of(first.id())?;
+        let mut second = idle_cat()?;
+        assert!(alone > 0);
+        assert_eq!(share_of(first.id())?, alone);
+        first.wait()?;
+        second.wait()?;
+        Ok(())
+    }
 
     #[test]
     fn server_specifications_are_parsed() {
