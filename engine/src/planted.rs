@@ -294,6 +294,8 @@ bugs! {
     RepeatsTransactions,
     /// After failures, the first base of an append-only file is tried again only after minutes.
     RetriesFirstBaseLate,
+    /// A transaction with `SPUBLISH` is executed wherever that command alone would be.
+    RoutesKeysAsChannels,
     /// A script may write while writes are paused.
     RunsScriptsInPause,
     /// In a cluster, writes of scripts are not journalled.

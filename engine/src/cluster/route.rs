@@ -21,7 +21,7 @@ pub struct RouteRequest {
     pub multi_key: bool,
     /// Whether it is MIGRATE, which works on both sides of a slot's migration.
     pub migrate: bool,
-    /// Whether it is SPUBLISH, SSUBSCRIBE or SUNSUBSCRIBE, whose keys are channels.
+    /// Whether all its keys are channels, as those of SPUBLISH, SSUBSCRIBE and SUNSUBSCRIBE are.
     pub pubsub_shard: bool,
     /// Whether the client has sent READONLY.
     pub readonly_session: bool,

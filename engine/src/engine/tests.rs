@@ -17,6 +17,7 @@ mod propagation;
 mod renamed;
 mod replica;
 mod role_changes;
+mod routed_transactions;
 mod saves;
 mod sentinel_start;
 mod series;

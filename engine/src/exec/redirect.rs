@@ -102,6 +102,8 @@ pub(crate) fn redirect(
         db: session.db,
         now,
         slot: None,
+        first_key: None,
+        has_channel: false,
         migrating: false,
         multi_key: false,
         other_slots: Vec::new(),
@@ -114,13 +116,11 @@ pub(crate) fn redirect(
         true => scripting::effective_flags(parts, command, request.args),
         false => command.flags,
     };
-    let mut pubsub_shard = is_pubsub_shard(command);
     if command.name == "exec" {
         let multi = session.multi.as_ref()?;
         flags |= multi.flags & flag::WRITE;
         for queued in &multi.queue {
             let command = *parts.index.all().get(usize::from(queued.number))?;
-            pubsub_shard |= is_pubsub_shard(command);
             let word = |i: usize| queued.args[i].of(&queued.request);
             if command.name == "select"
                 && let Some(db) = parse_i64(word(1)).and_then(|db| usize::try_from(db).ok())
@@ -134,10 +134,10 @@ pub(crate) fn redirect(
         let word = |i: usize| request.args[i];
         keys.add(command, request.args.len(), word, request.first_hash);
     }
-    let (slot, _) = keys.slot?;
+    let slot = keys.slot?;
     // As in Redis, an unassigned slot is reported before CROSSSLOT.
     let cross_slot = !keys.other_slots.is_empty() && cluster.is_served(slot);
-    if cross_slot && (!parts.config.cluster_allow_cross_slot || pubsub_shard) {
+    if cross_slot && (!parts.config.cluster_allow_cross_slot || keys.has_channel) {
         return Some(CROSS_SLOT);
     }
     // A blocked command was already accepted: it keeps waiting while its slot is being migrated.
@@ -147,21 +147,27 @@ pub(crate) fn redirect(
         write: flags & flag::WRITE != 0,
         multi_key: keys.multi_key,
         migrate: command.name == "migrate",
-        pubsub_shard,
+        // A transaction's keys get none of the exceptions for its channels.
+        pubsub_shard: keys.has_channel
+            && (keys.first_key.is_none() || planted::is(Bug::RoutesKeysAsChannels)),
         readonly_session: session.is(alert::READONLY),
         asking: waits || session.is(alert::ASKING) || flags & flag::ASKING != 0,
         keys_here: keys.present,
-        // (A cursor of CLUSTERSCAN is no key that could be missing.)
-        keys_missing: match waits || command.name == "clusterscan" {
-            true => 0,
-            false => keys.missing,
-        },
+        keys_missing: if waits { 0 } else { keys.missing },
         client: client_side(session),
     };
     if cross_slot {
         return route_all(cluster, now, &route, &keys.other_slots);
     }
     let route = match cluster.route(now, &route) {
+        // Nor do its channels get those for reads.
+        Route::Local if keys.has_channel && !route.pubsub_shard => {
+            let channels = RouteRequest {
+                pubsub_shard: true,
+                ..route
+            };
+            cluster.route(now, &channels)
+        }
         // The key may be among those that are not loaded yet.
         Route::Ask(_)
             if parts.is(condition::LOADING | condition::FETCHING)
@@ -227,8 +233,10 @@ struct KeyScan<'a> {
     /// The database of the keys that are added next.
     db: usize,
     now: Now,
-    /// The first key and its slot.
-    slot: Option<(u16, &'a [u8])>,
+    /// The slot of the first key or sharded channel.
+    slot: Option<u16>,
+    first_key: Option<&'a [u8]>,
+    has_channel: bool,
     /// The slot is being migrated or imported.
     migrating: bool,
     /// There are at least two different keys.
@@ -251,29 +259,44 @@ impl<'a> KeyScan<'a> {
         first_hash: Option<u64>,
     ) {
         // If the arguments are contradictory there are no keys: the command will fail.
-        let _ = command.each_key(words, &word, |i, _| self.add_key(word(i), first_hash));
+        let _ = command.each_key(words, &word, |i, _| {
+            self.add_slot_of(word(i), first_hash);
+            self.add_key(command, word(i));
+        });
     }
 
-    fn add_key(&mut self, key: &'a [u8], first_hash: Option<u64>) {
+    fn add_slot_of(&mut self, key: &[u8], first_hash: Option<u64>) {
         match self.slot {
             None => {
                 // In cluster mode a hash begins with the slot.
                 let slot =
                     first_hash.map_or_else(|| slot_of(key), |hash| (hash >> SLOT_SHIFT) as u16);
                 debug_assert_eq!(slot, slot_of(key));
-                self.slot = Some((slot, key));
+                self.slot = Some(slot);
                 self.migrating = self.cluster.is_open(slot);
             }
-            Some((_, first)) if first == key => {}
-            Some((slot, _)) => {
-                self.multi_key = true;
+            Some(_) if self.first_key == Some(key) => {}
+            Some(slot) => {
                 self.other_slots
                     .extend(Some(slot_of(key)).filter(|other| *other != slot));
             }
         }
-        if self.migrating && self.is_here(key) {
+    }
+
+    fn add_key(&mut self, command: &Command, key: &'a [u8]) {
+        let is_channel = is_pubsub_shard(command);
+        match self.first_key {
+            _ if is_channel => self.has_channel = true,
+            Some(first) => self.multi_key = self.multi_key || first != key,
+            None => self.first_key = Some(key),
+        }
+        if !self.migrating {
+            return;
+        }
+        // Channels, and cursors of CLUSTERSCAN, do not move before their slot does.
+        if is_channel || command.name == "clusterscan" || self.is_here(key) {
             self.present += 1;
-        } else if self.migrating {
+        } else {
             self.missing += 1;
             self.lacks_key_in_transit |= self.transfers.is_locked(Some(self.db), key);
         }

@@ -193,8 +193,6 @@ fn talk(node: &mut Node, talk: Conversation) {
     }
 }
 
-/// KB-98: commands with several keys of a migrating slot get TRYAGAIN if only some of them are here, not ASK. Expired
-/// keys count as missing, and are not deleted by the commands.
 #[test]
 fn the_longest_node_timeout_finds_no_node_failed() {
     let mut node = node(true, "");
@@ -212,6 +210,8 @@ fn the_longest_node_timeout_finds_no_node_failed() {
     );
 }
 
+/// KB-98: commands with several keys of a migrating slot get TRYAGAIN if only some of them are here, not ASK. Expired
+/// keys count as missing, and are not deleted by the commands.
 #[test]
 fn multi_key_commands_during_slot_migration() {
     for due in [false, true] {

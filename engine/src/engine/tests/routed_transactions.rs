@@ -1,0 +1,72 @@
+//! Where a cluster executes a transaction that has sharded channels or cursors beside its keys.
+
+use alloc::format;
+
+use super::migration::node;
+use super::node::Node;
+use super::pair::{OTHER, Pair};
+
+fn queue(node: &mut Node, commands: &[&str]) {
+    assert_eq!(node.run("MULTI"), "+OK");
+    for command in commands {
+        assert_eq!(node.run(command), "+QUEUED");
+    }
+}
+
+#[test]
+fn a_key_that_moves_before_exec_is_not_written_on_the_source() {
+    for (has_moved, reply) in [(false, "*2 :0 :8"), (true, "-TRYAGAIN")] {
+        let mut node = node(true, "");
+        node.run("SET {a}count 7");
+        node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+        queue(&mut node, &["SPUBLISH {a}news 1", "INCR {a}count"]);
+        if has_moved {
+            node.join(1);
+            assert_eq!(node.send(1, "DEL {a}count"), ":1");
+        }
+        let got = node.run("EXEC");
+        assert!(got.starts_with(reply), "{got}");
+    }
+}
+
+#[test]
+fn a_target_executes_it_as_it_would_without_the_channel() {
+    for (second, reply) in [("GET {a}x", "*3"), ("GET {a}y", "-TRYAGAIN")] {
+        let mut node = node(false, "");
+        node.run(&format!("CLUSTER SETSLOT 15495 IMPORTING {OTHER}"));
+        node.run("ASKING");
+        queue(&mut node, &["SPUBLISH {a}news 1", "INCR {a}x", second]);
+        let got = node.run("EXEC");
+        assert!(got.starts_with(reply), "{got}");
+    }
+}
+
+#[test]
+fn a_node_in_a_minority_executes_only_what_it_would_one_by_one() {
+    let reads = "cluster-allow-reads-when-down yes";
+    let only_reads = &format!("{reads}\ncluster-allow-pubsubshard-when-down no");
+    for (settings, command, reply) in [
+        ("", "PING", "*2"),
+        ("", "GET {b}", "-CLUSTERDOWN"),
+        ("", "SET {b} 1", "-CLUSTERDOWN"),
+        (reads, "GET {b}", "*2"),
+        (reads, "SET {b} 1", "-CLUSTERDOWN"),
+        (only_reads, "GET {b}", "-CLUSTERDOWN"),
+    ] {
+        let mut node = Pair::new(settings).node;
+        queue(&mut node, &[command, "SPUBLISH {b}news 1"]);
+        node.advance(5000);
+        let got = node.run("EXEC");
+        assert!(got.starts_with(reply), "{settings}, {command}: {got}");
+    }
+}
+
+#[test]
+fn a_cursor_is_no_missing_key() {
+    let mut node = node(true, "");
+    node.run("SET {a}here 1");
+    node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+    queue(&mut node, &["CLUSTERSCAN 0-{a}-0"]);
+    let got = node.run("EXEC");
+    assert!(got.contains("{a}here"), "{got}");
+}
