@@ -56,11 +56,23 @@ impl World<'_> {
         self.shards.of(id, self.now) != shard_of(id) && self.nodes[usize::from(id)].lacks_quorum()
     }
 
+    /// Nor does one that has lost its disk, unless members follow it.
+    fn is_wiped_candidate(&self, id: u16) -> bool {
+        let node = &self.nodes[usize::from(id)];
+        let is_wipe =
+            |(_, fault): &(_, Fault)| matches!(fault, Fault::Wipe { node, .. } if *node == id);
+        self.plan.kind.moves_slots()
+            && self.plan.faults.iter().any(is_wipe)
+            && node.lacks_quorum()
+            && node.standing().is_some_and(|standing| standing.offset == 0)
+    }
+
     /// If such a candidate has taken only some of the shard's slots, the operator gives them back to the shard's leader.
-    fn take_slots_from_foreign_candidates(&mut self) {
+    fn take_slots_from_outsiders(&mut self) {
         for id in 0..self.nodes.len() as u16 {
             let is_followed = |node: &Node| node.follows(&self.net) == Some(id);
-            if !self.is_foreign_candidate(id) || self.nodes.iter().any(is_followed) {
+            let is_outsider = self.is_foreign_candidate(id) || self.is_wiped_candidate(id);
+            if !is_outsider || self.nodes.iter().any(is_followed) {
                 continue;
             }
             let shard = self.shards.of(id, self.now);
@@ -83,7 +95,7 @@ impl World<'_> {
         }
     }
 
-    /// If it has replicas, the operator promotes one of them.
+    /// If a candidate from another shard has replicas, the operator promotes one of them.
     fn replace_foreign_candidates(&mut self) {
         let mut replicas = self.nodes.iter().filter(|node| {
             (node.follows(&self.net)).is_some_and(|id| self.is_foreign_candidate(id))
@@ -125,7 +137,7 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
-        self.take_slots_from_foreign_candidates();
+        self.take_slots_from_outsiders();
         self.replace_foreign_candidates();
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
