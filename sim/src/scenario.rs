@@ -198,6 +198,8 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
             timeout_us: rng.log_range(300 * MS, 5 * SEC),
             resp3: rng.chance(300),
             always_asks: false,
+            exec_delay_us: 0,
+            publishes: false,
             slow: (slow_clients && id == 1).then(|| {
                 (
                     rng.log_range(10, 2000) as usize,

@@ -124,7 +124,7 @@ impl Search {
     }
 
     fn simplify(&mut self) {
-        let changes: [fn(&mut Plan); 10] = [
+        let changes: [fn(&mut Plan); 12] = [
             |plan| plan.set_operations(&[]),
             |plan| plan.acl_client = false,
             |plan| plan.script_debug_client = false,
@@ -144,6 +144,8 @@ impl Search {
                     settings.always_asks = false;
                 }
             },
+            |plan| (plan.clients.iter_mut()).for_each(|client| client.settings.exec_delay_us = 0),
+            |plan| (plan.clients.iter_mut()).for_each(|client| client.settings.publishes = false),
             // The first client stays, for the audit.
             |plan| {
                 let last_busy = plan

@@ -111,7 +111,7 @@ pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 22] = [
+    let variations: [(u64, Variation); 23] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -134,6 +134,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (40, blunders::add),
         (60, add_lockouts),
         (40, blunders::add_slips),
+        (120, add_slow_transactions),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -212,6 +213,15 @@ fn add_lack_of_room(plan: &mut Plan, rng: &mut Rng) {
     }
     // (They do not expect OOM.)
     (plan.acl_client, plan.script_debug_client) = (false, false);
+}
+
+/// Clients take their time between the commands of a transaction and its `EXEC`; in a cluster some publish in it.
+fn add_slow_transactions(plan: &mut Plan, rng: &mut Rng) {
+    for client in &mut plan.clients {
+        let settings = &mut client.settings;
+        settings.exec_delay_us = rng.log_range(10 * MS, settings.timeout_us);
+        settings.publishes = settings.cluster && rng.chance(500);
+    }
 }
 
 /// Not where slots move key by key: there the target believes such a client, as in Redis.

@@ -12,8 +12,11 @@ use crate::resp::{self, Reply};
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
 use crate::workload::{self, Act, Planned};
+use link::{Awaited, Link};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, VecDeque};
+
+mod link;
 
 /// The port on which every node serves clients.
 pub const CLIENT_PORT: u16 = 6379;
@@ -42,6 +45,12 @@ pub struct ClientSettings {
     /// It sends `ASKING` before each operation, though no node has told it to (CLI-5).
     #[serde(default)]
     pub always_asks: bool,
+    /// It waits for up to so long before each `EXEC`: what held when the commands were queued may be over by then.
+    #[serde(default)]
+    pub exec_delay_us: u64,
+    /// Its transactions end with a message to a sharded channel, which is routed by other rules than keys.
+    #[serde(default)]
+    pub publishes: bool,
     /// Length of large values.
     pub large: u32,
 }
@@ -70,35 +79,6 @@ pub struct Client {
     /// Groups that are still to be read in the audit.
     audits: VecDeque<u16>,
     auditor: bool,
-}
-
-#[derive(Debug)]
-struct Link {
-    end: EndRef,
-    connected: bool,
-    opened: Micros,
-    out: Vec<u8>,
-    sent: VecDeque<Sent>,
-    /// Received, not parsed yet.
-    read: Vec<u8>,
-    next_read: Micros,
-}
-
-#[derive(Debug)]
-struct Sent {
-    what: Awaited,
-    want: usize,
-    got: Vec<Reply>,
-    at: Micros,
-}
-
-#[derive(Debug)]
-enum Awaited {
-    Hello,
-    Address,
-    Asking,
-    Operation { op: usize, tries: u32 },
-    Watch { op: usize },
 }
 
 /// The parts of the world that a client uses.
@@ -211,6 +191,7 @@ impl Client {
         self.plan.clear();
         self.auditor = true;
         self.settings.slow = None;
+        self.settings.exec_delay_us = 0;
         self.settings.timeout_us = timeout_us;
         self.audits.extend(groups);
         self.next_issue = now;
@@ -268,6 +249,10 @@ impl Client {
     pub fn tick(&mut self, env: &mut Context<'_>) {
         for end in std::mem::take(&mut self.garbage_conns) {
             env.net.close(env.now, end);
+        }
+        let links = self.links.values_mut();
+        for link in links.filter(|link| link.paused_until().is_some()) {
+            link.flush(env);
         }
         let nodes: Vec<u16> = self.links.keys().copied().collect();
         for node in nodes {
@@ -368,6 +353,9 @@ impl Client {
                     sooner(link.next_read.clamp(now + 1, now + every.max(1)));
                 }
             }
+            if let Some(until) = link.paused_until() {
+                sooner(until.max(now + 1));
+            }
             if !link.connected {
                 sooner((link.opened + self.settings.timeout_us).max(now + 1));
             }
@@ -448,32 +436,36 @@ impl Client {
         tries: u32,
         asking: bool,
     ) -> &mut Link {
-        let entry = &mut env.history.ops[op];
-        entry.node = node;
-        let mut bytes = Vec::new();
-        let mut want = 1;
-        if entry.shape == Shape::Single {
-            resp::encode_request(&mut bytes, &entry.cmds[0]);
-        } else if entry.shape == Shape::Script {
-            resp::encode_request(&mut bytes, &workload::script(&entry.cmds));
-        } else {
-            want = entry.cmds.len() + 2;
-            resp::encode_request(&mut bytes, &[b"MULTI"]);
-            entry
-                .cmds
-                .iter()
-                .for_each(|argv| resp::encode_request(&mut bytes, argv));
-            resp::encode_request(&mut bytes, &[b"EXEC"]);
-        }
-        let asking = asking || self.settings.always_asks;
+        let settings = self.settings;
+        let delay_us = (settings.exec_delay_us > 0).then(|| self.rng.below(settings.exec_delay_us));
         let link = self.link(env, node);
-        if asking {
+        if asking || settings.always_asks {
             resp::encode_request(&mut link.out, &[b"ASKING"]);
             link.expect(Awaited::Asking, 1, env.now);
         }
-        link.out.extend(bytes);
+        let entry = &mut env.history.ops[op];
+        (entry.node, entry.conn) = (node, Some(link.end.conn));
+        let mut want = 1;
+        if entry.shape == Shape::Single {
+            resp::encode_request(&mut link.out, &entry.cmds[0]);
+        } else if entry.shape == Shape::Script {
+            resp::encode_request(&mut link.out, &workload::script(&entry.cmds));
+        } else {
+            want = entry.cmds.len() + 2 + usize::from(settings.publishes);
+            resp::encode_request(&mut link.out, &[b"MULTI"]);
+            for argv in &entry.cmds {
+                resp::encode_request(&mut link.out, argv);
+            }
+            if settings.publishes {
+                let channel = workload::tag(entry.group) + "changes";
+                resp::encode_request(&mut link.out, &["SPUBLISH", &channel, "1"]);
+            }
+            if let Some(delay_us) = delay_us {
+                link.pause_until(env.now + delay_us);
+            }
+            resp::encode_request(&mut link.out, &[b"EXEC"]);
+        }
         link.expect(Awaited::Operation { op, tries }, want, env.now);
-        env.history.ops[op].conn = Some(link.end.conn);
         link
     }
 
@@ -481,16 +473,7 @@ impl Client {
         let (host, resp3, now) = (self.host, self.settings.resp3, env.now);
         self.links.entry(node).or_insert_with(|| {
             let end = env.net.connect(now, host, node, CLIENT_PORT);
-            let sent = VecDeque::new();
-            let mut link = Link {
-                end,
-                connected: false,
-                opened: now,
-                out: Vec::new(),
-                read: Vec::new(),
-                sent,
-                next_read: 0,
-            };
+            let mut link = Link::new(end, now);
             if resp3 {
                 resp::encode_request(&mut link.out, &["HELLO", "3"]);
                 link.expect(Awaited::Hello, 1, now);
@@ -616,7 +599,13 @@ impl Client {
         mut got: Vec<Reply>,
         stamp: u32,
     ) {
-        let Some(last) = got.pop() else { return };
+        let Some(mut last) = got.pop() else { return };
+        if let Reply::Array(replies) = &mut last
+            && self.settings.publishes
+            && !got.is_empty()
+        {
+            replies.pop();
+        }
         let (group, guarded) = {
             let entry = &env.history.ops[op];
             (entry.group, matches!(entry.shape, Shape::Guarded { .. }))
@@ -769,24 +758,6 @@ impl Client {
                     self.finish_operation(env, op, outcome, 0);
                 }
             }
-        }
-    }
-}
-
-impl Link {
-    fn expect(&mut self, what: Awaited, want: usize, at: Micros) {
-        self.sent.push_back(Sent {
-            what,
-            want,
-            got: Vec::new(),
-            at,
-        });
-    }
-
-    fn flush(&mut self, env: &mut Context<'_>) {
-        if self.connected && !self.out.is_empty() {
-            let n = env.net.send(env.now, self.end, &self.out, 0);
-            self.out.drain(..n);
         }
     }
 }
