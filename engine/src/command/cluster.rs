@@ -21,6 +21,7 @@ use crate::exec::migrate;
 use crate::exec::moves::{self, Caller, rebalance};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
+use crate::exec::transaction;
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 
@@ -256,9 +257,9 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
     }
-    // Replicas get the slot's mark before anything that follows from it.
-    if !s.session.is(alert::MULTI) && !moves::must_rest(s.parts) {
-        moves::journal_ledger(s.parts);
+    match s.session.is(alert::MULTI) {
+        true => transaction::depends_on_data(s.session),
+        false => moves::journal_marks(s.parts),
     }
     match must_be_durable {
         true => ok_when_durable(s),
@@ -387,6 +388,7 @@ pub(crate) fn countkeysinslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if !(0..i64::from(SLOTS)).contains(&slot) {
         return Err(CommandError::fixed("ERR Invalid slot"));
     }
+    transaction::depends_on_data(s.session);
     let count = (s.parts.keyspace.store).slot_size_in(s.session.db, slot as u16);
     s.session.out.int(count as i64);
     Ok(())
@@ -402,6 +404,7 @@ pub(crate) fn getkeysinslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     ) else {
         return Err(CommandError::fixed("ERR Invalid slot or number of keys"));
     };
+    transaction::depends_on_data(s.session);
     let next = migrate::next_database_of_moving_slot(s.parts, s.session, slot);
     let db = next.unwrap_or(s.session.db);
     let keys = s.parts.keyspace.store.some_slot_keys(db, slot, limit);

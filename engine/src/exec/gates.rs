@@ -213,8 +213,9 @@ fn check_all(
         // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
         let is_by_client =
             parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
-        let opens_slot = command.name == "cluster|setslot"
-            && (!is_by_client || parts.config.min_replicas_to_ack > 0);
+        let opens_slot = (!is_by_client || parts.config.min_replicas_to_ack > 0)
+            && any(flag::ADMIN)
+            && runs(parts, session, command, "cluster|setslot");
         let may_write = any(flag::MAY_REPLICATE) && !planted::is(Bug::RunsScriptsInPause);
         if all || opens_slot || writes || may_write {
             return Later;
@@ -261,6 +262,15 @@ fn in_subscribed_mode(name: &str) -> bool {
             | "ssubscribe"
             | "sunsubscribe"
     )
+}
+
+/// Whether a command has this name, or is the EXEC of a transaction with such a command.
+fn runs(parts: &Parts, session: &Session, command: &Command, name: &str) -> bool {
+    match &session.multi {
+        Some(multi) if command.name == "exec" => (multi.queue.iter())
+            .any(|queued| parts.index.all()[usize::from(queued.number)].name == name),
+        _ => command.name == name,
+    }
 }
 
 fn queued(session: &Session) -> u32 {

@@ -356,7 +356,15 @@ fn execute_queued(
 /// Journals the transaction's writes and ends it.
 fn commit(parts: &mut Parts, session: &mut Session) {
     close(parts, session);
+    if session.transaction_flags & flag::ADMIN != 0 && parts.cluster.is_some() {
+        super::moves::journal_marks(parts);
+    }
     execute::discard(parts, session);
+}
+
+/// For a command whose flags do not say so: the reply to its transaction, if any, waits for replicas as that to a read does.
+pub(crate) fn depends_on_data(session: &mut Session) {
+    session.transaction_flags |= flag::READONLY;
 }
 
 /// Journals the transaction's writes.

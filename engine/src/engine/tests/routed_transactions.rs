@@ -1,10 +1,11 @@
-//! Where a cluster executes a transaction that has sharded channels or cursors beside its keys.
+//! Transactions in a cluster: what holds for a command alone must hold for it at `EXEC`.
 
 use alloc::format;
 
 use super::migration::node;
 use super::node::Node;
 use super::pair::{OTHER, Pair};
+use super::replica::{acknowledge, replica_of};
 
 fn queue(node: &mut Node, commands: &[&str]) {
     assert_eq!(node.run("MULTI"), "+OK");
@@ -69,4 +70,60 @@ fn a_cursor_is_no_missing_key() {
     queue(&mut node, &["CLUSTERSCAN 0-{a}-0"]);
     let got = node.run("EXEC");
     assert!(got.contains("{a}here"), "{got}");
+}
+
+/// The leader of a replication group, whose replica (client 1) has acknowledged everything.
+fn leader() -> Node {
+    let mut node = Pair::new("repl-diskless-sync-delay 0\nmin-replicas-to-ack 1").node;
+    replica_of(&mut node, 1);
+    acknowledge(&mut node, 1, "0");
+    acknowledge_all(&mut node);
+    node.join(2);
+    node
+}
+
+fn acknowledge_all(node: &mut Node) {
+    let offset = node.engine.parts.keyspace.journal.end();
+    acknowledge(node, 1, &format!("{offset}"));
+}
+
+#[test]
+fn setslot_waits_for_replicas_in_a_transaction_too() {
+    let mut node = leader();
+    queue(
+        &mut node,
+        &[&format!("CLUSTER SETSLOT 7 MIGRATING {OTHER}")],
+    );
+    assert_eq!(node.run("EXEC"), "");
+    acknowledge_all(&mut node);
+    assert_eq!(node.heard(0), "*1 +OK");
+}
+
+#[test]
+fn a_transaction_shows_no_unacknowledged_keys_of_a_slot() {
+    for command in [
+        "CLUSTER COUNTKEYSINSLOT 3300",
+        "CLUSTER GETKEYSINSLOT 3300 1",
+    ] {
+        let mut node = leader();
+        queue(&mut node, &[command]);
+        assert_eq!(node.send(2, "SET {b} 1"), "");
+        assert_eq!(node.run("EXEC"), "");
+        acknowledge_all(&mut node);
+        assert!(node.heard(0).starts_with("*1 "));
+    }
+}
+
+#[test]
+fn setslot_waits_for_a_pause_that_begins_before_exec() {
+    let mut node = leader();
+    queue(
+        &mut node,
+        &[&format!("CLUSTER SETSLOT 7 MIGRATING {OTHER}")],
+    );
+    assert_eq!(node.send(2, "CLIENT PAUSE 500 WRITE"), "+OK");
+    node.run("EXEC");
+    assert!(!node.engine.parts.in_cluster().is_open(7));
+    node.advance(700);
+    assert!(node.engine.parts.in_cluster().is_open(7));
 }

@@ -348,6 +348,13 @@ pub(crate) fn journal_ledger(parts: &mut Parts) -> u64 {
     parts.keyspace.journal.data_end()
 }
 
+/// After `CLUSTER SETSLOT`: replicas get the slot's mark before anything that follows from it.
+pub(crate) fn journal_marks(parts: &mut Parts) {
+    if !parts.in_cluster().is_replica() && leads(parts) && !must_rest(parts) {
+        journal_ledger(parts);
+    }
+}
+
 /// Whether the journal up to an offset survives this node: it is on the disk if there is an append-only file, and
 /// acknowledged as `min-replicas-to-ack` demands. With `by_all`, every replica that is online has it, too.
 fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
