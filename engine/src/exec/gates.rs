@@ -3,6 +3,7 @@
 //! Usually neither the session nor the server has a condition set, and all checks together cost one comparison.
 
 use alloc::vec::Vec;
+use smallvec::SmallVec;
 
 use super::execute::Request;
 use super::parts::{Parts, condition};
@@ -36,6 +37,8 @@ use Verdict::{Later, Pass, Refuse};
 fn refuse(text: &'static str) -> Verdict {
     Refuse(CommandError::fixed(text))
 }
+
+const CHANGES: u32 = flag::WRITE | flag::MAY_REPLICATE;
 
 pub(super) const LOADING: &str = "LOADING Redis is loading the dataset in memory";
 
@@ -210,14 +213,12 @@ fn check_all(
     }
     if parts.is(condition::PAUSED) && !trusted && !session.is(alert::REPLICA) {
         let all = parts.pauses.pause.is_some_and(|p| p.all);
-        // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
-        let is_by_client =
-            parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
-        let opens_slot = (!is_by_client || parts.config.min_replicas_to_ack > 0)
-            && any(flag::ADMIN)
-            && runs(parts, session, command, "cluster|setslot");
-        let may_write = any(flag::MAY_REPLICATE) && !planted::is(Bug::RunsScriptsInPause);
-        if all || opens_slot || writes || may_write {
+        let waits = |(command, flags)| is_paused(parts, command, flags);
+        if all
+            || writes
+            || waits((command, own))
+            || exec && queued_commands(parts, session).any(waits)
+        {
             return Later;
         }
     }
@@ -226,7 +227,8 @@ fn check_all(
         && !planted::is(Bug::ServesWithoutBase)
         && !trusted
         && !is(flag::PUBSUB)
-        && any(flag::WRITE | flag::MAY_REPLICATE)
+        && (any(CHANGES)
+            || exec && queued_commands(parts, session).any(|(_, flags)| flags & CHANGES != 0))
     {
         return Later;
     }
@@ -264,13 +266,28 @@ fn in_subscribed_mode(name: &str) -> bool {
     )
 }
 
-/// Whether a command has this name, or is the EXEC of a transaction with such a command.
-fn runs(parts: &Parts, session: &Session, command: &Command, name: &str) -> bool {
-    match &session.multi {
-        Some(multi) if command.name == "exec" => (multi.queue.iter())
-            .any(|queued| parts.index.all()[usize::from(queued.number)].name == name),
-        _ => command.name == name,
-    }
+/// Whether a command with these effective flags waits while writes are paused.
+fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
+    // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
+    let is_by_client =
+        parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
+    let opens_slot = command.name == "cluster|setslot"
+        && (!is_by_client || parts.config.min_replicas_to_ack > 0);
+    let may_write = flags & flag::MAY_REPLICATE != 0 && !planted::is(Bug::RunsScriptsInPause);
+    opens_slot || may_write || flags & flag::WRITE != 0
+}
+
+/// The commands of a session's transaction, with their effective flags now: a function may have been replaced.
+fn queued_commands(
+    parts: &Parts,
+    session: &Session,
+) -> impl Iterator<Item = (&'static Command, u32)> {
+    let queue = session.multi.iter().flat_map(|multi| &multi.queue);
+    queue.map(|queued| {
+        let command = parts.index.all()[usize::from(queued.number)];
+        let args = SmallVec::<[_; 8]>::from_iter(queued.args.iter().map(|a| a.of(&queued.request)));
+        (command, scripting::effective_flags(parts, command, &args))
+    })
 }
 
 fn queued(session: &Session) -> u32 {

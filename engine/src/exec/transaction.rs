@@ -322,6 +322,8 @@ fn execute_queued(
     let args: SmallVec<[&[u8]; 8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
     let number = usize::from(queued.number);
     let command = parts.index.all()[number];
+    // A script was queued with the flags that it declared then, which do not even say that it reads.
+    session.transaction_flags |= command.flags;
     let request = Request {
         args: &args,
         raw: Some(&queued.request),

@@ -161,6 +161,46 @@ fn reads_wait_for_the_writes_that_they_show() {
     assert_eq!(node.send(4, "INCR k"), "", "its writes wait");
 }
 
+#[test]
+fn a_transaction_waits_for_what_a_script_without_writes_shows() {
+    let mut node = primary(1);
+    let script = r##""#!lua flags=no-writes\nreturn redis.call('get', 'k')""##;
+    assert_eq!(node.run("MULTI"), "+OK");
+    assert_eq!(node.run(&format!("EVAL {script} 0")), "+QUEUED");
+    assert_eq!(node.send(3, "SET k 1"), "");
+    assert_eq!(node.run("EXEC"), "");
+    let end = written(&node);
+    acknowledge(&mut node, 1, &format!("{end}"));
+    assert_eq!(node.heard(0), "*1 $1 1");
+}
+
+#[test]
+fn a_queued_function_that_is_replaced_by_a_writing_one_waits_as_a_write() {
+    let mut node = primary(1);
+    let load = |node: &mut Node, flags: &str| {
+        let callback = "function() return redis.call('incr', 'k') end";
+        let function = format!("{{function_name='f', callback={callback}, flags={{{flags}}}}}");
+        let library = format!("#!lua name=l\\nredis.register_function{function}");
+        node.send(3, &format!("FUNCTION LOAD REPLACE \"{library}\""));
+        let end = written(node);
+        acknowledge(node, 1, &format!("{end}"));
+        assert_eq!(node.heard(3), "$1 l");
+        end
+    };
+    load(&mut node, "'no-writes'");
+    assert_eq!(node.run("MULTI"), "+OK");
+    assert_eq!(node.run("FCALL f 0"), "+QUEUED");
+    let before = load(&mut node, "");
+    assert_eq!(node.send(3, "CLIENT PAUSE 500 WRITE"), "+OK");
+    assert_eq!(node.run("EXEC"), "");
+    assert_eq!(written(&node), before, "for the end of the pause");
+    node.advance(700);
+    assert_eq!(node.heard(0), "", "and for a replica");
+    let end = written(&node);
+    acknowledge(&mut node, 1, &format!("{end}"));
+    assert_eq!(node.heard(0), "*1 :1");
+}
+
 /// What a Sentinel sends to a server that it watches or promotes: if it had to wait, the server would count as dead.
 #[test]
 fn commands_without_data_do_not_wait() {
