@@ -153,7 +153,11 @@ pub(crate) fn redirect(
         readonly_session: session.is(alert::READONLY),
         asking: waits || session.is(alert::ASKING) || flags & flag::ASKING != 0,
         keys_here: keys.present,
-        keys_missing: if waits { 0 } else { keys.missing },
+        // XREADGROUP waits only for streams that exist, so a missing one may have moved, with its groups.
+        keys_missing: match waits && command.name != "xreadgroup" {
+            true => 0,
+            false => keys.missing,
+        },
         client: client_side(session),
     };
     if cross_slot {

@@ -494,6 +494,28 @@ fn key_that_expires_in_transit_is_not_redirected_before_it_arrives() {
     }
 }
 
+/// The list does not exist anywhere yet, so its client has nothing to follow.
+#[test]
+fn blocked_consumer_follows_its_stream() {
+    let mut node = node(true, "");
+    node.run("XGROUP CREATE {a}stream g $ MKSTREAM");
+    node.join(1);
+    node.join(2);
+    node.send(1, "XREADGROUP GROUP g c BLOCK 0 STREAMS {a}stream >");
+    node.send(2, "BLPOP {a}list 0");
+    node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+    node.asked_for.clear();
+    node.run("MIGRATE 127.0.0.1 1 {a}stream 0 5000");
+    let conn = node.connected();
+    node.advance(300);
+    assert_eq!(node.heard(1), "");
+    node.receive(conn, b"+OK\r\n+OK\r\n");
+    assert_eq!(node.heard(0), "+OK");
+    assert_eq!(node.heard(1), ASK);
+    node.advance(300);
+    assert_eq!(node.heard(2), "");
+}
+
 /// KB-92, KB-93: whatever the target replies, and wherever the connection breaks, a key is deleted if the target has
 /// acknowledged it, and only then.
 #[test]
