@@ -91,8 +91,7 @@ fn a_slot_is_not_imported_over_keys_that_are_being_deleted() {
 fn a_slot_that_was_taken_is_claimed_although_an_operator_would_import_it() {
     let mut pair = Pair::new("");
     let record = format!("taken {MIGRATION} {OTHER} 15495");
-    let cluster = pair.node.engine.parts.in_cluster_mut();
-    assert!(cluster.ledger_mut().load(record.as_bytes()));
+    pair.load_ledger(&record);
     pair.node.join(1);
     let reply = open_for_import(&mut pair);
     assert!(reply.contains("is changing hands"), "{reply}");
@@ -136,8 +135,7 @@ fn a_source_says_at_once_that_it_has_given_its_slots_up() {
 fn a_slot_that_was_taken_goes_on_to_a_redis_only_when_its_source_has_stopped_claiming_it() {
     let mut pair = Pair::new("");
     let record = format!("taken {MIGRATION} {OTHER} 3300");
-    let cluster = pair.node.engine.parts.in_cluster_mut();
-    assert!(cluster.ledger_mut().load(record.as_bytes()));
+    pair.load_ledger(&record);
     let claim = |slots| pong(OTHER, slots, 1, OTHER, Says::IsRedis);
     pair.answer_for(100, &claim("3300 8000-16383"));
     let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE {OTHER}");

@@ -31,8 +31,7 @@ fn a_found_record_waits_for_the_question_of_a_source_that_cannot_ask() {
     ] {
         let mut pair = Pair::new("");
         let record = format!("taken {MIGRATION} {OTHER} 15495");
-        let cluster = pair.node.engine.parts.in_cluster_mut();
-        assert!(cluster.ledger_mut().load(record.as_bytes()));
+        pair.load_ledger(&record);
         assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
         let answer = pong(OTHER, "8000-16383", 1, OTHER, says);
         pair.answer_for(20_000, &answer);
@@ -46,8 +45,7 @@ fn a_found_record_waits_for_the_question_of_a_source_that_cannot_ask() {
 fn a_source_announces_its_question_as_long_as_it_owns_the_slots() {
     let mut pair = Pair::new("");
     let record = format!("offered {MIGRATION} {OTHER} 3300");
-    let cluster = pair.node.engine.parts.in_cluster_mut();
-    assert!(cluster.ledger_mut().load(record.as_bytes()));
+    pair.load_ledger(&record);
     for (slots, epoch, awaits) in [("8000-16383", 1, true), ("3300 8000-16383", 3, false)] {
         pair.sent_pings();
         pair.answer_for(1500, &claim(OTHER, slots, epoch, OTHER));
@@ -132,8 +130,7 @@ fn the_slots_of_another_primary_of_the_shard_are_claimed_only_if_it_is_of_the_gr
 #[test]
 fn a_command_waits_for_an_offered_slot_only_while_the_node_owns_it() {
     let mut pair = Pair::new("min-replicas-to-ack 1");
-    let ledger = pair.node.engine.parts.in_cluster_mut().ledger_mut();
-    assert!(ledger.load(format!("offered {MIGRATION} {OTHER} 3300").as_bytes()));
+    pair.load_ledger(&format!("offered {MIGRATION} {OTHER} 3300"));
     pair.answer_for(200, &claim(OTHER, "8000-16383", 1, OTHER));
     assert_eq!(pair.node.run("SSUBSCRIBE {b}"), "");
     pair.answer_for(200, &claim(OTHER, "3300 8000-16383", 9, OTHER));
@@ -185,8 +182,7 @@ fn a_refusal_does_not_wait_behind_the_replies_of_a_primary_that_is_demoted_while
 #[test]
 fn a_primary_that_leaves_its_newest_slots_to_its_successor_ends_their_subscriptions() {
     let mut pair = Pair::with_replica_of(ME, "");
-    let ledger = pair.node.engine.parts.in_cluster_mut().ledger_mut();
-    assert!(ledger.load(format!("taken {MIGRATION} {OTHER} 3300").as_bytes()));
+    pair.load_ledger(&format!("taken {MIGRATION} {OTHER} 3300"));
     let shard = pair.node.run("CLUSTER MYSHARDID");
     assert!(pair.node.run("SSUBSCRIBE {b}").contains("ssubscribe"));
     pair.hear(&claim(
@@ -206,8 +202,7 @@ fn leader_with_ledger(ledger: &str, primary: &str) -> Pair {
     replica_of(&mut pair.node, 1);
     acknowledge(&mut pair.node, 1, "0");
     assert_eq!(pair.node.info("group_state"), "leader");
-    let cluster = pair.node.engine.parts.in_cluster_mut();
-    assert!(cluster.ledger_mut().load(ledger.as_bytes()));
+    pair.load_ledger(ledger);
     pair
 }
 
