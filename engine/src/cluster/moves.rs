@@ -251,7 +251,10 @@ impl Cluster {
         let Offer::Taken(taker) = self.offer_of(slot) else {
             return false;
         };
-        let is_later = |taker: &Node| taker.config_epoch < epoch;
+        // We may know only the target's old epoch, and that of the primary before us may be higher.
+        let is_later = |taker: &Node| {
+            taker.config_epoch < epoch && !self.are_of_one_shard(self.nodes.my_key(), claimant)
+        };
         self.nodes.node(claimant).id == taker || self.node_named(taker).is_some_and(is_later)
     }
 

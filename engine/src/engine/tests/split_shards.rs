@@ -53,6 +53,27 @@ fn a_source_announces_its_question_as_long_as_it_owns_the_slots() {
     }
 }
 
+/// The target has taken the slot, but its new epoch is not known yet.
+#[test]
+fn the_claim_of_a_replaced_primary_is_not_that_of_a_later_owner() {
+    for is_of_our_shard in [true, false] {
+        let mut pair = Pair::with_replica_of(ME, "");
+        let shard = match is_of_our_shard {
+            true => format!("{}", pair.node.engine.parts.in_cluster().my_shard()),
+            false => REPLICA.into(),
+        };
+        pair.hear(&claim(REPLICA, "", 5, &shard));
+        assert_eq!(pair.node.run("CLUSTER BUMPEPOCH"), "+BUMPED 6");
+        pair.load_ledger(&format!("offered {MIGRATION} {OTHER} 3300"));
+        let call = pair.node.called_with("OUTCOME");
+        pair.node.receive(call, b"+TAKEN\r\n");
+        pair.node
+            .receive(client(5), &claim(REPLICA, "3300", 5, &shard));
+        let slots = pair.node.engine.parts.in_cluster().shard_slots();
+        assert_eq!(slots.contains(3300), is_of_our_shard);
+    }
+}
+
 /// The replica may also be of the shard from which the source had the slot.
 #[test]
 fn keys_that_came_one_by_one_outlast_such_a_claim() {
