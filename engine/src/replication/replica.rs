@@ -83,6 +83,8 @@ pub(super) struct Following {
     data_end_unknown: bool,
     /// So many handshakes in a row have ended because the primary refused our options.
     refusals: u32,
+    /// The last handshake has announced port 0, so the primary does not count our acknowledgements.
+    announced_no_port: bool,
     /// The primary could not continue from our end: the next request is for what follows the data before the last
     /// keepalives, which we undo.
     from_data_end: bool,
@@ -175,6 +177,7 @@ impl Following {
             offset: 0,
             data_end_unknown: false,
             refusals: 0,
+            announced_no_port: false,
             from_data_end: false,
             received: Received::default(),
             channel: None,
@@ -491,8 +494,14 @@ impl Following {
         if silent > seconds(cx.settings.timeout_s) {
             self.time_out(cx);
         }
+        let has_new_port = self.announced_no_port && cx.settings.listening_port != 0;
         match self.state {
             State::Connect => self.connect(cx),
+            State::Connected { .. } if has_new_port && self.link.is_some() => {
+                cx.out
+                    .notice("Connecting to the master again, to announce our port");
+                self.lose(cx);
+            }
             State::Connected { pre_psync, .. } => {
                 self.retire_channel(cx);
                 if !pre_psync {

@@ -58,6 +58,21 @@ fn offset(node: &mut Node) -> u64 {
     node.info("slave_repl_offset").parse().unwrap()
 }
 
+/// Until then its primary takes it for a tool, whose acknowledgements do not count.
+#[test]
+fn a_replica_that_has_announced_no_port_connects_again_when_it_has_one() {
+    let [payload, _] = payloads(&snapshot(&[]));
+    for port in [0, 7001] {
+        let mut node = Node::start(config(&format!("port {port}")), Disk::default());
+        let conn = synchronised(&mut node, 1, &payload);
+        node.advance(2000);
+        assert!(!node.closed.contains(&conn));
+        assert_eq!(node.run("CONFIG SET port 7002"), "+OK");
+        node.advance(2000);
+        assert_eq!(node.closed.contains(&conn), port == 0);
+    }
+}
+
 /// The reload would put the old data back, under the primary's offset.
 #[test]
 fn a_snapshot_that_is_loaded_during_a_reload_waits_for_its_end() {

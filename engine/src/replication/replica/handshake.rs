@@ -107,6 +107,7 @@ impl Following {
             self.send(cx, &auth);
             steps.push_back(Step::Auth);
         }
+        self.announced_no_port = settings.listening_port == 0;
         let port = settings.listening_port.to_string();
         self.send(cx, &[b"REPLCONF", b"listening-port", port.as_bytes()]);
         steps.push_back(Step::Port);
