@@ -164,7 +164,7 @@ pub(crate) fn redirect(
         return route_all(cluster, now, &route, &keys.other_slots);
     }
     let route = match cluster.route(now, &route) {
-        // Nor do its channels get those for reads.
+        // A transaction's channels may be refused where its reads are not.
         Route::Local if keys.has_channel && !route.pubsub_shard => {
             let channels = RouteRequest {
                 pubsub_shard: true,
@@ -262,10 +262,22 @@ impl<'a> KeyScan<'a> {
         word: impl Fn(usize) -> &'a [u8],
         first_hash: Option<u64>,
     ) {
+        let is_channel = is_pubsub_shard(command);
+        self.has_channel |= is_channel;
         // If the arguments are contradictory there are no keys: the command will fail.
         let _ = command.each_key(words, &word, |i, _| {
-            self.add_slot_of(word(i), first_hash);
-            self.add_key(command, word(i));
+            let key = word(i);
+            if self.first_key != Some(key) {
+                self.add_slot_of(key, first_hash);
+                match self.first_key {
+                    _ if is_channel => {}
+                    Some(_) => self.multi_key = true,
+                    None => self.first_key = Some(key),
+                }
+            }
+            if self.migrating {
+                self.count(command, key);
+            }
         });
     }
 
@@ -279,7 +291,6 @@ impl<'a> KeyScan<'a> {
                 self.slot = Some(slot);
                 self.migrating = self.cluster.is_open(slot);
             }
-            Some(_) if self.first_key == Some(key) => {}
             Some(slot) => {
                 self.other_slots
                     .extend(Some(slot_of(key)).filter(|other| *other != slot));
@@ -287,18 +298,10 @@ impl<'a> KeyScan<'a> {
         }
     }
 
-    fn add_key(&mut self, command: &Command, key: &'a [u8]) {
-        let is_channel = is_pubsub_shard(command);
-        match self.first_key {
-            _ if is_channel => self.has_channel = true,
-            Some(first) => self.multi_key = self.multi_key || first != key,
-            None => self.first_key = Some(key),
-        }
-        if !self.migrating {
-            return;
-        }
+    /// Counts a key of an open slot as present or missing.
+    fn count(&mut self, command: &Command, key: &[u8]) {
         // Channels, and cursors of CLUSTERSCAN, do not move before their slot does.
-        if is_channel || command.name == "clusterscan" || self.is_here(key) {
+        if is_pubsub_shard(command) || command.name == "clusterscan" || self.is_here(key) {
             self.present += 1;
         } else {
             self.missing += 1;
