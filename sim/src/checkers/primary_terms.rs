@@ -179,6 +179,18 @@ impl PrimaryTerms {
         self.nodes[usize::from(node)].handover = pause;
     }
 
+    /// The node has become a primary in its cluster. If it had handed over just before, and its demotion had not taken effect
+    /// yet, its term goes on, but no longer in the pause.
+    pub fn end_pause(&self, history: &mut History, node: u16, now: Micros) {
+        for term in &mut history.terms {
+            if let Some((parent, Fork::Handover { until, .. })) = &mut term.parent
+                && self.of(node) == Some(*parent)
+            {
+                *until = now.min(*until);
+            }
+        }
+    }
+
     /// The node has deleted the data with which its term began: for `CLUSTER RESET`, or because it has no slots. (A
     /// replication group has to make up for that.)
     pub fn on_data_deleted(&self, history: &mut History, node: u16) {
@@ -280,6 +292,20 @@ mod tests {
             NO_TERM
         );
         assert_eq!(history.terms[0].end, Some(4));
+    }
+
+    #[test]
+    fn a_pause_ends_early_only_if_the_old_primary_takes_over_again() {
+        for (node, until) in [(0, 4), (1, 100)] {
+            let (mut terms, mut history) = (PrimaryTerms::new([false; 2]), History::default());
+            terms.observe(&mut history, 0, 1, &standing(true, b'a', 7));
+            terms.observe(&mut history, 1, 2, &standing(false, b'a', 7));
+            terms.on_promotion(1, Some(2..100));
+            terms.observe(&mut history, 1, 3, &standing(true, b'b', 7));
+            terms.end_pause(&mut history, node, 4);
+            let fork = Fork::Handover { offset: 7, until };
+            assert_eq!(history.terms[1].parent, Some((0, fork)));
+        }
     }
 
     #[test]

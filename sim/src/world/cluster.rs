@@ -346,6 +346,7 @@ impl World<'_> {
             _ => None,
         };
         self.terms.on_promotion(id, pause);
+        self.terms.end_pause(&mut self.history, id, now);
         self.marks.hit(match mandate {
             Mandate::Automatic => "promotion.automatic",
             Mandate::Coordinated(_) => "promotion.coordinated",
