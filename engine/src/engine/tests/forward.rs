@@ -44,21 +44,27 @@ fn a_forwarded_transaction_does_not_wait_for_this_nodes_replicas() {
 
 #[test]
 fn a_forwarded_transaction_follows_ask_only_if_the_source_has_none_of_its_keys() {
-    for (first, follows) in [("GET {a}here", false), ("PING", true)] {
+    let ask = "-ASK 15495 127.0.0.1:1";
+    for (second, reply, follows) in [
+        ("GET {a}here", "+QUEUED", false),
+        ("INCR {a}here", "-NOREPLICAS Not enough", false),
+        ("GET {a}left", ask, true),
+        ("PING", "+QUEUED", true),
+    ] {
         let mut node = node(false, "cluster-forward yes");
-        for line in ["MULTI", first, "GET {a}gone", "EXEC"] {
+        for line in ["MULTI", "GET {a}gone", second, "EXEC"] {
             node.run(line);
         }
         let call = node.called_with("FORWARD");
         node.receive(call, b"+OK\r\n");
         node.sent(call);
-        let replies = b"+OK\r\n+QUEUED\r\n-ASK 15495 127.0.0.1:1\r\n-EXECABORT no\r\n";
-        node.receive(call, replies);
+        let replies = ["+OK", ask, reply, "-EXECABORT no", ""].join("\r\n");
+        node.receive(call, replies.as_bytes());
         node.advance(100);
         let next = node.sent(call);
         let has = |word| memchr::memmem::find(&next, word).is_some();
         assert!(has(b"MULTI".as_slice()), "it is sent again");
-        assert_eq!(has(b"ASKING"), follows, "{first}");
+        assert_eq!(has(b"ASKING"), follows, "{second}");
     }
 }
 

@@ -31,8 +31,8 @@ pub(super) struct Part {
     pub target: Target,
     pub commands: Bytes,
     pub count: usize,
-    /// In a transaction: how many commands have no key.
-    pub keyless: usize,
+    /// In a transaction: how many commands have keys.
+    pub with_keys: usize,
     /// What to send instead if the node lacks a script.
     pub with_script: Option<Bytes>,
 }
@@ -115,7 +115,7 @@ fn part(target: Target, words: &[&[u8]]) -> Part {
         target,
         commands: commands.into(),
         count: 1,
-        keyless: 0,
+        with_keys: 0,
         with_script: None,
     }
 }
@@ -254,7 +254,7 @@ fn transaction(
     multi: &Multi,
     watched: Option<u16>,
 ) -> Result<(Part, u16), CommandError> {
-    let (mut commands, mut slot, mut keyless) = (Vec::new(), None, 0);
+    let (mut commands, mut slot, mut with_keys) = (Vec::new(), None, 0);
     write_command(&mut commands, &[b"MULTI"]);
     for queued in &multi.queue {
         let command = parts.index.all()[usize::from(queued.number)];
@@ -273,7 +273,7 @@ fn transaction(
             return Err(not_in_transaction(command));
         }
         slot = slot.or(own);
-        keyless += usize::from(own.is_none());
+        with_keys += usize::from(own.is_some());
         // (A failure inside of the transaction could not be made good.)
         commands.extend(
             with_script(parts, command, &words)
@@ -290,7 +290,7 @@ fn transaction(
         target: Target::Slot(slot),
         commands: commands.into(),
         count: multi.queue.len() + 2,
-        keyless,
+        with_keys,
         with_script: None,
     };
     Ok((part, slot))

@@ -83,8 +83,8 @@ struct Leg {
     waiting: VecDeque<(usize, usize)>,
     /// An error that the first of these parts has got before its last reply.
     early_error: Option<Bytes>,
-    /// How many of that part's commands the node has queued.
-    queued: usize,
+    /// How many of that part's commands the node has answered with ASK.
+    asks: usize,
 }
 
 fn error(text: &str) -> Bytes {
@@ -295,7 +295,7 @@ impl Request {
                 node,
                 waiting,
                 early_error: None,
-                queued: 0,
+                asks: 0,
             });
         }
     }
@@ -311,7 +311,7 @@ impl Request {
                 let passes = |error: &[u8]| PASSING.iter().any(|code| error.starts_with(code));
                 let part = &self.states[*index].part;
                 let is_of_multi = *lacking + 1 == part.count && part.commands.starts_with(MULTI);
-                leg.queued += usize::from(RawReply(&reply).text() == Some(b"QUEUED"));
+                leg.asks += usize::from(reply.starts_with(b"-ASK "));
                 match RawReply(&reply).error() {
                     Some(error) if passes(error) => drop(leg.early_error.get_or_insert(reply)),
                     // (A Redis executes the commands one by one.)
@@ -324,10 +324,10 @@ impl Request {
             }
             let index = *index;
             leg.waiting.pop_front();
-            let has_keys = core::mem::take(&mut leg.queued) > self.states[index].part.keyless;
+            let may_have_keys = core::mem::take(&mut leg.asks) < self.states[index].part.with_keys;
             let reply = match leg.early_error.take() {
                 // The target would execute it if a failed MIGRATE has left old copies of those keys there.
-                Some(early) if has_keys && early.starts_with(b"-ASK ") => {
+                Some(early) if may_have_keys && early.starts_with(b"-ASK ") => {
                     error("TRYAGAIN Some of the transaction's keys have not moved yet")
                 }
                 early => early.unwrap_or(reply),
