@@ -125,7 +125,7 @@ impl Cluster {
             return;
         }
         let claimed = usize::from(new.len());
-        self.note_unclaimed(claim.node, &new);
+        self.note_unclaimed(claim, &new);
         new.subtract(&self.nodes.node(claim.node).slots);
         for run in self.like_runs(&new) {
             let slot = run.start;
@@ -179,10 +179,14 @@ impl Cluster {
     }
 
     /// Notes which of its slots a node has given up, while their new owner is not known yet.
-    fn note_unclaimed(&mut self, node: NodeKey, claimed: &SlotSet) {
-        let mut slots = self.nodes.node(node).slots.clone();
+    fn note_unclaimed(&mut self, claim: &Claim<'_>, claimed: &SlotSet) {
+        let node = self.nodes.node(claim.node);
+        let (mut slots, is_late) = (node.slots.clone(), claim.epoch < node.config_epoch);
         let unclaimed = &mut self.nodes.slots.unclaimed;
-        unclaimed.subtract(&slots);
+        // The slots of a late packet would get the node's newer epoch, and so win against their new owner.
+        if !is_late {
+            unclaimed.subtract(&slots);
+        }
         slots.subtract(claimed);
         unclaimed.unite(&slots);
     }

@@ -74,6 +74,20 @@ fn the_claim_of_a_replaced_primary_is_not_that_of_a_later_owner() {
     }
 }
 
+/// Or they would pass for a part of the newer claim, and win against their real owner.
+#[test]
+fn a_late_packet_does_not_claim_slots_again_that_a_newer_epoch_has_given_up() {
+    for (epoch, owner) in [(1, REPLICA), (7, OTHER)] {
+        let mut pair = Pair::new("");
+        pair.answer_for(100, &claim(OTHER, "8000-14999", 7, OTHER));
+        pair.answer_for(100, &claim(OTHER, "8000-16383", epoch, OTHER));
+        pair.hear(&claim(REPLICA, "15000-16383", 6, REPLICA));
+        let mut nodes = pair.node.engine.parts.in_cluster().nodes().by_name();
+        let found = nodes.find(|node| node.slots.contains(15000)).unwrap();
+        assert_eq!(format!("{}", found.id), owner);
+    }
+}
+
 /// The replica may also be of the shard from which the source had the slot.
 #[test]
 fn keys_that_came_one_by_one_outlast_such_a_claim() {
