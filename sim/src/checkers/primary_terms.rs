@@ -148,6 +148,23 @@ impl PrimaryTerms {
         term
     }
 
+    /// The node was promoted in this turn. If it is a replica again, nobody has seen its term, but it may have written in it.
+    pub fn note_unseen_term(
+        &mut self,
+        history: &mut History,
+        node: u16,
+        now: Micros,
+        standing: &Standing,
+    ) {
+        if !standing.primary && self.of(node).is_none() {
+            let before = Standing {
+                primary: true,
+                ..*standing
+            };
+            self.observe(history, node, now, &before);
+        }
+    }
+
     /// A new primary may have fetched its data from a replica, under an id that names no term.
     fn note_fetched_data(&mut self, node: u16, standing: &Standing) {
         let begins_term = standing.primary && !standing.loading && self.of(node).is_none();

@@ -59,6 +59,7 @@ impl World<'_> {
         let terms = RefCell::new(&mut self.terms);
         let stream = RefCell::new(&mut self.stream);
         let standing_now = Cell::new(Standing::default());
+        let was_promoted = Cell::new(false);
         let (bus, sentinels, trace) = (&mut self.cluster.bus, &mut self.sentinels, &mut self.trace);
         let (story, options) = (RefCell::new(&mut self.story), self.options);
         let observed = &mut self.observed[usize::from(id)];
@@ -76,6 +77,9 @@ impl World<'_> {
                 });
             }
             standing_now.set(standing);
+            if was_promoted.take() {
+                (terms.borrow_mut()).note_unseen_term(history, id, now, &standing);
+            }
             if let Some(last) = observed
                 && last.terms == history.terms.len()
                 && last.standing == standing
@@ -125,6 +129,9 @@ impl World<'_> {
         };
         let mut lines = Vec::new();
         let mut tell = |_, text: &str| {
+            if text.starts_with("MASTER MODE enabled") {
+                was_promoted.set(true);
+            }
             if text.starts_with("MASTER MODE enabled (failover request") {
                 // The old primary has become a replica already.
                 terms.borrow_mut().on_promotion(id, Some(0..Micros::MAX));
