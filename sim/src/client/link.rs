@@ -60,6 +60,13 @@ impl Link {
         });
     }
 
+    /// Whether the connection, or the next reply, has not come in time.
+    pub fn is_late(&self, now: Micros, timeout_us: u64) -> bool {
+        let is_over = |since: Micros| since + timeout_us <= now;
+        self.sent.front().is_some_and(|sent| is_over(sent.at))
+            || !self.connected && is_over(self.opened)
+    }
+
     /// Holds back what is added to the output from now on, unless it is behind a pause already.
     pub fn pause_until(&mut self, until: Micros) {
         self.pause.get_or_insert((until, self.out.len()));

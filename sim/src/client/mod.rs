@@ -259,16 +259,14 @@ impl Client {
             if self.settings.slow.is_some() {
                 self.read(env, node, usize::MAX);
             }
-            let timeout = self.settings.timeout_us;
-            let late = |link: &Link| {
-                let waiting = link
-                    .sent
-                    .front()
-                    .is_some_and(|sent| sent.at + timeout <= env.now);
-                waiting || (!link.connected && link.opened + timeout <= env.now)
-            };
-            if self.links.get(&node).is_some_and(late) {
-                self.on_connection_end(env, node);
+            let is_late = |link: &&mut Link| link.is_late(env.now, self.settings.timeout_us);
+            match self.links.get_mut(&node).filter(is_late) {
+                // The audit judges the servers, not how long large values take on a slow network.
+                Some(link) if self.auditor && env.net.is_arriving(link.end) => {
+                    link.sent.iter_mut().for_each(|sent| sent.at = env.now);
+                }
+                Some(_) => self.on_connection_end(env, node),
+                None => {}
             }
         }
         while self.may_issue() && self.next_issue <= env.now {

@@ -380,6 +380,14 @@ impl Network {
         })
     }
 
+    /// Whether data is on its way to this end.
+    pub fn is_arriving(&self, end: EndRef) -> bool {
+        self.conn(end.conn).is_some_and(|conn| {
+            let pipe = &conn.pipes[usize::from(end.side)];
+            !pipe.void && pipe.buf.len() > pipe.head + pipe.ready
+        })
+    }
+
     /// The stamps of the data that is [readable](Self::readable).
     pub fn stamps(&self, end: EndRef) -> Stamps {
         let stamps = |conn: &Conn| conn.pipes[usize::from(end.side)].stamps();
