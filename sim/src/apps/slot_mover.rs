@@ -16,6 +16,9 @@ use crate::scenario::{name, number};
 use crate::time::{MS, Micros, SEC};
 use crate::workload;
 
+/// The longest mean pause after the faults, when a move has to end within the time limit of L3.
+const LAST_PAUSE_US: Micros = 500 * MS;
+
 /// See the module's documentation.
 #[derive(Debug)]
 pub(super) struct SlotMover {
@@ -187,6 +190,9 @@ impl Application for SlotMover {
 
     fn tick(&mut self, env: &mut Context<'_>) {
         self.wake_at = Some(env.now + 100 * MS);
+        if env.now >= self.until {
+            self.pause_us = self.pause_us.min(LAST_PAUSE_US);
+        }
         if let Some(current) = &mut self.current
             && matches!(current.step, Step::Importing)
         {
