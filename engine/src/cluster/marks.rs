@@ -59,11 +59,22 @@ impl Cluster {
 
     /// Opens the marked slots that have not reached their target, as far as this node knows.
     pub fn reopen_slots(&mut self, now: Now) {
+        self.reopen(now, self.moves.ledger.marks().to_vec());
+    }
+
+    /// The same for a source only. (A target imports the slots again whose keys it has.)
+    pub(crate) fn reopen_migrating_slots(&mut self, now: Now) {
+        let mut marks = self.moves.ledger.marks().to_vec();
+        marks.retain(|mark| mark.step == Step::Migrating);
+        self.reopen(now, marks);
+    }
+
+    fn reopen(&mut self, now: Now, marks: Vec<Mark>) {
         if planted::is(Bug::ForgetsOpenSlots) {
             return;
         }
         let me = self.nodes.my_key();
-        for Mark { step, peer, slots } in self.moves.ledger.marks().to_vec() {
+        for Mark { step, peer, slots } in marks {
             let Some(peer) = self.nodes.find(&peer).filter(|peer| *peer != me) else {
                 continue;
             };

@@ -13,6 +13,7 @@ use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
+use crate::exec::parts::condition;
 use crate::exec::{blocking, moves, pubsub, scripting};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::planted::{self, Bug};
@@ -359,10 +360,14 @@ impl Engine {
         }
         // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
         let has_group = self.parts.config.min_replicas_to_ack > 0;
+        // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
+        let has_all_marks = self.parts.is(condition::STRICT);
         self.with_cluster(now, |cluster| {
             if has_group && !cluster.is_replica() {
                 cluster.reopen_slots(now);
                 cluster.keep_loaded_keys(&foreign);
+            } else if has_all_marks && !cluster.is_replica() {
+                cluster.reopen_migrating_slots(now);
             }
             cluster.reconcile(now, &slots);
         });

@@ -274,6 +274,24 @@ fn keys_that_have_just_arrived_are_not_dropped_as_foreign() {
     }
 }
 
+/// `nodes.conf` has nothing of the move, for a full disk or a crash. But the target may have keys: `ASK` does not wait for that file.
+#[test]
+fn a_source_that_loses_no_write_remembers_its_open_slots() {
+    for (is_cancelled, reply) in [(false, ASK), (true, "$-1")] {
+        let mut node = node(true, "appendonly yes\nappendfsync always");
+        let conf = node.disk.content("nodes.conf").unwrap().to_vec();
+        node.run(&format!("CLUSTER SETSLOT 15495 MIGRATING {OTHER}"));
+        assert_eq!(node.run("SET {a}new 1"), ASK);
+        if is_cancelled {
+            assert_eq!(node.run("CLUSTER SETSLOT 15495 STABLE"), "+OK");
+        }
+        node.disk.put("nodes.conf", &conf);
+        let mut node = node.restart(Loss::All, 0);
+        node.advance(9000);
+        assert_eq!(node.run("GET {a}new"), reply);
+    }
+}
+
 /// A node that got a slot key by key long ago. It has restarted, and its append-only file is loaded beyond the mark of that move.
 fn loading_after_an_import(keys_have_left: bool) -> (Node, ConnId) {
     let settings = "appendonly yes\nappendfsync always\nkey-load-delay 20000";
