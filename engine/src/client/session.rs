@@ -117,7 +117,7 @@ pub enum Blocked {
     Config {
         /// The reply, a simple string.
         reply: alloc::string::String,
-        /// The command was CLUSTER SAVECONFIG, so a failed save is an error.
+        /// A failed save is an error, as it is for CLUSTER SAVECONFIG and SETSLOT.
         saving: bool,
     },
     /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.

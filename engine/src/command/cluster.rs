@@ -261,10 +261,13 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         true => transaction::depends_on_data(s.session),
         false => moves::journal_marks(s.parts),
     }
-    match must_be_durable {
-        true => ok_when_durable(s),
-        false => ok_when_epoch_durable(s),
-    }
+    let version = match must_be_durable {
+        true => s.parts.in_cluster().version(),
+        false => s.parts.in_cluster().epoch_version(),
+    };
+    // A failed save is an error: after OK, a tool moves keys or tells other nodes.
+    reply_when_saved(s, version, "OK", true);
+    Ok(())
 }
 
 /// `CLUSTER BUMPEPOCH`. <https://redis.io/commands/cluster-bumpepoch/>

@@ -639,6 +639,30 @@ fn migrating_a_slot_is_durable_with_appendfsync_always() {
     }
 }
 
+/// After OK a tool would move keys, or tell other nodes, and a crash would undo the order.
+#[test]
+fn setslot_reports_a_failed_save_that_it_has_waited_for() {
+    let config = Config {
+        cluster_enabled: true,
+        port: 21790,
+        ..Config::default()
+    };
+    let mut server = Server::with_conf(config, NEIGHBOURS);
+    server.advance(1000);
+    let importing = "CLUSTER SETSLOT 7 IMPORTING 1111111111111111111111111111111111111111";
+    assert_eq!(server.run("CLUSTER DELSLOTS 7"), "+OK");
+    assert_eq!(server.run(importing), "+OK");
+    server.advance(1000);
+    server.disk = Disk::Full;
+    let order = "CLUSTER SETSLOT 7 NODE 2222222222222222222222222222222222222222";
+    let failed = "-ERR error saving the cluster node config: No space left on device";
+    assert_eq!(server.run(order), failed);
+    server.disk = Disk::Works;
+    assert_eq!(server.run(order), "");
+    server.advance(1100);
+    assert_eq!(server.replies(), "+OK");
+}
+
 /// The mark would be in no journal, and the data that the node fetches later would close the slot again.
 #[test]
 fn a_member_that_has_only_just_been_elected_opens_no_slot() {

@@ -286,7 +286,7 @@ impl Engine {
         self.answer_config_waits(|waits| waits <= version, None);
     }
 
-    /// Answers clients that wait for nodes.conf; with an error, those that asked to save it (CLUSTER SAVECONFIG).
+    /// Answers clients that wait for nodes.conf; with an error, those that rely on a save that has failed.
     fn answer_config_waits(&mut self, due: impl Fn(u64) -> bool, failed: Option<&str>) {
         let waits = &mut self.parts.sessions.config_waits;
         let conns: Vec<_> = waits.extract_if(.., |w| due(w.1)).map(|w| w.0).collect();
