@@ -227,13 +227,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "NOREPLICAS Not enough good replicas to write.",
         ));
     }
-    let mut must_be_durable = false;
+    let owns = |s: &Server<'_>| s.parts.in_cluster().nodes().me().slots.contains(slot);
+    let was_owner = owns(s);
     match args.get(4) {
         Some(id) if args.len() == 5 && is(b"migrating") => {
             cluster(s)?.set_slot_migrating(now, slot, id)?;
-            // No write may be lost here: before a key moves, the node that it moves to must be durable.
-            must_be_durable = s.parts.is(condition::STRICT);
-            if must_be_durable || s.parts.keyspace.store.slot_size(slot) > 0 {
+            if s.parts.keyspace.store.slot_size(slot) > 0 {
                 cluster(s)?.flush(now);
             }
         }
@@ -256,6 +255,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP",
             ));
         }
+    }
+    // Where no write may be lost, an owner must know after a crash whether missing keys are on another node: it must
+    // neither forget a move nor find one again that was cancelled.
+    let must_be_durable = s.parts.is(condition::STRICT) && was_owner && owns(s);
+    if must_be_durable {
+        cluster(s)?.flush(now);
     }
     match s.session.is(alert::MULTI) {
         true => transaction::depends_on_data(s.session),

@@ -24,6 +24,8 @@ enum Disk {
     Hangs,
     /// Writes fail.
     Full,
+    /// Writes of nodes.conf fail. (A reply that waits for the append-only file would not show that it waits for this one.)
+    FullForNodesConf,
 }
 
 /// An engine with one client and a simulated disk.
@@ -99,6 +101,7 @@ impl Server {
             written: 0,
             message: message.into(),
         };
+        let is_nodes_conf = |piece: &[u8]| String::from_utf8_lossy(piece).contains("currentEpoch");
         match request {
             DiskRequest::Open { path, mode, .. }
                 if path == "nodes.conf" && *mode == OpenMode::Read && !self.conf.is_empty() =>
@@ -111,7 +114,11 @@ impl Server {
                 mode: OpenMode::Read,
                 ..
             } => Err(error(DiskErrorKind::NotFound, "No such file or directory")),
-            DiskRequest::Write { .. } if self.disk == Disk::Full => {
+            DiskRequest::Write { data, .. }
+                if self.disk == Disk::Full
+                    || self.disk == Disk::FullForNodesConf
+                        && data.iter().any(|piece| is_nodes_conf(piece)) =>
+            {
                 Err(error(DiskErrorKind::NoSpace, "No space left on device"))
             }
             DiskRequest::Open { .. } => Ok(DiskReply::Opened { len: 0 }),
@@ -620,22 +627,35 @@ const NEIGHBOURS: &str = "\
     2222222222222222222222222222222222222222 127.0.0.1:21790@31790 myself,master - 0 0 2 connected 0-16383\n\
     vars currentEpoch 2 lastVoteEpoch 0\n";
 
-/// With `appendfsync always`, a crash must not restore the ownership of a slot whose keys have moved away.
+/// With `appendfsync always`, a crash must not restore the ownership of a slot whose keys have moved away. Nor may it open a
+/// slot again whose move was cancelled: source and target would send clients to each other.
 #[test]
-fn migrating_a_slot_is_durable_with_appendfsync_always() {
-    for (policy, reply) in [(AppendFsync::EverySec, "+OK"), (AppendFsync::Always, "")] {
-        let config = Config {
-            cluster_enabled: true,
-            port: 21790,
-            appendonly: true,
-            appendfsync: policy,
-            ..Config::default()
-        };
-        let mut server = Server::with_conf(config, NEIGHBOURS);
-        server.advance(1000);
-        server.disk = Disk::Hangs;
-        let order = "CLUSTER SETSLOT 7 MIGRATING 1111111111111111111111111111111111111111";
-        assert_eq!(server.run(order), reply);
+fn an_owner_opens_and_closes_a_slot_durably_with_appendfsync_always() {
+    let open = "CLUSTER SETSLOT 7 MIGRATING 1111111111111111111111111111111111111111";
+    let keep = "CLUSTER SETSLOT 7 NODE 2222222222222222222222222222222222222222";
+    let failed = "-ERR error saving the cluster node config: No space left on device";
+    for order in [open, "CLUSTER SETSLOT 7 STABLE", keep] {
+        for (policy, disk, reply) in [
+            (AppendFsync::EverySec, Disk::Hangs, "+OK"),
+            (AppendFsync::Always, Disk::Works, "+OK"),
+            (AppendFsync::Always, Disk::FullForNodesConf, failed),
+        ] {
+            let config = Config {
+                cluster_enabled: true,
+                port: 21790,
+                appendonly: true,
+                appendfsync: policy,
+                ..Config::default()
+            };
+            let mut server = Server::with_conf(config, NEIGHBOURS);
+            server.advance(1000);
+            if order != open {
+                assert_eq!(server.run(open), "+OK");
+                server.advance(1000);
+            }
+            server.disk = disk;
+            assert_eq!(server.run(order), reply, "{order}");
+        }
     }
 }
 
