@@ -50,9 +50,15 @@ pub struct FailoverRequest {
     pub force: bool,
 }
 
+/// Where a replica can be asked to take over. A client that only reads the stream announces no port.
+fn address(link: &Link) -> Option<(&str, u16)> {
+    let port = u16::try_from(link.replconf.port).ok()?;
+    (port != 0).then(|| (link.ip(), port))
+}
+
 impl Replication {
     fn replica(&self, host: &str, port: u16) -> Option<&Link> {
-        let is = |link: &&Link| link.ip() == host && link.replconf.port == i64::from(port);
+        let is = |link: &&Link| address(link) == Some((host, port));
         self.serving.links.iter().find(is)
     }
 
@@ -71,7 +77,7 @@ impl Replication {
         if self.following() {
             return Err("ERR FAILOVER is not valid when server is a replica.");
         }
-        if self.serving.links.is_empty() {
+        if self.serving.links.iter().find_map(address).is_none() {
             return Err("ERR FAILOVER requires connected replicas.");
         }
         if request.force && (request.target.is_none() || request.timeout_ms.is_none()) {
@@ -165,19 +171,13 @@ impl Replication {
             return self.hand_over(now, journal, &host, port, Handover::Forced);
         }
         let end = journal.end();
-        let (serving, target) = (&self.serving, &failover.target);
-        let wanted = |link: &&Link| match target {
-            Some((host, port)) => link.ip() == host && link.replconf.port == i64::from(*port),
-            None => true,
-        };
-        let synced = |link: &Link| link.state == LinkState::Online && link.ack_offset == end;
-        let Some(link) = (serving.links.iter().filter(wanted)).find(|link| synced(link)) else {
+        let is_synced = |link: &&Link| link.state == LinkState::Online && link.ack_offset == end;
+        let target = (failover.target.as_ref()).map(|(host, port)| (host.as_str(), *port));
+        let mut synced = (self.serving.links.iter().filter(is_synced)).filter_map(address);
+        let Some((host, port)) = synced.find(|at| target.is_none_or(|target| target == *at)) else {
             return;
         };
-        let Ok(port) = u16::try_from(link.replconf.port) else {
-            return;
-        };
-        let host = link.ip().to_string();
+        let host = host.to_string();
         failover.target = Some((host.clone(), port));
         self.out.notice(format!(
             "Failover target {host}:{port} is synced, failing over."

@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::node::{Node, client, config, later};
 use super::pair::{ME, OTHER};
-use super::replica::{payloads, snapshot, synchronised};
+use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Loss};
 
@@ -61,6 +61,41 @@ fn the_old_primary_does_not_continue_without_those_writes() {
         assert_eq!(node.info("role"), "master");
         assert_eq!(node.info("sync_full") == "0", continues, "{command}");
         assert_eq!(node.info("connected_slaves"), "1");
+    }
+}
+
+/// Such as `redis-cli --replica`. The primary would follow port 0 for ever, with its writes paused.
+#[test]
+fn failover_does_not_choose_a_client_that_only_reads_the_stream() {
+    let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
+    node.join(1);
+    node.feed(1, b"PSYNC ? -1\r\n", 0);
+    node.advance(1500);
+    replica_of(&mut node, 2);
+    node.run("SET k 1");
+    let end = node.info("master_repl_offset");
+    acknowledge(&mut node, 1, &end);
+    let no_replica = "-ERR FAILOVER target HOST and PORT is not a replica.";
+    assert_eq!(node.run("FAILOVER TO 127.0.0.1 0"), no_replica);
+    assert_eq!(node.run("FAILOVER"), "+OK");
+    node.advance(200);
+    assert_eq!(node.info("master_failover_state"), "waiting-for-sync");
+    acknowledge(&mut node, 2, &end);
+    node.advance(200);
+    assert_eq!(node.info("master_port"), "7002");
+}
+
+#[test]
+fn failover_is_refused_if_no_replica_has_announced_a_port() {
+    for port in ["0", "-1", "65536"] {
+        let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
+        node.join(1);
+        node.send(1, &format!("REPLCONF listening-port {port}"));
+        node.feed(1, b"PSYNC ? -1\r\n", 0);
+        node.advance(1500);
+        assert_eq!(node.info("connected_slaves"), "1");
+        let refusal = "-ERR FAILOVER requires connected replicas.";
+        assert_eq!(node.run("FAILOVER"), refusal, "{port}");
     }
 }
 
