@@ -261,6 +261,10 @@ fn must_abort(parts: &Parts, session: &Session, now: Now) -> bool {
     if hidden && !revocation::may_read_watched_keys(parts, session) {
         return true;
     }
+    // Forwarding has ended since WATCH, as with ASKING. Only that other connection could tell of a change.
+    if parts.forwarding.is_watching(session.conn) {
+        return true;
+    }
     watched_changed(parts, session, now) && !planted::is(Bug::WatchesNothing)
 }
 

@@ -144,3 +144,54 @@ fn the_error_of_a_divided_write_says_if_a_part_was_executed() {
     assert_eq!(answer("MSET a 1 06S 2", ["-OOM", "-OOM"]), "-OOM");
     assert_eq!(answer("EXISTS a 06S", ["-BUSY", ":1"]), "-BUSY");
 }
+
+/// A node whose client watches a key on the other one, and the connection for that.
+fn watching() -> (Node, ConnId) {
+    let mut node = node(false, "cluster-forward yes\ncluster-databases 2");
+    assert_eq!(node.run("WATCH {a}key"), "");
+    let call = node.called_with("FORWARD");
+    node.receive(call, b"+OK\r\n");
+    node.receive(call, b"+OK\r\n");
+    assert_eq!(node.heard(0), "+OK");
+    node.sent(call);
+    (node, call)
+}
+
+/// Only the other node knows whether that key has changed.
+#[test]
+fn a_transaction_that_stays_here_fails_if_its_watch_was_forwarded() {
+    for end_of_forwarding in [
+        "ASKING",
+        "CLIENT FORWARD OFF",
+        "CLIENT TRACKING ON",
+        "CONFIG SET cluster-forward no",
+    ] {
+        let (mut node, call) = watching();
+        for reply in ["*-1", "*1 :1"] {
+            assert_eq!(node.run(end_of_forwarding), "+OK");
+            assert_eq!(node.run("MULTI"), "+OK");
+            assert_eq!(node.run("INCR 06S"), "+QUEUED");
+            assert_eq!(node.run("EXEC"), reply, "{end_of_forwarding}");
+        }
+        assert!(node.closed.contains(&call));
+    }
+}
+
+/// The connection that watches has the database, the protocol and the user that the client had then.
+#[test]
+fn a_transaction_is_not_sent_on_a_connection_that_no_longer_fits_its_client() {
+    for (change, reply) in [
+        ("SELECT 0", ""),
+        ("SELECT 1", "*-1"),
+        ("HELLO 3", "_"),
+        ("AUTH other secret", "*-1"),
+    ] {
+        let (mut node, call) = watching();
+        assert_eq!(node.run("ACL SETUSER other on >secret ~{a}* +@all"), "+OK");
+        for line in [change, "MULTI", "SET {a}key 1"] {
+            node.run(line);
+        }
+        assert_eq!(node.run("EXEC"), reply, "{change}");
+        assert_eq!(node.sent(call).is_empty(), !reply.is_empty(), "{change}");
+    }
+}

@@ -51,11 +51,18 @@ impl Identity {
 #[derive(Debug)]
 pub(super) struct Lease {
     pub call: ConnId,
-    pub peer: Peer,
+    peer: Peer,
     identity: Identity,
 }
 
-/// The connections that are not.
+impl Lease {
+    /// Whether it leads to this node, and has the user, the database and the protocol of this client.
+    pub fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
+        self.peer == *peer && self.identity == *identity
+    }
+}
+
+/// The connections that are idle.
 #[derive(Debug, Default)]
 pub(super) struct Pool {
     /// With since when, in monotonic microseconds; the latest last.

@@ -209,7 +209,8 @@ impl Request {
         (self.is_watched && self.legs.is_empty()).then(|| self.lose_watch(parts, client))
     }
 
-    /// The keys that the client has watched are elsewhere now, or their node is gone: its transaction must fail.
+    /// The keys that the client has watched are elsewhere now, or the connection that watches them is gone or no longer
+    /// fits the client: its transaction must fail.
     fn lose_watch(&mut self, parts: &mut Parts, client: ConnId) -> Bytes {
         let (Merge::Watch, Target::Slot(slot)) = (&self.merge, self.states[0].part.target) else {
             return plan::aborted(self.identity.resp3);
@@ -267,10 +268,10 @@ impl Request {
             }
         }
         for ((node, peer), indexes) in by_node {
-            let lease = match self
-                .watch
-                .take_if(|lease| lease.peer == peer && !parts.calls.has_ended(lease.call))
-            {
+            let is_usable = |lease: &mut Lease| {
+                lease.fits(&peer, &self.identity) && !parts.calls.has_ended(lease.call)
+            };
+            let lease = match self.watch.take_if(is_usable) {
                 Some(lease) => lease,
                 None if self.is_watched => return,
                 None => pool::lease(parts, peer, &self.identity),
