@@ -76,6 +76,9 @@ impl PrimaryTerms {
         // (Also while it loads: a reload may begin in the turn in which it became a replica.)
         if let Some(term) = state.term.take_if(|_| !standing.primary) {
             history.terms[term as usize].end = Some(now);
+            if standing.loading {
+                state.data = Some((term, Fork::Offset(standing.offset)));
+            }
         }
         if standing.loading {
             return state.term.unwrap_or(NO_TERM);
@@ -437,6 +440,20 @@ mod tests {
         assert_eq!(terms.observe(&mut history, 0, 2, &reloading(true)), 0);
         let demoted = terms.observe(&mut history, 0, 3, &reloading(false));
         assert_eq!((demoted, history.terms[0].end), (NO_TERM, Some(3)));
+    }
+
+    #[test]
+    fn a_primary_that_dies_in_a_reload_after_its_demotion_may_lose_writes() {
+        let (mut terms, mut history) = (PrimaryTerms::new([false; 1]), History::default());
+        let reloading = Standing {
+            loading: true,
+            ..standing(false, b'a', 10)
+        };
+        terms.observe(&mut history, 0, 1, &standing(true, b'a', 10));
+        terms.observe(&mut history, 0, 5, &reloading);
+        terms.gone(&mut history, 0, 5, Fork::Time(3));
+        terms.observe(&mut history, 0, 6, &standing(true, b'b', 0));
+        assert_eq!(history.terms[1].parent, Some((0, Fork::Anything)));
     }
 
     #[test]
