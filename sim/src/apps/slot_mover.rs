@@ -109,10 +109,14 @@ impl SlotMover {
             env.marks.hit("keys.in-doubt");
             self.in_doubt.push(op);
         }
+        // A shard can have two primaries for a while. If the other one owns the slot, its keys have not moved yet.
+        let has_left = || {
+            let owner = owner_seen_by(&env.nodes[usize::from(current.source)], current.group);
+            owner.map(shard_of) != Some(shard_of(current.source))
+        };
         current.step = match (&current.step, &reply) {
-            _ if says("ERR I'm already the owner") || says("ERR I'm not the owner") => {
-                Step::AssignOnTarget
-            }
+            _ if says("ERR I'm already the owner") => Step::AssignOnTarget,
+            _ if says("ERR I'm not the owner") && has_left() => Step::AssignOnTarget,
             _ if says("ERR Target instance replied with error: OOM") && env.now >= self.until => {
                 Step::MakeRoom
             }
@@ -273,21 +277,18 @@ fn primary_beside(nodes: &[Node], member: u16) -> u16 {
     primaries.max().map_or(member, |(_, id)| id)
 }
 
+/// The owner of a group's slot in a node's map, if that node runs.
+fn owner_seen_by(node: &Node, group: u16) -> Option<u16> {
+    let (slot, ranges) = (workload::slot(group), node.cluster()?.slots);
+    let (.., owner) = (ranges.iter()).find(|(first, last, _)| (*first..=*last).contains(&slot))?;
+    number(owner)
+}
+
 /// The owner of a group's slot, if all nodes run and name the same.
 fn agreed_owner(nodes: &[Node], group: u16) -> Option<u16> {
-    let slot = workload::slot(group);
-    let owner = |node: &Node| {
-        let ranges = node.cluster()?.slots;
-        number(
-            &ranges
-                .iter()
-                .find(|(first, last, _)| (*first..=*last).contains(&slot))?
-                .2,
-        )
-    };
-    let first = owner(nodes.first()?)?;
+    let first = owner_seen_by(nodes.first()?, group)?;
     nodes
         .iter()
-        .all(|node| owner(node) == Some(first))
+        .all(|node| owner_seen_by(node, group) == Some(first))
         .then_some(first)
 }
