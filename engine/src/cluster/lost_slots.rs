@@ -4,7 +4,7 @@
 //! without them: in a replication group it then fetches them before it serves. We may hear of its claim from a third node,
 //! and not know its shard, or only the one that it had before. So in doubt the keys stay until it has spoken itself.
 
-use super::bus::{Extension, MessageFlags};
+use super::bus::{Extension, Header, MessageFlags};
 use super::ledger::Stage;
 use super::node::NodeKey;
 use super::slots::SlotSet;
@@ -40,12 +40,21 @@ impl Cluster {
         self.kept_slots.unite(&slots);
     }
 
-    /// After a ping with these extensions: decides on the keys that we have kept of its sender's slots.
-    pub(super) fn decide_on_kept_keys(&mut self, sender: NodeKey, extensions: &[Extension<'_>]) {
+    /// After a ping: decides on the keys that we have kept of its sender's slots.
+    pub(super) fn decide_on_kept_keys(
+        &mut self,
+        sender: NodeKey,
+        header: &Header<'_>,
+        extensions: &[Extension<'_>],
+    ) {
         let node = self.nodes.get(sender);
         let Some(node) = node.filter(|node| self.kept_slots.overlaps(&node.slots)) else {
             return;
         };
+        // A packet from before the claim may name a shard that its sender has left since.
+        if header.config_epoch < node.config_epoch {
+            return;
+        }
         // (Redis 7.0 names no shard, and fetches no data.)
         let is_named = extensions.iter().any(|e| matches!(e, Extension::Shard(_)));
         if node.has_said(MessageFlags::REPRISE) && !is_named {

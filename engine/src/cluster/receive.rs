@@ -208,7 +208,7 @@ impl Cluster {
         self.on_extensions(now, sender, ping.extensions);
         self.learn_shard_from_sibling(ping.header, ping.extensions);
         self.check_possible_successor(sender);
-        self.decide_on_kept_keys(sender, ping.extensions);
+        self.decide_on_kept_keys(sender, ping.header, ping.extensions);
     }
 
     /// Whether a primary sent this packet before its promotion. Two nodes have two connections, so such a packet can

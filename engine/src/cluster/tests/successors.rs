@@ -2,9 +2,10 @@
 
 use super::handovers::take_all_slots;
 use super::world::{TIMEOUT, World};
-use crate::cluster::Decision;
+use crate::cluster::bus::Kind;
 use crate::cluster::epoch::Claim;
 use crate::cluster::slots::SlotSet;
+use crate::cluster::{Action, Decision};
 
 /// Three primaries, whose replicas are 3, 4 and 5, then 6, 7 and 8, and stay where they are put.
 fn without_replica_migration(hosts: usize, seed: u64) -> World {
@@ -164,6 +165,37 @@ fn a_primary_keeps_its_keys_for_a_successor_that_it_knows_from_another_shard() {
     world.heal();
     world.run(3 * TIMEOUT);
     assert_eq!(world.hosts[0].following, Some(4));
+    assert!(!has_deleted(&world, 0));
+}
+
+/// The packet names the shard that its sender has left since.
+#[test]
+fn a_late_packet_of_that_successor_does_not_have_the_keys_deleted() {
+    let mut world = without_replica_migration(6, 6);
+    // (So that their connections stay open.)
+    world.configure(0, |s| s.node_timeout_ms = 60_000);
+    keep_apart(&mut world, 0, 4);
+    let (primary, successor) = (world.id(0), world.id(4));
+    let late = world.order(4, |c, now| {
+        c.ping(
+            now,
+            c.node_named(primary).unwrap().link.unwrap(),
+            Kind::Ping,
+        );
+        let Some(Action::Send { bytes, .. }) = c.poll_action() else {
+            panic!("no packet");
+        };
+        bytes
+    });
+    replicate(&mut world, 4, 0);
+    world.run(TIMEOUT / 4);
+    let order = world.order(4, |c, now| c.failover(now, true, false));
+    order.unwrap();
+    world.until(60_000, "0 knows", |w| w.owner(0, 0) == Some(4));
+    world.order(0, |c, now| {
+        assert!(!c.is_replica());
+        c.on_bytes(now, c.node_named(successor).unwrap().link.unwrap(), &late);
+    });
     assert!(!has_deleted(&world, 0));
 }
 
