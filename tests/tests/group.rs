@@ -165,6 +165,44 @@ fn a_primary_that_comes_back_empty_gets_its_data_from_the_replicas() {
     }
 }
 
+/// A member that starts on another port does not find its file, either.
+#[test]
+fn a_primary_that_comes_back_empty_spares_a_replica_that_has_lost_its_name() {
+    let Some([mut primary, mut replica, mut other]) = three(durable_member) else {
+        return;
+    };
+    let mut writer = primary.conn();
+    writer.ok("SET key value");
+    writer.ok("WAITAOF 0 2 0");
+    for server in [&mut primary, &mut replica, &mut other] {
+        server.kill();
+    }
+    fs::remove_dir_all(primary.path("appendonlydir")).expect("its data");
+    fs::remove_file(primary.path("dump.rdb")).ok();
+    for server in [&mut primary, &mut replica] {
+        let name = format!("replication-{}.conf", server.port());
+        fs::remove_file(server.path(&name)).expect("its promise");
+    }
+    primary.restart();
+    let conf = fs::read_to_string(replica.path("server.conf")).expect("its configuration");
+    let conf = format!("{conf}replicaof 127.0.0.1 {}\n", primary.port());
+    fs::write(replica.path("server.conf"), conf).expect("its configuration");
+    replica.restart();
+    until(SOON * 2, "the primary says why it waits", || {
+        assert_eq!(primary.run("SET other 1"), Value::error(REFUSED));
+        assert_eq!(replica.run("GET key"), Value::bulk("value"));
+        primary.log().contains("but not its replication-PORT.conf")
+    });
+
+    other.restart();
+    follow(&other, &primary);
+    until(SOON * 2, "it has the data", || {
+        primary.log().contains("The newer data has been fetched")
+    });
+    primary.ok("CONFIG SET min-replicas-to-ack 0");
+    assert_eq!(primary.run("GET key"), Value::bulk("value"));
+}
+
 #[test]
 fn a_shard_keeps_its_keys_when_its_primary_comes_back_empty() {
     if subject_is_oracle() {

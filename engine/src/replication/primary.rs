@@ -82,6 +82,8 @@ pub(super) struct ReplconfOptions {
     pub node: Option<[u8; 40]>,
     /// Its data is that of the shard whose replica it is.
     pub has_shard_data: bool,
+    /// It has keys from a replication group.
+    pub has_group_data: bool,
     pub eof: bool,
     pub psync2: bool,
     pub rdb_only: bool,
@@ -128,6 +130,7 @@ impl Default for ReplconfOptions {
             port: 0,
             node: None,
             has_shard_data: false,
+            has_group_data: false,
             eof: false,
             psync2: false,
             rdb_only: false,

@@ -31,6 +31,9 @@ pub(super) const DUAL_CHANNEL: &[u8] = b"dual-channel";
 /// In a cluster, a capability of a replica that knows its data to be its shard's: it has not brought it from another one.
 pub(super) const SHARD_DATA: &[u8] = b"shard-data";
 
+/// A capability of a replica that has keys from a replication group, even if it does not know its name there.
+pub(super) const GROUP_DATA: &[u8] = b"group-data";
+
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
 pub(super) const MEANS_NODE: &str = "node=";
@@ -124,6 +127,7 @@ impl ReplconfOptions {
                 ALL_HASH_FORMATS => self.reads_all_hash_formats = true,
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
+                GROUP_DATA => self.has_group_data = true,
                 SHARD_DATA => self.has_shard_data = true,
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {

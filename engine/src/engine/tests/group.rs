@@ -112,6 +112,22 @@ fn a_candidate_fetches_from_a_member_that_refuses_ping() {
     }
 }
 
+/// It may have the last copy. But when all servers start from a backup, the primary has data, too.
+#[test]
+fn only_an_empty_primary_refuses_a_replica_that_has_lost_its_name() {
+    for (has_keys, capability) in [(false, "group-data"), (true, "group-data"), (false, "eof")] {
+        let mut node = Node::start(config(""), Disk::default());
+        if has_keys {
+            assert_eq!(node.run("SET k 1"), "+OK");
+        }
+        assert_eq!(node.run("CONFIG SET min-replicas-to-ack 1"), "+OK");
+        node.join(1);
+        node.send(1, &format!("REPLCONF capa {capability}"));
+        let is_refused = node.send(1, "REPLCONF GROUP -").starts_with('-');
+        assert_eq!(is_refused, !has_keys && capability == "group-data");
+    }
+}
+
 /// The disk of a member that has lost its data.
 fn disk_of_a_member() -> Disk {
     let mut disk = Disk::default();

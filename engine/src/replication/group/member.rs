@@ -16,6 +16,8 @@ pub struct Membership {
     pub(super) file: PromiseFile,
     /// The stamp comes from our files, and has not been compared with the promise yet.
     restored: bool,
+    /// The data from our files had a stamp, but there was no promise: it is a backup, or our port has changed.
+    lost_name: bool,
     /// We have all that we ever acknowledged under our name. After a restart only `appendfsync always` ensures that.
     intact: bool,
     /// We have it again from this position on.
@@ -46,6 +48,7 @@ impl Membership {
             stamp: None,
             file: PromiseFile::default(),
             restored: false,
+            lost_name: false,
             intact: false,
             intact_from: None,
             leaves: false,
@@ -56,6 +59,10 @@ impl Membership {
 
     pub fn has_stamp(&self) -> bool {
         self.stamp.is_some()
+    }
+
+    pub(super) fn has_lost_its_name(&self) -> bool {
+        self.lost_name
     }
 
     pub(super) fn position(&self) -> Position {
@@ -97,6 +104,7 @@ impl Membership {
 
     /// Applies a mark from the primary, or from our own files (`restored`).
     pub(super) fn apply(&mut self, mark: Mark, restored: bool) {
+        self.lost_name = false;
         match mark {
             Mark::End => self.leaves |= self.stamp.take().is_some(),
             Mark::Index(index) => {
@@ -126,7 +134,17 @@ impl Membership {
             (true, true) => self.intact = durable,
             (true, false) => {}
             // The data is a backup, or another server's.
-            (false, true) => self.stamp = None,
+            (false, true) => {
+                self.lost_name = self.file.wanted().is_none();
+                if self.lost_name {
+                    out.warning(format!(
+                        "The data is of a replication group, but {} names no member: it is taken for a backup. \
+                         If this server's port has changed, its file should have been renamed",
+                        self.file.path()
+                    ));
+                }
+                self.stamp = None;
+            }
             (false, false) => self.join(stamp.group, stamp.position.term, out),
         }
         self.remember_roster();
@@ -161,6 +179,7 @@ impl Membership {
 
     /// Our data is going to be, or has become, that of a server without a group.
     pub(super) fn leave(&mut self) {
+        self.lost_name = false;
         self.leaves |= self.stamp.take().is_some() || self.file.wanted().is_some();
         // A server that has come back without data may have a promise of which it does not know yet.
         self.leaves |= self.file.is_being_read();

@@ -96,6 +96,11 @@ impl Group {
         matches!(self.role, Role::Fetching(_))
     }
 
+    /// For a replica's handshake, which may come before the file is read: whether we have keys from a group.
+    pub fn has_group_data(&self) -> bool {
+        !self.is_blank && (self.me.has_stamp() || self.me.has_lost_its_name())
+    }
+
     /// Whether time matters: for the file, or for a candidate's warning.
     pub fn needs_cron(&self) -> bool {
         self.me.file.is_failing() || matches!(self.role, Role::Candidate(_))
@@ -196,6 +201,18 @@ impl Group {
         let (host, port) = options.address(peer);
         let is_of_our_shard = options.has_shard_data && !planted::is(Bug::EmptiesItsShard);
         let takes_its_data = self.is_blank && (!self.is_in_cluster || is_of_our_shard);
+        // Its data cannot be fetched without a position, and it may be the last copy.
+        let has_position =
+            matches!(&report, Report::Member(m) if m.position != Position::default());
+        let would_be_emptied = takes_its_data && options.has_group_data && !has_position;
+        if let Role::Candidate(candidate) = &mut self.role
+            && would_be_emptied
+            && !self.me.has_stamp()
+        {
+            let absent = format!("{host}:{port} has data, but not its replication-PORT.conf");
+            candidate.warn(now.mono_us, &absent, out);
+            return Err(NOT_NOW);
+        }
         if let (Report::Member(member), true) = (&report, takes_its_data) {
             self.adopt_group(now, member, out);
         }

@@ -81,6 +81,10 @@ impl Default for State {
 }
 
 impl PromiseFile {
+    pub fn path(&self) -> &str {
+        &self.path
+    }
+
     pub fn is_read(&self) -> bool {
         matches!(self.state, State::Read(_))
     }

@@ -7,7 +7,7 @@ use crate::replication::group::Offer;
 use crate::replication::id::ReplId;
 use crate::replication::primary::Serving;
 use crate::replication::replconf::{
-    ALL_HASH_FORMATS, DUAL_CHANNEL, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
+    ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
 };
 use crate::replication::{Action, Context};
 use alloc::collections::VecDeque;
@@ -122,6 +122,9 @@ impl Following {
         }
         if settings.dual_channel && !self.avoids_channel {
             capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
+        }
+        if cx.group.has_group_data() {
+            capabilities.extend([&b"capa"[..], GROUP_DATA]);
         }
         if cx.group.has_shard_data {
             capabilities.extend([&b"capa"[..], SHARD_DATA]);
