@@ -181,6 +181,11 @@ impl Disk {
         self.files.visible_image()
     }
 
+    /// The paths of those files.
+    pub fn paths(&self) -> impl Iterator<Item = &str> {
+        self.files.paths()
+    }
+
     /// Whether this file exists, or may exist again after a power failure.
     pub fn has(&self, path: &str) -> bool {
         self.files.has(path)
@@ -391,6 +396,12 @@ impl Disk {
     /// Truncates a file durably, as an operator's repair does.
     pub fn repair(&mut self, path: &str, len: u64) {
         self.files.repair(path, len as usize);
+    }
+
+    /// Renames a file durably, as an operator does while no process runs.
+    pub fn rename(&mut self, from: &str, to: &str) {
+        self.files.rename(from, to).expect("the file exists");
+        self.files.sync_dir(".");
     }
 
     fn half_done(&mut self) {
