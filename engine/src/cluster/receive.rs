@@ -217,10 +217,9 @@ impl Cluster {
     /// A node that has lost its promotion in a crash sends the same, but goes on doing so: after a node time-out it is
     /// believed.
     fn is_late(&mut self, now: Now, sender: NodeKey, header: &Header<'_>) -> bool {
-        let named = header.primary.and_then(|id| self.nodes.find(&id));
         let node = self.nodes.node_mut(sender);
-        let replaced = named.is_some() && named == node.former_primary;
-        if !(replaced && node.votes() && header.config_epoch < node.config_epoch) {
+        // It may name any primary: its sender can have changed its shard just before it took over.
+        if !(header.primary.is_some() && node.votes() && header.config_epoch < node.config_epoch) {
             node.late_since = None;
             return false;
         }

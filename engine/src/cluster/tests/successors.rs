@@ -168,18 +168,17 @@ fn a_primary_keeps_its_keys_for_a_successor_that_it_knows_from_another_shard() {
     assert!(!has_deleted(&world, 0));
 }
 
-/// The packet names the shard that its sender has left since.
-#[test]
-fn a_late_packet_of_that_successor_does_not_have_the_keys_deleted() {
+/// 4 changes its shard and takes over from 0. Then this host gets a packet of it that names the shard which it has left.
+fn with_a_packet_from_the_old_shard(host: usize) -> World {
     let mut world = without_replica_migration(6, 6);
     // (So that their connections stay open.)
     world.configure(0, |s| s.node_timeout_ms = 60_000);
     keep_apart(&mut world, 0, 4);
-    let (primary, successor) = (world.id(0), world.id(4));
+    let (receiver, successor) = (world.id(host), world.id(4));
     let late = world.order(4, |c, now| {
         c.ping(
             now,
-            c.node_named(primary).unwrap().link.unwrap(),
+            c.node_named(receiver).unwrap().link.unwrap(),
             Kind::Ping,
         );
         let Some(Action::Send { bytes, .. }) = c.poll_action() else {
@@ -191,12 +190,24 @@ fn a_late_packet_of_that_successor_does_not_have_the_keys_deleted() {
     world.run(TIMEOUT / 4);
     let order = world.order(4, |c, now| c.failover(now, true, false));
     order.unwrap();
-    world.until(60_000, "0 knows", |w| w.owner(0, 0) == Some(4));
-    world.order(0, |c, now| {
-        assert!(!c.is_replica());
+    world.until(60_000, "it knows", |w| w.owner(host, 0) == Some(4));
+    world.order(host, |c, now| {
+        assert_eq!(c.is_replica(), host == 3);
         c.on_bytes(now, c.node_named(successor).unwrap().link.unwrap(), &late);
     });
-    assert!(!has_deleted(&world, 0));
+    world
+}
+
+#[test]
+fn a_late_packet_of_that_successor_does_not_have_the_keys_deleted() {
+    assert!(!has_deleted(&with_a_packet_from_the_old_shard(0), 0));
+}
+
+#[test]
+fn a_late_packet_of_that_successor_does_not_send_its_replica_to_its_old_shard() {
+    let world = with_a_packet_from_the_old_shard(3);
+    assert_eq!(world.hosts[3].following, Some(4));
+    assert_eq!(world.owner(3, 0), Some(4));
 }
 
 /// A primary without slots takes slot 7, and 0 hears of it from the others.
