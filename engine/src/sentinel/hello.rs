@@ -35,6 +35,14 @@ pub struct Claims {
     groups: BTreeMap<GroupId, (String, u16, u64)>,
 }
 
+impl Claims {
+    /// Whether the others should be told at once. A new epoch alone is no reason: a sentinel that heard of it before the
+    /// request for its vote could stand in the next one, and both candidates would be elected.
+    pub(super) fn has_news_since(&self, old: &Claims) -> bool {
+        self.groups != old.groups
+    }
+}
+
 /// A message, parsed.
 struct Hello<'a> {
     ip: &'a str,

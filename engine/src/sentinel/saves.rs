@@ -95,7 +95,7 @@ impl Sentinel {
             return;
         };
         let before = core::mem::replace(&mut saves.durable, version);
-        let has_news = saves.claims.as_ref() != Some(&claims);
+        let has_news = (saves.claims.as_ref()).is_none_or(|old| claims.has_news_since(old));
         saves.claims = Some(claims);
         self.log(
             LogLevel::Notice,
@@ -103,10 +103,10 @@ impl Sentinel {
         );
         self.act(Action::Saved { version });
         for group in self.group_ids() {
+            self.ask_for_votes(group, before);
             if has_news {
                 self.greet_all(group);
             }
-            self.ask_for_votes(group, before);
         }
         self.settle();
     }

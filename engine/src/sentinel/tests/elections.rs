@@ -25,6 +25,34 @@ fn split_votes_are_repeated() {
     assert_eq!(world.servers[1].promotions, 1, "{}", world.logs());
 }
 
+/// If it heard of the epoch before it was asked for its vote, it would stand in the next one, and both would promote a replica.
+#[test]
+fn a_sentinel_that_stands_a_moment_later_is_not_elected_too() {
+    let mut world = World::new(3, 3);
+    world.run(5000);
+    let set_last_attempt = |world: &mut World, host: usize, at_ms| {
+        let sentinel = world.hosts[host].sentinel.as_mut().unwrap();
+        let id = *sentinel.groups.keys().next().unwrap();
+        sentinel.groups.get_mut(&id).unwrap().attempted_ms = at_ms;
+        sentinel.start_failover_if_needed(id);
+        sentinel.settle();
+    };
+    for host in 0..3 {
+        set_last_attempt(&mut world, host, Some(1_000_000));
+    }
+    world.kill_server(0);
+    world.until(TIMEOUT * 2, |world| world.count("+odown") == 3);
+    world.partition(&[Node::Sentinel(0)], &[Node::Sentinel(1)], true);
+    for host in [0, 1] {
+        set_last_attempt(&mut world, host, None);
+        world.perform(host);
+        world.run(5);
+    }
+    world.run(1000);
+    assert_eq!(world.count("+try-failover"), 2, "{}", world.logs());
+    assert_eq!(world.count("+elected-leader"), 1, "{}", world.logs());
+}
+
 #[test]
 fn without_a_majority_nobody_leads() {
     let mut world = World::new(5, 2);

@@ -198,7 +198,7 @@ impl World {
     }
 
     /// Performs the actions of a sentinel.
-    fn perform(&mut self, n: usize) {
+    pub fn perform(&mut self, n: usize) {
         while let Some(action) = self.hosts[n]
             .sentinel
             .as_mut()
