@@ -114,6 +114,9 @@ impl SlotMover {
             let owner = owner_seen_by(&env.nodes[usize::from(current.source)], current.group);
             owner.map(shard_of) != Some(shard_of(current.source))
         };
+        // A source that has become a replica may have lost its disk since. A tool would have lost its connection.
+        let source = env.nodes[usize::from(current.source)].cluster();
+        let is_primary = source.is_some_and(|view| view.primary);
         current.step = match (&current.step, &reply) {
             _ if says("ERR I'm already the owner") => Step::AssignOnTarget,
             _ if says("ERR I'm not the owner") && has_left() => Step::AssignOnTarget,
@@ -129,7 +132,8 @@ impl SlotMover {
             (Step::ListKeys, Some(Reply::Array(keys))) if !keys.is_empty() => {
                 Step::Migrate(keys.iter().map(crate::history::show).collect())
             }
-            (Step::ListKeys, _) => Step::AssignOnTarget,
+            (Step::ListKeys, _) if is_primary => Step::AssignOnTarget,
+            (Step::ListKeys, _) => Step::Importing,
             (Step::Migrating, _) => Step::ListKeys,
             (Step::Migrate(_), _) => {
                 env.marks.hit("keys.migrated");
