@@ -788,3 +788,25 @@ fn only_outside_groups_does_a_replica_do_without_replconf_in_the_end() {
         assert_eq!(first, expected, "{lines}");
     }
 }
+
+/// It fits neither a streamed snapshot nor, as a second connection, a file: snapshots would be started without end.
+#[test]
+fn a_second_connection_without_the_eof_capability_gets_a_file() {
+    // With ACK there is no reply, for which a replica would be disconnected.
+    let (channel, sync) = ("REPLCONF rdb-channel 1 ack 0", "SYNC");
+    for lines in [[channel, sync], [sync, channel]] {
+        let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
+        node.join(1);
+        // It has to wait for this snapshot's end.
+        node.hold = true;
+        node.run("BGSAVE");
+        for line in lines {
+            node.receive(client(1), format!("{line}\r\n").as_bytes());
+        }
+        node.hold = false;
+        node.advance(1500);
+        let received = node.sent(client(1));
+        assert!(received.windows(5).any(|w| w == b"REDIS"), "{lines:?}");
+        assert_eq!(node.logged("Starting BGSAVE for SYNC"), 1);
+    }
+}

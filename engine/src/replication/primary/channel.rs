@@ -46,9 +46,10 @@ pub(super) fn common_way(settings: &Settings, options: &ReplconfOptions) -> Opti
 }
 
 impl Link {
-    /// Whether this connection gets only the snapshot, and the stream goes over another one.
+    /// Whether this connection gets only the snapshot, and the stream goes over another one. Such a snapshot is
+    /// always streamed: a client that cannot read that gets a file, like any that only wants the snapshot.
     pub fn is_channel(&self) -> bool {
-        self.replconf.is_channel
+        self.replconf.is_channel && self.replconf.eof
     }
 
     /// Whether it is the second connection of a replica that is shown by its link (Redis's protocol).
