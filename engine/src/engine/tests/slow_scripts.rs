@@ -223,3 +223,20 @@ fn a_script_does_not_write_after_replicaof_in_its_own_transaction() {
     let reply = node.run("EXEC");
     assert!(reply.starts_with("*3 +OK +OK -READONLY"), "{reply}");
 }
+
+/// The reader's requests have waited for the script, and follow it in the same turn.
+#[test]
+fn a_slow_script_invalidates_keys_before_the_next_reply() {
+    let mut node = Node::start(config(""), Disk::default());
+    for line in ["HELLO 3", "CLIENT TRACKING ON", "GET k", "MULTI", "GET k"] {
+        node.run(line);
+    }
+    node.join(1);
+    let script = b"EVAL \"for i = 1, 3e6 do end redis.call('set', 'k', 1)\" 0\r\n";
+    let reads = [(client(1), &script[..]), (client(0), b"EXEC\r\n")];
+    let mut turn = node.engine.receive(&reads);
+    while turn.step(node.now) {}
+    drop(turn);
+    node.settle();
+    assert_eq!(node.heard(0), ">2 $10 invalidate *1 $1 k *1 $1 1");
+}

@@ -16,7 +16,7 @@ use crate::exec::logs::Ended;
 use crate::exec::long::inner::{self, Begun};
 use crate::exec::long::{KeptRequest, interleaving};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::{blocking, execute, pubsub};
+use crate::exec::{blocking, execute, pubsub, tracking};
 use crate::face::{ConnId, LogLevel, Now};
 use crate::planted::{self, Bug};
 use crate::script::{self, Event, Finished, Kind};
@@ -206,6 +206,9 @@ pub fn finish_parked(parts: &mut Parts, mut running: Running, finished: Finished
     }
     if !parts.keyspace.events.is_empty() {
         pubsub::publish_events(parts, None, now);
+    }
+    if parts.keyspace.watches.tracking.any_due() {
+        tracking::deliver(parts, None, now);
     }
     if parts.keyspace.watches.waits.any_ready() {
         blocking::serve(parts, now);
