@@ -337,9 +337,12 @@ enum Recipient {
 
 fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipient {
     if let Some(session) = current.filter(|session| session.id == id) {
-        return match session.blocked.as_deref() {
-            Some(Blocked::Steps) => Recipient::Busy(session.conn),
-            _ => Recipient::Current,
+        // An EXEC that has just begun has written the length of its reply.
+        let in_exec =
+            (parts.suspended.transaction.as_ref()).is_some_and(|t| t.conn == session.conn);
+        return match in_exec || session.blocked.as_deref() == Some(&Blocked::Steps) {
+            true => Recipient::Busy(session.conn),
+            false => Recipient::Current,
         };
     }
     let Some(conn) = parts.sessions.clients.by_id(id) else {

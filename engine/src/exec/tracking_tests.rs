@@ -205,3 +205,16 @@ fn client_reply_off_keeps_invalidations() {
     let told = send(&mut engine, a, NOW, "CLIENT REPLY ON");
     assert_eq!(told, ">2 $10 invalidate *1 $1 k +OK");
 }
+
+/// EXEC writes the length of its reply before its commands run.
+#[test]
+fn an_invalidation_that_is_due_at_exec_waits_for_the_whole_reply() {
+    let mut engine = engine();
+    let reader = join(&mut engine, 1);
+    for line in ["HELLO 3", "CLIENT TRACKING ON", "GET k", "MULTI", "PING"] {
+        send(&mut engine, reader, NOW, line);
+    }
+    engine.parts.keyspace.watches.tracking.touch_by_nobody(b"k");
+    let told = "*1 +PONG >2 $10 invalidate *1 $1 k";
+    assert_eq!(send(&mut engine, reader, NOW, "EXEC"), told);
+}
