@@ -19,14 +19,12 @@ impl World<'_> {
         if node.program.is_synchronous() && !self.group_can_spare_one() {
             return;
         }
-        let (Some(primary), Some(view)) = (node.follows(&self.net), node.cluster()) else {
+        // By name: its primary may have announced the address of another shard's node.
+        let me = node.members().into_iter().find(|one| one.id == name(id));
+        let (Some(primary), Some(view)) = (me.and_then(|me| me.follows), node.cluster()) else {
             return;
         };
-        if let Some((slot, ..)) = view
-            .slots
-            .iter()
-            .find(|(.., owner)| *owner == name(primary))
-        {
+        if let Some((slot, ..)) = view.slots.iter().find(|(.., owner)| *owner == primary) {
             self.dismissed.insert(id, *slot);
             self.operate(id, "CLUSTER RESET".into());
         }
