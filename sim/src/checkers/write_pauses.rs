@@ -9,8 +9,14 @@ use std::collections::BTreeSet;
 const PAUSES: [(&str, Micros); 3] = [
     ("FAILOVER requested to", 1_200 * MS),
     ("Manual failover requested by replica", 5_200 * MS),
-    ("Waiting for replicas before shutting down", 10_200 * MS),
+    ("User requested shutdown", UNTIL_FURTHER_NOTICE),
 ];
+
+/// A shutdown waits for replicas and for the disk, however slow that is.
+const UNTIL_FURTHER_NOTICE: Micros = Micros::MAX;
+
+/// The log lines after which a server goes on instead.
+const SHUTDOWN_ENDS: [&str; 2] = ["Shutdown manually aborted", "Errors trying to shut down"];
 
 /// When which primary may have paused its writes: node, start and end.
 #[derive(Debug, Default)]
@@ -20,7 +26,13 @@ impl WritePauses {
     /// A node has logged a line.
     pub fn on_log(&mut self, node: u16, at: Micros, line: &str) {
         if let Some((_, us)) = PAUSES.iter().find(|(start, _)| line.starts_with(start)) {
-            self.0.push((node, at, at + us));
+            self.0.push((node, at, at.saturating_add(*us)));
+        } else if SHUTDOWN_ENDS.iter().any(|end| line.starts_with(end)) {
+            for (paused, _, end) in &mut self.0 {
+                if *paused == node && *end == UNTIL_FURTHER_NOTICE {
+                    *end = at;
+                }
+            }
         } else if line.starts_with("Ready to accept connections") {
             // No pause outlasts its process.
             for (_, _, end) in self.0.iter_mut().filter(|pause| pause.0 == node) {
@@ -98,19 +110,29 @@ mod tests {
     }
 
     #[test]
-    fn the_pause_of_a_shutdown_ends_with_the_restart() {
-        let ops = [(0, 1, "SET a x PX 5"), (0, 200, "GET a"), (0, 400, "GET a")];
-        let mut history = History {
-            ops: ops.map(op).into(),
-            ..History::default()
-        };
-        let mut pauses = WritePauses::default();
-        pauses.on_log(0, 100 * MS, "Waiting for replicas before shutting down.");
-        pauses.on_log(0, 300 * MS, "Ready to accept connections tcp");
-        pauses.remove_hidden_keys(&mut history);
-        assert_eq!(
-            Vec::from_iter(history.ops.iter().map(|op| op.invoke / MS)),
-            [1, 400]
-        );
+    fn the_pause_of_a_shutdown_ends_with_the_restart_or_when_it_is_given_up() {
+        for end in [
+            "Ready to accept connections tcp",
+            "Shutdown manually aborted.",
+            "Errors trying to shut down the server. Check the logs for more information.",
+        ] {
+            let ops = [
+                (0, 1, "SET a x PX 5"),
+                (0, 20_000, "GET a"),
+                (0, 40_000, "GET a"),
+            ];
+            let mut history = History {
+                ops: ops.map(op).into(),
+                ..History::default()
+            };
+            let mut pauses = WritePauses::default();
+            pauses.on_log(0, 100 * MS, "User requested shutdown...");
+            pauses.on_log(0, 30_000 * MS, end);
+            pauses.remove_hidden_keys(&mut history);
+            assert_eq!(
+                Vec::from_iter(history.ops.iter().map(|op| op.invoke / MS)),
+                [1, 40_000]
+            );
+        }
     }
 }
