@@ -117,8 +117,13 @@ impl ExpectedErrors {
     }
 
     fn is_lockout(self, reply: &Reply) -> bool {
-        let Reply::Error(text) = reply else {
-            return false;
+        let text = match reply {
+            Reply::Error(text) => text,
+            // The user has lost its rights between the transaction's commands and its EXEC.
+            Reply::Array(replies) => {
+                return !replies.is_empty() && replies.iter().all(|one| self.is_lockout(one));
+            }
+            _ => return false,
         };
         let refuses = || String::from_utf8_lossy(text).contains("refuses forwarded commands");
         self == ExpectedErrors::Lockouts && (text.starts_with(b"NOPERM") || refuses())
