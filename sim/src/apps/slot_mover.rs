@@ -25,6 +25,8 @@ pub(super) struct SlotMover {
     pause_us: u64,
     host: Host,
     until: Micros,
+    /// After the faults the cluster is reset and created again, which the rest of a move would disturb.
+    gives_up: bool,
     rng: Rng,
     /// The key groups with the shards to which they are still to move.
     planned: Vec<(u16, u16)>,
@@ -73,6 +75,7 @@ impl SlotMover {
             pause_us: plan.pause_us,
             host,
             until: world.chaos_until,
+            gives_up: world.drops_keys && world.has_careless_operator(),
             rng,
             planned,
             current: None,
@@ -200,6 +203,7 @@ impl Application for SlotMover {
         self.wake_at = Some(env.now + 100 * MS);
         if env.now >= self.until {
             self.pause_us = self.pause_us.min(LAST_PAUSE_US);
+            self.current.take_if(|_| self.gives_up);
         }
         if let Some(current) = &mut self.current
             && matches!(current.step, Step::Importing)
