@@ -118,6 +118,9 @@ impl Cluster {
                 self.remove_node(key);
             } else if node.link.is_none() && node.has_address() {
                 self.connect(now, key);
+            } else if node.link.is_none() && node.ping_sent.is_none() {
+                // It counts as not answering: only then it is suspected, and gossip can give it an address.
+                self.nodes.node_mut(key).ping_sent = Some(now.into());
             }
         }
     }

@@ -323,6 +323,29 @@ fn another_node_at_a_failed_nodes_address_is_not_mistaken_for_it() {
     });
 }
 
+/// News of its promotion ends the suspicion, but brings no address. Gossip only gives one to a suspected node.
+#[test]
+fn a_replica_without_an_address_is_suspected_again_after_its_promotion() {
+    let mut world = World::new(6, 15);
+    world.create(3);
+    let four = world.id(4);
+    world.crash(4);
+    world.hosts[4].disk = super::disk::Disk::empty();
+    world.start(4);
+    let is_failing = |w: &World| {
+        let flags = w.flags_of(0, &four).unwrap();
+        flags.any(Flags::NOADDR) && flags.any(Flags::FAIL.with(Flags::PFAIL))
+    };
+    world.until(5 * TIMEOUT, "it is found out", is_failing);
+    world.run(TIMEOUT * 2);
+    world.order(0, |c, _| {
+        let key = c.nodes.find(&four).unwrap();
+        assert!(c.nodes.make_primary(key));
+    });
+    assert!(!is_failing(&world));
+    world.until(5 * TIMEOUT, "it is suspected again", is_failing);
+}
+
 #[test]
 fn cluster_reset_leaves_a_single_node() {
     let mut world = World::new(6, 16);
