@@ -39,6 +39,11 @@ impl World<'_> {
             apps.filter_map(|(app, own)| app.waits_for().filter(|_| !is_excused(own.job)));
         let forwards = crate::resharding::forwards(self.plan);
         waiting.all(|(asked, for_ever)| {
+            // (A forwarded command goes on waiting after the operator has undone such a blunder.)
+            let mut blunders = self.plan.blunders.iter();
+            let forwards = forwards
+                || blunders
+                    .any(|one| one.node == asked && one.line.contains("cluster-forward yes"));
             let mut nodes = self
                 .nodes
                 .iter()
