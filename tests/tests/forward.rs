@@ -154,7 +154,13 @@ fn watched_keys_are_watched_where_they_are() {
     };
     assert_eq!(transaction(&|| ()).items(), [Value::Int(1)]);
     assert!(transaction(&|| drop(second.ok("INCR a"))).is_null());
-    assert!(transaction(&|| drop(third.ok("CLIENT KILL TYPE normal"))).is_null());
+    // If EXEC is forwarded before the loss of that connection is noticed, its outcome is unknown there. The count below
+    // shows that it was not executed.
+    let reply = transaction(&|| drop(third.ok("CLIENT KILL TYPE normal")));
+    assert!(
+        reply.is_null() || reply.text().starts_with("IOERR "),
+        "{reply:?}"
+    );
     assert!(transaction(&|| move_slot("a", third, first)).is_null());
     assert!(transaction(&|| move_slot("a", first, second)).is_null());
     assert_eq!(transaction(&|| ()).items(), [Value::Int(3)]);
