@@ -4,6 +4,7 @@ use reprise_tests::server::free_port;
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, Value, subject};
+use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::process::ExitStatusExt;
@@ -16,6 +17,64 @@ fn exchange(port: u16, request: &[u8]) -> String {
     let mut answer = Vec::new();
     let _ = stream.read_to_end(&mut answer);
     String::from_utf8_lossy(&answer).into_owned()
+}
+
+/// The samples of a scrape by their series. Each series must be there once, with a number.
+fn scrape(port: u16) -> BTreeMap<String, f64> {
+    let answer = exchange(port, b"GET /metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+    let (_, body) = answer.split_once("\r\n\r\n").expect("a head");
+    let mut samples = BTreeMap::new();
+    for line in body.lines().filter(|line| !line.starts_with('#')) {
+        let (series, value) = line.rsplit_once(' ').expect(line);
+        let earlier = samples.insert(series.to_string(), value.parse().expect(line));
+        assert_eq!(earlier, None, "{line}");
+    }
+    samples
+}
+
+#[test]
+fn error_codes_stay_text_in_info_and_metrics() {
+    if subject_is_oracle() {
+        return;
+    }
+    let port = free_port();
+    let server = subject().set("metrics-port", &port.to_string()).start();
+    let mut conn = server.conn();
+    for code in ["LIMIT:count=5", "E:a", "E#a", "E:b", "Q\"}\\"] {
+        let script = "return redis.error_reply(ARGV[1] .. ' over')";
+        assert!(conn.cmd(&["EVAL", script, "0", code]).is_error());
+    }
+    let samples = scrape(port);
+    for (label, count) in [
+        ("LIMIT_count=5", 1.0),
+        ("E_a", 2.0),
+        ("E_b", 1.0),
+        (r#"Q\"}\\"#, 1.0),
+    ] {
+        let series = format!("redis_errors_total{{err=\"{label}\"}}");
+        assert_eq!(samples.get(&series), Some(&count), "{series}");
+    }
+    assert_eq!(conn.info("errorstats", "errorstat_E_a"), "count=2");
+}
+
+#[test]
+fn the_start_time_is_constant_and_expired_fields_are_counted() {
+    if subject_is_oracle() {
+        return;
+    }
+    let port = free_port();
+    let server = subject().set("metrics-port", &port.to_string()).start();
+    server.ok("HSETEX h PX 1 FIELDS 2 a 1 b 2");
+    let started = scrape(port)["redis_start_time_seconds"];
+    // Within a whole second, both the clock's second and the uptime change.
+    until(SOON, "a second has passed", || {
+        let samples = scrape(port);
+        assert_eq!(samples["redis_start_time_seconds"], started);
+        samples["redis_uptime_in_seconds"] >= 1.0
+    });
+    server.ok("HGETALL h");
+    assert_eq!(server.conn().info("stats", "expired_fields"), "2");
+    assert_eq!(scrape(port)["redis_expired_fields_total"], 2.0);
 }
 
 #[test]

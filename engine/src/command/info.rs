@@ -2,6 +2,8 @@
 //!
 //! Fields, order and formats are those of Redis 8. Our own fields and Valkey's are at the end of their sections. Fields
 //! about what does not exist here (forks) are constant. <https://redis.io/commands/info/>
+//!
+//! Text that a user has chosen passes [`one_line`], or [`list_value`] within a list `name=value,…`.
 
 use alloc::format;
 use alloc::string::String;
@@ -13,7 +15,7 @@ use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
 use crate::exec::parts::{Parts, Server, condition};
 use crate::face::Now;
-use crate::resp::one_line;
+use crate::resp::{list_value, one_line};
 
 /// What the sections report from.
 struct Report<'a> {
@@ -38,7 +40,9 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("server", "Server", Shown::Always, server),
     ("clients", "Clients", Shown::Always, clients),
     ("memory", "Memory", Shown::Always, |s, out| {
-        memory::info(s.parts, s.asking, s.now, out)
+        memory::info(s.parts, s.asking, s.now, out)?;
+        let buffered = s.parts.replication.stream_buffer().0;
+        write!(out, "mem_replicas_repl_buffer:{buffered}\r\n")
     }),
     ("persistence", "Persistence", Shown::Always, persistence),
     ("threads", "Threads", Shown::Always, threads),
@@ -214,13 +218,14 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
     for (name, port, addresses) in listeners.into_iter().filter(|(_, port, _)| *port > 0) {
         write!(out, "listener{n}:name={name}")?;
         for address in addresses {
-            write!(out, ",bind={address}")?;
+            write!(out, ",bind={}", list_value(address))?;
         }
         write!(out, ",port={port}\r\n")?;
         n += 1;
     }
     if !config.unixsocket.is_empty() {
-        write!(out, "listener{n}:name=unix,bind={}\r\n", config.unixsocket)?;
+        let path = list_value(&config.unixsocket);
+        write!(out, "listener{n}:name=unix,bind={path}\r\n")?;
     }
     match s.parts.pauses.shutdown_deadline_us {
         Some(due_us) => {
@@ -551,7 +556,8 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
          slowlog_commands_count:{}\r\n\
          slowlog_commands_time_ms_max:{:.2}\r\n\
          slowlog_commands_time_ms_sum:{:.2}\r\n\
-         longest_turn_cpu_us:{}\r\n",
+         longest_turn_cpu_us:{}\r\n\
+         expired_fields:{}\r\n",
         stats.unexpected_errors,
         stats.error_replies,
         stats.reads,
@@ -578,6 +584,7 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
         slow.max as f64 / 1000.0,
         slow.sum as f64 / 1000.0,
         stats.longest_turn_cpu_us,
+        stats.expired_fields,
         reads = stats.reads,
     )?;
     if s.parts.config.cluster_compatibility_sample_ratio > 0 {
@@ -620,8 +627,13 @@ fn cpu(s: &Report<'_>, out: &mut String) -> Result {
          used_cpu_sys_children:0.000000\r\n\
          used_cpu_user_children:0.000000\r\n\
          used_cpu_sys_main_thread:{:.6}\r\n\
-         used_cpu_user_main_thread:{:.6}\r\n",
-        report.cpu_sys, report.cpu_user, engine_sys, engine_user,
+         used_cpu_user_main_thread:{:.6}\r\n\
+         used_active_time_main_thread:{:.6}\r\n",
+        report.cpu_sys,
+        report.cpu_user,
+        engine_sys,
+        engine_user,
+        s.parts.stats.turns.total_us as f64 / 1e6,
     )
 }
 
@@ -698,7 +710,8 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
     write!(
         out,
         "record_status:{status}\r\nrecord_file:{}\r\nrecord_last_error:{}\r\n",
-        report.file, report.error
+        one_line(&report.file),
+        one_line(&report.error)
     )
 }
 

@@ -161,6 +161,7 @@ const FIELDS: &[(&str, &str, Kind)] = &[
     ("dump_payload_sanitizations", "dump_payload_sanitizations", Counter),
     ("current_eviction_exceeded_time", "current_eviction_exceeded_time_ms", Gauge),
     ("expired_subkeys", "expired_subkeys_total", Counter),
+    ("expired_fields", "expired_fields_total", Counter),
     ("client_query_buffer_limit_disconnections", "client_query_buffer_limit_disconnections_total", Counter),
     ("client_output_buffer_limit_disconnections", "client_output_buffer_limit_disconnections_total", Counter),
     ("reply_buffer_shrinks", "reply_buffer_shrinks_total", Counter),
@@ -202,6 +203,7 @@ const FIELDS: &[(&str, &str, Kind)] = &[
     ("used_cpu_user_children", "cpu_user_children_seconds_total", Counter),
     ("used_cpu_sys_main_thread", "cpu_sys_main_thread_seconds_total", Counter),
     ("used_cpu_user_main_thread", "cpu_user_main_thread_seconds_total", Counter),
+    ("used_active_time_main_thread", "active_time_main_thread_seconds_total", Counter),
     // SLOWLOG and CONFIG.
     ("slowlog_length", "slowlog_length", Gauge),
     ("slowlog_last_id", "slowlog_last_id", Gauge),
@@ -238,6 +240,8 @@ struct Metric {
     help: String,
     /// The samples: the suffix and labels after the metric's name, and the value.
     samples: Vec<(String, String)>,
+    /// The suffixes and labels that have a sample.
+    series: BTreeSet<String>,
 }
 
 /// The metrics by name, since the format requires all samples of a metric to be together.
@@ -259,10 +263,11 @@ pub(crate) fn render(parts: &Parts, now: Now) -> String {
          config_maxmemory:{}\r\nconfig_io_threads:{}\r\nlatest_fork_seconds:0\r\n",
         parts.config.maxmemory, parts.config.io_threads,
     );
-    from_info(&lines, now.unix_ms() / 1000)
+    from_info(&lines, parts.process.started.unix_ms() / 1000)
 }
 
-fn from_info(lines: &str, unix_s: u64) -> String {
+/// `started_s` is the Unix time at which the server started.
+fn from_info(lines: &str, started_s: u64) -> String {
     let mut metrics = Metrics::default();
     metrics.add_plain("up", Gauge, "whether the server answers", "1");
     let pairs = || {
@@ -273,14 +278,14 @@ fn from_info(lines: &str, unix_s: u64) -> String {
     // (From the end, so that the first of two lines with one name counts.)
     let by_name: BTreeMap<&str, &str> = pairs().rev().collect();
     let field = |name: &str| by_name.get(name).copied();
-    metrics.instance(&field, unix_s);
+    metrics.instance(&field);
+    let started = started_s.to_string();
+    metrics.add_plain("start_time_seconds", Gauge, "when it was started", &started);
     for (name, value) in pairs() {
         if let Some(&(_, metric, kind)) = FIELDS.iter().find(|(field, ..)| *field == name) {
-            if let Some(value) = number(value) {
-                let also = ALIASES.iter().filter(|(known, _)| *known == metric);
-                for metric in [metric].into_iter().chain(also.map(|(_, other)| *other)) {
-                    metrics.add_plain(metric, kind, &format!("{name} of INFO"), &value);
-                }
+            let also = ALIASES.iter().filter(|(known, _)| *known == metric);
+            for metric in [metric].into_iter().chain(also.map(|(_, other)| *other)) {
+                metrics.add_plain(metric, kind, &format!("{name} of INFO"), value);
             }
             continue;
         }
@@ -339,26 +344,33 @@ fn scaled(value: &str, per_unit: f64) -> String {
 }
 
 impl Metrics {
+    /// Adds a sample, unless its value is no number or its series exists: either would make Prometheus refuse all.
     fn add(&mut self, name: &'static str, kind: Kind, help: &str, tail: String, value: &str) {
+        let Some(value) = number(value) else {
+            return;
+        };
         let metric = self.0.entry(name).or_insert_with(|| Metric {
             kind,
             help: help.to_string(),
             samples: Vec::new(),
+            series: BTreeSet::new(),
         });
-        metric.samples.push((tail, value.to_string()));
+        if metric.series.insert(tail.clone()) {
+            metric.samples.push((tail, value));
+        }
     }
 
     /// Whether the sample exists already: the format forbids duplicates.
     fn has(&self, name: &str, tail: &str) -> bool {
         let metric = self.0.get(name);
-        metric.is_some_and(|metric| metric.samples.iter().any(|(known, _)| known == tail))
+        metric.is_some_and(|metric| metric.series.contains(tail))
     }
 
     fn add_plain(&mut self, name: &'static str, kind: Kind, help: &str, value: &str) {
         self.add(name, kind, help, String::new(), value);
     }
 
-    fn instance<'a>(&mut self, field: &impl Fn(&str) -> Option<&'a str>, unix_s: u64) {
+    fn instance<'a>(&mut self, field: &impl Fn(&str) -> Option<&'a str>) {
         const LABELS: [&str; 10] = [
             "role",
             "redis_version",
@@ -380,10 +392,6 @@ impl Metrics {
             labels(&about),
             "1",
         );
-        if let Ok(up_s) = of("uptime_in_seconds").parse::<u64>() {
-            let started = unix_s.saturating_sub(up_s).to_string();
-            self.add_plain("start_time_seconds", Gauge, "when it was started", &started);
-        }
         if of("role") == "slave" {
             let primary = [
                 ("master_host", of("master_host")),
@@ -463,14 +471,11 @@ impl Metrics {
             parts.filter_map(|part| part.strip_prefix('p')?.split_once('='))
         };
         // Quantiles as fractions, as Prometheus defines them, and as percentages, as redis_exporter reports them.
-        let mut quantiles = BTreeSet::new();
         for per_unit in [100.0, 1.0] {
             for (percent, micros) in percentiles() {
                 let quantile = scaled(percent, per_unit);
                 let tail = labels(&[("cmd", command), ("quantile", &quantile)]);
-                if quantiles.insert(quantile) {
-                    self.add(NAME, Summary, HELP, tail, micros);
-                }
+                self.add(NAME, Summary, HELP, tail, micros);
             }
         }
         for (suffix, of) in [("_sum", "usec"), ("_count", "calls")] {
@@ -549,9 +554,7 @@ impl Metrics {
             ("master_host", field("master_host").unwrap_or_default()),
             ("master_port", field("master_port").unwrap_or_default()),
         ]);
-        if let Some(value) = number(value) {
-            self.add(metric, Gauge, &format!("{name} of INFO"), tail, &value);
-        }
+        self.add(metric, Gauge, &format!("{name} of INFO"), tail, value);
     }
 
     fn text(&self) -> String {
@@ -599,7 +602,7 @@ mod tests {
 
     #[test]
     fn info_lines_become_metrics() {
-        let text = from_info(INFO, 100);
+        let text = from_info(INFO, 60);
         for line in [
             "redis_up 1",
             "redis_start_time_seconds 60",
@@ -650,6 +653,24 @@ mod tests {
             "redis_latency_percentiles_usec{cmd=\"set\",quantile=\"0.5\"} 4",
         ];
         assert_eq!(Vec::from_iter(medians), expected);
+    }
+
+    #[test]
+    fn no_line_of_info_makes_the_metrics_unreadable() {
+        let info = "errorstat_A:count=5:count=1\r\nerrorstat_B:count=1\r\nerrorstat_B:count=2\r\n\
+            hz:1\r\nhz:2\r\ndb0:keys=many\r\nslave0:ip=a\r\n";
+        let text = from_info(info, 0);
+        let samples = text.lines().filter(|line| !line.starts_with('#'));
+        let expected = [
+            "redis_db_avg_ttl_seconds{db=\"db0\"} 0",
+            "redis_db_keys_expiring{db=\"db0\"} 0",
+            "redis_errors_total{err=\"B\"} 1",
+            "redis_hz 1",
+            "redis_start_time_seconds 0",
+            "redis_up 1",
+        ];
+        let samples = samples.filter(|line| !line.contains("instance_info"));
+        assert_eq!(Vec::from_iter(samples), expected);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::histogram::Histogram;
 use crate::face::TurnReport;
-use crate::resp::is_plain_name;
+use crate::resp::{field_name_byte, is_plain_name};
 
 /// Most error codes with a counter of their own, since scripts can invent any number of codes.
 const MAX_ERROR_CODES: usize = 128;
@@ -263,13 +263,18 @@ impl Stats {
         }
     }
 
-    /// Counts an error reply by its first word, the code.
+    /// Counts an error reply by its first word, the code, as INFO can show it.
     pub fn error(&mut self, text: impl AsRef<[u8]>) {
         self.error_replies += 1;
         let text = text.as_ref();
         let end = text.iter().take(MAX_CODE_LEN + 1).position(|&b| b == b' ');
         let code = end.map(|end| &text[..end]);
         let code = code.filter(|code| is_plain_name(code)).unwrap_or(b"ERR");
+        let mut shown = [0; MAX_CODE_LEN];
+        for (to, from) in shown.iter_mut().zip(code) {
+            *to = field_name_byte(*from);
+        }
+        let code = &shown[..code.len()];
         if let Some(n) = self.errors.get_mut(code) {
             *n += 1;
         } else if self.errors.len() < MAX_ERROR_CODES {

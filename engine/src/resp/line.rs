@@ -54,9 +54,27 @@ pub fn one_line(text: &str) -> Cow<'_, str> {
     line.into()
 }
 
+/// A text as a value in a list `name=value,…` of INFO: one line, with the list's separators escaped, too.
+pub(crate) fn list_value(text: &str) -> String {
+    one_line(text).replace(',', "\\x2c").replace('=', "\\x3d")
+}
+
+/// A byte of a field's name in INFO. As in Redis, `_` replaces what would end the name or begin a title.
+pub(crate) fn field_name_byte(byte: u8) -> u8 {
+    match byte {
+        b':' | b'#' => b'_',
+        byte => byte,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_value_in_a_list_forges_no_other() {
+        assert_eq!(list_value("a,b=c\n"), "a\\x2cb\\x3dc\\n");
+    }
 
     #[test]
     fn line_ends_and_control_characters_are_escaped() {

@@ -13,6 +13,7 @@ mod words;
 pub(crate) use decode::decode_after_name;
 pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
 pub use error::{c_string, error_text, shown};
+pub(crate) use line::{field_name_byte, list_value};
 pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};
 pub use lines::{lines, wide_encoding};
 pub use output::Output;

@@ -5,6 +5,7 @@ use super::instance::{Instance, InstanceId, Kind, Progress};
 use super::programs::Program;
 use super::{Refused, Sentinel};
 use crate::Now;
+use crate::resp::list_value;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
@@ -60,8 +61,8 @@ impl Sentinel {
             };
             Some(alloc::format!(
                 "name={},status={status},address={}:{},slaves={},sentinels={}",
-                group.name,
-                self.shown(&primary.address),
+                list_value(&group.name),
+                list_value(self.shown(&primary.address)),
                 primary.address.port,
                 group.replicas.len(),
                 group.sentinels.len() + 1,
