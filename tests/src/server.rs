@@ -172,15 +172,22 @@ impl Launch {
     /// Like [`Launch::start`], but first calls `prepare` with the server's directory, for example to copy files to it.
     #[track_caller]
     pub fn start_with(self, prepare: impl Fn(&Path)) -> Server {
+        self.start_with_port(|dir, _| prepare(dir))
+    }
+
+    /// The same, for files that depend on the server's port.
+    #[track_caller]
+    pub fn start_with_port(self, prepare: impl Fn(&Path, u16)) -> Server {
         for _ in 0..10 {
             let dir = tempfile::Builder::new()
                 .prefix("reprise-test-")
                 .tempdir()
                 .expect("a directory for the server");
-            prepare(dir.path());
+            let port = free_port();
+            prepare(dir.path(), port);
             let mut server = Server {
                 binary: self.binary.clone(),
-                port: free_port(),
+                port,
                 dir,
                 arguments: self.arguments.clone(),
                 environment: self.environment.clone(),

@@ -2,10 +2,13 @@
 //! the data. Redis 7.0 cannot read the folders with expiry of hash fields.
 
 use reprise_tests::cluster::Cluster;
-use reprise_tests::files::settle;
-use reprise_tests::server::{Launch, subject_is_oracle};
+use reprise_tests::files::{settle, with_aof};
+use reprise_tests::server::{Launch, free_port, replay, subject_is_oracle};
+use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, subject};
 use std::fs;
+use std::io::{self, Write};
+use std::net::TcpStream;
 use std::path::Path;
 use std::process::Command;
 
@@ -23,15 +26,16 @@ const NODES: [(u16, DataSet); 3] = [
     (23023, (6, "887dde7b71024dba3ebf4d3a9249a45dcac52bba")),
 ];
 
-/// Unpacks one folder of the archive into a directory.
+/// What `5ca9813f` stored: all of [`MIXED`], a vector set, a stream with a producer, an item of memcached.
+const SECOND_DIGEST: &str = "766de739fb3f6f90c43106eaf1ad70c5626d86ca";
+
+/// Unpacks one folder of an archive, as in `ea066ce/c/n1`, into a directory.
 fn unpack(folder: &str, into: &Path) {
+    let (archive, folder) = folder.split_once('/').expect("an archive and a folder");
     let depth = folder.split('/').count();
     let done = Command::new("tar")
         .arg("-xJf")
-        .arg(concat!(
-            env!("CARGO_MANIFEST_DIR"),
-            "/released/ea066ce.tar.xz"
-        ))
+        .arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("released/{archive}.tar.xz")))
         .arg(format!("--strip-components={depth}"))
         .arg("-C")
         .args([into, Path::new(folder)])
@@ -64,7 +68,7 @@ fn released_snapshot_is_loaded() {
     if subject_is_oracle() {
         return;
     }
-    let mut server = start(subject().set("aclfile", "users.acl"), "d");
+    let mut server = start(subject().set("aclfile", "users.acl"), "ea066ce/d");
     check(&server, MIXED);
     let library = server.ok("FUNCTION LIST").items()[0].items()[1].text();
     assert_eq!(library, "lib1");
@@ -81,7 +85,7 @@ fn released_append_only_directory_with_a_snapshot_is_loaded() {
     if subject_is_oracle() {
         return;
     }
-    let mut server = start(subject().set("appendonly", "yes"), "d");
+    let mut server = start(subject().set("appendonly", "yes"), "ea066ce/d");
     check(&server, MIXED);
     rewrite(&mut server);
     check(&server, MIXED);
@@ -92,45 +96,157 @@ fn released_append_only_directory_of_commands_is_loaded() {
     if subject_is_oracle() {
         return;
     }
-    let mut server = start(subject().set("appendonly", "yes"), "b");
+    let mut server = start(subject().set("appendonly", "yes"), "ea066ce/b");
     check(&server, COMMANDS);
     rewrite(&mut server);
     check(&server, COMMANDS);
 }
 
-/// Copies the files of a node to a server's directory, and updates the ports in `nodes.conf`.
-fn restore(server: &Server, folder: &str, ports: &[u16]) {
-    fs::remove_dir_all(server.path("appendonlydir")).expect("the files of an empty node");
-    unpack(folder, server.dir());
-    let conf = server.path("nodes.conf");
-    let mut text = fs::read_to_string(&conf).expect("nodes.conf");
-    for ((old, _), new) in NODES.iter().zip(ports) {
-        let address = |port: u16| format!("127.0.0.1:{port}@{}", port + 10_000);
-        text = text.replace(&address(*old), &address(*new));
-    }
-    fs::write(conf, text).expect("nodes.conf");
-}
-
-#[test]
-fn released_cluster_files_are_loaded() {
+/// Starts the three nodes of a cluster from their folders, with new ports in place of the old ones.
+fn start_cluster(folders: [(u16, String); 3]) -> Cluster {
     let node = || {
         subject()
             .set("appendonly", "yes")
             .set("cluster-enabled", "yes")
     };
-    let mut nodes = Vec::from(NODES.map(|_| node().start()));
+    let mut nodes = Vec::from([(); 3].map(|()| node().start()));
     let ports: Vec<u16> = nodes.iter().map(Server::port).collect();
     nodes.iter_mut().for_each(Server::kill);
-    for (node, folder) in nodes.iter_mut().zip(["c/n1", "c/n2", "c/n3"]) {
-        restore(node, folder, &ports);
+    for (node, (_, folder)) in nodes.iter_mut().zip(&folders) {
+        fs::remove_dir_all(node.path("appendonlydir")).expect("the files of an empty node");
+        unpack(folder, node.dir());
+        let conf = node.path("nodes.conf");
+        let mut text = fs::read_to_string(&conf).expect("nodes.conf");
+        for ((old, _), new) in folders.iter().zip(&ports) {
+            let address = |port: u16| format!("127.0.0.1:{port}@{}", port + 10_000);
+            text = text.replace(&address(*old), &address(*new));
+        }
+        fs::write(conf, text).expect("nodes.conf");
         node.restart();
     }
-    let mut cluster = Cluster { nodes };
+    let cluster = Cluster { nodes };
     cluster.settle(3);
+    cluster
+}
+
+#[test]
+fn released_cluster_files_are_loaded() {
+    let folders = [0, 1, 2].map(|n| (NODES[n].0, format!("ea066ce/c/n{}", n + 1)));
+    let mut cluster = start_cluster(folders);
     for (node, (_, whole)) in cluster.nodes.iter_mut().zip(NODES) {
         check(node, whole);
         rewrite(node);
         check(node, whole);
     }
     cluster.settle(3);
+}
+
+#[test]
+fn a_released_cluster_whose_slots_have_moved_is_loaded() {
+    if subject_is_oracle() {
+        return;
+    }
+    let folders = [13120, 13121, 13122].map(|port| (port, format!("5ca9813f/cluster/{port}")));
+    let mut cluster = start_cluster(folders);
+    for (node, keys) in cluster.nodes.iter_mut().zip([59, 142, 99]) {
+        assert_eq!(node.ok("DBSIZE").int(), Some(keys));
+        rewrite(node);
+        assert_eq!(node.ok("DBSIZE").int(), Some(keys));
+    }
+    cluster.settle(3);
+}
+
+#[test]
+fn released_vectors_producers_and_items_are_loaded() {
+    if subject_is_oracle() {
+        return;
+    }
+    for appendonly in ["yes", "no"] {
+        let port = free_port();
+        let launch =
+            (subject().set("appendonly", appendonly)).set("memcached-port", &port.to_string());
+        let mut server = start(launch, "5ca9813f/single");
+        for _ in 0..2 {
+            assert_eq!(server.ok("DEBUG DIGEST").text(), SECOND_DIGEST);
+            let mut memcached = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            memcached.write_all(b"get item\r\nquit\r\n").unwrap();
+            let item = io::read_to_string(memcached).unwrap();
+            assert_eq!(item, "VALUE item 42 2\r\nhi\r\nEND\r\n");
+            rewrite(&mut server);
+        }
+    }
+}
+
+#[test]
+fn a_released_replication_group_goes_on() {
+    if subject_is_oracle() {
+        return;
+    }
+    let member = |old_port: u16, primary: Option<&Server>| {
+        let mut launch = with_aof("always").set("min-replicas-to-ack", "1");
+        if let Some(primary) = primary {
+            launch = launch.set("replicaof", &format!("127.0.0.1 {}", primary.port()));
+        }
+        launch.start_with_port(|dir, port| {
+            unpack(&format!("5ca9813f/group/{old_port}"), dir);
+            let file = |port| dir.join(format!("replication-{port}.conf"));
+            fs::rename(file(old_port), file(port)).unwrap();
+        })
+    };
+    let primary = member(13110, None);
+    let replicas = [13111, 13112].map(|port| member(port, Some(&primary)));
+    until(SOON * 2, "the group is complete", || {
+        let info = primary.run("INFO replication").text();
+        info.contains("group_spare_members:1")
+    });
+    for server in replicas.iter().chain([&primary]) {
+        until(SOON, "it has the data", || {
+            server.run("DEBUG DIGEST").text() == "e7b30a44f569e68646adeb6c108d91805552539c"
+        });
+    }
+    until(SOON, "a write is accepted", || {
+        primary.run("SET new 1").is_ok()
+    });
+}
+
+/// What `reprise replay` prints for the recording in a folder, with these options. It must succeed.
+#[track_caller]
+fn play(folder: &str, options: &[&str]) -> String {
+    let dir = tempfile::tempdir().unwrap();
+    unpack(folder, dir.path());
+    let (is_whole, output) = replay(dir.path(), &[&["recording"], options].concat(), "");
+    assert!(is_whole, "{folder}: {output}");
+    output
+}
+
+#[test]
+fn a_released_recording_of_inputs_gives_its_changes_and_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    let summary = play("5ca9813f/single", &[]);
+    assert!(summary.contains(", 20281 changes\n"), "{summary}");
+    assert!(summary.contains(SECOND_DIGEST), "{summary}");
+    let history = play("5ca9813f/single", &["--key", "after"]);
+    let last = "1-20281  2027-01-04T13:38:52.531687Z  127.0.0.1:60660 id=6 user=default, by SET\n    SET after 1\n";
+    assert!(history.contains(last), "{history}");
+    let words = ["--before", "1-20281", "--", "MGET", "item", "after"];
+    let before = play("5ca9813f/single", &words);
+    assert!(before.ends_with("1) \"hi\"\n2) (nil)\n"), "{before}");
+}
+
+#[test]
+fn a_released_recording_of_changes_gives_its_changes_and_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    let summary = play("5ca9813f/changes", &[]);
+    let digest = "0f4bf3780250b9700336b64c80d49e52b187d5d3";
+    assert!(summary.contains(digest), "{summary}");
+    let history = play("5ca9813f/changes", &["--key", "price"]);
+    assert_eq!(history.matches("by SET").count(), 2, "{history}");
+    assert!(
+        history.ends_with("was \"1\"\n      now \"2\"\n"),
+        "{history}"
+    );
 }
