@@ -227,7 +227,8 @@ fn info_has_the_sections_of_redis() {
     let [ours, theirs] = [0, 1].map(|n| {
         let info = group.sentinels[n].ok("INFO sentinel").text();
         // (This line is Valkey's.)
-        let lines = info.lines().filter(|line| *line != "sentinel_total_tilt:0");
+        let additions = ["sentinel_total_tilt:0", "sentinel_config_save_status:ok"];
+        let lines = info.lines().filter(|line| !additions.contains(line));
         lines.map(str::to_owned).collect::<Vec<String>>()
     });
     assert_eq!(ours, theirs);

@@ -17,7 +17,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
 use crate::face::Now;
-use crate::resp::Output;
+use crate::resp::{Output, one_line};
 use crate::sentinel::{Field, Refused, Sentinel, Simulated};
 use crate::value::number::parse_i64;
 
@@ -36,9 +36,10 @@ fn sentinel<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Sentinel, CommandError>
 
 /// Sends `reply` once the configuration file contains this version, or `if_failed` if it cannot be written.
 fn reply_when_saved(s: &mut Server<'_>, version: u64, reply: &[u8], if_failed: &[u8]) {
-    let saved = (s.parts.sentinel.as_ref()).is_none_or(|sentinel| sentinel.is_durable(version));
-    if saved {
-        return s.session.out.raw(reply);
+    match s.parts.sentinel.as_deref() {
+        Some(sentinel) if !sentinel.is_tried(version) => {}
+        Some(sentinel) if !sentinel.is_durable(version) => return s.session.out.raw(if_failed),
+        _ => return s.session.out.raw(reply),
     }
     let waits = &mut s.parts.sessions.config_waits;
     waits.push((s.session.conn, version));
@@ -123,14 +124,13 @@ pub(crate) fn get_master_addr_by_name(s: &mut Server<'_>, args: &[&[u8]]) -> Out
 }
 
 /// `SENTINEL IS-MASTER-DOWN-BY-ADDR ip port epoch runid`, sent by other sentinels: whether the primary is down, and our
-/// vote. That must be durable before it is sent.
+/// vote. That is saved before it is sent, if the file can be written.
 pub(crate) fn is_master_down_by_addr(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (now, port, epoch) = (s.now, integer(args[3])?, integer(args[4])?);
     let text = String::from_utf8_lossy;
     let (host, candidate) = (text(args[2]), text(args[5]));
     let opinion = sentinel(s)?.opinion(now, &host, port, epoch, &candidate)?;
     let down = u8::from(opinion.down);
-    let no_vote = |epoch: u64| format!("*3\r\n:{down}\r\n$1\r\n*\r\n:{epoch}\r\n");
     let reply = match &opinion.vote {
         Some((leader, epoch)) => {
             format!(
@@ -138,17 +138,25 @@ pub(crate) fn is_master_down_by_addr(s: &mut Server<'_>, args: &[&[u8]]) -> Outc
                 leader.len()
             )
         }
-        None => no_vote(opinion.forgotten_epoch),
+        None => format!(
+            "*3\r\n:{down}\r\n$1\r\n*\r\n:{}\r\n",
+            opinion.forgotten_epoch
+        ),
     };
-    reply_when_saved(s, opinion.version, reply.as_bytes(), no_vote(0).as_bytes());
+    reply_when_saved(s, opinion.version, reply.as_bytes(), reply.as_bytes());
     Ok(())
 }
 
 /// `SENTINEL CKQUORUM name`.
 pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let usable = sentinel(s)?.check_votes(args[2])?;
+    let sentinel = sentinel(s)?;
+    let usable = sentinel.check_votes(args[2])?;
+    let warning = sentinel.save_error().map_or_else(String::new, |why| {
+        let why = one_line(why);
+        format!(". WARNING: this Sentinel cannot save its configuration: {why}")
+    });
     s.session.out.simple(&format!(
-        "OK {usable} usable Sentinels. Quorum and failover authorization can be reached"
+        "OK {usable} usable Sentinels. Quorum and failover authorization can be reached{warning}"
     ));
     Ok(())
 }
@@ -382,7 +390,12 @@ pub(super) fn info(parts: &Parts, now: Now, out: &mut String) -> core::fmt::Resu
     for (n, line) in sentinel.status_lines().enumerate() {
         write!(out, "master{n}:{line}\r\n")?;
     }
-    write!(out, "sentinel_total_tilt:{}\r\n", summary.tilts)
+    write!(
+        out,
+        "sentinel_total_tilt:{}\r\nsentinel_config_save_status:{}\r\n",
+        summary.tilts,
+        sentinel.save_error().map_or("ok", |_| "err"),
+    )
 }
 
 /// `SENTINEL HELP`.

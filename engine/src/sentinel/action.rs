@@ -22,7 +22,7 @@ pub enum Action {
         /// The connection.
         conn: ConnId,
     },
-    /// Send requests. Every epoch and vote in them is durable already.
+    /// Send requests. Every epoch and vote in them is durable already, unless its save has failed.
     Send {
         /// The connection.
         conn: ConnId,
@@ -51,7 +51,7 @@ pub enum Action {
         /// The version.
         version: u64,
     },
-    /// The configuration file could not be written. It is retried; what depends on it waits.
+    /// The configuration file could not be written. It is retried; what has waited for it goes ahead.
     SaveFailed,
     /// Run a program, or stop one.
     Program(ProgramRequest),

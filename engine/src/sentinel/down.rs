@@ -127,9 +127,9 @@ impl Sentinel {
         let Some(primary) = self.instances.get(&group.primary) else {
             return;
         };
-        // Our own vote must be durable before we ask for others.
+        // Our own vote is saved before we ask for others.
         let election = (group.failover.as_ref())
-            .filter(|f| f.step == Step::WaitStart && self.saves.is_durable(f.version));
+            .filter(|f| f.step == Step::WaitStart && self.saves.is_tried(f.version));
         let asks = primary.down || election.is_some_and(|f| f.mode == Mode::Coordinated);
         let (epoch, candidate) = match election {
             Some(failover) => (failover.epoch, self.my_id.clone()),

@@ -26,7 +26,7 @@ pub struct Opinion {
     pub vote: Option<(String, u64)>,
     /// The epoch of our last vote if we have forgotten for whom it was, else 0.
     pub forgotten_epoch: u64,
-    /// The version that must be durable before the answer is sent, see [`Sentinel::version`].
+    /// The version whose save must have ended before the answer is sent, see [`Sentinel::version`].
     pub version: u64,
 }
 

@@ -65,7 +65,7 @@ impl Step {
 pub struct Failover {
     /// Its epoch.
     pub epoch: u64,
-    /// The version that contains the epoch and our vote: nothing is done before it is durable.
+    /// The version that contains the epoch and our vote: nothing is done before its save has ended.
     pub version: u64,
     /// Why it is done.
     pub mode: Mode,
@@ -156,13 +156,13 @@ impl Sentinel {
         })
     }
 
-    /// Asks for votes as soon as our own is durable. `before`: the last version that was.
+    /// Asks for votes as soon as the save of our own has ended. `before`: the version of the save before it.
     pub(super) fn ask_for_votes(&mut self, id: GroupId, before: u64) {
         let failover = self
             .groups
             .get(&id)
             .and_then(|group| group.failover.as_ref());
-        let can_begin = |f: &Failover| f.version > before && self.saves.is_durable(f.version);
+        let can_begin = |f: &Failover| f.version > before && self.saves.is_tried(f.version);
         if failover.is_some_and(|f| f.step == Step::WaitStart && can_begin(f)) {
             self.ask_others(id, true);
         }
@@ -238,7 +238,7 @@ impl Sentinel {
         };
         let primary = group.primary;
         let elected = failover.mode == Mode::Forced || self.is_elected(id, failover.epoch);
-        if elected && self.saves.is_durable(failover.version) {
+        if elected && self.saves.is_tried(failover.version) {
             self.event(LogLevel::Warning, "+elected-leader", Some(primary), "");
             if self.simulated.after_election {
                 return self.crash();

@@ -9,7 +9,7 @@
 //! ```
 //!
 //! Of two views the one with the higher config epoch is right. A message has the epochs of the last version of the
-//! configuration file that is durable: what a crash could take back is not told.
+//! configuration file that was saved: while the file can be written, what a crash could take back is not told.
 
 use super::address::Address;
 use super::group::{Group, GroupId};
@@ -72,7 +72,7 @@ fn parse(text: &str) -> Option<Hello<'_>> {
 }
 
 impl Sentinel {
-    /// What a hello message may say once the present state is durable.
+    /// What a hello message may say once the present state is saved.
     pub(super) fn claims(&self) -> Claims {
         let claim = |(id, group): (&GroupId, &Group)| {
             let address = self.current_address(group)?;

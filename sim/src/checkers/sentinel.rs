@@ -32,6 +32,9 @@ pub struct Sentinels {
     obeying: BTreeSet<u16>,
     /// The servers that some Sentinel has found as replicas.
     found: BTreeSet<u16>,
+    /// The Sentinels whose last save has failed, and those that have ended so: they may contradict themselves.
+    unsaved: BTreeSet<u16>,
+    forgetful: BTreeSet<u16>,
 }
 
 impl Sentinels {
@@ -51,6 +54,7 @@ impl Sentinels {
     /// The process of a Sentinel has ended.
     pub fn gone(&mut self, node: u16) {
         self.candidates.remove(&node);
+        self.forgetful.extend(self.unsaved.take(&node));
         let own = self.announced.iter().filter(|((from, _), _)| *from == node);
         self.bound
             .insert(node, own.map(|(_, epoch)| *epoch).max().unwrap_or(0));
@@ -63,6 +67,10 @@ impl Sentinels {
         } else if line.starts_with("+try-failover") {
             self.obeying.remove(&node);
             self.obeying.extend(self.told.take(&node));
+        } else if line.starts_with("WARNING: Sentinel was not able to save") {
+            self.unsaved.insert(node);
+        } else if line.starts_with("Sentinel new configuration saved") {
+            self.unsaved.remove(&node);
         } else if let Some(rest) = line.strip_prefix("+slave slave ") {
             let address = rest.split(' ').next().unwrap_or(rest);
             self.found.extend(node_of_address(address.as_bytes()));
@@ -100,7 +108,14 @@ impl Sentinels {
         stream.drain(..read);
         self.streams.insert(end, stream);
         let (invariant, text) = found?;
-        Some(Violation::new(invariant, at, text))
+        let is_excused = match invariant {
+            Invariant::SentinelOneVote | Invariant::SentinelEpochs => {
+                self.forgetful.contains(&node)
+            }
+            Invariant::SentinelMajority => !self.forgetful.is_empty(),
+            _ => false,
+        };
+        (!is_excused).then(|| Violation::new(invariant, at, text))
     }
 
     fn judge(

@@ -133,16 +133,22 @@ fn votes_survive_a_crash() {
     assert_eq!((after.vote, after.forgotten_epoch), (None, 7));
 }
 
-/// Without a working disk a sentinel neither votes nor leads, and the others do without it.
 #[test]
-fn a_sentinel_with_a_full_disk_does_not_lead() {
+fn sentinels_with_full_disks_fail_over_and_save_later() {
     let mut world = World::new(3, 2);
     world.run(5000);
-    world.hosts[0].disk_full = true;
+    world
+        .hosts
+        .iter_mut()
+        .for_each(|host| host.disk_full = true);
     world.kill_server(0);
     world.until(TIMEOUT * 6, |world| world.servers[1].primary.is_none());
-    assert!(!world.leaders.values().any(|leader| *leader == 0));
     assert!(world.count("WARNING: Sentinel was not able to save") > 0);
+    world.hosts[0].disk_full = false;
+    world.run(2000);
+    let sentinel = |n: usize| world.hosts[n].sentinel.as_ref().unwrap();
+    assert_eq!(sentinel(0).save_error(), None);
+    assert_eq!(sentinel(1).save_error(), Some("No space left on device"));
 }
 
 /// The highest epoch spreads to all sentinels and their files, and each failover needs a higher one.

@@ -229,7 +229,8 @@ impl World {
                 }
                 Action::Saved { version } => self.answer(n, version),
                 Action::Exit { .. } => self.kill(n),
-                Action::Publish { .. } | Action::SaveFailed | Action::Program(_) => {}
+                Action::SaveFailed => self.answer(n, u64::MAX),
+                Action::Publish { .. } | Action::Program(_) => {}
             }
         }
     }
@@ -436,7 +437,7 @@ impl World {
             _ => ("+OK\r\n".into(), 0),
         };
         let host = &mut self.hosts[n];
-        if !host.waiting.is_empty() || !host.sentinel.as_ref().unwrap().is_durable(version) {
+        if !host.waiting.is_empty() || !host.sentinel.as_ref().unwrap().is_tried(version) {
             host.waiting.push((id, version, text));
         } else {
             self.push(LATENCY_US, Event::Reply(id, text.into()));
