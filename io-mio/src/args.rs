@@ -133,6 +133,7 @@ impl Sources {
             load_files(&mut loader, file, 0)?;
         }
         load_text(&mut loader, "standard input", &self.stdin, 0)?;
+        loader.begin_options();
         load_text(
             &mut loader,
             "the command line",

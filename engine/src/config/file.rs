@@ -10,9 +10,10 @@
 //! the files: an `include` line returns a [`Step`]; the caller passes that file's lines to the same [`Loader`] between
 //! [`Loader::begin_include`] and [`Loader::end_include`], then continues with the next line.
 
+use super::comments::{split_line, without_quoted_comment};
 use super::setting::{Origin, Reason};
 use super::table::MULTI;
-use super::{Config, Directive, Included, suggestion};
+use super::{Config, Directive, Included, sentinel_lines, suggestion};
 use crate::acl::{self, Catalogue};
 use crate::resp::{quote, split_words, wide_encoding};
 use alloc::boxed::Box;
@@ -87,6 +88,23 @@ pub enum Step {
     Include(String),
 }
 
+/// Where a line comes from. A source may declare again what a greater one has declared.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Source {
+    /// Include depth: 0 for the main file and the command line.
+    depth: usize,
+    /// False for the command line.
+    is_file: bool,
+}
+
+impl Source {
+    /// The file that CONFIG REWRITE writes.
+    pub const MAIN: Source = Source {
+        depth: 0,
+        is_file: true,
+    };
+}
+
 /// Builds a configuration from lines.
 #[derive(Clone, Debug, Default)]
 pub struct Loader {
@@ -94,8 +112,12 @@ pub struct Loader {
     save_seen: bool,
     /// Include depth of the current file: 0 for the main one.
     depth: usize,
-    /// Include depth of the file that declares each user.
-    users: BTreeMap<Vec<u8>, usize>,
+    /// Whether the command line is being read.
+    in_options: bool,
+    /// The source that declares each user.
+    users: BTreeMap<Vec<u8>, Source>,
+    /// The source of each `sentinel` line read so far.
+    sentinel_lines: Vec<Source>,
     /// Names of the directives set so far.
     named: Vec<&'static str>,
     /// The command table; without it, command names in lines are not checked.
@@ -117,6 +139,7 @@ impl Loader {
     /// Starts from the given values.
     pub fn new(config: Config) -> Loader {
         Loader {
+            sentinel_lines: alloc::vec![Source::MAIN; config.sentinel.len()],
             config,
             ..Loader::default()
         }
@@ -148,6 +171,12 @@ impl Loader {
         self.depth = self.depth.saturating_sub(1);
     }
 
+    /// The following lines are the options of the command line. They may repeat the users and `sentinel` lines that
+    /// an earlier process has written to the file.
+    pub fn begin_options(&mut self) {
+        self.in_options = true;
+    }
+
     /// Parses and applies one line.
     pub fn line(&mut self, number: usize, line: &[u8]) -> Result<Step, FileError> {
         let line = trimmed(line);
@@ -169,15 +198,24 @@ impl Loader {
             let reason = "replicaof directive not allowed in cluster mode".into();
             return Err(FileError { line: None, reason });
         }
+        let lines = core::mem::take(&mut self.config.sentinel);
+        self.config.sentinel = sentinel_lines::merge(lines, &self.sentinel_lines);
         self.config.clamp();
         Ok(self.config)
+    }
+
+    fn source(&self) -> Source {
+        Source {
+            depth: self.depth,
+            is_file: !self.in_options,
+        }
     }
 
     fn directive(&mut self, number: usize, line: &[u8]) -> Result<Step, Reason> {
         if line.first().is_none_or(|&b| b == b'#') {
             return Ok(Step::Next);
         }
-        let words = split_words(line).ok_or("Unbalanced quotes in configuration line")?;
+        let (words, _) = split_line(line).ok_or("Unbalanced quotes in configuration line")?;
         let Some((name, values)) = words.split_first() else {
             return Ok(Step::Next);
         };
@@ -188,11 +226,16 @@ impl Loader {
                 if !self.config.sentinel_mode {
                     return Err("sentinel directive while not in sentinel mode".into());
                 }
-                self.config.sentinel.push(SentinelLine {
+                let line = SentinelLine {
                     number,
                     text: String::from_utf8_lossy(line).into_owned(),
                     words: values.to_vec(),
-                });
+                };
+                if self.depth > 0 {
+                    self.included().config.sentinel.push(line.clone());
+                }
+                self.config.sentinel.push(line);
+                self.sentinel_lines.push(self.source());
                 Ok(Step::Next)
             }
             None => self.file_only(name, values),
@@ -200,7 +243,7 @@ impl Loader {
     }
 
     fn set(&mut self, directive: &Directive, values: &[Vec<u8>]) -> Result<(), Reason> {
-        let mut words: Vec<&[u8]> = without_comment(values);
+        let mut words: Vec<&[u8]> = without_quoted_comment(values);
         let resplit;
         if directive.has(MULTI) {
             if let [one] = words[..]
@@ -252,7 +295,7 @@ impl Loader {
         if self
             .users
             .get(user)
-            .is_some_and(|&depth| depth > self.depth)
+            .is_some_and(|&source| source > self.source())
         {
             self.config
                 .users
@@ -264,7 +307,7 @@ impl Loader {
             (core::iter::once(name.to_vec()).chain(values.iter().cloned())).collect();
         acl::check_declaration(&words, &self.config.users, commands)
             .map_err(|why| String::from_utf8_lossy(&why).into_owned())?;
-        self.users.insert(user.clone(), self.depth);
+        self.users.insert(user.clone(), self.source());
         self.config.users.push(values.to_vec());
         if self.depth > 0 {
             self.included().declare_user(values);
@@ -312,11 +355,7 @@ impl Loader {
                         .into(),
                 );
             }
-            // Directives that Redis removed but still accepts.
-            (
-                b"list-max-ziplist-entries" | b"list-max-ziplist-value" | b"lua-replicate-commands",
-                [_],
-            ) => {}
+            (name, [value]) if is_obsolete(name, value) => {}
             (b"sentinel", _) => {}
             _ => {
                 const BAD: &str = "Bad directive or wrong number of arguments";
@@ -337,15 +376,29 @@ fn find_ssl_alias(name: &[u8]) -> Option<&'static Directive> {
     Directive::find(&[b"tls-", rest].concat())
 }
 
-/// Drops a trailing comment: everything from a word that starts with `#`. The first value is kept, since it may be a
-/// password. Redis refuses such lines (too many arguments), so this changes no valid file.
-fn without_comment(values: &[Vec<u8>]) -> Vec<&[u8]> {
-    let comment = values
-        .iter()
-        .skip(1)
-        .position(|word| word.starts_with(b"#"));
-    let kept = comment.map_or(values.len(), |at| at + 1);
-    values[..kept].iter().map(Vec::as_slice).collect()
+/// Whether a line is accepted and ignored: files of older versions of Redis, of its port to Windows and of tutorials
+/// have it. Values that ask for what does not exist here are refused.
+fn is_obsolete(name: &[u8], value: &[u8]) -> bool {
+    match name {
+        b"gopher-enabled" | b"vm-enabled" => value.eq_ignore_ascii_case(b"no"),
+        b"persistence-available" => value.eq_ignore_ascii_case(b"yes"),
+        b"glueoutputbuf"
+        | b"hash-max-zipmap-entries"
+        | b"hash-max-zipmap-value"
+        | b"heapdir"
+        | b"list-max-ziplist-entries"
+        | b"list-max-ziplist-value"
+        | b"lua-replicate-commands"
+        | b"maxheap"
+        | b"tcp-nodelay"
+        | b"tracking-table-max-fill"
+        | b"vm-max-memory"
+        | b"vm-max-threads"
+        | b"vm-page-size"
+        | b"vm-pages"
+        | b"vm-swap-file" => true,
+        _ => false,
+    }
 }
 
 /// The parsed arguments of `redis-server`.

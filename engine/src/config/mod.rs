@@ -6,12 +6,14 @@
 
 mod checks;
 mod choices;
+mod comments;
 pub mod file;
 mod included;
 mod networks;
 mod portable;
 pub mod rewrite;
 mod seeds;
+pub(crate) mod sentinel_lines;
 mod setting;
 mod slot_stats;
 mod special;

@@ -7,11 +7,12 @@
 //! Values set by included files are not written as long as they are unchanged. A changed value is written after the
 //! last `include` line, where it overrides the included one.
 
-use super::file;
+use super::comments::split_line;
 use super::setting::{Rewritten, RewrittenLine};
 use super::table::DIRECTIVES;
 use super::{Config, Directive};
-use crate::resp::{lines, split_words, word};
+use super::{file, sentinel_lines};
+use crate::resp::{lines, word};
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 
@@ -97,6 +98,12 @@ pub fn rewrite_with_state(
     }
     rewriter.blank_leftovers(b"user");
     if config.sentinel_mode {
+        for line in (config.included.iter()).flat_map(|included| &included.config.sentinel) {
+            let subject = sentinel_lines::Subject::of(&line.words);
+            if !subject.is_group_state() {
+                rewriter.blank_before_includes(&[SENTINEL, &subject.option].concat());
+            }
+        }
         for line in sentinel {
             let key = [SENTINEL, line.option.as_bytes()].concat();
             let text = [&key, b" ".as_slice(), &line.value].concat();
@@ -174,7 +181,7 @@ impl Rewriter {
             .get_mut(option)
             .and_then(VecDeque::pop_front)
         {
-            Some(place) => self.lines[place] = line,
+            Some(place) => self.lines[place] = with_comment(line, &self.lines[place]),
             None if forced || self.force_all => {
                 if !self.has_signature {
                     self.lines.push(SIGNATURE.to_vec());
@@ -233,19 +240,24 @@ impl Rewriter {
     }
 }
 
+/// A new line with the comment of the old one in its place, if both have the same values.
+fn with_comment(line: Vec<u8>, old: &[u8]) -> Vec<u8> {
+    match (split_line(&line), split_line(old)) {
+        (Some((new, _)), Some((old, comment @ [_, ..]))) if new.get(1..) == old.get(1..) => {
+            [&line, b" ".as_slice(), comment].concat()
+        }
+        _ => line,
+    }
+}
+
 /// The directive that a line sets, by its name rather than alias; with the option for `sentinel`.
 fn directive_in(line: &[u8]) -> Option<Vec<u8>> {
-    let mut words = split_words(line)?.into_iter();
+    let mut words = split_line(line)?.0.into_iter();
     let name = words.next()?.to_ascii_lowercase();
     if name == b"sentinel"
         && let Some(option) = words.next()
     {
-        let option = match option.to_ascii_lowercase().as_slice() {
-            b"known-slave" => b"known-replica".to_vec(),
-            b"primary-reboot-down-after-period" => b"master-reboot-down-after-period".to_vec(),
-            option => option.to_vec(),
-        };
-        return Some([SENTINEL, &option].concat());
+        return Some([SENTINEL, &sentinel_lines::canonical(&option)].concat());
     }
     if let Some(directive) = Directive::find(&name) {
         return Some(directive.name.as_bytes().to_vec());

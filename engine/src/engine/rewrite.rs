@@ -14,6 +14,7 @@ use crate::face::{
     ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, LogLevel, OpenMode,
 };
 use crate::saver::sync_name;
+use crate::sentinel::beside_included;
 
 /// The ID of the file that is open: the old one, then the new one.
 const FILE: FileId = FileId::secret(0x2_0001);
@@ -175,10 +176,15 @@ impl Engine {
                 let theirs =
                     (parts.acl).declared_lines(&config.requirepass, &included.config.users);
                 users.retain(|user| !theirs.contains(user));
+                // A deleted user cannot be taken out of its file, but it must not get its rights back.
+                let names = included.config.users.iter().filter_map(|user| user.first());
+                let deleted = names.filter(|name| parts.acl.find(name).is_none());
+                users.extend(deleted.map(|name| [b"user ", &name[..], b" reset"].concat()));
             }
             users
         });
-        let sentinel = sentinel.unwrap_or_default();
+        let included = config.included.as_ref().map(|i| &i.config.sentinel[..]);
+        let sentinel = beside_included(sentinel.unwrap_or_default(), included.unwrap_or_default());
         let users = users.as_deref();
         let text = rewrite::rewrite_with_state(&old, &config, users, all, &sentinel);
         let open = DiskRequest::Open {

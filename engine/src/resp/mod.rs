@@ -20,4 +20,5 @@ pub use output::Output;
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer};
 pub use request::{write_command, write_header, write_word};
+pub(crate) use words::split_words_until;
 pub use words::{quote, split_words, word};

@@ -15,6 +15,15 @@ use alloc::vec::Vec;
 /// Splits a line into words. Returns `None` if a quote is not closed or not followed by a blank. A NUL byte ends the
 /// line.
 pub fn split_words(line: &[u8]) -> Option<Vec<Vec<u8>>> {
+    split_words_until(line, |_, _| false).map(|(words, _)| words)
+}
+
+/// Like [`split_words`], but asks `ends` before each word, with the words so far and the rest of the line. Also
+/// returns the rest that was not split.
+pub(crate) fn split_words_until(
+    line: &[u8],
+    ends: impl Fn(&[Vec<u8>], &[u8]) -> bool,
+) -> Option<(Vec<Vec<u8>>, &[u8])> {
     let mut words = Vec::new();
     let mut rest = c_string(line);
     loop {
@@ -23,8 +32,8 @@ pub fn split_words(line: &[u8]) -> Option<Vec<Vec<u8>>> {
         while let [0x0b, tail @ ..] = rest {
             rest = tail.trim_ascii_start();
         }
-        if rest.is_empty() {
-            return Some(words);
+        if rest.is_empty() || ends(&words, rest) {
+            return Some((words, rest));
         }
         let (word, tail) = next_word(rest)?;
         words.push(word);

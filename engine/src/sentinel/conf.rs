@@ -19,6 +19,7 @@ use super::settings::Settings;
 use super::{Options, Sentinel, is_id};
 use crate::config::file::FileError;
 use crate::config::rewrite::OptionLine;
+use crate::config::sentinel_lines::OWN_OPTIONS;
 use crate::config::{Config, SentinelLine};
 use crate::resp::word;
 use crate::value::number::parse_i64;
@@ -32,19 +33,6 @@ pub type Line = OptionLine;
 
 const NO_GROUP: &str = "No such master with specified name.";
 const NOT_POSITIVE: &str = "negative or zero time parameter.";
-
-/// Options that must be known before the first group is added.
-const FIRST: &[&str] = &[
-    "announce-ip",
-    "announce-port",
-    "deny-scripts-reconfig",
-    "sentinel-user",
-    "sentinel-pass",
-    "current-epoch",
-    "myid",
-    "resolve-hostnames",
-    "announce-hostnames",
-];
 
 /// Checks the `sentinel` lines of a configuration.
 pub fn check(config: &Config) -> Result<(), FileError> {
@@ -105,7 +93,8 @@ impl Sentinel {
             let option = option.unwrap_or_default();
             let rank = match option.as_str() {
                 "monitor" => 1,
-                option if FIRST.contains(&option) => 0,
+                // These must be known before the first group is added.
+                option if OWN_OPTIONS.contains(&option) => 0,
                 _ => 2,
             };
             sorted.push((rank, line, words));

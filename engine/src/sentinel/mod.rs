@@ -10,7 +10,7 @@
 //! # What must be durable before it is sent
 //!
 //! The configuration file contains what a sentinel must not forget: its ID, epochs, votes and the groups' primaries.
-//! Nothing that depends on a change leaves before the file contains it (`saves`).
+//! Nothing that depends on a change leaves before the file contains it, or the attempt to write it has failed (`saves`).
 //!
 //! # The order of calls
 //!
@@ -30,6 +30,7 @@ mod events;
 pub mod failover;
 pub mod group;
 mod hello;
+mod included;
 pub mod info;
 pub mod instance;
 pub mod links;
@@ -49,6 +50,7 @@ pub use address::Address;
 pub use conf::{check, program_error};
 pub use describe::{Field, Summary};
 pub use election::Opinion;
+pub(crate) use included::beside_included;
 pub use settings::{Options, Periods, Settings};
 
 use crate::random::Random;
