@@ -4,7 +4,8 @@
 //! payload  type:u8 value (as in a snapshot), version:u16 LE, CRC-64 (Jones):u64 LE of all before it
 //! ```
 //!
-//! The checksum is always verified. In RDB files eight zero bytes mean "no checksum", but not here.
+//! As in RDB files, eight zero bytes mean "no checksum". Redis 8.8 sends such payloads when it moves slots, and accepts
+//! them from any client.
 
 use super::stream::kind_of;
 use super::{
@@ -16,6 +17,8 @@ use crate::value::vector::VectorSet;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
+
+const NO_CHECKSUM: u64 = 0;
 
 /// Why a payload is rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -277,6 +280,9 @@ impl<'a> Unpacking<'a> {
 
     /// Adds up to so many bytes to the checksum; returns whether it is complete, and right.
     pub fn verify(&mut self, bytes: usize) -> Result<bool, DumpError> {
+        if self.sum == NO_CHECKSUM {
+            return Ok(true);
+        }
         self.digest.update(take_up_to(&mut self.unsummed, bytes));
         match self.unsummed {
             [] if self.digest.clone().finalize() != self.sum => Err(DumpError::Footer),
@@ -322,7 +328,7 @@ fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
 /// Like [`verified`], but accepts a payload that consists only of the footer.
 fn without_footer(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
     let (body, origin, sum) = split_footer(payload)?;
-    if sum == checksum(&payload[..payload.len() - size_of_val(&sum)]) {
+    if sum == NO_CHECKSUM || sum == checksum(&payload[..payload.len() - size_of_val(&sum)]) {
         Ok((body, origin))
     } else {
         Err(DumpError::Footer)

@@ -350,7 +350,10 @@ fn unknown_signatures_and_versions_give_the_errors_of_redis() {
         "Unknown RDB encoding type 100"
     );
     // Of modules, only vector sets are known.
-    for (file, number) in [(&b"REDIS0010\x06"[..], 6), (b"REDIS0010\x07\x01k\x05", 7)] {
+    for (file, number) in [
+        (&b"REDIS0010\x06\x01k\x05"[..], 6),
+        (b"REDIS0010\x07\x01k\x05", 7),
+    ] {
         let name = "module";
         assert_eq!(text(file), RdbErrorKind::Unsupported { number, name });
     }
@@ -492,9 +495,9 @@ fn dump_payloads_of_redis_are_verified_and_decoded() {
     // A valid footer, but extra bytes after the value.
     let long = with_footer(b"\x00\x03abc!", 10);
     assert_eq!(dump::restore(&long), Err(dump::DumpError::Format));
-    // Eight zero bytes are no valid checksum here, unlike in a file.
+    // Eight zero bytes stand for "no checksum", as in a file.
     let unsummed = [&string[..string.len() - 8], &[0; 8]].concat();
-    assert_eq!(dump::restore(&unsummed), Err(dump::DumpError::Footer));
+    assert_eq!(dump::restore(&unsummed), Ok(Value::Str(b"abc".to_vec())));
 }
 
 #[derive(Clone, Debug)]
