@@ -92,6 +92,10 @@ impl Serving {
         if link.replconf.filter != Filter::ALL && !link.replconf.eof {
             return SyncReply::Error("ERR Filtered replica requires EOF capability".into());
         }
+        // A Valkey does not say its version on its second connection. But nobody else has one of that kind, except we.
+        let is_valkeys_channel = link.is_channel() && !link.is_hidden();
+        link.replconf.wants_valkey_format |=
+            is_valkeys_channel && !link.replconf.reads_all_hash_formats;
         let name = link.name();
         cx.out
             .notice(format!("Replica {name} asks for synchronization"));
