@@ -21,7 +21,7 @@ use crate::exec::migrate;
 use crate::exec::moves::{self, Caller, rebalance};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
-use crate::exec::transaction;
+use crate::exec::{slot_keys, transaction};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 
@@ -48,6 +48,15 @@ pub(super) fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, Comm
         cluster.observe(s.now, &view);
     }
     Ok(cluster)
+}
+
+/// Refuses a client outside of cluster mode. What a node has written for its replicas or into its append-only file is
+/// obeyed in any mode: data is moved out of a cluster that way.
+pub(super) fn must_be_node(s: &Server<'_>) -> Outcome {
+    match s.parts.cluster.is_some() || s.session.is(alert::TRUSTED) {
+        true => Ok(()),
+        false => Err(DISABLED),
+    }
 }
 
 /// The cluster and the session, for commands that only read.
@@ -174,7 +183,7 @@ pub(crate) fn flushslots(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 /// `CLUSTER FLUSHSLOT slot [ASYNC | SYNC]`: deletes the keys of a slot in all databases. (Large values are always freed
 /// in small steps.) <https://valkey.io/commands/cluster-flushslot/>
 pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    cluster_and_session(s)?;
+    must_be_node(s)?;
     let slot = slot(args[2])?;
     match args {
         [_, _, _] => {}
@@ -184,16 +193,15 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     }
     s.parts.keyspace.effects.nothing();
-    let ledger = cluster(s)?.ledger_mut();
-    if ledger
-        .of_slot(slot)
-        .is_some_and(|record| record.stage == Stage::Importing)
+    if let Ok(ledger) = cluster(s).map(Cluster::ledger_mut)
+        && (ledger.of_slot(slot)).is_some_and(|record| record.stage == Stage::Importing)
     {
         // That import is no longer whole, and fails.
         ledger.forget_slot(slot);
     }
+    let slots = [slot].into_iter().collect();
     for db in 0..s.parts.keyspace.store.databases().len() {
-        let keys = s.parts.keyspace.store.some_slot_keys(db, slot, usize::MAX);
+        let keys = slot_keys::keys_in(&s.parts.keyspace.store, db, &slots, usize::MAX);
         migrate::delete_moved(s.parts, db, &keys);
         s.parts.keyspace.effects.dirty += keys.len() as u64;
         for keys in keys.chunks(KEYS_PER_DEL) {
@@ -209,10 +217,13 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
     let is = |name: &[u8]| args[3].eq_ignore_ascii_case(name);
-    if cluster(s)?.is_replica() {
+    if s.session.is(alert::TRUSTED) {
         // A Valkey passes the command on to its replicas. We hear on the bus what comes of it.
-        let is_passed_on = s.session.is(alert::TRUSTED);
-        if is_passed_on || args.len() == 5 && is(b"node") && cluster(s)?.ignores_setslot_node(now) {
+        s.session.out.ok();
+        return Ok(());
+    }
+    if cluster(s)?.is_replica() {
+        if args.len() == 5 && is(b"node") && cluster(s)?.ignores_setslot_node(now) {
             s.session.out.ok();
             return Ok(());
         }
@@ -336,6 +347,11 @@ pub(crate) fn replicate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `CLUSTER FAILOVER [FORCE | TAKEOVER]`. <https://redis.io/commands/cluster-failover/>
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    if s.session.is(alert::TRUSTED) {
+        // A Valkey that shuts down tells all its replicas which of them is to take over (`REPLICAID`): always a Valkey.
+        s.session.out.ok();
+        return Ok(());
+    }
     let (now, caller) = (s.now, Caller::of(s.session));
     cluster(s)?;
     let (force, takeover) = match args {

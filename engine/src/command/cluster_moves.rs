@@ -418,7 +418,7 @@ fn slots(word: &[u8]) -> Result<SlotSet, CommandError> {
 /// `CLUSTER SYNCSLOTS …`, by which Valkey and Redis move whole slots among themselves. Their replicas are told of it, but
 /// get the keys by ordinary commands.
 pub(crate) fn syncslots(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    cluster(s)?;
+    super::cluster::must_be_node(s)?;
     if !s.session.is(alert::TRUSTED) {
         return Err(CommandError::fixed(
             "ERR CLUSTER SYNCSLOTS is not supported: order the migration on this node, which is a Reprise",

@@ -13,6 +13,7 @@ mod cluster_scan;
 mod cluster_stats;
 #[cfg(test)]
 mod cluster_tests;
+mod cluster_trim;
 mod config;
 mod config_reload;
 mod connection;
@@ -37,6 +38,7 @@ mod server_tests;
 
 use alloc::string::String;
 
+pub(crate) use cluster_trim::slots_to_trim;
 pub(crate) use config::reconfigured;
 pub(crate) use config_reload::reload as reload_config;
 pub(crate) use metrics::render as metrics;

@@ -7,8 +7,8 @@ mod sentinel;
 use alloc::vec::Vec;
 
 use super::{
-    acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, config, connection, debug,
-    info, introspection, lolwut, memory, module, persistence, replication,
+    acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
+    connection, debug, info, introspection, lolwut, memory, module, persistence, replication,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -411,6 +411,7 @@ static CLUSTER_GROUP: &[Command] = &commands! {
     "asking" 1 [FAST] [FAST CONNECTION] [] [] Server(cluster::asking);
     "readonly" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readonly);
     "readwrite" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readwrite);
+    "trimslots" -5 [WRITE] [KEYSPACE WRITE SLOW DANGEROUS] [] [] Server(cluster_trim::trimslots);
 };
 
 static CLUSTER: &[Command] = &commands! {

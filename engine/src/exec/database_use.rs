@@ -33,7 +33,7 @@ pub(super) fn databases(
         _ => Vec::new(),
     };
     let own = match command.name {
-        "flushall" | "cluster|flushslot" | "cluster|transfer" => Some(None),
+        "flushall" | "trimslots" | "cluster|flushslot" | "cluster|transfer" => Some(None),
         _ => uses_current(command).then_some(Some(current as u32)),
     };
     uses.extend(own.map(|number| DatabaseUse { at: 0, number }));

@@ -385,6 +385,7 @@ pub static DOCS: &[Doc] = &[
     doc("SYNC", "1.0.0", "server", "", "Is how an old replica asks for the data and the stream of changes.", ""),
     doc("TIME", "2.6.0", "server", "O(1)", "Tells the server's Unix time in seconds and microseconds.", ""),
     doc("TOUCH", "3.2.1", "generic", "O(N) with N keys.", "Marks keys as just used, and counts those that are there.", "key [key ...]"),
+    doc("TRIMSLOTS", "8.4.0", "server", "O(N) with N keys in the slots.", "Deletes the keys of slots that this node does not serve.", "RANGES numranges <range: start-slot end-slot> [range ...]"),
     doc("TTL", "1.0.0", "generic", "O(1)", "Tells for how many seconds a key will live.", "key"),
     doc("TYPE", "1.0.0", "generic", "O(1)", "Tells the type of a value.", "key"),
     doc("UNLINK", "4.0.0", "generic", "O(1) for each key; memory is freed afterwards.", "Removes keys and frees their memory later.", "key [key ...]"),

@@ -14,7 +14,7 @@ use reprise_engine::{
 use std::collections::BTreeSet;
 
 /// Scripts of the patterns call the first two. Only operators and the nodes themselves send the others.
-const NOT_SENT: [&str; 9] = [
+const NOT_SENT: [&str; 10] = [
     "flushdb",
     "restore",
     "cluster|flushslot",
@@ -24,6 +24,7 @@ const NOT_SENT: [&str; 9] = [
     "function|restore",
     "migrate",
     "restore-asking",
+    "trimslots",
 ];
 
 const UNIX_MS: u64 = 1_700_000_000_000;
