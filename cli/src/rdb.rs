@@ -197,7 +197,7 @@ impl Check {
     }
 
     fn fail(&mut self, error: &RdbError, out: &mut dyn Write) -> io::Result<()> {
-        let text = error.kind.to_string();
+        let text = self.decoder.explain(&error.kind);
         let key = self.decoder.key_under_way().map(<[u8]>::to_vec);
         self.complain(error.offset, &text, key.as_deref(), out)
     }

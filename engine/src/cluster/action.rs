@@ -115,3 +115,9 @@ pub struct View {
     /// Writes are paused, as [`Decision::PauseWrites`] requested.
     pub writes_paused: bool,
 }
+
+impl View {
+    /// The offset of a replica that could not apply all that its primary has sent. Every node ranks it behind the
+    /// replicas that have all data, and before those that have none. No stream has this offset: every command is longer.
+    pub(crate) const INCOMPLETE_OFFSET: u64 = 1;
+}

@@ -401,6 +401,11 @@ impl Cluster {
                 "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE",
             ));
         }
+        if !force && !takeover && self.view.offset == super::View::INCOMPLETE_OFFSET {
+            return Err(Refused::new(
+                "ERR This replica is incomplete: see INFO replication, or use CLUSTER FAILOVER FORCE",
+            ));
+        }
         if takeover {
             self.log(
                 LogLevel::Warning,

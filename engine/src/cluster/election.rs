@@ -264,11 +264,14 @@ impl Cluster {
             && (manual || ((primary.failed() || by_shard) && !self.settings.replica_no_failover))
     }
 
-    /// Whether our data allows an election without an operator's command: it must belong to the shard, and be no
-    /// older than the validity factor allows (KB-05).
+    /// Whether our data allows an election without an operator's command: it must belong to the shard, be no
+    /// older than the validity factor allows (KB-05), and be complete if another replica's is.
     fn data_qualifies(&self) -> bool {
         let timeout = self.settings.node_timeout_ms;
         let factor = self.settings.replica_validity_factor;
+        if self.view.offset == super::View::INCOMPLETE_OFFSET && self.has_better_sibling() {
+            return false;
+        }
         if self.settings.no_empty_promotion && self.my_offset() == 0 {
             return false;
         }

@@ -541,11 +541,14 @@ impl Metrics {
     }
 
     fn primary<'a>(&mut self, name: &str, value: &str, field: &impl Fn(&str) -> Option<&'a str>) {
-        const FIELDS: [(&str, &str); 4] = [
+        const FIELDS: [(&str, &str); 7] = [
             ("master_link_status", "master_link_up"),
             ("master_last_io_seconds_ago", "master_last_io_seconds_ago"),
             ("master_sync_in_progress", "master_sync_in_progress"),
             ("slave_repl_offset", "slave_repl_offset"),
+            ("replica_incomplete", "replica_incomplete"),
+            ("replica_unapplied_commands", "replica_unapplied_commands"),
+            ("replica_failed_loads", "replica_failed_loads"),
         ];
         let Some((_, metric)) = FIELDS.iter().find(|(field, _)| *field == name) else {
             return;

@@ -153,7 +153,10 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (parts, conn) = (&mut *s.parts, s.session.conn);
     if let Some(text) = mark_text(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        parts.replication.apply_mark(text, false);
+        // (An incomplete replica does not have the data that the mark stands for.)
+        if !parts.replication.has_unapplied() {
+            parts.replication.apply_mark(text, false);
+        }
         return Ok(());
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {

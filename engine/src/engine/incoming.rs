@@ -38,6 +38,8 @@ pub(crate) struct IncomingSnapshot {
     stamp: Option<Vec<u8>>,
     /// The ledger of its shard.
     ledger: Vec<u8>,
+    /// Its note, if it comes from an incomplete replica.
+    unapplied: Option<Vec<u8>>,
     /// Keys loaded so far.
     keys: u64,
     /// Log lines that are still to be written.
@@ -71,6 +73,7 @@ impl IncomingSnapshot {
             facts: Facts::default(),
             stamp: None,
             ledger: Vec::new(),
+            unapplied: None,
             keys: 0,
             log: Vec::new(),
             verify,
@@ -94,7 +97,7 @@ impl IncomingSnapshot {
         let mut incoming = IncomingSnapshot::new(None, config, store);
         for bytes in parts {
             incoming.feed(bytes);
-            while incoming.has_work() {
+            while incoming.has_work() && !incoming.is_over() {
                 incoming.step(config, now, false);
             }
         }
@@ -130,12 +133,12 @@ impl IncomingSnapshot {
 
     /// Whether the next step has something to do.
     pub fn has_work(&self) -> bool {
-        self.ended || (!self.is_loaded() && self.has_input())
+        self.ended || self.failed.is_some() || (!self.done && self.has_input())
     }
 
-    /// Whether everything has been received and loaded, or has failed.
+    /// Whether everything has been received and loaded, or has failed: then the primary need not send the rest.
     pub fn is_over(&self) -> bool {
-        self.ended && (self.is_loaded() || !self.has_input())
+        self.failed.is_some() || self.ended && (self.done || !self.has_input())
     }
 
     /// Loads a part of what was received; with `single_key`, only one key (`key-load-delay`).
@@ -185,7 +188,11 @@ impl IncomingSnapshot {
                     left = left.saturating_sub(event_cost(&event));
                     self.apply(event, &rules);
                 }
-                Err(error) => self.failed = Some(format!("{error}")),
+                Err(error) => {
+                    let hides_key = config.hide_user_data_from_log;
+                    let text = self.decoder.explain_with_key(&error.kind, hides_key);
+                    self.failed = Some(format!("{text} (at offset {})", error.offset));
+                }
             }
         }
     }
@@ -198,9 +205,10 @@ impl IncomingSnapshot {
         if let Event::Aux { name, value } = &event
             && name[..] != *crate::rdb::ITEM_AUX.as_bytes()
         {
-            match name[..] == *crate::rdb::LEDGER_AUX.as_bytes() {
-                true => self.ledger = value.to_vec(),
-                false => self.stamp = Some(value.to_vec()),
+            match core::str::from_utf8(name) {
+                Ok(crate::rdb::LEDGER_AUX) => self.ledger = value.to_vec(),
+                Ok(crate::rdb::UNAPPLIED_AUX) => self.unapplied = Some(value.to_vec()),
+                _ => self.stamp = Some(value.to_vec()),
             }
             return;
         }
@@ -303,6 +311,7 @@ impl Engine {
         crate::exec::libraries::refresh(parts);
         parts.keyspace.watches.touch_all();
         parts.replication.replace_stamp(incoming.stamp.as_deref());
+        (parts.replication).set_unapplied_note(incoming.unapplied.as_deref());
         crate::exec::moves::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = match planted::is(Bug::ForgetsSelectedDb) {

@@ -13,11 +13,11 @@ use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::moves;
 use crate::exec::parts::condition;
-use crate::exec::propagated::{Origin, fatal_error};
+use crate::exec::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
 use crate::face::Now;
 use crate::persistence::LoadItem;
-use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX};
-use crate::replication::mark_text;
+use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
+use crate::replication::{mark_text, note_text};
 use smallvec::SmallVec;
 
 /// Items of a file that are applied in one step.
@@ -161,9 +161,10 @@ impl Engine {
         if let Event::Aux { name, value } = &event
             && name[..] != *ITEM_AUX.as_bytes()
         {
-            return match name[..] == *LEDGER_AUX.as_bytes() {
-                true => self.load_ledger(value),
-                false => self.load_mark(value),
+            return match core::str::from_utf8(name) {
+                Ok(LEDGER_AUX) => self.load_ledger(value),
+                Ok(UNAPPLIED_AUX) => self.load_unapplied(value),
+                _ => self.load_mark(value),
             };
         }
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
@@ -190,8 +191,15 @@ impl Engine {
 
     /// Handles the stamp or a mark of a replication group. A reload changes nothing of the server's place in it.
     fn load_mark(&mut self, text: &[u8]) {
-        if self.reload.is_none() {
+        if self.reload.is_none() && !self.parts.replication.has_unapplied() {
             self.parts.replication.apply_mark(text, true);
+        }
+    }
+
+    /// Handles the note of an incomplete replica, which still knows it after a reload.
+    fn load_unapplied(&mut self, note: &[u8]) {
+        if self.reload.is_none() {
+            self.parts.replication.set_unapplied_note(Some(note));
         }
     }
 
@@ -210,11 +218,17 @@ impl Engine {
         if let Some(text) = ledger::text_of(&words) {
             return self.load_ledger(text);
         }
+        if let Some(note) = note_text(&words) {
+            return self.load_unapplied(note);
+        }
         let Some(mut session) = self.loader.take() else {
             return;
         };
         match self.parts.index.find_original(words[0]) {
-            None => self.parts.persistence.reject_command(words[0]),
+            // (A replica's file has its primary's stream, and so the commands that it has skipped there.)
+            None if !is_from_primary(&self.parts) => {
+                self.parts.persistence.reject_command(words[0]);
+            }
             // These were meant for replicas. A client that subscribes while we load must not get them again.
             Some((_, command)) if matches!(command.name, "publish" | "spublish") => {}
             command => {
@@ -226,6 +240,7 @@ impl Engine {
                 };
                 let errors = self.parts.stats.unexpected_errors;
                 execute::process(&mut self.parts, &mut session, now, request);
+                keep_transaction(&mut session);
                 let pending = session.out.pending() as usize;
                 session.out.advance(pending);
                 if let Some(why) = fatal_error(&self.parts, Origin::File, errors) {

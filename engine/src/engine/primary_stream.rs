@@ -6,12 +6,14 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use crate::client::{Session, alert};
+use crate::command::slots_to_trim;
 use crate::data::long::Allowed;
 use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::long::{self, inner};
 use crate::exec::parts::Parts;
-use crate::exec::propagated::{Origin, fatal_error};
+use crate::exec::propagated::{Origin, fatal_error, keep_transaction};
+use crate::exec::slot_keys;
 use crate::exec::table::Handler;
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::planted::{self, Bug};
@@ -37,6 +39,8 @@ pub(crate) struct PrimaryStream {
     held: bool,
     /// Since when commands have waited for long writes, in monotonic microseconds.
     behind_since_us: Option<u64>,
+    /// The next command is a TRIMSLOTS, whose keys are being deleted in steps.
+    trims: bool,
 }
 
 impl PrimaryStream {
@@ -49,6 +53,7 @@ impl PrimaryStream {
             applied: 0,
             held: false,
             behind_since_us: None,
+            trims: false,
         }
     }
 }
@@ -82,9 +87,10 @@ impl Engine {
         !self.stream_is_held() && self.primary_stream.as_ref().is_some_and(|link| link.held)
     }
 
-    /// Whether a part of the stream has waited for the snapshot and can be applied now.
+    /// Whether a part of the stream has waited for the snapshot or for its next step, and can be applied now.
     pub(super) fn stream_can_continue(&self) -> bool {
-        self.parts.replication.stream_waits() && !self.stream_is_held()
+        let trims = self.primary_stream.as_ref().is_some_and(|link| link.trims);
+        (trims || self.parts.replication.stream_waits()) && !self.stream_is_held()
     }
 
     fn stream_is_held(&self) -> bool {
@@ -164,7 +170,9 @@ impl Engine {
                         first_hash: None,
                     };
                     let errors = self.parts.stats.unexpected_errors;
-                    link.held = !process(&mut self.parts, &mut session, now, request, may_prepare);
+                    link.trims = may_prepare && trim_ahead(&mut self.parts, &session, now, request);
+                    link.held = link.trims
+                        || !process(&mut self.parts, &mut session, now, request, may_prepare);
                     if link.held {
                         break false;
                     }
@@ -221,6 +229,19 @@ impl Engine {
     }
 }
 
+/// If the command is a TRIMSLOTS, deletes some of its keys. True if it has to come again, because there are more.
+#[inline]
+fn trim_ahead(parts: &mut Parts, session: &Session, now: Now, request: Request<'_>) -> bool {
+    let is_trim = (request.command).is_some_and(|(_, command)| command.name == "trimslots");
+    if !is_trim || session.multi.is_some() {
+        return false;
+    }
+    let slots = slots_to_trim(request.args);
+    let more = slots.is_ok_and(|slots| slot_keys::delete_some(parts, session.db, &slots));
+    execute::after_nested(parts, now);
+    more
+}
+
 /// Executes a command of the primary. False if it has to come again, when a long write is prepared.
 #[inline]
 fn process(
@@ -243,6 +264,7 @@ fn process(
     };
     inner::before(parts, session.db, request.args, allowed);
     execute::process(parts, session, now, request);
+    keep_transaction(session);
     let Some(write) = inner::after(parts, number, request.args) else {
         return true;
     };

@@ -97,6 +97,7 @@ impl Engine {
         if self.starting() {
             return false;
         }
+        self.update_unapplied_note();
         let mut any = false;
         let synced = self.parts.persistence.synced_offset();
         self.parts.replication.set_synced(synced);
@@ -110,6 +111,17 @@ impl Engine {
             self.replication_action(now, action);
         }
         any
+    }
+
+    /// Has the append-only file say whether this server is an incomplete replica. One that has started as a primary is none.
+    fn update_unapplied_note(&mut self) {
+        let parts = &mut self.parts;
+        if parts.replication.has_unapplied() && !parts.is_or_starts_as_replica() {
+            parts.replication.accept_unapplied();
+        }
+        if parts.replication.take_note_change() && parts.config.appendonly {
+            parts.persistence.schedule_rewrite();
+        }
     }
 
     fn replication_action(&mut self, now: Now, action: Action) {

@@ -6,9 +6,9 @@ use crate::config::{MaxmemoryPolicy, RdbCompatibility};
 use crate::exec::parts::condition;
 use crate::face::{LogLevel, Now};
 use crate::persistence::Walked;
-use crate::rdb::LEDGER_AUX;
 use crate::rdb::{Encoder, GROUP_AUX, Header, Options, Origin, ReplicationPoint};
-use crate::replication::{Filter, mark_command};
+use crate::rdb::{LEDGER_AUX, UNAPPLIED_AUX};
+use crate::replication::{Filter, mark_command, note_command};
 use crate::snapshot::dataset::{AccessMeta, Writer};
 use crate::snapshot::rebuild::CommandWriter;
 use crate::store::Store;
@@ -207,6 +207,7 @@ impl Engine {
         let ledger = parts.cluster.as_ref().map(|cluster| cluster.ledger());
         let ledger =
             (ledger.filter(|l| filter.data && has_history && !l.is_empty())).map(Ledger::text);
+        let unapplied = (parts.replication.unapplied_note()).filter(|_| filter.data && has_history);
         if reader == Reader::Base && parts.persistence.base_is_commands() {
             let mut writer = CommandWriter::new(&parts.keyspace.store, sizes.is_some());
             if let Some(stamp) = &stamp {
@@ -214,6 +215,9 @@ impl Engine {
             }
             if let Some(text) = &ledger {
                 writer.add(&ledger::command(text));
+            }
+            if let Some(note) = &unapplied {
+                writer.add(&note_command(note));
             }
             self.snapshot_job = Some(SnapshotJob {
                 reader,
@@ -269,6 +273,9 @@ impl Engine {
         }
         if let Some(text) = &ledger {
             encoder.aux(LEDGER_AUX, text);
+        }
+        if let Some(note) = &unapplied {
+            encoder.aux(UNAPPLIED_AUX, note);
         }
         if filter.functions {
             parts

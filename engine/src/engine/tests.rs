@@ -6,6 +6,7 @@ mod first_base;
 mod forward;
 mod group;
 mod half_closed;
+mod incomplete;
 mod key_import;
 mod loading;
 mod long_writes;

@@ -206,12 +206,21 @@ impl Parts {
         });
     }
 
+    /// Whether this server follows a primary, or is a node of a cluster that will when its files are loaded.
+    pub(crate) fn is_or_starts_as_replica(&self) -> bool {
+        self.replication.following() || self.cluster.as_ref().is_some_and(|c| c.is_replica())
+    }
+
     /// The state of the server that the cluster needs to know.
     pub fn view(&self, now: Now) -> View {
         let replication = &self.replication;
         let down_since = replication.link_down_since();
+        let offset = replication.electable_offset(&self.keyspace.journal);
         View {
-            offset: replication.electable_offset(&self.keyspace.journal),
+            offset: match replication.is_incomplete() {
+                true => offset.min(View::INCOMPLETE_OFFSET),
+                false => offset,
+            },
             synced: !replication.following() || replication.has_synced(),
             data_age_ms: if replication.link_up() {
                 Some(0)

@@ -1,5 +1,6 @@
 //! Errors of commands that come from our primary or from a file. They succeeded there, so our data may differ from
-//! now on: the error is logged and counted, and the process exits if `propagation-error-behavior` says so.
+//! now on: the error is logged and counted, and the process exits if `propagation-error-behavior` says so. Otherwise a
+//! replica goes on as an incomplete one (`replication/unapplied.rs`).
 
 use alloc::format;
 use alloc::string::String;
@@ -56,8 +57,34 @@ pub(crate) fn note_error(
             false => return,
         };
         log_error(parts, origin.roles(), command, error);
+        if is_from_primary(parts) {
+            (parts.replication).count_unapplied(|| describe(command, error));
+        }
     } else if session.is(alert::REPLICA) {
         log_error(parts, ("master", "replica"), command, error);
+    }
+}
+
+/// After a command of a primary or a file. If it could not be queued, its transaction goes on without it: the others
+/// were executed there.
+#[inline]
+pub(crate) fn keep_transaction(session: &mut Session) {
+    if let Some(multi) = &mut session.multi {
+        multi.aborted = false;
+    }
+}
+
+/// Whether a trusted command is a primary's: on the link, or in a file that this server has written as a replica.
+pub(crate) fn is_from_primary(parts: &Parts) -> bool {
+    parts.is_or_starts_as_replica() || parts.replication.has_unapplied()
+}
+
+/// A command and its error, without the arguments that the error for an unknown command shows.
+fn describe(command: Option<&Command>, error: &CommandError) -> String {
+    let error = String::from_utf8_lossy(&error.0);
+    match command {
+        Some(command) => format!("{}: {error}", command.name),
+        None => error.split(", with args").next().unwrap_or("").into(),
     }
 }
 

@@ -7,10 +7,12 @@
 
 mod plain;
 
+pub(super) use super::foreign::foreign_type;
 pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
 use super::collection::PartialCollection;
 use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
+use super::foreign::{self, describe_module_type};
 use super::lzf::{self, Unpacking};
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
@@ -21,6 +23,7 @@ use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
 use alloc::boxed::Box;
 use alloc::format;
+use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::mem;
 
@@ -32,6 +35,9 @@ const PREALLOCATED_MAX: usize = 128 << 20;
 
 /// Strings of at least this length are copied out of the buffer, or decompressed, as they arrive.
 const LARGE_MIN_BYTES: u64 = 64 << 10;
+
+/// An error shows at most so many bytes of a key.
+const SHOWN_KEY_BYTES: usize = 256;
 
 /// Decodes one snapshot: call [`feed`](Decoder::feed), then [`next`](Decoder::next_event) until it needs more bytes.
 pub struct Decoder {
@@ -58,6 +64,8 @@ pub struct Decoder {
     in_parts: bool,
     /// The value of [`ACTIVE_TIMES`], if the next stream has one.
     active_times: Vec<u8>,
+    /// The module type at which decoding has failed.
+    module_type: Option<[u8; 9]>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -135,6 +143,7 @@ impl Decoder {
             failed: None,
             in_parts: false,
             active_times: Vec::new(),
+            module_type: None,
         }
     }
 
@@ -535,13 +544,29 @@ impl Decoder {
                     value: slots,
                 });
             }
+            op::KEY_META => {
+                for _ in 0..reader.length()? {
+                    reader.array::<4>()?;
+                    reader.module_data()?;
+                }
+                // As in a Redis without the module, this is an error; it names the key.
+                reader.byte()?;
+                let key = reader.string()?;
+                state = State::Value { kind: code, key };
+            }
             op::SLOT_INFO => {
                 // Hints about the slot of the next keys, their number, and how many expire.
                 for _ in 0..3 {
                     reader.length()?;
                 }
             }
-            op::FUNCTION_PRE_GA => return Err(unsupported(code, "pre-release function")),
+            op::FUNCTION_PRE_GA => {
+                let (number, name) = (code, "pre-release function");
+                return Err(ReadError::Invalid(RdbErrorKind::Unsupported {
+                    number,
+                    name,
+                }));
+            }
             op::MODULE_AUX => {
                 let module = reader.length()?;
                 // When the module wants to load the data, as an opcode and a number: irrelevant without the module.
@@ -552,7 +577,7 @@ impl Decoder {
                     module: super::module_name(module),
                 });
             }
-            code if kind::is_known(code) => {
+            code if code < foreign::TYPES_END => {
                 state = State::Value {
                     kind: code,
                     key: reader.string()?,
@@ -619,7 +644,14 @@ impl Decoder {
             kind::STREAM | kind::STREAM_2 | kind::STREAM_3 | kind::STREAM_4 | kind::STREAM_5 => {
                 ValueStart::Stream
             }
-            kind::MODULE_2 => ValueStart::InSteps(Box::<vector::Builder>::default()),
+            kind::MODULE_PRE_GA | kind::MODULE_2 => {
+                let name = super::module_name(self.reader().length()?);
+                if (kind, name) != (kind::MODULE_2, foreign::VECTOR_SET) {
+                    self.module_type = Some(name);
+                    return Err(foreign_type(kind));
+                }
+                ValueStart::InSteps(Box::<vector::Builder>::default())
+            }
             kind::ZSET_LISTPACK => {
                 let value = listpack(reader.string()?, 2, Value::ZSetListpack);
                 require_valid(value, "Zset listpack integrity check failed.")?
@@ -722,6 +754,27 @@ impl Decoder {
         }
     }
 
+    /// The text of an error of this decoder, with the name of a module type that has caused it.
+    pub fn explain(&self, kind: &RdbErrorKind) -> String {
+        match &self.module_type {
+            Some(name) => format!("{kind}: {}", describe_module_type(name)),
+            None => kind.to_string(),
+        }
+    }
+
+    /// The same, with the key at which it has failed, if any. The key's name is left out with `hides_key`.
+    pub(crate) fn explain_with_key(&self, kind: &RdbErrorKind, hides_key: bool) -> String {
+        let (text, db) = (self.explain(kind), self.db);
+        match self.key_under_way() {
+            None => text,
+            Some(_) if hides_key => format!("{text}; in a key of DB {db}"),
+            Some(key) => {
+                let shown = key[..key.len().min(SHOWN_KEY_BYTES)].escape_ascii();
+                format!("{text}; in the key '{shown}' of DB {db}")
+            }
+        }
+    }
+
     /// Describes what should follow the decoded bytes, for error messages.
     pub fn expected(&self) -> &'static str {
         match self.state {
@@ -771,18 +824,6 @@ fn timed_pairs(blob: Vec<u8>) -> Option<Vec<TimedPair>> {
         pairs.push((field.text().to_vec(), value.text().to_vec(), time));
     }
     Some(pairs)
-}
-
-fn unsupported(number: u8, name: &'static str) -> ReadError {
-    ReadError::Invalid(RdbErrorKind::Unsupported { number, name })
-}
-
-pub(super) fn foreign_type(number: u8) -> ReadError {
-    let name = match number {
-        6 | 7 => "module",
-        _ => return ReadError::Invalid(RdbErrorKind::UnknownType(number)),
-    };
-    unsupported(number, name)
 }
 
 /// -1 means no expiry. Other negative times are before 1970, so the key has expired.

@@ -30,7 +30,7 @@ pub struct Facts {
 }
 
 impl Facts {
-    /// Processes an event about the snapshot itself. Returns false for data, for its stamp and ledger, and for the end.
+    /// Processes an event about the snapshot itself. Returns false for data, for our own aux fields, and for the end.
     pub fn learn(
         &mut self,
         now: Now,
@@ -39,9 +39,14 @@ impl Facts {
     ) -> bool {
         match event {
             Event::Aux { name, .. }
-                if [super::GROUP_AUX, super::LEDGER_AUX, super::ITEM_AUX]
-                    .map(str::as_bytes)
-                    .contains(&&name[..]) =>
+                if [
+                    super::GROUP_AUX,
+                    super::LEDGER_AUX,
+                    super::ITEM_AUX,
+                    super::UNAPPLIED_AUX,
+                ]
+                .map(str::as_bytes)
+                .contains(&&name[..]) =>
             {
                 return false;
             }

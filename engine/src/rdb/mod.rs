@@ -7,6 +7,7 @@
 //!          0xF5 string                 a function library
 //!          0xF3 string length [length length]…   only Valkey: slots being imported from another node: the job's
 //!                                      name, the number of ranges, first and last slot of each
+//!          0xF3 length [class:4 [form value]… 0]…   only Redis: what modules have attached to the next key
 //!          0xF4 length length length   hint of cluster nodes: the following keys belong to this slot; their number,
 //!                                      and the number of those that expire
 //!          0xF7 module:length length length [form value]… 0    data that a module stored outside of keys
@@ -46,6 +47,7 @@ pub mod dump;
 mod encode;
 mod event;
 mod facts;
+mod foreign;
 mod legacy;
 mod list;
 mod reader;
@@ -77,6 +79,8 @@ pub const GROUP_AUX: &str = "reprise-group";
 pub const LEDGER_AUX: &str = "reprise-slots";
 /// The aux field with what memcached keeps with the next key (`store/item.rs`). Other servers skip it.
 pub const ITEM_AUX: &str = "reprise-item";
+/// The aux field of a replica whose data lacks something (`replication/unapplied.rs`). Other servers skip it.
+pub(crate) const UNAPPLIED_AUX: &str = "reprise-unapplied";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;
 /// The newest Redis version of the format that [`Decoder`] reads.
@@ -124,6 +128,7 @@ fn module_name(number: u64) -> [u8; 9] {
 
 mod op {
     pub const SLOT_IMPORT: u8 = 0xF3;
+    pub const KEY_META: u8 = 0xF3;
     pub const SLOT_INFO: u8 = 0xF4;
     pub const FUNCTION: u8 = 0xF5;
     pub const FUNCTION_PRE_GA: u8 = 0xF6;
@@ -145,6 +150,7 @@ mod kind {
     pub const ZSET: u8 = 3;
     pub const HASH: u8 = 4;
     pub const ZSET_2: u8 = 5;
+    pub const MODULE_PRE_GA: u8 = 6;
     pub const MODULE_2: u8 = 7;
     pub const HASH_ZIPMAP: u8 = 9;
     pub const LIST_ZIPLIST: u8 = 10;
@@ -166,11 +172,7 @@ mod kind {
     pub const HASH_TIMED: u8 = 24;
     pub const HASH_LISTPACK_TIMED: u8 = 25;
     pub const HASH_TIMED_VALKEY: u8 = 22;
-
-    /// Whether we can read values of this type.
-    pub fn is_known(kind: u8) -> bool {
-        matches!(kind, STRING..=ZSET_2 | MODULE_2 | HASH_ZIPMAP..=STREAM_5)
-    }
+    pub const ARRAY: u8 = 28;
 }
 
 /// First bytes of specially encoded strings.

@@ -20,6 +20,9 @@ use crate::value::number::parse_i64;
 use alloc::format;
 use alloc::string::{String, ToString};
 
+const INCOMPLETE_TARGET: &str =
+    "ERR FAILOVER target replica is incomplete: see its INFO replication, or use FORCE.";
+
 /// A running failover.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Failover {
@@ -77,7 +80,8 @@ impl Replication {
         if self.following() {
             return Err("ERR FAILOVER is not valid when server is a replica.");
         }
-        if self.serving.links.iter().find_map(address).is_none() {
+        let targets = || (self.serving.links.iter()).filter(|link| address(link).is_some());
+        if targets().next().is_none() {
             return Err("ERR FAILOVER requires connected replicas.");
         }
         if request.force && (request.target.is_none() || request.timeout_ms.is_none()) {
@@ -92,10 +96,16 @@ impl Replication {
                     Some(link) if link.state != LinkState::Online => {
                         return Err("ERR FAILOVER target replica is not online.");
                     }
+                    Some(link) if link.replconf.is_incomplete && !request.force => {
+                        return Err(INCOMPLETE_TARGET);
+                    }
                     Some(_) => {}
                 }
                 self.out
                     .notice(format!("FAILOVER requested to {host}:{port}."));
+            }
+            None if targets().all(|link| link.replconf.is_incomplete) => {
+                return Err(INCOMPLETE_TARGET);
             }
             None => self.out.notice("FAILOVER requested to any replica."),
         }
@@ -171,7 +181,11 @@ impl Replication {
             return self.hand_over(now, journal, &host, port, Handover::Forced);
         }
         let end = journal.end();
-        let is_synced = |link: &&Link| link.state == LinkState::Online && link.ack_offset == end;
+        let is_synced = |link: &&Link| {
+            link.state == LinkState::Online
+                && link.ack_offset == end
+                && !link.replconf.is_incomplete
+        };
         let target = (failover.target.as_ref()).map(|(host, port)| (host.as_str(), *port));
         let mut synced = (self.serving.links.iter().filter(is_synced)).filter_map(address);
         let Some((host, port)) = synced.find(|at| target.is_none_or(|target| target == *at)) else {

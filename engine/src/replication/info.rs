@@ -209,10 +209,11 @@ impl Replication {
             "slave_priority:{}\r\n\
              slave_read_only:{}\r\n\
              replica_announced:{}\r\n",
-            self.settings.replica_priority,
+            self.shown_priority(),
             u8::from(self.settings.replica_read_only),
             u8::from(self.settings.replica_announced),
-        )
+        )?;
+        self.info_incomplete(following, out)
     }
 
     fn info_replicas(&self, now: Now, out: &mut String) -> fmt::Result {
@@ -240,9 +241,13 @@ impl Replication {
                 LinkState::Online => now.mono_us.saturating_sub(link.ack_us) / CRON_US,
                 _ => 0,
             };
+            let incomplete = match link.replconf.is_incomplete {
+                true => ",incomplete=1",
+                false => "",
+            };
             write!(
                 out,
-                "slave{n}:ip={},port={},state={state},offset={},lag={lag}\r\n",
+                "slave{n}:ip={},port={},state={state},offset={},lag={lag}{incomplete}\r\n",
                 link.ip(),
                 link.replconf.port,
                 link.ack_offset

@@ -46,6 +46,7 @@ mod primary;
 mod replconf;
 mod replica;
 mod snapshot;
+mod unapplied;
 
 #[cfg(test)]
 mod tests;
@@ -62,6 +63,7 @@ pub use info::{ReplicaRole, Role};
 pub use primary::{Background, Filter, SyncReply, SyncRequest};
 pub use replconf::ReplconfReply;
 pub(crate) use replconf::{OTHER_NODE, meant_node};
+pub(crate) use unapplied::{note_command, note_text};
 
 use crate::journal::Journal;
 use crate::planted::{self, Bug};
@@ -96,6 +98,8 @@ struct Context<'a> {
     out: &'a mut Outbox,
     /// Whether this server follows a primary.
     following: bool,
+    /// Whether its data lacks [commands of its primary](unapplied).
+    incomplete: bool,
     /// See [`Replication::set_synced`].
     synced: Option<u64>,
 }
@@ -117,6 +121,9 @@ pub struct Replication {
     group: Group,
     /// Where the history of our data stood when we last became a primary.
     inherited: Option<RdbInfo>,
+    unapplied: Option<unapplied::Unapplied>,
+    /// See [`Replication::take_note_change`].
+    note_has_changed: bool,
 }
 
 impl Replication {
@@ -135,6 +142,8 @@ impl Replication {
             acknowledgements: Default::default(),
             group: Group::new(seed),
             inherited: None,
+            unapplied: None,
+            note_has_changed: false,
         }
     }
 
@@ -160,6 +169,7 @@ impl Replication {
             stats: &mut self.stats,
             out: &mut self.out,
             following: self.following.is_some(),
+            incomplete: self.unapplied.is_some(),
             synced: self.synced,
         };
         (&mut self.serving, &mut self.following, cx)
@@ -495,7 +505,8 @@ impl Replication {
     /// At startup: the data was loaded from a file with this replication ID and offset. Call it before anything is
     /// added to the journal, such as DELs of expired keys.
     pub fn restored(&mut self, now: Now, journal: &mut Journal, info: RdbInfo) {
-        if info.offset > MAX_OFFSET {
+        // Incomplete data continues nothing: this process may be able to load what the last one could not apply.
+        if info.offset > MAX_OFFSET || self.has_unapplied() {
             return;
         }
         journal.rebase(info.offset);
@@ -563,6 +574,7 @@ impl Replication {
         serving.promoted(now);
         cx.journal.forget_db();
         cx.out.push(Action::Promoted);
+        self.accept_unapplied();
     }
 
     /// Whether this server is a replica.

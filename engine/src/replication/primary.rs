@@ -84,6 +84,8 @@ pub(super) struct ReplconfOptions {
     pub has_shard_data: bool,
     /// It has keys from a replication group.
     pub has_group_data: bool,
+    /// Its data [lacks something](super::unapplied), so it counts for nothing.
+    pub is_incomplete: bool,
     pub eof: bool,
     pub psync2: bool,
     pub rdb_only: bool,
@@ -131,6 +133,7 @@ impl Default for ReplconfOptions {
             node: None,
             has_shard_data: false,
             has_group_data: false,
+            is_incomplete: false,
             eof: false,
             psync2: false,
             rdb_only: false,
@@ -560,14 +563,21 @@ impl Serving {
             .filter(|link| link.state == LinkState::Online)
     }
 
+    /// Those of them whose offsets say which data they have.
+    fn complete_links(&self) -> impl Iterator<Item = &Link> + Clone {
+        self.online().filter(|link| !link.replconf.is_incomplete)
+    }
+
     pub fn acked_replicas(&self, offset: u64) -> usize {
-        let links = self.online().filter(|link| link.ack_offset >= offset);
+        let links = self
+            .complete_links()
+            .filter(|link| link.ack_offset >= offset);
         count_servers(links)
     }
 
     pub fn synced_replicas(&self, offset: u64) -> usize {
         let links = self
-            .online()
+            .complete_links()
             .filter(|link| link.synced_offset >= Some(offset));
         count_servers(links)
     }
@@ -578,7 +588,7 @@ impl Serving {
     }
 
     fn counting_servers(&self) -> impl Iterator<Item = &Link> + Clone {
-        self.online_servers().filter(|link| link.counts)
+        (self.online_servers()).filter(|link| link.counts && !link.replconf.is_incomplete)
     }
 
     pub fn acked_by(&self, replicas: usize) -> u64 {
@@ -599,7 +609,7 @@ impl Serving {
     }
 
     pub fn good_replicas(&self, now: Now, settings: &Settings) -> usize {
-        self.online()
+        self.complete_links()
             .filter(|link| {
                 lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s
                     || planted::is(Bug::IgnoresLag)

@@ -7,6 +7,7 @@ use super::Context;
 use super::group::{self, GROUP};
 use super::primary::{Filter, ReplconfOptions, Serving, parse_i64};
 use super::replica::{PROBE, Probe};
+use super::unapplied::INCOMPLETE;
 use crate::ConnId;
 use crate::resp::{error_text, is_host};
 use alloc::format;
@@ -89,6 +90,9 @@ impl Serving {
                 {
                     link.replconf.report = Some(report);
                 }
+                if let Some(link) = self.link_mut(conn) {
+                    link.replconf.is_incomplete = appended(INCOMPLETE).is_some();
+                }
                 let synced = appended(b"fack").and_then(offset);
                 if let Some(applied) = offset(value) {
                     self.ack(cx, conn, applied, synced);
@@ -127,6 +131,7 @@ impl ReplconfOptions {
                 ALL_HASH_FORMATS => self.reads_all_hash_formats = true,
                 DUAL_CHANNEL => self.knows_dual_channel = true,
                 RDB_CHANNEL => self.knows_rdb_channel = true,
+                INCOMPLETE => self.is_incomplete = true,
                 GROUP_DATA => self.has_group_data = true,
                 SHARD_DATA => self.has_shard_data = true,
                 // Any but a name is a capability of newer replicas: ignore it.

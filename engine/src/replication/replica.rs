@@ -39,6 +39,7 @@ use super::group::GROUP;
 use super::id::ReplId;
 use super::payload::Payload;
 use super::primary::{Serving, lag_s};
+use super::unapplied::INCOMPLETE;
 use super::{Action, CRON_US, Context, MAX_OFFSET, seconds};
 use crate::planted::{self, Bug};
 use crate::resp::write_command;
@@ -54,6 +55,20 @@ use stream::Received;
 
 /// The longest line that a primary may send outside of snapshot and stream.
 const MAX_LINE_BYTES: usize = 1024;
+
+/// After a snapshot that could not be loaded we ask again at once, then after 4 and 16 seconds, and then after so many:
+/// the next one probably has the same fault, and each costs the primary a pass over all its data.
+const LONGEST_PAUSE_S: u64 = 60;
+
+/// Snapshots in a row that could not be loaded.
+#[derive(Debug)]
+pub(super) struct LoadFailures {
+    pub count: u32,
+    /// Why the last one could not.
+    pub reason: String,
+    /// We do not connect before this time, in monotonic microseconds.
+    retry_us: u64,
+}
 
 /// The link to our primary.
 #[derive(Debug)]
@@ -103,6 +118,7 @@ pub(super) struct Following {
     earlier_id: Option<ReplId>,
     /// How often we have begun to connect.
     attempts: u64,
+    load_failures: Option<LoadFailures>,
 }
 
 #[derive(Debug)]
@@ -186,6 +202,7 @@ impl Following {
             joining: Joining::default(),
             earlier_id: None,
             attempts: 0,
+            load_failures: None,
         }
     }
 
@@ -215,6 +232,10 @@ impl Following {
 
     pub fn has_synced(&self) -> bool {
         self.synced
+    }
+
+    pub fn load_failures(&self) -> Option<&LoadFailures> {
+        self.load_failures.as_ref()
     }
 
     pub fn unapplied(&self) -> u64 {
@@ -304,6 +325,7 @@ impl Following {
         self.avoids_channel = false;
         self.from_data_end = false;
         self.earlier_id = None;
+        self.load_failures = None;
     }
 
     /// Follows no primary any more.
@@ -495,8 +517,9 @@ impl Following {
             self.time_out(cx);
         }
         let has_new_port = self.announced_no_port && cx.settings.listening_port != 0;
+        let pauses = (self.load_failures()).is_some_and(|f| cx.now.mono_us < f.retry_us);
         match self.state {
-            State::Connect => self.connect(cx),
+            State::Connect if !pauses => self.connect(cx),
             State::Connected { .. } if has_new_port && self.link.is_some() => {
                 cx.out
                     .notice("Connecting to the master again, to announce our port");
@@ -542,6 +565,7 @@ impl Following {
     fn acknowledged(&mut self, cx: &Context<'_>) -> u64 {
         let end = cx.journal.end();
         match cx.synced {
+            _ if cx.incomplete => 0,
             _ if planted::is(Bug::AcknowledgesAhead) => end + 1,
             _ if !cx.settings.acks_when_durable => end,
             _ if planted::is(Bug::AcknowledgesFromMemory) => end,
@@ -550,10 +574,15 @@ impl Following {
         }
     }
 
+    /// The primary is to hear at once that we are incomplete.
+    pub fn owe_ack(&mut self) {
+        self.owes_ack_of = Some(self.offset);
+    }
+
     /// Acknowledges what was not durable yet when the primary asked.
     pub fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
-        let durable = |offset| cx.synced.is_some_and(|synced| synced >= offset);
-        if self.owes_ack_of.is_some_and(durable) {
+        let is_due = |offset| cx.incomplete || cx.synced.is_some_and(|synced| synced >= offset);
+        if self.owes_ack_of.is_some_and(is_due) {
             self.send_ack(cx);
         }
     }
@@ -568,13 +597,20 @@ impl Following {
             return;
         }
         let offset = self.acknowledged(cx);
-        self.owes_ack_of = (offset < cx.journal.data_end()).then(|| cx.journal.data_end());
+        let owes = offset < cx.journal.data_end() && !cx.incomplete;
+        self.owes_ack_of = owes.then(|| cx.journal.data_end());
         let offset = offset.to_string();
-        let synced = cx.synced.map(|synced| synced.to_string());
+        let synced = (cx.synced.filter(|_| !cx.incomplete)).map(|synced| synced.to_string());
+        let incomplete = cx.incomplete.then(|| "1".to_string());
         let report = self.take_unreported(cx).map(|report| report.to_string());
         let probe = probe.map(|probe| probe.to_string());
         let mut ack: Vec<&[u8]> = [b"REPLCONF", &b"ACK"[..], offset.as_bytes()].into();
-        for (name, value) in [(&b"FACK"[..], &synced), (GROUP, &report), (PROBE, &probe)] {
+        for (name, value) in [
+            (&b"FACK"[..], &synced),
+            (GROUP, &report),
+            (PROBE, &probe),
+            (INCOMPLETE, &incomplete),
+        ] {
             ack.extend(value.iter().flat_map(|value| [name, value.as_bytes()]));
         }
         self.send(cx, &ack);
@@ -771,7 +807,22 @@ impl Following {
         };
         let line =
             format!("Failed trying to load the MASTER synchronization DB {source}: {reason}");
-        self.retry_now(cx, line);
+        let earlier = self.load_failures().map_or(0, |failures| failures.count);
+        let pause_s = match earlier {
+            0 => 0,
+            n => 4u64.saturating_pow(n).min(LONGEST_PAUSE_S),
+        };
+        self.load_failures = Some(LoadFailures {
+            count: earlier.saturating_add(1),
+            reason: reason.into(),
+            retry_us: cx.now.mono_us + seconds(pause_s),
+        });
+        if pause_s == 0 {
+            return self.retry_now(cx, line);
+        }
+        self.retry_later(cx, line);
+        cx.out
+            .notice(format!("Asking the master again in {pause_s} seconds"));
     }
 }
 

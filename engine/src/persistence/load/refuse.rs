@@ -100,6 +100,10 @@ impl Load {
             format!("Internal error in RDB reading offset {at} -> {what}")
         };
         let terminating = "Terminating server after rdb file reading failure.".to_string();
+        let decoder = match self.reading.as_ref().map(|reading| &reading.form) {
+            Some(Form::Snapshot(decoder)) => Some(decoder),
+            _ => None,
+        };
         let mut lines = match &error.kind {
             kind @ (Signature | Version(_)) => {
                 let last = match (self.append_only, self.files.get(self.current)) {
@@ -117,12 +121,15 @@ impl Load {
                 inside(kind),
                 terminating,
             ],
-            kind => vec![inside(kind), terminating],
+            kind => {
+                let text = decoder.map(|decoder| decoder.explain_with_key(kind, false));
+                vec![
+                    inside(&text.unwrap_or_else(|| kind.to_string())),
+                    terminating,
+                ]
+            }
         };
-        let expected = match self.reading.as_ref().map(|reading| &reading.form) {
-            Some(Form::Snapshot(decoder)) => decoder.expected(),
-            _ => "the signature and version",
-        };
+        let expected = decoder.map_or("the signature and version", |decoder| decoder.expected());
         lines.push(self.place(at, expected, settings));
         self.refuse(lines, outbox);
         Found::Refused

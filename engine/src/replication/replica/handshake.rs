@@ -9,6 +9,7 @@ use crate::replication::primary::Serving;
 use crate::replication::replconf::{
     ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
 };
+use crate::replication::unapplied::INCOMPLETE;
 use crate::replication::{Action, Context};
 use alloc::collections::VecDeque;
 use alloc::format;
@@ -128,6 +129,9 @@ impl Following {
         }
         if cx.group.has_shard_data {
             capabilities.extend([&b"capa"[..], SHARD_DATA]);
+        }
+        if cx.incomplete {
+            capabilities.extend([&b"capa"[..], INCOMPLETE]);
         }
         capabilities.extend(self.naming_options());
         self.send(cx, &capabilities);

@@ -271,7 +271,8 @@ fn info_and_role_match_redis() {
              master_last_io_seconds_ago:4\r\nmaster_sync_in_progress:0\r\n\
              slave_read_repl_offset:{offset}\r\nslave_repl_offset:{offset}\r\n\
              replica_full_sync_buffer_size:0\r\nreplica_full_sync_buffer_peak:0\r\n\
-             slave_priority:100\r\nslave_read_only:1\r\nreplica_announced:1\r\nconnected_slaves:0\r\n\
+             slave_priority:100\r\nslave_read_only:1\r\nreplica_announced:1\r\n\
+             replica_incomplete:0\r\nreplica_unapplied_commands:0\r\nreplica_failed_loads:0\r\nconnected_slaves:0\r\n\
              master_failover_state:no-failover\r\nmaster_replid:{id}\r\nmaster_replid2:{zeros}\r\n\
              master_repl_offset:{offset}\r\nsecond_repl_offset:-1\r\nrepl_backlog_active:1\r\n\
              repl_backlog_size:16384\r\nrepl_backlog_first_byte_offset:1\r\nrepl_backlog_histlen:{offset}\r\n"

@@ -1,0 +1,43 @@
+//! Names for the values that we cannot load, so that an operator can tell what is in the way.
+
+use super::event::RdbErrorKind;
+use super::reader::ReadError;
+use super::{kind, op};
+use alloc::format;
+use alloc::string::String;
+
+/// The name of the only module type that we read.
+pub(super) const VECTOR_SET: [u8; 9] = *b"vectorset";
+
+/// Unknown bytes below this are taken for the types of newer servers, which a key follows. Opcodes count down from 255.
+pub(super) const TYPES_END: u8 = 64;
+
+/// The module types that come with Redis 8 and Valkey, and what users call them.
+const MODULE_TYPES: [(&[u8; 9], &str); 8] = [
+    (b"ReJSON-RL", "a JSON document"),
+    (b"MBbloom--", "a Bloom filter"),
+    (b"bloomfltr", "a Bloom filter"),
+    (b"MBbloomCF", "a cuckoo filter"),
+    (b"CMSk-TYPE", "a count-min sketch"),
+    (b"TopK-TYPE", "a top-k sketch"),
+    (b"TDIS-TYPE", "a t-digest"),
+    (b"TSDB-TYPE", "a time series"),
+];
+
+/// The error for a value of this type.
+pub(super) fn foreign_type(number: u8) -> ReadError {
+    let name = match number {
+        kind::MODULE_PRE_GA | kind::MODULE_2 => "module",
+        kind::ARRAY => "array",
+        op::KEY_META => "a module's metadata of a key",
+        _ => return ReadError::Invalid(RdbErrorKind::UnknownType(number)),
+    };
+    ReadError::Invalid(RdbErrorKind::Unsupported { number, name })
+}
+
+/// Says what a value of this module type is.
+pub(super) fn describe_module_type(name: &[u8; 9]) -> String {
+    let known = MODULE_TYPES.iter().find(|(known, _)| *known == name);
+    let what = known.map_or("a value", |(_, what)| what);
+    format!("{what} of the module type '{}'", name.escape_ascii())
+}
