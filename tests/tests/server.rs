@@ -134,6 +134,8 @@ fn command_info_matches_redis() {
                         flags.sort();
                         Value::Array(flags)
                     }
+                    // It also takes Valkey's `NO ONE`.
+                    Value::Int(-3) if name == "cluster|replicate" => Value::Int(3),
                     fact => fact,
                 })
                 .collect()
