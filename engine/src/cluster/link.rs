@@ -32,7 +32,7 @@ pub struct Link {
     pub told_shard: bool,
     /// Bytes that were not sent yet at the last report.
     pub unsent: u64,
-    /// Whether a packet has arrived. One from another node than `node` ends the link.
+    /// Whether a valid packet of `node` has arrived. Until then our own link may end at another node that has its address.
     pub(super) has_answered: bool,
     received: Vec<u8>,
     /// A few packets that wait until the link is open.
@@ -213,9 +213,6 @@ impl Cluster {
                 }
                 Ok(Some(len)) if len <= rest.len() => {
                     self.on_frame(now, conn, &rest[..len]);
-                    if let Some(link) = self.links.get_mut(&conn) {
-                        link.has_answered = true;
-                    }
                     rest = &rest[len..];
                 }
                 Ok(_) => break,
@@ -244,7 +241,13 @@ impl Cluster {
             }
         }
         match bus::decode(bytes) {
-            Ok(packet) => self.on_packet(now, conn, &packet),
+            Ok(packet) => {
+                self.on_packet(now, conn, &packet);
+                let sender = self.nodes.find(&packet.header.sender);
+                if let Some(link) = self.links.get_mut(&conn) {
+                    link.has_answered |= sender.is_some() && sender == link.node;
+                }
+            }
             Err(error) => self.log(LogLevel::Warning, alloc::format!("{error}")),
         }
     }

@@ -71,6 +71,26 @@ fn a_vote_is_not_sent_to_whoever_has_the_candidates_address() {
     });
 }
 
+/// The node that has taken over the address would count the vote as its own.
+#[test]
+fn only_a_valid_packet_of_the_node_itself_shows_where_a_link_ends() {
+    for (sender, is_damaged, is_proof) in [(3, false, true), (3, true, false), (4, false, false)] {
+        let mut world = World::with_two_replicas(1);
+        let packet = world.order(sender, |c, _| c.durable_packet(Body::MfStart).unwrap());
+        let mut packet = packet.to_vec();
+        // (The version of the protocol.)
+        packet[8] |= u8::from(is_damaged) << 7;
+        let id = world.id(3);
+        world.order(1, |c, now| {
+            let candidate = c.nodes.find(&id).unwrap();
+            let ours = c.nodes.node(candidate).link.unwrap();
+            c.links.get_mut(&ours).unwrap().has_answered = false;
+            c.on_bytes(now, ours, &packet);
+            assert_eq!(c.link_for_vote(candidate) == Some(ours), is_proof);
+        });
+    }
+}
+
 #[test]
 fn a_trial_is_not_sent_to_whoever_has_a_voters_address() {
     for (has_answered, voters) in [(true, 2), (false, 0)] {
