@@ -1,33 +1,64 @@
 //! `cluster-forward` to a node that the test plays.
 
+use alloc::vec::Vec;
+
 use super::migration::node;
 use super::node::{Node, client};
 use crate::face::ConnId;
 
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
+const ASK: &[u8] = b"-ASK 15495 127.0.0.1:1\r\n";
+const TRYAGAIN: &[u8] = b"+OK\r\n-TRYAGAIN not now\r\n";
 
-/// How many redirections a blocking command follows, if each comes after so many milliseconds.
-fn redirections_followed(after_ms: u64) -> usize {
+/// For a command that gets these replies in turn, each after so many milliseconds, until its time is up: the pause after
+/// each reply, in milliseconds.
+fn pauses(command: &str, replies: &[&[u8]], after_ms: u64) -> Vec<u64> {
     let mut node = node(false, "cluster-forward yes\ncluster-forward-timeout 1000");
-    assert_eq!(node.run("BLPOP {a}list 0"), "");
+    assert_eq!(node.run(command), "");
     let call = node.called_with("FORWARD");
     node.receive(call, b"+OK\r\n");
-    for followed in 0..200 {
+    node.sent(call);
+    let mut pauses = Vec::new();
+    for reply in replies.iter().cycle().take(200) {
         node.advance(after_ms);
-        node.receive(call, MOVED);
-        let reply = node.heard(0);
-        if !reply.is_empty() {
-            assert!(reply.starts_with("-CLUSTERDOWN No node"), "{reply}");
-            return followed;
+        node.receive(call, reply);
+        let mut pause = 0;
+        while node.sent(call).is_empty() {
+            let reply = node.heard(0);
+            if !reply.is_empty() {
+                assert!(reply.starts_with("-CLUSTERDOWN No node"), "{reply}");
+                return pauses;
+            }
+            node.advance(1);
+            pause += 1;
         }
+        pauses.push(pause);
     }
     panic!("the command never ends");
 }
 
+/// The source of a move answers ASK, and its target TRYAGAIN.
+#[test]
+fn the_pauses_between_attempts_grow_however_slow_the_replies_are() {
+    for after_ms in [0, 30] {
+        let pauses = pauses("MGET {a}1 {a}2", &[ASK, TRYAGAIN], after_ms);
+        assert_eq!(pauses[..10], [0, 10, 0, 20, 0, 40, 0, 80, 0, 160]);
+        assert!(pauses.iter().all(|pause| *pause <= 160), "{pauses:?}");
+        let spent_ms = pauses.iter().map(|pause| pause + after_ms).sum::<u64>();
+        assert!((800..1000).contains(&spent_ms), "{pauses:?}");
+    }
+}
+
+#[test]
+fn only_three_redirections_in_a_row_are_followed_at_once() {
+    let pauses = pauses("GET {a}key", &[MOVED], 0);
+    assert_eq!(pauses[..8], [0, 0, 0, 10, 0, 0, 0, 20]);
+}
+
 #[test]
 fn a_blocking_command_that_is_always_redirected_ends() {
-    assert_eq!(redirections_followed(50), 19);
-    assert_eq!(redirections_followed(2000), 32);
+    assert_eq!(pauses("BLPOP {a}list 0", &[MOVED], 50).len(), 16);
+    assert_eq!(pauses("BLPOP {a}list 0", &[MOVED], 2000), [0; 32]);
 }
 
 #[test]

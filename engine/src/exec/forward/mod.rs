@@ -23,7 +23,7 @@ pub(crate) use plan::{is_for_all_shards, is_possible, not_in_transaction};
 use pool::{Lease, Pool};
 use request::Request;
 
-/// How often requests are looked at that wait for time, in microseconds.
+/// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
 
 /// All forwarded commands.
@@ -164,9 +164,10 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
             continue;
         }
         let forwarding = &mut parts.forwarding;
-        if request.waits_for_retry() {
+        if let Some(retry_us) = request.retry_us() {
+            let due_us = retry_us.max(now.mono_us + PERIOD_US);
             forwarding.has_retries = true;
-            forwarding.next_us = forwarding.next_us.min(now.mono_us + PERIOD_US);
+            forwarding.next_us = forwarding.next_us.min(due_us);
         }
         forwarding.requests.insert(conn, request);
     }

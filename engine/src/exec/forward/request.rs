@@ -18,14 +18,15 @@ use crate::face::{ConnId, Now};
 use crate::planted::{self, Bug};
 use crate::resp::RawReply;
 
-/// So many redirections are followed at once. Then the nodes are given time to agree.
+/// So many redirections in a row are followed at once. Then the nodes are given time to agree.
 const QUICK_ROUNDS: u32 = 3;
 
-/// Microseconds between later rounds.
-const RETRY_US: u64 = 10_000;
+/// The first pause between two rounds, in microseconds. Each is twice as long as the last, up to the longest.
+const FIRST_PAUSE_US: u64 = 10_000;
+const LONGEST_PAUSE_US: u64 = 160_000;
 
-/// A node that holds a blocking command so long after the next round was due has taken it, and the command's time to find
-/// a node begins again. One that only redirects it must not renew that time.
+/// A node that holds a blocking command for so long has taken it, and the command's time to find a node begins again. One
+/// that only redirects it must not renew that time.
 const HELD_US: u64 = 100_000;
 
 /// That time begins again in so many rounds at most: a slow redirection looks the same.
@@ -56,8 +57,14 @@ pub(super) struct Request {
     /// In how many earlier rounds a node has held the command, and whether in this one.
     holds: u32,
     is_held: bool,
-    /// When the next round may begin, and when the client gets an error (monotonic microseconds).
-    next_us: u64,
+    /// How many more rounds may follow at once; none after a reply that names no other node.
+    quick_rounds: u32,
+    /// How long the next pause is, in microseconds.
+    pause_us: u64,
+    /// When this round began, when the next one does if this one is over, and when the client gets an error (monotonic
+    /// microseconds).
+    sent_us: u64,
+    next_us: Option<u64>,
     deadline_us: u64,
     /// The connection on which the client has watched keys, until it is used.
     watch: Option<Lease>,
@@ -114,7 +121,10 @@ impl Request {
             rounds: 0,
             holds: 0,
             is_held: false,
-            next_us: 0,
+            quick_rounds: QUICK_ROUNDS,
+            pause_us: FIRST_PAUSE_US,
+            sent_us: 0,
+            next_us: Some(0),
             deadline_us: deadline_us(parts, now),
             is_watched: watch.is_some(),
             watch: watch.and_then(|watch| watch.lease),
@@ -122,8 +132,9 @@ impl Request {
         }
     }
 
-    pub fn waits_for_retry(&self) -> bool {
-        self.legs.is_empty()
+    /// When its pause ends, if it has one.
+    pub fn retry_us(&self) -> Option<u64> {
+        self.next_us
     }
 
     /// The connections on which it waits for replies.
@@ -176,7 +187,7 @@ impl Request {
                 Ok(()) => self.release(parts, now, client, leg.lease),
                 Err(ended) => {
                     parts.calls.close(leg.lease.call);
-                    if let Some(reply) = self.on_ended(now, &leg, ended) {
+                    if let Some(reply) = self.on_ended(&leg, ended) {
                         // For `abandon` to close.
                         if !planted::is(Bug::LeaksForwardingLinks) {
                             self.legs.extend(legs);
@@ -203,10 +214,27 @@ impl Request {
                 "CLUSTERDOWN No node has taken the command in time: {why}"
             )));
         }
-        if now.mono_us >= self.next_us {
+        if now.mono_us >= self.next_round_us(now) {
             self.send_round(parts, now, client);
+            if self.legs.is_empty() {
+                self.next_round_us(now);
+            }
         }
         (self.is_watched && self.legs.is_empty()).then(|| self.lose_watch(parts, client))
+    }
+
+    /// A round is over: when the next one begins. A pause counts from the round's end, so a slow node gets it, too.
+    fn next_round_us(&mut self, now: Now) -> u64 {
+        *self.next_us.get_or_insert_with(|| {
+            if self.quick_rounds > 0 {
+                self.quick_rounds -= 1;
+                return now.mono_us;
+            }
+            let pause_us = self.pause_us;
+            self.quick_rounds = QUICK_ROUNDS;
+            self.pause_us = (2 * pause_us).min(LONGEST_PAUSE_US);
+            (now.mono_us + pause_us).min(self.deadline_us)
+        })
     }
 
     /// The keys that the client has watched are elsewhere now, or the connection that watches them is gone or no longer
@@ -251,7 +279,7 @@ impl Request {
         parts.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;
         self.holds += u32::from(core::mem::take(&mut self.is_held));
-        self.next_us = now.mono_us + RETRY_US;
+        (self.sent_us, self.next_us) = (now.mono_us, None);
         let mut by_node: BTreeMap<(NodeId, Peer), Vec<usize>> = BTreeMap::new();
         for (index, state) in self
             .states
@@ -264,7 +292,10 @@ impl Request {
                     .entry((node.id, Peer::of(node)))
                     .or_default()
                     .push(index),
-                None => self.obstacle = "its keys have no working owner".into(),
+                None => {
+                    self.obstacle = "its keys have no working owner".into();
+                    self.quick_rounds = 0;
+                }
             }
         }
         for ((node, peer), indexes) in by_node {
@@ -333,7 +364,7 @@ impl Request {
                 }
                 early => early.unwrap_or(reply),
             };
-            self.on_reply(parts, now, index, reply);
+            self.on_reply(parts, index, reply);
         }
         Ok(())
     }
@@ -342,8 +373,9 @@ impl Request {
     fn check_patience(&mut self, parts: &Parts, now: Now, leg: &Leg) -> Result<(), Ended> {
         let has_sent = parts.calls.has_sent(leg.lease.call);
         let may_wait = self.blocks && has_sent;
-        if may_wait && now.mono_us >= self.next_us + HELD_US && self.holds < MOST_HOLDS {
+        if may_wait && now.mono_us >= self.sent_us + HELD_US && self.holds < MOST_HOLDS {
             (self.deadline_us, self.is_held) = (deadline_us(parts, now), true);
+            (self.quick_rounds, self.pause_us) = (QUICK_ROUNDS, FIRST_PAUSE_US);
         }
         let why = match parts.in_cluster().node_named(leg.node) {
             Some(node) if node.failed() => "the node has failed",
@@ -357,13 +389,13 @@ impl Request {
         })
     }
 
-    fn on_reply(&mut self, parts: &Parts, now: Now, index: usize, reply: Bytes) {
+    fn on_reply(&mut self, parts: &Parts, index: usize, reply: Bytes) {
         let state = &mut self.states[index];
         let error = RawReply(&reply).error().unwrap_or_default();
         if error.starts_with(b"NOSCRIPT ")
             && let Some(commands) = state.part.with_script.take()
         {
-            (state.part.commands, self.next_us) = (commands, now.mono_us);
+            state.part.commands = commands;
             return;
         }
         let reason = error
@@ -380,13 +412,13 @@ impl Request {
         }
         self.obstacle = String::from_utf8_lossy(reason).into();
         state.redirect = redirection(parts.in_cluster(), &self.obstacle);
-        if state.redirect.is_some() && self.rounds <= QUICK_ROUNDS {
-            self.next_us = now.mono_us;
+        if state.redirect.is_none() {
+            self.quick_rounds = 0;
         }
     }
 
     /// A connection has ended before all its replies. Returns the client's reply if there is no way on.
-    fn on_ended(&mut self, now: Now, leg: &Leg, ended: Ended) -> Option<Bytes> {
+    fn on_ended(&mut self, leg: &Leg, ended: Ended) -> Option<Bytes> {
         let node = leg.node;
         match ended {
             Ended::Refused(why) if !why.starts_with("LOADING ") => Some(error(&format!(
@@ -396,7 +428,7 @@ impl Request {
                 "IOERR Node {node} may or may not have executed the command: {why}"
             ))),
             ended => {
-                (self.obstacle, self.next_us) = (ended.into(), now.mono_us + RETRY_US);
+                (self.obstacle, self.quick_rounds) = (ended.into(), 0);
                 None
             }
         }
