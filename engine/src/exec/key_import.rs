@@ -1,6 +1,7 @@
 //! `CLUSTER IMPORT-FROM`: copies the keys of this node's slots from a server that is no member of the cluster.
 //!
 //! It reads them as any client could, with SCAN, DUMP and PTTL, so the other server may be any Redis and is not changed.
+//! Without `REPLACE`, a key that exists here is kept, and the import ends with an error unless it has the same value.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -18,11 +19,18 @@ use crate::cluster::slots::SlotSet;
 use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::rdb;
 use crate::resp::{RawReply, is_host, write_command};
+use crate::snapshot::dataset::{Limits, decode_value};
+use crate::snapshot::digest;
+use crate::store::ValueRef;
 use crate::value::number::parse_i64;
 
 /// How many keys the other server is asked for at a time.
 const COUNT: &[u8] = b"256";
+
+/// How much of a key's name an error shows.
+const SHOWN_KEY_BYTES: usize = 128;
 
 /// An import that runs.
 pub(crate) struct KeyImport {
@@ -39,6 +47,9 @@ pub(crate) struct KeyImport {
     /// The time to live of the next key, once that is there.
     ttl_ms: Option<i64>,
     imported: u64,
+    /// How many keys were kept although the other server's differ, and the first of them.
+    conflicts: u64,
+    first_conflict: String,
     /// When the server last answered, in monotonic microseconds.
     heard_us: u64,
 }
@@ -93,6 +104,8 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         scans: true,
         ttl_ms: None,
         imported: 0,
+        conflicts: 0,
+        first_conflict: String::new(),
         heard_us: s.now.mono_us,
     });
     s.session.blocked = Some(Box::new(Blocked::Cluster));
@@ -113,6 +126,16 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
         parts.calls.close(import.call);
         let count = import.imported;
         match result {
+            Ok(()) if import.conflicts > 0 => {
+                let text = format!(
+                    "{count} keys were imported, but not {} that exist here with other values",
+                    import.conflicts
+                );
+                let key = &import.first_conflict;
+                let error = format!("{text}, such as '{key}'. REPLACE overwrites them");
+                import.caller.answer(parts, Err(&error));
+                parts.log(LogLevel::Warning, text);
+            }
             Ok(()) => {
                 parts.log(LogLevel::Notice, format!("{count} keys were imported"));
                 import.caller.acknowledge_writes(parts, count);
@@ -223,8 +246,15 @@ impl KeyImport {
         let deadline = found.as_ref().and_then(|(_, entry)| entry.deadline());
         if deadline.is_some_and(|at| at < now.unix_ms()) {
             request.args = &words;
-        } else if found.is_some() && !self.replaces {
-            // (SCAN may name a key twice, so this is no error.)
+        } else if let Some((_, entry)) = found.filter(|_| !self.replaces) {
+            // (SCAN may name a key twice, and an import may be repeated.)
+            let is_same =
+                deadline.is_some() == (ttl_ms > 0) && holds(parts, entry.value(), payload);
+            if !is_same && self.conflicts == 0 {
+                let shown = &key[..key.len().min(SHOWN_KEY_BYTES)];
+                self.first_conflict = shown.escape_ascii().to_string();
+            }
+            self.conflicts += u64::from(!is_same);
             return Ok(());
         }
         execute::execute(parts, &mut self.session, now, number, command, &request);
@@ -235,4 +265,12 @@ impl KeyImport {
         self.imported += u64::from(error.is_none());
         error.map_or(Ok(()), Err)
     }
+}
+
+/// Whether a value is the one in a payload of DUMP.
+fn holds(parts: &Parts, value: ValueRef<'_>, payload: &[u8]) -> bool {
+    let limits = Limits::new(&parts.config, &parts.keyspace.store);
+    let dumped = rdb::dump::restore(payload).ok();
+    let dumped = dumped.and_then(|dumped| decode_value(dumped, &limits).ok());
+    dumped.is_some_and(|dumped| digest::are_equal([value, dumped.view()]))
 }

@@ -91,11 +91,28 @@ pub fn of_value(entry: EntryRef<'_>) -> Digest {
     digest
 }
 
+/// Whether two values have the same contents, however they are encoded.
+pub(crate) fn are_equal(values: [ValueRef<'_>; 2]) -> bool {
+    let [one, other] = values.map(|value| {
+        let mut digest = Digest::default();
+        add_contents(&mut digest, value, Zero::Unsigned);
+        digest
+    });
+    one == other
+}
+
 fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
-    if let Some(text) = Text::of(entry.value()) {
+    add_contents(digest, entry.value(), zero);
+    if entry.deadline().is_some() {
+        xor(digest, b"!!expire!!");
+    }
+}
+
+fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
+    if let Some(text) = Text::of(value) {
         mix(digest, &STRING.to_be_bytes());
         mix(digest, &text);
-    } else if let ValueRef::Object(Object::Hash(hash)) = entry.value() {
+    } else if let ValueRef::Object(Object::Hash(hash)) = value {
         mix(digest, &HASH.to_be_bytes());
         for (field, value) in hash.iter() {
             let mut pair = Digest::default();
@@ -106,7 +123,7 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
             }
             xor(digest, &pair);
         }
-    } else if let ValueRef::Object(Object::Stream(stream)) = entry.value() {
+    } else if let ValueRef::Object(Object::Stream(stream)) = value {
         mix(digest, &STREAM.to_be_bytes());
         for item in stream.entries.iter() {
             mix(digest, format!("{}.{}", item.id.ms, item.id.seq).as_bytes());
@@ -115,18 +132,18 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
                 mix(digest, &value.text());
             }
         }
-    } else if let ValueRef::Object(Object::List(list)) = entry.value() {
+    } else if let ValueRef::Object(Object::List(list)) = value {
         mix(digest, &LIST.to_be_bytes());
         list.visit(0, usize::MAX, End::Front, |element| {
             mix(digest, &element.text());
             true
         });
     }
-    if let ValueRef::Object(Object::Set(set)) = entry.value() {
+    if let ValueRef::Object(Object::Set(set)) = value {
         mix(digest, &SET.to_be_bytes());
         set.iter().for_each(|member| xor(digest, &member.text()));
     }
-    if let ValueRef::Object(Object::ZSet(set)) = entry.value() {
+    if let ValueRef::Object(Object::ZSet(set)) = value {
         mix(digest, &ZSET.to_be_bytes());
         let mut text = Vec::new();
         for (member, score) in set.iter() {
@@ -139,7 +156,7 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
             xor(digest, &pair);
         }
     }
-    if let ValueRef::Object(Object::Vectors(set)) = entry.value() {
+    if let ValueRef::Object(Object::Vectors(set)) = value {
         mix(digest, &MODULE.to_be_bytes());
         let mut all = Digest::default();
         let mut add = |parts: &[&[u8]]| {
@@ -157,8 +174,5 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
             }
         }
         xor(digest, &all);
-    }
-    if entry.deadline().is_some() {
-        xor(digest, b"!!expire!!");
     }
 }

@@ -101,3 +101,31 @@ fn it_fails_if_a_slot_goes_or_comes() {
         assert!(reply.contains("slots have changed"), "{meanwhile}: {reply}");
     }
 }
+
+/// The same key again is no news: `SCAN` may name it twice, and an import may be repeated.
+#[test]
+fn a_key_that_exists_with_another_value_is_kept_and_named() {
+    let conflict = "-ERR 0 keys were imported, but not 1 that exist here with other values, such as \\'{a}new\\'. \
+                    REPLACE overwrites them";
+    for (before, reply) in [
+        ("SET {a}new 1", ":0"),
+        ("SET {a}new 2", conflict),
+        ("SET {a}new 1 EX 100", conflict),
+        ("RPUSH {a}new 1", conflict),
+    ] {
+        let mut node = node(true, "");
+        node.run(before);
+        let dump = node.run("DUMP {a}new");
+        let call = begin(&mut node);
+        node.receive(call, &key());
+        assert_eq!(node.heard(0), reply, "{before}");
+        assert_eq!(node.run("DUMP {a}new"), dump);
+
+        assert_eq!(node.run("CLUSTER IMPORT-FROM 10.0.0.1 7000 REPLACE"), "");
+        let call = node.called_with("SCAN");
+        node.receive(call, b"*2\r\n$1\r\n0\r\n*1\r\n$6\r\n{a}new\r\n");
+        node.receive(call, &key());
+        assert_eq!(node.heard(0), ":1");
+        assert_eq!(node.run("GET {a}new"), "$1 1");
+    }
+}
