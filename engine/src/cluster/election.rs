@@ -440,7 +440,8 @@ impl Cluster {
         self.replace_primary(now);
     }
 
-    /// Takes the primary's slots under our config epoch, which is a new one.
+    /// Takes the primary's slots under our config epoch, which is a new one. Not those that it has given up: they would be
+    /// taken from a new owner that we have yet to hear, and that one would delete their keys.
     pub(super) fn replace_primary(&mut self, now: Now) {
         let me = self.nodes.my_key();
         let Some(old) = self.nodes.me().primary else {
@@ -449,6 +450,10 @@ impl Cluster {
         self.nodes.make_primary(me);
         self.nodes.forget_successors(me);
         self.data_origin.on_promotion();
+        let mut given_up = self.nodes.node(old).slots.clone();
+        given_up.intersect(&self.nodes.slots.unclaimed);
+        self.drop_channels(given_up.iter().collect());
+        self.nodes.assign_all(&given_up, None);
         let slots = self.nodes.node(old).slots.clone();
         self.nodes.assign_all(&slots, Some(me));
         self.inherit_open_slots(now);

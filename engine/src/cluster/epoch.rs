@@ -181,12 +181,14 @@ impl Cluster {
     /// Notes which of its slots a node has given up, while their new owner is not known yet.
     fn note_unclaimed(&mut self, claim: &Claim<'_>, claimed: &SlotSet) {
         let node = self.nodes.node(claim.node);
-        let (mut slots, is_late) = (node.slots.clone(), claim.epoch < node.config_epoch);
-        let unclaimed = &mut self.nodes.slots.unclaimed;
-        // The slots of a late packet would get the node's newer epoch, and so win against their new owner.
-        if !is_late {
-            unclaimed.subtract(&slots);
+        // A late packet has slots that the node has given up since, which would win against their new owner with its newer
+        // epoch. And it lacks those that the node has got since, which its successor would not take.
+        if claim.epoch < node.config_epoch {
+            return;
         }
+        let mut slots = node.slots.clone();
+        let unclaimed = &mut self.nodes.slots.unclaimed;
+        unclaimed.subtract(&slots);
         slots.subtract(claimed);
         unclaimed.unite(&slots);
     }

@@ -168,14 +168,6 @@ impl Cluster {
         !unheard.is_empty() || self.shard_slots().overlaps(&self.nodes.slots.unclaimed)
     }
 
-    /// For a replica that is about to take over: forgets the slots that its primary has given to a node not heard yet.
-    pub(crate) fn forget_slots_given_away(&mut self) {
-        let mut slots = self.shard_slots().clone();
-        slots.intersect(&self.nodes.slots.unclaimed);
-        self.drop_channels(slots.iter().collect());
-        self.nodes.assign_all(&slots, None);
-    }
-
     /// Notes whether a node serves, by its packet.
     pub(super) fn note_down(&mut self, node: NodeKey, is_down: bool) {
         match is_down {

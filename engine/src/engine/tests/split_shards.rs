@@ -6,6 +6,7 @@ use super::group::report;
 use super::node::{Node, client, config};
 use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
+use crate::cluster::bus::{self, Body, Packet};
 use crate::persistence::tests::disk::{Disk, Loss};
 
 #[test]
@@ -322,6 +323,26 @@ fn a_takeover_goes_ahead_after_two_seconds_without_an_answer_or_a_new_owner() {
         assert_eq!(pair.node.logged("may be old"), 1);
         let claimed = pair.node.engine.parts.in_cluster().shard_slots();
         assert_eq!(claimed.text(), slots, "none that its primary has given up");
+    }
+}
+
+/// The slots from 8000 to 8999 have gone to a node that the replica has not heard yet. A late packet gives up nothing.
+#[test]
+fn a_replica_that_replaces_its_primary_claims_only_what_that_has_claimed_last() {
+    for (epoch, slots) in [(3, "9000-16383"), (1, "8000-16383")] {
+        for order in ["TAKEOVER", "FORCE"] {
+            let mut pair = new_replica("");
+            pair.answer_for(100, &claim(OTHER, "8000-16383", 3, OTHER));
+            pair.answer_for(100, &claim(OTHER, "9000-16383", epoch, OTHER));
+            assert_eq!(pair.node.run(&format!("CLUSTER FAILOVER {order}")), "+OK");
+            let vote = claim(OTHER, "9000-16383", 3, OTHER);
+            let mut header = bus::decode(&vote).unwrap().header;
+            header.current_epoch = 4;
+            let body = Body::AuthAck;
+            pair.answer_for(100, &bus::encode(&Packet { header, body }));
+            let me = pair.node.engine.parts.in_cluster().nodes().me();
+            assert_eq!(me.slots.text(), slots, "{order}");
+        }
     }
 }
 

@@ -47,7 +47,6 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
             }
             if is_unheard {
                 parts.log(LogLevel::Warning, UNHEARD);
-                parts.in_cluster_mut().forget_slots_given_away();
             }
             parts.in_cluster_mut().failover(now, true, true)
         };
