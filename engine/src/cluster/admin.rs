@@ -78,8 +78,12 @@ impl Cluster {
         Ok(())
     }
 
-    /// CLUSTER ADDSLOTS and ADDSLOTSRANGE: inclusive ranges.
+    /// CLUSTER ADDSLOTS and ADDSLOTSRANGE: inclusive ranges. Redis gives them to a replica, too, but no other node
+    /// believes that, and nobody would serve them.
     pub fn add_slots(&mut self, now: Now, ranges: &[(u16, u16)]) -> CommandResult {
+        if self.is_replica() {
+            return Err(Refused::new("ERR Please use ADDSLOTS only with masters."));
+        }
         self.change_slots(now, ranges, true)
     }
 

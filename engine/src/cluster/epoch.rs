@@ -270,7 +270,7 @@ impl Cluster {
             || is_redis && claimed == ours.len();
         // A node of an unknown shard that claims just what was ours may have been elected in our absence.
         let may_replace = node.shard.is_none() && claimed == ours.len();
-        if !ours.is_empty() && emptied && self.nodes.me().slots.is_empty() {
+        if !ours.is_empty() && emptied {
             // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
             let leaves = self.settings.allow_replica_migration
                 || may_replace && !self.is_replica()
@@ -353,7 +353,7 @@ impl Cluster {
             .and_then(|key| self.nodes.get(key))
             .and_then(|node| node.primary)
             .filter(|_| !planted::is(Bug::StaysSubReplica));
-        let Some(grand) = grand.filter(|key| *key != me && self.nodes.me().slots.is_empty()) else {
+        let Some(grand) = grand.filter(|key| *key != me) else {
             return false;
         };
         // Never follow a node that follows us, directly or indirectly.
@@ -373,10 +373,10 @@ impl Cluster {
         true
     }
 
-    /// Makes us a replica of a node. As a primary we must have no slots.
+    /// Makes us a replica of a node. We must have no slots.
     pub(super) fn set_primary(&mut self, primary: NodeKey) {
         let me = self.nodes.my_key();
-        debug_assert!(primary != me && (self.is_replica() || self.nodes.me().slots.is_empty()));
+        debug_assert!(primary != me && self.nodes.me().slots.is_empty());
         let before = if self.nodes.me().is_primary() {
             Some(me)
         } else {

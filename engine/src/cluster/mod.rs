@@ -308,7 +308,11 @@ impl Cluster {
             if primary.is_some() {
                 nodes.follow(key, primary);
             }
-            let mut slots = line.slots;
+            // A replica has slots in the file of a server that has let it add some. No other node believed that.
+            let mut slots = match nodes.node(key).is_replica() {
+                true => slots::SlotSet::new(),
+                false => line.slots,
+            };
             slots.subtract(&owned);
             owned.unite(&slots);
             nodes.assign_all(&slots, Some(key));

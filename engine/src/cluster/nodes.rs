@@ -354,9 +354,8 @@ impl Nodes {
         assert_eq!(self.names.len(), self.members.len());
         for (key, node) in self.iter() {
             assert_eq!(self.find(&node.id), Some(key));
-            // (As in Redis, CLUSTER ADDSLOTS gives slots to a replica, which tells nobody.)
             assert!(
-                !node.is_replica() || node.slots.is_empty() || key == self.my_key(),
+                !node.is_replica() || node.slots.is_empty(),
                 "a replica owns slots"
             );
             for replica in &node.replicas {

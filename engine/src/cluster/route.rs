@@ -175,15 +175,6 @@ impl Cluster {
         Route::Moved(self.endpoint(owner, request))
     }
 
-    /// For an SSUBSCRIBE that [`Cluster::route`] lets through. ADDSLOTS works on a replica, but no other node believes it:
-    /// the messages for that slot go elsewhere.
-    pub(crate) fn route_subscription(&self, slot: u16) -> Route {
-        match self.is_replica() && self.nodes.me().slots.contains(slot) {
-            true => UNBOUND,
-            false => Route::Local,
-        }
-    }
-
     /// Whether a client that is blocked on a key of this slot can stay blocked here; otherwise the error for it.
     pub fn route_blocked(
         &self,

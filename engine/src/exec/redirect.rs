@@ -164,7 +164,6 @@ pub(crate) fn redirect(
         return route_all(cluster, now, &route, &keys.other_slots);
     }
     let route = match cluster.route(now, &route) {
-        Route::Local if command.name == "ssubscribe" => cluster.route_subscription(slot),
         // A transaction's channels may be refused where its reads are not.
         Route::Local if keys.has_channel && !route.pubsub_shard => {
             let channels = RouteRequest {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::node::{Node, client, config, later};
-use super::pair::{ME, OTHER, Pair};
+use super::pair::{ME, OTHER};
 use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
 use crate::face::Input;
 use crate::persistence::tests::disk::{Disk, Loss};
@@ -208,17 +208,4 @@ fn what_follows_the_first_snapshot_in_its_turn_is_journalled() {
             );
         }
     }
-}
-
-/// No message would ever come, and nobody would tell the subscriber when the slot goes.
-#[test]
-fn a_replica_takes_no_sharded_subscription_for_a_slot_of_its_own() {
-    let mut pair = Pair::new("");
-    let node = &mut pair.node;
-    assert_eq!(node.run("CLUSTER FLUSHSLOTS"), "+OK");
-    assert_eq!(node.run(&format!("CLUSTER REPLICATE {OTHER}")), "+OK");
-    assert_eq!(node.run("CLUSTER ADDSLOTSRANGE 0 7999"), "+OK");
-    let reply = node.run("SSUBSCRIBE {b}");
-    assert_eq!(reply, "-CLUSTERDOWN Hash slot not served");
-    assert!(node.run("SSUBSCRIBE {a}").contains("ssubscribe"));
 }
