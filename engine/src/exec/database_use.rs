@@ -32,12 +32,32 @@ pub(super) fn databases(
             .collect(),
         _ => Vec::new(),
     };
-    let own = match command.name {
-        "flushall" | "trimslots" | "cluster|flushslot" | "cluster|transfer" => Some(None),
-        _ => uses_current(command).then_some(Some(current as u32)),
+    let own = match uses_all(command, args) {
+        true => Some(None),
+        false => uses_current(command).then_some(Some(current as u32)),
     };
     uses.extend(own.map(|number| DatabaseUse { at: 0, number }));
     uses
+}
+
+/// Whether the command deletes or moves keys of all databases, or stops what does.
+fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
+    let action_is = |name: &[u8]| {
+        args.get(2)
+            .is_some_and(|word| word.eq_ignore_ascii_case(name))
+    };
+    match command.name {
+        "flushall"
+        | "trimslots"
+        | "cluster|cancelslotmigrations"
+        | "cluster|drain"
+        | "cluster|flushslot"
+        | "cluster|migrateslots"
+        | "cluster|peer"
+        | "cluster|transfer" => true,
+        "cluster|migration" => !action_is(b"status"),
+        _ => false,
+    }
 }
 
 /// Whether the command works on its client's database: it has keys, or a category for that.

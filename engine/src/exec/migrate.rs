@@ -91,7 +91,7 @@ fn database_of_moving_slot(parts: &Parts, session: &Session, keys: &[&[u8]]) -> 
 }
 
 /// The first database that has keys of a slot which is being moved to another node, if database 0 is selected and has
-/// none.
+/// none, and the user may use all databases.
 pub(crate) fn next_database_of_moving_slot(
     parts: &Parts,
     session: &Session,
@@ -100,6 +100,9 @@ pub(crate) fn next_database_of_moving_slot(
     let store = &parts.keyspace.store;
     let moves = |cluster: &Cluster| cluster.nodes().slots.migrating.contains_key(&slot);
     if session.db != 0 || !parts.cluster.as_deref().is_some_and(moves) {
+        return None;
+    }
+    if parts.acl.user(session.user)?.limits_databases() {
         return None;
     }
     let has_keys = |db: &usize| !store.some_slot_keys(*db, slot, 1).is_empty();
