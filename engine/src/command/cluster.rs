@@ -634,10 +634,12 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `ASKING`. <https://redis.io/commands/asking/>
 pub(crate) fn asking(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    cluster_and_session(s)?;
     set_flag(s, alert::ASKING, true)
 }
 
-/// `READONLY`. <https://redis.io/commands/readonly/>
+/// `READONLY`. As in Valkey it also works outside clusters, for clients with `CLIENT CAPA redirect`.
+/// <https://redis.io/commands/readonly/>
 pub(crate) fn readonly(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     set_flag(s, alert::READONLY, true)
 }
@@ -648,9 +650,8 @@ pub(crate) fn readwrite(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 fn set_flag(s: &mut Server<'_>, what: u32, on: bool) -> Outcome {
-    let (_, session) = cluster_and_session(s)?;
-    session.set(what, on);
-    session.out.ok();
+    s.session.set(what, on);
+    s.session.out.ok();
     Ok(())
 }
 

@@ -483,15 +483,30 @@ fn help_names_every_subcommand_for_users() {
 #[test]
 fn cluster_commands_fail_without_cluster_mode() {
     let mut server = Server::new(Config::default());
-    for command in [
-        "CLUSTER INFO",
-        "CLUSTER HELP",
-        "CLUSTER RESET",
-        "ASKING",
-        "READONLY",
-    ] {
+    for command in ["CLUSTER INFO", "CLUSTER HELP", "CLUSTER RESET", "ASKING"] {
         let reply = server.run(command);
         assert_eq!(reply, "-ERR This instance has cluster support disabled");
+    }
+}
+
+/// As Valkey 9.1 answers.
+#[test]
+fn readonly_lets_a_client_read_that_a_single_replica_would_redirect() {
+    let mut server = Server::new(Config::default());
+    let redirect = "-REDIRECT 10.0.0.9:7000";
+    for (command, reply) in [
+        ("READONLY", "+OK"),
+        ("READWRITE", "+OK"),
+        ("CLIENT CAPA redirect", "+OK"),
+        ("REPLICAOF 10.0.0.9 7000", "+OK"),
+        ("EXISTS k", redirect),
+        ("READONLY", "+OK"),
+        ("EXISTS k", ":0"),
+        ("SET k 1", redirect),
+        ("READWRITE", "+OK"),
+        ("EXISTS k", redirect),
+    ] {
+        assert_eq!(server.run(command), reply, "{command}");
     }
 }
 

@@ -172,6 +172,8 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ("psubscribe", "sends messages out of turn"),
     ("psync", "tests/replication.rs"),
     ("punsubscribe", "as psubscribe"),
+    ("readonly", "as in Valkey, it also works outside clusters"),
+    ("readwrite", "as readonly"),
     ("replconf", "tests/replication.rs"),
     ("replicaof", "tests/replication.rs"),
     ("save", "tests/persistence.rs"),

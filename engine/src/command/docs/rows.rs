@@ -291,7 +291,7 @@ pub static DOCS: &[Doc] = &[
     doc("PUNSUBSCRIBE", "2.0.0", "pubsub", "O(N) with N patterns.", "Ends listening to patterns, or to all of them.", "[pattern [pattern ...]]"),
     doc("QUIT", "1.0.0", "connection", "O(1)", "Closes this connection once its replies are out.", "").deprecated("7.2.0", "just closing the connection"),
     doc("RANDOMKEY", "1.0.0", "generic", "O(1)", "Draws a key of the current database at random.", ""),
-    doc("READONLY", "3.0.0", "cluster", "O(1)", "Lets this connection read from a replica in a cluster.", ""),
+    doc("READONLY", "3.0.0", "cluster", "O(1)", "Lets this connection read from a replica that would redirect it.", ""),
     doc("READWRITE", "3.0.0", "cluster", "O(1)", "Ends what READONLY began.", ""),
     doc("RENAME", "1.0.0", "generic", "O(1)", "Gives a value another key, whatever was there.", "key newkey"),
     doc("RENAMENX", "1.0.0", "generic", "O(1)", "Gives a value another key if that one is free.", "key newkey"),
