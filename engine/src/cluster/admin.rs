@@ -387,6 +387,33 @@ impl Cluster {
         self.save_now(now)
     }
 
+    /// CLUSTER REPLICATE NO ONE: a replica becomes an empty primary in a shard of its own, and stays in the cluster.
+    pub(crate) fn replicate_no_one(&mut self, now: Now) -> CommandResult {
+        if !self.is_replica() {
+            return Ok(());
+        }
+        let text = "Stopping replication to become an empty master (user request).";
+        self.log(LogLevel::Warning, text.into());
+        self.drop_channels(self.shard_slots().iter().collect());
+        self.leave_shard();
+        self.become_empty_primary();
+        self.reset_manual();
+        self.election.reset();
+        self.moves.ledger.clear();
+        let version = self.touch(true);
+        self.defer(version, super::deferred::Deferred::Pong);
+        self.save_now(now)
+    }
+
+    /// Ends replication and deletes the data. We succeed nobody.
+    fn become_empty_primary(&mut self) {
+        self.nodes.make_primary(self.nodes.my_key());
+        self.nodes.me_mut().former_primary = None;
+        self.replication_target = None;
+        self.decide(Decision::Promote);
+        self.decide(Decision::FlushAll);
+    }
+
     /// CLUSTER FAILOVER, optionally with FORCE or TAKEOVER.
     pub fn failover(&mut self, now: Now, force: bool, takeover: bool) -> CommandResult {
         let me = self.nodes.me();
@@ -433,17 +460,13 @@ impl Cluster {
                 "ERR CLUSTER RESET can't be called with master nodes containing keys",
             ));
         }
-        let me = self.nodes.my_key();
         self.drop_channels(self.shard_slots().iter().collect());
         if self.is_replica() || self.promotion_pending() || hard {
             self.leave_shard();
         }
         // (Until its promotion is durable, a new primary still replicates the old one.)
         if self.is_replica() || self.promotion_pending() {
-            self.nodes.make_primary(me);
-            self.replication_target = None;
-            self.decide(Decision::Promote);
-            self.decide(Decision::FlushAll);
+            self.become_empty_primary();
         }
         self.reset_manual();
         self.election.reset();

@@ -338,10 +338,20 @@ pub(crate) fn forget(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     ok_when_durable(s)
 }
 
-/// `CLUSTER REPLICATE node`. <https://redis.io/commands/cluster-replicate/>
+/// `CLUSTER REPLICATE node | NO ONE`. <https://redis.io/commands/cluster-replicate/>
 pub(crate) fn replicate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (now, keys) = (s.now, key_count(s));
-    cluster(s)?.replicate(now, args[2], keys)?;
+    match args[2..] {
+        [id] => cluster(s)?.replicate(now, id, keys)?,
+        [no, one] if no.eq_ignore_ascii_case(b"no") && one.eq_ignore_ascii_case(b"one") => {
+            cluster(s)?.replicate_no_one(now)?;
+        }
+        _ => {
+            return Err(CommandError::fixed(
+                "ERR wrong number of arguments for 'cluster|replicate' command",
+            ));
+        }
+    }
     ok_when_durable(s)
 }
 
@@ -698,14 +708,14 @@ const HELP: &[&str] = &[
     "    Delete current node own slots information.",
     "MEET <ip> <port> [<bus-port>]",
     "    Connect nodes into a working cluster.",
-    "REPLICATE <node-id>",
-    "    Configure current node as replica to <node-id>.",
+    "REPLICATE (<node-id>|NO ONE)",
+    "    Configure current node as replica to <node-id>, or make a replica an empty primary.",
     "RESET [HARD|SOFT]",
     "    Reset current node (default: soft).",
     "SET-CONFIG-EPOCH <epoch>",
     "    Set config epoch of current node.",
-    "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
-    "    Set slot state.",
+    "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>) [TIMEOUT <milliseconds>]",
+    "    Set slot state. With TIMEOUT, wait so long for the replicas to have it.",
     "SAVECONFIG",
     "    Force saving cluster configuration on disk.",
     "LINKS",

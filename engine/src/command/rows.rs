@@ -436,7 +436,7 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|myid" 2 [STALE] [SLOW] [] [] Server(cluster::myid);
     "cluster|nodes" 2 [STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::nodes);
     "cluster|replicas" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::replicas);
-    "cluster|replicate" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::replicate);
+    "cluster|replicate" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::replicate);
     "cluster|reset" -2 [ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::reset);
     "cluster|saveconfig" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::saveconfig);
     "cluster|set-config-epoch" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::set_config_epoch);
