@@ -16,9 +16,10 @@ use crate::cluster::{Cluster, EndpointType, NodeInfo, Refused, SLOTS, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
+use crate::data::waiting::timeout_milliseconds;
 use crate::exec::key_import;
 use crate::exec::migrate;
-use crate::exec::moves::{self, Caller, rebalance};
+use crate::exec::moves::{self, Caller, rebalance, slot_orders};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, transaction};
@@ -212,7 +213,7 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `CLUSTER SETSLOT slot IMPORTING node | MIGRATING node | NODE node | STABLE`.
+/// `CLUSTER SETSLOT slot IMPORTING node | MIGRATING node | NODE node | STABLE [TIMEOUT milliseconds]`.
 /// <https://redis.io/commands/cluster-setslot/>
 pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
@@ -222,6 +223,12 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.out.ok();
         return Ok(());
     }
+    let (args, timeout) = match args.split_at_checked(if is(b"stable") { 4 } else { 5 }) {
+        Some((order, [word, rest @ ..])) if word.eq_ignore_ascii_case(b"timeout") => {
+            (order, Some(rest))
+        }
+        _ => (args, None),
+    };
     if cluster(s)?.is_replica() {
         if args.len() == 5 && is(b"node") && cluster(s)?.ignores_setslot_node(now) {
             s.session.out.ok();
@@ -232,11 +239,15 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let slot = slot(args[2])?;
+    let deadline = match timeout {
+        None => None,
+        Some([ms]) => Some(timeout_milliseconds(ms, now)?.unwrap_or(u64::MAX)),
+        Some([]) => return Err(CommandError::fixed("ERR Missing timeout value")),
+        Some(_) => return Err(CommandError::SYNTAX),
+    };
     if !moves::leads(s.parts) {
         // This node may have been replaced, and would take an epoch above that of its successor.
-        return Err(CommandError::fixed(
-            "NOREPLICAS Not enough good replicas to write.",
-        ));
+        return Err(CommandError::fixed(slot_orders::NO_REPLICAS));
     }
     let owns = |s: &Server<'_>| s.parts.in_cluster().nodes().me().slots.contains(slot);
     let was_owner = owns(s);
@@ -281,8 +292,11 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         true => s.parts.in_cluster().version(),
         false => s.parts.in_cluster().epoch_version(),
     };
-    // A failed save is an error: after OK, a tool moves keys or tells other nodes.
-    reply_when_saved(s, version, "OK", true);
+    match deadline.filter(|_| may_wait(s)) {
+        Some(until_us) => slot_orders::await_replicas(s, version, until_us),
+        // A failed save is an error: after OK, a tool moves keys or tells other nodes.
+        None => reply_when_saved(s, version, "OK", true),
+    }
     Ok(())
 }
 

@@ -3,10 +3,12 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, alert};
+use crate::config::ShutdownFlags;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
+use crate::exec::moves::retirement;
 use crate::exec::parts::{Parts, Server, condition};
-use crate::exec::requests::{ShutdownWish, Wish};
+use crate::exec::requests::Wish;
 use crate::face::LogLevel;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
@@ -146,9 +148,9 @@ pub(crate) fn lastsave(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [ABORT]`. <https://redis.io/commands/shutdown/>
+/// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]`. <https://redis.io/commands/shutdown/>
 pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let mut wish = ShutdownWish::default();
+    let mut wish = ShutdownFlags::default();
     let mut abort = false;
     for word in &args[1..] {
         let is = |name: &[u8]| word.eq_ignore_ascii_case(name);
@@ -157,6 +159,8 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             () if is(b"save") => wish.save = true,
             () if is(b"now") => wish.now = true,
             () if is(b"force") => wish.force = true,
+            () if is(b"safe") => wish.safe = true,
+            () if is(b"failover") => wish.failover = true,
             () if is(b"abort") => abort = true,
             () => return Err(CommandError::SYNTAX),
         }
@@ -165,12 +169,18 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     if abort {
-        if !s.parts.pauses.shutting_down && s.parts.pauses.held_signal.is_none() {
+        let is_due = s.parts.pauses.held_signal.is_some() || retirement::is_waiting(s.parts);
+        if !s.parts.pauses.shutting_down && !is_due {
             return Err(CommandError::fixed("ERR No shutdown in progress."));
         }
         s.parts.pending.requests.push_back(Wish::AbortShutdown);
         s.session.out.ok();
         return Ok(());
+    }
+    if wish.failover && s.parts.cluster.is_none() {
+        return Err(CommandError::fixed(
+            "ERR SHUTDOWN FAILOVER is only supported in cluster mode.",
+        ));
     }
     if s.session.is(alert::MULTI) {
         return Err(CommandError::fixed(
@@ -185,7 +195,9 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.parts.is(condition::LOADING) {
         wish.nosave = true;
     }
-    s.parts.pending.requests.push_back(Wish::Shutdown(wish));
+    if !retirement::begin(s.parts, s.now, wish, false) {
+        (s.parts.pending.requests).push_back(Wish::Shutdown(wish.into()));
+    }
     s.session.blocked = Some(Box::new(Blocked::Shutdown));
     s.parts.sessions.blocked.push(s.session.conn);
     Ok(())

@@ -468,6 +468,10 @@ pub struct ShutdownFlags {
     pub now: bool,
     /// Exit even if saving fails.
     pub force: bool,
+    /// In a cluster: do not exit as a primary with slots, unless forced to.
+    pub safe: bool,
+    /// In a cluster: have a replica take over first.
+    pub failover: bool,
 }
 
 impl Setting for ShutdownFlags {
@@ -484,6 +488,8 @@ impl Setting for ShutdownFlags {
                 b"nosave" => flags.nosave = true,
                 b"now" => flags.now = true,
                 b"force" => flags.force = true,
+                b"safe" => flags.safe = true,
+                b"failover" => flags.failover = true,
                 _ => return Err(must()),
             }
         }
@@ -500,6 +506,8 @@ impl Setting for ShutdownFlags {
             (self.nosave, "nosave"),
             (self.now, "now"),
             (self.force, "force"),
+            (self.safe, "safe"),
+            (self.failover, "failover"),
         ];
         let text = joined(
             words

@@ -5,6 +5,7 @@ use alloc::format;
 
 use super::Engine;
 use crate::client::Blocked;
+use crate::exec::moves::retirement;
 use crate::exec::parts::condition;
 use crate::exec::requests::ShutdownWish;
 use crate::face::{Effect, LogLevel, Now, Status};
@@ -74,13 +75,28 @@ impl Engine {
             "SIGINT" => self.parts.config.shutdown_on_sigint,
             _ => self.parts.config.shutdown_on_sigterm,
         };
-        let wish = ShutdownWish {
-            save: flags.save,
-            nosave: flags.nosave,
-            now: flags.now,
-            force: flags.force,
-        };
-        self.shut_down(now, wish, Asker::Signal);
+        if !retirement::begin(&mut self.parts, now, flags, true) {
+            self.shut_down(now, flags.into(), Asker::Signal);
+        }
+    }
+
+    /// Begins a shutdown that has waited for a replica to take over.
+    fn end_retirement(&mut self, now: Now) {
+        match retirement::poll(&mut self.parts, now) {
+            Some(Ok(retired)) => {
+                let asker = match retired.is_by_signal {
+                    true => Asker::Signal,
+                    false => Asker::Client,
+                };
+                self.shut_down(now, retired.flags.into(), asker);
+            }
+            Some(Err(why)) if self.shutdown.is_none() => {
+                self.parts.log(LogLevel::Warning, why);
+                self.fail_waiting_clients();
+            }
+            // (Another shutdown has begun meanwhile.)
+            Some(Err(_)) | None => {}
+        }
     }
 
     /// Begins a shutdown.
@@ -183,6 +199,7 @@ impl Engine {
 
     /// Advances the shutdown, if there is one.
     pub(super) fn shutdown_step(&mut self, now: Now) {
+        self.end_retirement(now);
         let Some(Shutdown { wish, stage, .. }) = self.shutdown else {
             return;
         };
@@ -351,6 +368,9 @@ impl Engine {
         self.parts
             .log(LogLevel::Notice, "Shutdown manually aborted.");
         self.parts.pauses.held_signal = None;
+        if retirement::end(&mut self.parts).is_some() {
+            self.fail_waiting_clients();
+        }
         if self.shutdown.is_some() {
             self.report_status(Status::Resumed);
             self.resume_after_shutdown();
@@ -404,6 +424,10 @@ impl Engine {
         self.parts.pauses.shutting_down = false;
         self.update_pause();
         self.apply_stream(self.now, &[]); // applies the commands that were held back
+        self.fail_waiting_clients();
+    }
+
+    fn fail_waiting_clients(&mut self) {
         for conn in self.parts.sessions.blocked.clone() {
             let Some(session) = self.parts.sessions.clients.get_mut(conn) else {
                 continue;

@@ -1,6 +1,7 @@
 //! Tests of the whole engine: turns stay short, and long arguments are not copied.
 
 mod acknowledge;
+mod cluster_orders;
 mod files;
 mod first_base;
 mod forward;

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::config::Config;
+use crate::config::{Config, ShutdownFlags};
 use crate::face::ConnId;
 
 /// The options of SHUTDOWN.
@@ -18,6 +18,17 @@ pub struct ShutdownWish {
     pub now: bool,
     /// Exit even if saving fails.
     pub force: bool,
+}
+
+impl From<ShutdownFlags> for ShutdownWish {
+    fn from(flags: ShutdownFlags) -> ShutdownWish {
+        ShutdownWish {
+            save: flags.save,
+            nosave: flags.nosave,
+            now: flags.now,
+            force: flags.force,
+        }
+    }
 }
 
 /// A request of a command that is performed at the end of the turn, before its client's next request but after the rest

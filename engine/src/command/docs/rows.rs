@@ -352,7 +352,7 @@ pub static DOCS: &[Doc] = &[
     doc("SETEX", "2.0.0", "string", "O(1)", "Writes a string that lives for some seconds.", "key seconds value").deprecated("2.6.12", "`SET` with the `EX` argument"),
     doc("SETNX", "1.0.0", "string", "O(1)", "Writes a string unless the key is there.", "key value").deprecated("2.6.12", "`SET` with the `NX` argument"),
     doc("SETRANGE", "2.2.0", "string", "O(M) with M bytes written, besides the growth of the value.", "Writes over part of a string, which grows with zeros if need be.", "key offset value"),
-    doc("SHUTDOWN", "1.0.0", "server", "O(N) with N keys when saving, otherwise O(1).", "Ends the server, with its data on disk if so set.", "[save-selector: NOSAVE | SAVE] [NOW@7.0.0] [FORCE@7.0.0] [ABORT@7.0.0]"),
+    doc("SHUTDOWN", "1.0.0", "server", "O(N) with N keys when saving, otherwise O(1).", "Ends the server, with its data on disk if so set.", "[save-selector: NOSAVE | SAVE] [NOW@7.0.0] [FORCE@7.0.0] [SAFE] [FAILOVER] [ABORT@7.0.0]"),
     doc("SINTER", "1.0.0", "set", "O(N*M) with N members in the smallest of M sets.", "Lists what several sets have in common.", "key [key ...]"),
     doc("SINTERCARD", "7.0.0", "set", "O(N*M) with N members in the smallest of M sets.", "Counts what several sets have in common.", "numkeys=integer key [key ...] [LIMIT limit=integer]"),
     doc("SINTERSTORE", "1.0.0", "set", "O(N*M) with N members in the smallest of M sets.", "Keeps what several sets have in common.", "destination key [key ...]"),

@@ -471,7 +471,7 @@ mod tests {
         assert_eq!(
             of("CLUSTER SETSLOT"),
             "slot:integer subcommand:oneof(importing/node-id:string=IMPORTING migrating/node-id:string=MIGRATING \
-             node/node-id:string=NODE stable:pure-token=STABLE)"
+             node/node-id:string=NODE stable:pure-token=STABLE) timeout:integer=TIMEOUT{optional}"
         );
         assert_eq!(
             of("COMMAND LIST"),

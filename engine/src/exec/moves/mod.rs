@@ -21,7 +21,9 @@ mod orders;
 pub(crate) mod rebalance;
 mod records;
 pub(crate) mod reports;
+pub(crate) mod retirement;
 mod reunion;
+pub(crate) mod slot_orders;
 pub(crate) mod takeover;
 mod trim;
 
@@ -65,6 +67,8 @@ pub struct Moves {
     /// Other primaries of this shard, which are asked for their replication group.
     rivals: Vec<reunion::Rival>,
     takeovers: VecDeque<takeover::Takeover>,
+    slot_orders: Vec<slot_orders::SlotOrder>,
+    retirement: Option<retirement::Retirement>,
     pub(crate) reports: Reports,
     pub(crate) rebalancer: rebalance::Rebalancer,
     /// The versions of the ledger and of the cluster's state when the records were last looked at.
@@ -177,6 +181,8 @@ impl Moves {
             offered: SlotSet::new(),
             rivals: Vec::new(),
             takeovers: VecDeque::new(),
+            slot_orders: Vec::new(),
+            retirement: None,
             reports: Reports::default(),
             rebalancer: rebalance::Rebalancer::default(),
             seen: None,
@@ -372,6 +378,7 @@ fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
 /// Does all that can be done now. `may_copy`: also one step of each copy.
 pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     takeover::advance(parts, now);
+    slot_orders::advance(parts, now);
     if must_rest(parts) {
         return;
     }
