@@ -5,6 +5,7 @@ pub mod benchmark;
 pub mod cli;
 mod cluster;
 mod connection;
+mod password;
 mod resp;
 mod slot;
 mod target;

@@ -1,15 +1,16 @@
 //! TLS towards a server: the options, and how its certificate is checked.
 
-use reprise_tls::verify::ServerVerifier;
-use reprise_tls::{files, suites};
+use crate::password;
+use reprise_tls::verify::{ServerVerifier, is_for_host};
+use reprise_tls::{Authorities, Certificate, files};
+use rustls::client::Resumption;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::{Resumption, verify_server_name};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::sign::SingleCertAndKey;
 use rustls::{
-    ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
+    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, Error, RootCertStore,
+    SignatureScheme,
 };
 use std::sync::Arc;
 
@@ -61,28 +62,35 @@ impl Tls {
     pub fn load(options: &TlsOptions) -> Result<Tls, String> {
         let text = |option: &Option<String>| option.clone().unwrap_or_default();
         let (ciphers, ciphersuites) = (text(&options.tls_ciphers), text(&options.tls_ciphersuites));
-        let provider = CryptoProvider {
-            cipher_suites: suites::selected(&ciphers, &ciphersuites)?,
-            ..ring::default_provider()
+        let provider = Arc::new(reprise_tls::provider(&ciphers, &ciphersuites)?);
+        let (authorities, check) = match (&options.cacert, &options.cacertdir) {
+            _ if options.insecure => (Authorities::default(), Check::Nothing),
+            (None, None) => (system_authorities(), Check::IssuerAndName),
+            (file, dir) => (
+                Authorities::load(&text(file), &text(dir))?,
+                Check::PrivateIssuerAndName,
+            ),
         };
-        let check = match (options.insecure, options.no_verify_hostname) {
-            (true, _) => Check::Nothing,
-            (false, true) => Check::Issuer,
-            (false, false) => Check::IssuerAndName,
+        let authorities = Arc::new(authorities);
+        let verifier = Verifier {
+            issuer: ServerVerifier::trusting(Arc::clone(&authorities), &provider),
+            authorities: Arc::clone(&authorities),
+            check: if options.no_verify_hostname {
+                check.min(Check::Issuer)
+            } else {
+                check
+            },
         };
-        let authorities = match (&options.cacert, &options.cacertdir) {
-            _ if check == Check::Nothing => RootCertStore::empty(),
-            (None, None) => system_authorities(),
-            (file, dir) => files::authorities(&text(file), &text(dir))?,
-        };
-        let issuer = ServerVerifier::new(Arc::new(authorities), &provider);
-        let builder = ClientConfig::builder_with_provider(Arc::new(provider))
+        let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
             .with_safe_default_protocol_versions()
             .map_err(|error| error.to_string())?
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Verifier { issuer, check }));
+            .with_custom_certificate_verifier(Arc::new(verifier));
         let mut config = match options.cert.as_ref().zip(options.key.as_ref()) {
-            Some((cert, key)) => builder.with_client_cert_resolver(Arc::new(identity(cert, key)?)),
+            Some((cert, key)) => {
+                let identity = identity(cert, key, &authorities, &provider)?;
+                builder.with_client_cert_resolver(Arc::new(identity))
+            }
             None => builder.with_no_client_auth(),
         };
         // As with Redis's tools, each connection costs a full handshake, which `benchmark -k 0` measures.
@@ -103,33 +111,62 @@ impl Tls {
     }
 }
 
-/// A certificate with its key. They are not compared, because rustls cannot parse a certificate of version 1.
-fn identity(cert: &str, key: &str) -> Result<SingleCertAndKey, String> {
+/// A certificate with its key. Asks for the pass phrase of an encrypted key.
+fn identity(
+    cert: &str,
+    key: &str,
+    authorities: &Authorities,
+    provider: &CryptoProvider,
+) -> Result<SingleCertAndKey, String> {
     let chain = files::certificates(cert)
         .map_err(|why| format!("Invalid client certificate {cert}: {why}"))?;
-    let signer = files::private_key(key, b"")
-        .and_then(|key| ring::sign::any_supported_type(&key).map_err(|error| error.to_string()))
-        .map_err(|why| format!("Invalid private key {key}: {why}"))?;
-    Ok(CertifiedKey::new(chain, signer).into())
+    let ask = || match password::ask_terminal_first("Enter PEM pass phrase:") {
+        Ok(Some(phrase)) => Ok(phrase),
+        Ok(None) => Err("it is encrypted, and no pass phrase was given".into()),
+        Err(error) => Err(reprise_tls::words(&error)),
+    };
+    files::private_key_asking(key, ask)
+        .and_then(|key| reprise_tls::identity(chain, key, authorities, provider))
+        .map(SingleCertAndKey::from)
+        .map_err(|why| format!("Invalid private key {key}: {why}"))
 }
 
-fn system_authorities() -> RootCertStore {
+fn system_authorities() -> Authorities {
     let mut store = RootCertStore::empty();
     store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    store
+    Authorities::from(&store)
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// What is checked, from the least to the most.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Check {
     Nothing,
     Issuer,
+    /// With the user's own authorities: see [`Verifier::needs_no_name`].
+    PrivateIssuerAndName,
     IssuerAndName,
 }
 
 #[derive(Debug)]
 struct Verifier {
     issuer: ServerVerifier,
+    authorities: Arc<Authorities>,
     check: Check,
+}
+
+impl Verifier {
+    /// redis-cli checks no names. So private certificates often have none, and health checks call the server `localhost`.
+    /// A certificate that the user trusts by itself can belong to no other server.
+    fn needs_no_name(&self, der: &[u8], read: &Certificate<'_>, host: &ServerName<'_>) -> bool {
+        let is_local = ["localhost", "127.0.0.1", "::1"].contains(&&*host.to_str());
+        match self.check {
+            Check::Nothing | Check::Issuer => true,
+            Check::PrivateIssuerAndName => {
+                is_local || !read.names_hosts() || self.authorities.contains(der)
+            }
+            Check::IssuerAndName => false,
+        }
+    }
 }
 
 impl ServerCertVerifier for Verifier {
@@ -144,18 +181,12 @@ impl ServerCertVerifier for Verifier {
         if self.check != Check::Nothing {
             (self.issuer).verify_server_cert(certificate, intermediates, name, ocsp, now)?;
         }
-        if self.check == Check::IssuerAndName {
-            // A certificate of version 1 cannot be parsed here, and has no names.
-            let parsed = ParsedCertificate::try_from(certificate);
-            if parsed
-                .and_then(|parsed| verify_server_name(&parsed, name))
-                .is_err()
-            {
-                return Err(Error::General(format!(
-                    "the certificate is not for {}; name the server with --sni, or use --no-verify-hostname",
-                    name.to_str()
-                )));
-            }
+        let read = Certificate::read(certificate).ok_or(CertificateError::BadEncoding)?;
+        if !self.needs_no_name(certificate, &read, name) && !is_for_host(&read, name) {
+            return Err(Error::General(format!(
+                "the certificate is not for {}; name the server with --sni, or use --no-verify-hostname",
+                name.to_str()
+            )));
         }
         Ok(ServerCertVerified::assertion())
     }

@@ -494,7 +494,7 @@ fn build(name: &str) -> PathBuf {
     cargo.args(["build", "--quiet", "--workspace", "--bin", name]);
     cargo.args(["--profile", profile, "--target-dir"]);
     cargo.arg(profile_dir.parent().expect("target"));
-    // These describe the package of this test. If cargo saw them, it would build `ring` again, and all that uses it.
+    // These describe the package of this test. If cargo saw them, it would build code in C again, and all that uses it.
     for (variable, _) in env::vars_os() {
         let starts_with = |start| variable.to_string_lossy().starts_with(start);
         if ["CARGO_MANIFEST_", "CARGO_PKG_", "OUT_DIR"]

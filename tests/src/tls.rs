@@ -105,7 +105,7 @@ impl Authority {
 
     /// A connection that trusts this CA. `shown` is an optional client certificate: its CA and name.
     pub fn connect(&self, port: u16, shown: Option<(&Authority, &str)>) -> io::Result<TlsConn> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
         let mut roots = RootCertStore::empty();
         let ca = CertificateDer::from_pem_file(self.path("ca.crt")).expect("ca.crt");
         roots.add(ca).expect("an authority");

@@ -1,10 +1,10 @@
 //! Reads certificates and keys from PEM files.
 
-use crate::words;
-use pkcs8::{EncryptedPrivateKeyInfo, SecretDocument};
+use crate::certificate::Certificate;
+use crate::pem::{self, Block};
+use crate::{asn1, encrypted, words};
 use rustls::RootCertStore;
-use rustls::pki_types::pem::{Error as PemError, PemObject};
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use std::fs::{self, File};
 use std::io::Read;
 
@@ -20,84 +20,94 @@ pub fn read(path: &str) -> Result<Vec<u8>, String> {
     Ok(text)
 }
 
+/// A certificate in a file.
+#[derive(Debug)]
+pub(crate) struct Entry {
+    pub der: CertificateDer<'static>,
+    /// What OpenSSL has added to a `TRUSTED CERTIFICATE`.
+    pub trust: Vec<u8>,
+}
+
 /// All certificates of a file; at least one.
 pub fn certificates(path: &str) -> Result<Vec<CertificateDer<'static>>, String> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read(path)?).collect();
-    match found {
-        Ok(found) if found.is_empty() => Err("no certificate in PEM form in it".into()),
-        Ok(found) => Ok(found),
-        Err(error) => Err(reason(&error)),
+    Ok(entries(path)?.into_iter().map(|entry| entry.der).collect())
+}
+
+fn entries(path: &str) -> Result<Vec<Entry>, String> {
+    const LABELS: [&str; 3] = ["CERTIFICATE", "TRUSTED CERTIFICATE", "X509 CERTIFICATE"];
+    let mut found = Vec::new();
+    for block in pem::blocks(&read(path)?) {
+        if !LABELS.contains(&block.label.as_str()) {
+            continue;
+        }
+        let bytes = block.bytes()?;
+        let first = asn1::elements(&bytes).and_then(|all| Certificate::read(all.first()?.whole));
+        let der = first.ok_or("a certificate in it is malformed")?.der;
+        found.push(Entry {
+            der: der.to_vec().into(),
+            trust: bytes[der.len()..].to_vec(),
+        });
     }
+    if found.is_empty() {
+        return Err("no certificate in PEM form in it".into());
+    }
+    Ok(found)
 }
 
 /// The first private key of a file. `password` decrypts an encrypted one.
 pub fn private_key(path: &str, password: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    let text = read(path)?;
-    if let Some(block) = block(&text, "ENCRYPTED PRIVATE KEY") {
-        return decrypted(block, password);
-    }
-    if text.windows(10).any(|window| window == b"Proc-Type:") {
-        return Err(
-            "it is encrypted in the old way of OpenSSL, which is not supported: convert it with `openssl pkcs8 -topk8`"
-                .into(),
-        );
-    }
-    PrivateKeyDer::from_pem_slice(&text).map_err(|error| reason(&error))
+    private_key_asking(path, || match password {
+        [] => Err("it is encrypted, and tls-key-file-pass is empty".into()),
+        given => Ok(given.to_vec()),
+    })
 }
 
-fn reason(error: &PemError) -> String {
-    match error {
-        PemError::NoItemsFound => "nothing in PEM form in it".into(),
-        other => other.to_string(),
-    }
+/// The first private key of a file. `password` is called if it is encrypted.
+pub fn private_key_asking(
+    path: &str,
+    password: impl FnOnce() -> Result<Vec<u8>, String>,
+) -> Result<PrivateKeyDer<'static>, String> {
+    let is_key = |block: &Block| block.label.ends_with("PRIVATE KEY");
+    let block = pem::blocks(&read(path)?).into_iter().find(is_key);
+    let block = block.ok_or("no private key in PEM form in it")?;
+    let bytes = block.bytes()?;
+    let open = match &block.cipher {
+        Some(cipher) => encrypted::traditional(cipher, &bytes, &password()?)?,
+        None if block.label.starts_with("ENCRYPTED") => encrypted::pkcs8(&bytes, &password()?)?,
+        None => bytes,
+    };
+    // By its content, since tools put the wrong label on keys.
+    PrivateKeyDer::try_from(open).map_err(|_| format!("the {} cannot be read", block.label))
 }
 
-/// The first block with this label in a PEM file, including its first and last line.
-fn block<'a>(text: &'a [u8], label: &str) -> Option<&'a str> {
-    let text = std::str::from_utf8(text).ok()?;
-    let from = text.find(&format!("-----BEGIN {label}-----"))?;
-    let end = format!("-----END {label}-----");
-    let len = text[from..].find(&end)? + end.len();
-    Some(&text[from..from + len])
-}
-
-fn decrypted(block: &str, password: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
-    if password.is_empty() {
-        return Err("it is encrypted, and tls-key-file-pass is empty".into());
-    }
-    let (_, document) = SecretDocument::from_pem(block).map_err(|error| error.to_string())?;
-    let sealed = EncryptedPrivateKeyInfo::try_from(document.as_bytes())
-        .map_err(|error| error.to_string())?;
-    let open = sealed
-        .decrypt(password)
-        .map_err(|_| "the password is wrong, or the encryption unknown")?;
-    Ok(PrivatePkcs8KeyDer::from(open.as_bytes().to_vec()).into())
-}
-
-/// The CA certificates of a file and of all files in a directory. In the directory, other files are ignored, and names
-/// need not be hashes.
+/// The CA certificates of a file and of all files in a directory, for rustls's own verifiers.
 pub fn authorities(file: &str, dir: &str) -> Result<RootCertStore, String> {
-    let failed =
-        |why: String| format!("Failed to configure CA certificate(s) file/directory: {why}");
     let mut store = RootCertStore::empty();
+    store.add_parsable_certificates(trusted(file, dir)?.into_iter().map(|entry| entry.der));
+    Ok(store)
+}
+
+/// The certificates of a file and of all files in a directory. In the directory, other files are ignored, and names need
+/// not be hashes.
+pub(crate) fn trusted(file: &str, dir: &str) -> Result<Vec<Entry>, String> {
+    let failed =
+        |path, why| format!("Failed to configure CA certificate(s) file/directory: {path}: {why}");
+    let mut found = Vec::new();
     if !file.is_empty() {
-        let found = certificates(file).map_err(|why| failed(format!("{file}: {why}")))?;
-        for certificate in found {
-            store
-                .add(certificate)
-                .map_err(|error| failed(format!("{file}: {error}")))?;
-        }
+        found = entries(file).map_err(|why| failed(file, why))?;
     }
     if !dir.is_empty() {
-        let entries =
-            fs::read_dir(dir).map_err(|error| failed(format!("{dir}: {}", words(&error))))?;
-        for entry in entries.flatten().filter(|entry| entry.path().is_file()) {
-            let path = entry.path();
-            let found = certificates(&path.to_string_lossy()).unwrap_or_default();
-            store.add_parsable_certificates(found);
+        let files = fs::read_dir(dir).map_err(|error| failed(dir, words(&error)))?;
+        for path in files.flatten().map(|file| file.path()) {
+            if path.is_file() {
+                found.extend(entries(&path.to_string_lossy()).unwrap_or_default());
+            }
         }
     }
-    Ok(store)
+    // `openssl rehash` gives each file a second name.
+    found.sort_by(|a, b| a.der.cmp(&b.der));
+    found.dedup_by(|a, b| a.der == b.der && a.trust == b.trust);
+    Ok(found)
 }
 
 #[cfg(test)]
@@ -117,12 +127,26 @@ mod tests {
             "No such file or directory"
         );
         assert!(certificates(&write("empty", "")).is_err());
+        for (text, why) in [
+            ("-----BEGIN CERTIFICATE-----\nMAA=\n", "is missing"),
+            (
+                "-----BEGIN CERTIFICATE-----\n!\n-----END CERTIFICATE-----",
+                "base64",
+            ),
+            (
+                "-----BEGIN CERTIFICATE-----\nMAA=\n-----END CERTIFICATE-----",
+                "malformed",
+            ),
+        ] {
+            let error = certificates(&write("damaged", text)).unwrap_err();
+            assert!(error.contains(why), "{error}");
+        }
         assert!(private_key(&write("text", "hello"), b"").is_err());
         let old = "-----BEGIN RSA PRIVATE KEY-----\nProc-Type: 4,ENCRYPTED\nDEK-Info: AES-256-CBC,00\n\nAAAA\n-----END RSA PRIVATE KEY-----\n";
         assert!(
             private_key(&write("old", old), b"x")
                 .unwrap_err()
-                .contains("openssl pkcs8")
+                .contains("DEK-Info is malformed")
         );
         let sealed =
             "-----BEGIN ENCRYPTED PRIVATE KEY-----\nMAA=\n-----END ENCRYPTED PRIVATE KEY-----\n";

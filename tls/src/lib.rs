@@ -1,10 +1,33 @@
 //! What the server and the client tools need to use rustls where Redis uses OpenSSL: PEM files, OpenSSL's names of
 //! cipher suites, and verifiers that accept the certificates which Redis's users have.
 
+mod asn1;
+mod authorities;
+mod certificate;
+mod encrypted;
 pub mod files;
+mod identity;
+mod outline;
+mod p521;
+mod pem;
+mod pss;
+mod signatures;
 pub mod suites;
 pub mod verify;
-mod version1;
+
+pub use authorities::Authorities;
+pub use certificate::Certificate;
+pub use identity::identity;
+
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
+
+/// The cryptography, with the suites that `tls-ciphers` and `tls-ciphersuites` select, or an error message for the log.
+pub fn provider(ciphers: &str, ciphersuites: &str) -> Result<CryptoProvider, String> {
+    let mut provider = aws_lc_rs::default_provider();
+    provider.cipher_suites = suites::selected(ciphers, ciphersuites)?;
+    provider.kx_groups.push(&p521::Group);
+    Ok(provider)
+}
 
 /// The system's error message, without the number that Rust adds.
 pub fn words(error: &std::io::Error) -> String {

@@ -17,7 +17,7 @@
 //! As in OpenSSL, unknown names are ignored, and a list that selects nothing is an error. Source: openssl-ciphers(1).
 
 use rustls::SupportedCipherSuite;
-use rustls::crypto::ring::cipher_suite as suite;
+use rustls::crypto::aws_lc_rs::cipher_suite as suite;
 
 struct Suite {
     suite: SupportedCipherSuite,

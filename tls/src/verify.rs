@@ -1,67 +1,57 @@
-//! Verifies peers' certificates: one of the configured CAs must have signed them.
+//! Verifies peers' certificates: one of the configured CAs must have signed them, or they are among those themselves.
 //!
 //! Host names are not checked when connecting to a server, because connections between servers use addresses; Redis
-//! does the same. X.509 version 1 certificates are accepted in both directions ([`Version1`]).
+//! does the same.
 
-use super::version1::Version1;
+use crate::authorities::{Authorities, Role};
+use crate::certificate::Certificate;
+use crate::signatures::verify_handshake;
+use crate::{outline, pss};
+use rustls::ProtocolVersion::{TLSv1_2, TLSv1_3};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{
-    CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
-};
+use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::{DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
+    SignatureScheme,
+};
 use std::sync::Arc;
+
+/// Whether a certificate is for this host: by its alternative names, or without them by a domain as its common name.
+pub fn is_for_host(certificate: &Certificate<'_>, host: &ServerName<'_>) -> bool {
+    webpki::EndEntityCert::try_from(&outline::of_peer(certificate))
+        .is_ok_and(|read| read.verify_is_valid_for_subject_name(host).is_ok())
+}
 
 /// The common part of both verifiers.
 #[derive(Debug)]
 struct Trust {
-    authorities: Arc<RootCertStore>,
+    authorities: Arc<Authorities>,
     algorithms: WebPkiSupportedAlgorithms,
 }
 
 impl Trust {
-    fn new(authorities: Arc<RootCertStore>, provider: &CryptoProvider) -> Trust {
+    fn new(authorities: Arc<Authorities>, provider: &CryptoProvider) -> Trust {
         Trust {
             authorities,
             algorithms: provider.signature_verification_algorithms,
         }
     }
 
-    /// Whether it is a valid version 1 certificate; `None` if it has another version.
-    fn version1(
+    fn verify(
         &self,
-        certificate: &CertificateDer<'_>,
+        role: Role,
+        own: &[u8],
+        others: &[CertificateDer<'_>],
         now: UnixTime,
-    ) -> Option<Result<(), Error>> {
-        let read = Version1::read(certificate)?;
-        Some(read.verify(&self.authorities, now, &self.algorithms))
+    ) -> Result<(), CertificateError> {
+        (self.authorities).verify(role, own, others, now, &self.algorithms)
     }
 
-    fn tls12(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        match Version1::read(cert) {
-            Some(read) => read.verify_tls12(message, dss, &self.algorithms),
-            None => verify_tls12_signature(message, cert, dss, &self.algorithms),
-        }
-    }
-
-    fn tls13(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        match Version1::read(cert) {
-            Some(read) => read.verify_tls13(message, dss, &self.algorithms),
-            None => verify_tls13_signature(message, cert, dss, &self.algorithms),
-        }
+    fn schemes(&self) -> Vec<SignatureScheme> {
+        let ordinary = self.algorithms.supported_schemes();
+        ordinary.into_iter().chain(pss::schemes()).collect()
     }
 }
 
@@ -70,8 +60,13 @@ impl Trust {
 pub struct ServerVerifier(Trust);
 
 impl ServerVerifier {
-    /// A verifier that trusts `authorities`.
+    /// A verifier that trusts the authorities of a store, which knows neither when they expire nor what they may sign.
     pub fn new(authorities: Arc<RootCertStore>, provider: &CryptoProvider) -> ServerVerifier {
+        ServerVerifier::trusting(Arc::new(Authorities::from(&*authorities)), provider)
+    }
+
+    /// A verifier that trusts `authorities`.
+    pub fn trusting(authorities: Arc<Authorities>, provider: &CryptoProvider) -> ServerVerifier {
         ServerVerifier(Trust::new(authorities, provider))
     }
 }
@@ -85,17 +80,7 @@ impl ServerCertVerifier for ServerVerifier {
         _ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let ServerVerifier(trust) = self;
-        match trust.version1(end_entity, now) {
-            Some(result) => result?,
-            None => verify_server_cert_signed_by_trust_anchor(
-                &ParsedCertificate::try_from(end_entity)?,
-                &trust.authorities,
-                intermediates,
-                now,
-                trust.algorithms.all,
-            )?,
-        }
+        (self.0).verify(Role::Server, end_entity, intermediates, now)?;
         Ok(ServerCertVerified::assertion())
     }
 
@@ -105,7 +90,7 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.tls12(message, cert, dss)
+        verify_handshake(TLSv1_2, message, cert, dss, &self.0.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -114,44 +99,66 @@ impl ServerCertVerifier for ServerVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.0.tls13(message, cert, dss)
+        verify_handshake(TLSv1_3, message, cert, dss, &self.0.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.algorithms.supported_schemes()
+        self.0.schemes()
     }
 }
 
-/// Verifies clients: like rustls, but also accepts version 1 certificates.
+/// Verifies clients: accepts all certificates that one of the CAs has signed.
 #[derive(Debug)]
 pub struct ClientVerifier {
-    rest: Arc<dyn ClientCertVerifier>,
     trust: Trust,
+    is_mandatory: bool,
+    /// The names by which clients choose their certificate.
+    hints: Vec<DistinguishedName>,
+    /// See [`ClientVerifier::new`].
+    rest: Option<Arc<dyn ClientCertVerifier>>,
 }
 
 impl ClientVerifier {
-    /// A verifier that trusts `authorities`. `rest` is rustls's verifier with the same CAs.
+    /// A verifier that leaves all to `rest`, which has the same CAs, except for certificates of version 1.
     pub fn new(
         rest: Arc<dyn ClientCertVerifier>,
         authorities: Arc<RootCertStore>,
         provider: &CryptoProvider,
     ) -> ClientVerifier {
-        let trust = Trust::new(authorities, provider);
-        ClientVerifier { rest, trust }
+        ClientVerifier {
+            trust: Trust::new(Arc::new(Authorities::from(&*authorities)), provider),
+            is_mandatory: rest.client_auth_mandatory(),
+            hints: rest.root_hint_subjects().to_vec(),
+            rest: Some(rest),
+        }
+    }
+
+    /// A verifier that trusts `authorities`. Unless it `is_mandatory`, clients need not send a certificate.
+    pub fn trusting(
+        authorities: Arc<Authorities>,
+        is_mandatory: bool,
+        provider: &CryptoProvider,
+    ) -> ClientVerifier {
+        ClientVerifier {
+            hints: authorities.subjects(),
+            trust: Trust::new(authorities, provider),
+            is_mandatory,
+            rest: None,
+        }
     }
 }
 
 impl ClientCertVerifier for ClientVerifier {
     fn offer_client_auth(&self) -> bool {
-        self.rest.offer_client_auth()
+        (self.rest.as_ref()).is_none_or(|rest| rest.offer_client_auth())
     }
 
     fn client_auth_mandatory(&self) -> bool {
-        self.rest.client_auth_mandatory()
+        self.is_mandatory
     }
 
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        self.rest.root_hint_subjects()
+        &self.hints
     }
 
     fn verify_client_cert(
@@ -160,10 +167,13 @@ impl ClientCertVerifier for ClientVerifier {
         intermediates: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
-        match self.trust.version1(end_entity, now) {
-            Some(result) => result.map(|()| ClientCertVerified::assertion()),
-            None => self.rest.verify_client_cert(end_entity, intermediates, now),
+        if let Some(rest) = &self.rest
+            && !Certificate::read(end_entity).is_some_and(|read| read.is_version_1)
+        {
+            return rest.verify_client_cert(end_entity, intermediates, now);
         }
+        (self.trust).verify(Role::Client, end_entity, intermediates, now)?;
+        Ok(ClientCertVerified::assertion())
     }
 
     fn verify_tls12_signature(
@@ -172,7 +182,7 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.tls12(message, cert, dss)
+        verify_handshake(TLSv1_2, message, cert, dss, &self.trust.algorithms)
     }
 
     fn verify_tls13_signature(
@@ -181,10 +191,10 @@ impl ClientCertVerifier for ClientVerifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        self.trust.tls13(message, cert, dss)
+        verify_handshake(TLSv1_3, message, cert, dss, &self.trust.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.rest.supported_verify_schemes()
+        self.trust.schemes()
     }
 }

@@ -8,11 +8,11 @@ use super::format::Format;
 use super::options::{Options, OutputOptions, SessionOptions};
 use super::output;
 use super::words::Word;
+use crate::password;
 use crate::target::{Family, Target};
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
 use std::env;
 use std::ffi::{OsStr, OsString};
-use std::io::{self, IsTerminal};
 use std::os::unix::ffi::OsStringExt;
 
 /// What the command line asks for.
@@ -172,25 +172,10 @@ fn password(given: Option<Vec<u8>>, options: &SessionOptions) -> Result<Option<V
         );
     }
     if options.askpass {
-        return ask_password().map_err(Failure::io("Can't read the password"));
+        return password::ask("Please input password: ")
+            .map_err(Failure::io("Can't read the password"));
     }
     Ok(given.or_else(|| env::var_os("REDISCLI_AUTH").map(OsString::into_vec)))
-}
-
-fn ask_password() -> io::Result<Option<Vec<u8>>> {
-    if io::stdin().is_terminal() {
-        let typed = rpassword::prompt_password("Please input password: ")?;
-        return Ok(Some(typed.into_bytes()));
-    }
-    // Byte by byte, because what follows the line is for another reader.
-    let (mut line, mut byte) = (Vec::new(), [0]);
-    while rustix::io::read(io::stdin(), &mut byte)? == 1 {
-        if byte == *b"\n" {
-            return Ok(Some(line));
-        }
-        line.extend(byte);
-    }
-    Ok(Some(line).filter(|line| !line.is_empty()))
 }
 
 fn format(options: &OutputOptions, matches: &ArgMatches) -> Format {

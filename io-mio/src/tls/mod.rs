@@ -13,7 +13,6 @@
 //! Differences to OpenSSL: there is no TLS 1.0 and 1.1, and there are no cipher suites without forward secrecy or with
 //! finite-field Diffie-Hellman (so `tls-dh-params-file` has no effect).
 
-mod names;
 mod sessions;
 mod stream;
 mod watch;
@@ -23,15 +22,17 @@ pub use watch::FileWatch;
 
 use crate::log::Logger;
 use reprise_engine::config::{Config, TlsAuthClients};
-use reprise_tls::{files, suites, verify};
+use reprise_tls::verify::{ClientVerifier, ServerVerifier};
+use reprise_tls::{Authorities, files};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
-use rustls::server::{NoClientAuth, NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::server::danger::ClientCertVerifier;
+use rustls::server::{NoClientAuth, NoServerSessionStorage};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
-    CertificateError, ClientConfig, ClientConnection, Error, InconsistentKeys, RootCertStore,
-    ServerConfig, ServerConnection, SupportedProtocolVersion, version,
+    ClientConfig, ClientConnection, Error, ServerConfig, ServerConnection,
+    SupportedProtocolVersion, version,
 };
 use sessions::SessionCache;
 use std::net::IpAddr;
@@ -92,12 +93,17 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         );
     }
     let versions = versions(&config.tls_protocols)?;
-    let provider = Arc::new(CryptoProvider {
-        cipher_suites: suites::selected(&config.tls_ciphers, &config.tls_ciphersuites)?,
-        ..rustls::crypto::ring::default_provider()
-    });
+    let provider = Arc::new(reprise_tls::provider(
+        &config.tls_ciphers,
+        &config.tls_ciphersuites,
+    )?);
+    let authorities = Arc::new(Authorities::load(
+        &config.tls_ca_cert_file,
+        &config.tls_ca_cert_dir,
+    )?);
     let ours = identity(
         &provider,
+        &authorities,
         &config.tls_cert_file,
         &config.tls_key_file,
         &config.tls_key_file_pass,
@@ -108,15 +114,12 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         } else {
             identity(
                 &provider,
+                &authorities,
                 &config.tls_client_cert_file,
                 &config.tls_client_key_file,
                 &config.tls_client_key_file_pass,
             )?
         };
-    let authorities = Arc::new(files::authorities(
-        &config.tls_ca_cert_file,
-        &config.tls_ca_cert_dir,
-    )?);
     check_dh_params(config, log)?;
 
     let maker = ServerContexts {
@@ -133,7 +136,7 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         .with_protocol_versions(&versions)
         .map_err(unusable)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(verify::ServerVerifier::new(
+        .with_custom_certificate_verifier(Arc::new(ServerVerifier::trusting(
             Arc::clone(&authorities),
             &provider,
         )))
@@ -154,28 +157,19 @@ struct ServerContexts<'a> {
     provider: &'a Arc<CryptoProvider>,
     versions: &'a [&'static SupportedProtocolVersion],
     ours: &'a Arc<CertifiedKey>,
-    authorities: &'a Arc<RootCertStore>,
+    authorities: &'a Arc<Authorities>,
 }
 
 impl ServerContexts<'_> {
     fn make(&self, auth: TlsAuthClients) -> Result<Arc<ServerConfig>, String> {
-        let verifier = WebPkiClientVerifier::builder_with_provider(
-            Arc::clone(self.authorities),
-            Arc::clone(self.provider),
-        );
-        let verifier = match auth {
-            TlsAuthClients::No => Ok(Arc::new(NoClientAuth) as _),
-            TlsAuthClients::Optional => verifier.allow_unauthenticated().build(),
-            TlsAuthClients::Yes => verifier.build(),
+        let verifier: Arc<dyn ClientCertVerifier> = match auth {
+            TlsAuthClients::No => Arc::new(NoClientAuth),
+            TlsAuthClients::Optional | TlsAuthClients::Yes => Arc::new(ClientVerifier::trusting(
+                Arc::clone(self.authorities),
+                auth == TlsAuthClients::Yes,
+                self.provider,
+            )),
         };
-        let verifier = verifier.map_err(|error| {
-            format!("Failed to configure CA certificate(s) file/directory: {error}")
-        })?;
-        let verifier = Arc::new(verify::ClientVerifier::new(
-            verifier,
-            Arc::clone(self.authorities),
-            self.provider,
-        ));
         let mut made = ServerConfig::builder_with_provider(Arc::clone(self.provider))
             .with_protocol_versions(self.versions)
             .map_err(unusable)?
@@ -231,6 +225,7 @@ fn versions(protocols: &str) -> Result<Vec<&'static SupportedProtocolVersion>, S
 /// A certificate with its chain and key.
 fn identity(
     provider: &CryptoProvider,
+    authorities: &Authorities,
     cert_file: &str,
     key_file: &str,
     password: &[u8],
@@ -239,21 +234,8 @@ fn identity(
     let no_key = |why: String| format!("Failed to load private key: {key_file}: {why}");
     let chain = files::certificates(cert_file).map_err(no_cert)?;
     let key = files::private_key(key_file, password).map_err(no_key)?;
-    let key = provider
-        .key_provider
-        .load_private_key(key)
-        .map_err(|error| no_key(error.to_string()))?;
-    let made = CertifiedKey::new(chain, key);
-    match made.keys_match() {
-        Err(Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
-            Err(no_key("it is not the key of the certificate".into()))
-        }
-        Err(error @ Error::InvalidCertificate(CertificateError::BadEncoding)) => {
-            Err(no_cert(error.to_string()))
-        }
-        // A certificate in an old form may be sent, although it would not be accepted from a peer.
-        _ => Ok(Arc::new(made)),
-    }
+    let made = reprise_tls::identity(chain, key, authorities, provider).map_err(no_key)?;
+    Ok(Arc::new(made))
 }
 
 /// The parameters would have no effect, but a missing file is still an error.

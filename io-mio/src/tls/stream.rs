@@ -5,9 +5,9 @@
 //! and encrypted at once. What the socket does not take is kept, and nothing more is accepted until it was sent. So the
 //! memory for each connection is bounded.
 
-use super::names;
 use mio::net::TcpStream;
 use reprise_engine::CertificateNames;
+use reprise_tls::Certificate;
 use rustls::Connection;
 use std::io::{self, ErrorKind, IoSlice, Read, Write};
 
@@ -47,8 +47,11 @@ impl TlsStream {
 
     /// Whom the peer's certificate names; `None` if it has sent none.
     pub fn peer_names(&self) -> Option<CertificateNames> {
-        let certificate = self.session.peer_certificates()?.first()?;
-        Some(names::names(certificate))
+        let certificate = Certificate::read(self.session.peer_certificates()?.first()?)?;
+        Some(CertificateNames {
+            common_name: certificate.common_name().map(Vec::from),
+            uris: certificate.uris().into_iter().map(Vec::from).collect(),
+        })
     }
 
     /// Whether there may be more to read without another event.
