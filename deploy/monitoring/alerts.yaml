@@ -57,6 +57,11 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has no link to its primary {{ $labels.master_host }}"}
+      - alert: RepriseReplicaIncomplete
+        expr: redis_replica_incomplete{job!=""} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} lacks data of its primary: INFO replication says why"}
       - alert: RepriseReplicaLagging
         expr: redis_connected_slave_lag_seconds{job!="",slave_state="online"} > 10
         for: 2m

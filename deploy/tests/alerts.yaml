@@ -25,6 +25,8 @@ tests:
       - {series: 'redis_aof_delayed_fsync{job="r",instance="sick"}', values: "0+1x30"}
       - {series: 'redis_master_link_up{job="r",instance="sick"}', values: "0x30"}
       - {series: 'redis_master_link_up{job="r",instance="well"}', values: "1x18 0x12"}
+      - {series: 'redis_replica_incomplete{job="r",instance="sick"}', values: "1x30"}
+      - {series: 'redis_replica_incomplete{job="r",instance="well"}', values: "0x30"}
       - {series: 'redis_connected_slave_lag_seconds{job="r",instance="sick",slave_state="online"}', values: "20x30"}
       - {series: 'redis_replica_resyncs_full{job="r",instance="sick"}', values: "0+1x30"}
       - {series: 'redis_replication_group_spare_members{job="r",instance="sick"}', values: "0x30"}
@@ -48,6 +50,7 @@ tests:
           - {labels: '{alertname="RepriseRewriteFailed",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseDiskSlow",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaDisconnected",instance="sick"}', value: 1}
+          - {labels: '{alertname="RepriseReplicaIncomplete",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseReplicaLagging",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseFullSyncsRepeat",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseGroupHasNoSpare",instance="sick"}', value: 1}
