@@ -22,6 +22,41 @@ pub struct Watched {
     pub was_absent: bool,
 }
 
+/// The shortest sorted run in a session's list of watched keys.
+///
+/// The list consists of sorted runs whose lengths are the bits of its own length, the longest first, and then of fewer
+/// keys than this in any order. So a key is found and added in logarithmic time, without an index.
+const SHORTEST_RUN: usize = 16;
+
+impl Watched {
+    fn name(&self) -> (usize, &[u8]) {
+        (self.db, &self.key)
+    }
+
+    /// Whether a session's list has a key.
+    pub(crate) fn is_in(list: &[Watched], db: usize, key: &[u8]) -> bool {
+        let (mut runs, unsorted) = list.split_at(list.len() - list.len() % SHORTEST_RUN);
+        while let Some(bit) = runs.len().checked_ilog2() {
+            let run;
+            (run, runs) = runs.split_at(1 << bit);
+            if run.binary_search_by_key(&(db, key), Watched::name).is_ok() {
+                return true;
+            }
+        }
+        unsorted.iter().any(|it| it.name() == (db, key))
+    }
+
+    /// Adds the key to a session's list.
+    pub(crate) fn add_to(self, list: &mut Vec<Watched>) {
+        list.push(self);
+        let len = list.len();
+        if len.is_multiple_of(SHORTEST_RUN) {
+            // (The stable sort merges the runs that it finds.)
+            list[len - (1 << len.trailing_zeros())..].sort_by(|a, b| a.name().cmp(&b.name()));
+        }
+    }
+}
+
 #[derive(Debug, Default)]
 struct Version {
     version: u64,

@@ -389,7 +389,7 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let db = s.session.db;
     for &key in &args[1..] {
-        if (s.session.watched.iter()).any(|w| w.db == db && w.key == key) {
+        if Watched::is_in(&s.session.watched, db, key) {
             continue;
         }
         if s.session.watched.is_empty() {
@@ -397,13 +397,14 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         let found = lookup(s.parts, db, key, s.now);
         s.session.watched_bytes += key.len() + size_of::<Watched>();
-        s.session.watched.push(Watched {
+        let watched = Watched {
             db,
             key: key.to_vec(),
             version: s.parts.keyspace.watches.watch(db, key),
             was_expired: found == KeyState::Overdue,
             was_absent: found == KeyState::Absent,
-        });
+        };
+        watched.add_to(&mut s.session.watched);
     }
     s.session.out.ok();
     Ok(())
