@@ -3,6 +3,8 @@
 //! Each lookup in a large set is likely to be a cache miss. Members are looked up in batches and prefetched, so that
 //! the misses overlap.
 
+use alloc::borrow::Cow;
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use smallvec::SmallVec;
@@ -35,6 +37,17 @@ fn sets_of<'a>(values: &Values<'a>) -> Sets<'a> {
     values.iter().map(|value| value.and_then(Set::of)).collect()
 }
 
+/// The keys without those that come again, if they are many. The first is apart: a difference treats it unlike the others.
+pub(super) fn without_repeats<'a, 'b>(keys: &'b [&'a [u8]]) -> Cow<'b, [&'a [u8]]> {
+    const MANY: usize = 32;
+    if keys.len() < MANY {
+        return keys.into();
+    }
+    let mut seen = BTreeSet::new();
+    let others = keys[1..].iter().filter(|key| seen.insert(**key));
+    keys[..1].iter().chain(others).copied().collect()
+}
+
 /// Looks up keys, and has `write` reply from the sets there.
 fn reply_from(
     d: &mut Data<'_>,
@@ -42,7 +55,7 @@ fn reply_from(
     write: impl AsyncFnOnce(&Sets<'_>, &mut Output, &mut Pace) + 'static,
 ) -> Outcome {
     long::look_up(d, keys, is_set)?;
-    long::reply(d, keys, async move |values, out, pace| {
+    long::reply(d, &without_repeats(keys), async move |values, out, pace| {
         write(&sets_of(values), out, pace).await;
         Ok(())
     })
@@ -185,9 +198,12 @@ fn store(
     make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Pace) -> Set + 'static,
 ) -> Outcome {
     let limits = limits(d.config, &d.keyspace.store);
-    let built = long::build(d, &args[2..], is_set, async move |values, pace| {
-        Ok(make(&sets_of(values), &limits, pace).await)
-    })?;
+    let built = long::build(
+        d,
+        &without_repeats(&args[2..]),
+        is_set,
+        async move |values, pace| Ok(make(&sets_of(values), &limits, pace).await),
+    )?;
     let Some(set) = built else {
         return Ok(());
     };

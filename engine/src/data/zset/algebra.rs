@@ -1,5 +1,6 @@
 //! Union, intersection and difference of sorted sets, and of sets, whose members have the score 1.
 
+use alloc::borrow::Cow;
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -12,6 +13,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::limits::zset_limits;
 use crate::data::long::{self, Values};
 use crate::data::pace::{LOOKUP, Pace};
+use crate::data::set_algebra::without_repeats;
 use crate::data::string::integer;
 use crate::store::Object;
 use crate::value::hash::Limits;
@@ -231,6 +233,15 @@ impl Query {
         Ok(query)
     }
 
+    /// The keys that matter. One that comes again adds to the scores, unless the result is a difference.
+    fn source_keys<'a, 'b>(&self, args: &'b [&'a [u8]]) -> Cow<'b, [&'a [u8]]> {
+        let keys = &args[self.keys.clone()];
+        match self.operation {
+            Operation::Difference => without_repeats(keys),
+            _ => keys.into(),
+        }
+    }
+
     fn sources<'a>(&self, values: &Values<'a>) -> Weighted<'a> {
         let weights = self.weights.iter().copied().chain(core::iter::repeat(1.0));
         let mut sources: Weighted<'a> =
@@ -252,8 +263,12 @@ impl Query {
     ) -> Members<Entry<'a>> {
         let sources = self.sources(values);
         let mut members = match self.operation {
-            Operation::Difference => difference(&sources, pace).await,
-            Operation::Union => union(&sources, self.aggregate, limits.hash_key, pace).await,
+            Operation::Difference => difference(&sources, limits.hash_key, pace).await,
+            Operation::Union => {
+                let united =
+                    SplitTable::union(&sources, self.aggregate, limits.hash_key, pace).await;
+                united.into_members(pace).await
+            }
             Operation::Intersection => {
                 let mut members = Members::new();
                 let emit = |member, score| {
@@ -294,59 +309,99 @@ async fn intersection<'a>(
     }
 }
 
-async fn union<'a>(
+/// Members with their hashes and scores, in tables of about [`MEMBERS_PER_TABLE`].
+struct SplitTable<'a> {
+    tables: Vec<HashTable<(u64, Entry<'a>, f64)>>,
+    hash_key: (u64, u64),
+}
+
+impl<'a> SplitTable<'a> {
+    async fn union(
+        sources: &Weighted<'a>,
+        aggregate: Aggregate,
+        hash_key: (u64, u64),
+        pace: &mut Pace,
+    ) -> SplitTable<'a> {
+        const UNITED_MEMBER: usize = 3 * LOOKUP;
+        let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
+        pace.announce(most * UNITED_MEMBER).await;
+        let mut tables = Vec::new();
+        tables.resize_with(most.div_ceil(MEMBERS_PER_TABLE), HashTable::new);
+        let mut all = SplitTable { tables, hash_key };
+        for (source, weight) in sources {
+            for (member, score) in source.iter() {
+                let (text, score) = (member.text(), not_nan(aggregate.share(*weight, score)));
+                let (number, hash) = all.place(&text);
+                let table = &mut all.tables[number];
+                let moved = if table.len() == table.capacity() {
+                    table.len()
+                } else {
+                    0
+                };
+                match table.find_mut(hash, |it| it.0 == hash && *it.1.text() == *text) {
+                    Some(it) => it.2 = aggregate.of(it.2, score),
+                    None => {
+                        table.insert_unique(hash, (hash, member, score), |it| it.0);
+                        pace.spend(2 * moved).await;
+                    }
+                }
+                pace.spend_on(UNITED_MEMBER, &text).await;
+            }
+        }
+        all
+    }
+
+    /// A member's table and hash. There must be tables.
+    fn place(&self, member: &[u8]) -> (usize, u64) {
+        let hash = siphash(self.hash_key, member);
+        // (A table looks at the lowest and the highest bits.)
+        ((hash >> 24) as u32 as usize % self.tables.len(), hash)
+    }
+
+    fn contains(&self, member: &[u8]) -> bool {
+        if self.tables.is_empty() {
+            return false;
+        }
+        let (number, hash) = self.place(member);
+        let found = self.tables[number].find(hash, |it| it.0 == hash && *it.1.text() == *member);
+        found.is_some()
+    }
+
+    async fn into_members(self, pace: &mut Pace) -> Members<Entry<'a>> {
+        let mut members = Members::with_capacity(self.tables.iter().map(HashTable::len).sum());
+        for table in self.tables {
+            let len = table.len();
+            members.extend(table.into_iter().map(|(_, member, score)| (member, score)));
+            pace.spend(3 * len).await;
+        }
+        members
+    }
+}
+
+async fn difference<'a>(
     sources: &Weighted<'a>,
-    aggregate: Aggregate,
     hash_key: (u64, u64),
     pace: &mut Pace,
 ) -> Members<Entry<'a>> {
-    const UNITED_MEMBER: usize = 3 * LOOKUP;
-    let most: usize = sources.iter().map(|(source, _)| source.len()).sum();
-    pace.announce(most * UNITED_MEMBER).await;
-    let mut tables: Vec<HashTable<(u64, Entry<'a>, f64)>> = Vec::new();
-    tables.resize_with(1 + most / MEMBERS_PER_TABLE, HashTable::new);
-    for (source, weight) in sources {
-        for (member, score) in source.iter() {
-            let (text, score) = (member.text(), not_nan(aggregate.share(*weight, score)));
-            let hash = siphash(hash_key, &text);
-            // (A table looks at the lowest and the highest bits.)
-            let number = (hash >> 24) as u32 as usize % tables.len();
-            let table = &mut tables[number];
-            let moved = if table.len() == table.capacity() {
-                table.len()
-            } else {
-                0
-            };
-            match table.find_mut(hash, |it| it.0 == hash && *it.1.text() == *text) {
-                Some(it) => it.2 = aggregate.of(it.2, score),
-                None => {
-                    table.insert_unique(hash, (hash, member, score), |it| it.0);
-                    pace.spend(2 * moved).await;
-                }
-            }
-            pace.spend_on(UNITED_MEMBER, &text).await;
-        }
-    }
-    let mut members = Members::with_capacity(tables.iter().map(HashTable::len).sum());
-    for table in tables {
-        let len = table.len();
-        members.extend(table.into_iter().map(|(_, member, score)| (member, score)));
-        pace.spend(3 * len).await;
-    }
-    members
-}
-
-async fn difference<'a>(sources: &Weighted<'a>, pace: &mut Pace) -> Members<Entry<'a>> {
+    /// Adding a member to a table costs about as much as so many lookups.
+    const LOOKUPS_PER_INSERTION: usize = 4;
     let mut members = Members::new();
     let [(first, _), others @ ..] = &sources[..] else {
         return members;
     };
+    // Sets that are much smaller than the first are united, so that a member takes one lookup for all of them.
+    let (mut small, mut large): (Weighted<'a>, Weighted<'a>) = (others.iter())
+        .partition(|(other, _)| other.len().saturating_mul(LOOKUPS_PER_INSERTION) < first.len());
+    if small.len() < 2 {
+        large.append(&mut small);
+    }
+    let united = SplitTable::union(&small, Aggregate::Count, hash_key, pace).await;
     for (member, score) in first.iter() {
         let text = member.text();
-        if !others.iter().any(|(other, _)| other.score(&text).is_some()) {
+        if !united.contains(&text) && !large.iter().any(|(other, _)| other.score(&text).is_some()) {
             members.push((member, score));
         }
-        pace.spend_on(LOOKUP * sources.len(), &text).await;
+        pace.spend_on(LOOKUP * (1 + large.len()), &text).await;
     }
     members
 }
@@ -354,7 +409,7 @@ async fn difference<'a>(sources: &Weighted<'a>, pace: &mut Pace) -> Members<Entr
 fn reply_all(d: &mut Data<'_>, args: &[&[u8]], operation: Operation, name: &str) -> Outcome {
     let query = Query::parse(d, args, (1, name), operation, Purpose::Reply)?;
     let (keys, limits) = (
-        &args[query.keys.clone()],
+        &query.source_keys(args),
         zset_limits(d.config, &d.keyspace.store),
     );
     long::look_up(d, keys, Source::accepts)?;
@@ -379,7 +434,7 @@ fn store_all(
 ) -> Outcome {
     let query = Query::parse(d, args, (2, name), operation, Purpose::Store)?;
     let (keys, limits) = (
-        &args[query.keys.clone()],
+        &query.source_keys(args),
         zset_limits(d.config, &d.keyspace.store),
     );
     let aggregate = query.aggregate;
@@ -442,7 +497,7 @@ pub fn zintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     )?;
     let keys = &args[query.keys.clone()];
     long::look_up(d, keys, Source::accepts)?;
-    long::reply(d, keys, async move |values, out, pace| {
+    long::reply(d, &without_repeats(keys), async move |values, out, pace| {
         let mut count = 0;
         let emit = |_, _| {
             count += 1;
