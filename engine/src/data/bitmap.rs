@@ -27,7 +27,7 @@ fn parse_offset(d: &Data<'_>, arg: &[u8], bits: Option<u32>) -> Result<u64, Comm
         .and_then(|n| n.checked_mul(factor))
         .and_then(|n| u64::try_from(n).ok())
         .ok_or(INVALID)?;
-    if offset / 8 >= d.config.proto_max_bulk_len {
+    if offset / 8 >= d.max_string_len() {
         return Err(INVALID);
     }
     Ok(offset)
@@ -168,10 +168,12 @@ impl Bits {
     }
 }
 
-/// `BITCOUNT key [start end [BYTE|BIT]]`. <https://redis.io/commands/bitcount/>
+/// `BITCOUNT key [start [end [BYTE|BIT]]]`. <https://redis.io/commands/bitcount/>
 pub(crate) fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, end, bits) = match &args[2..] {
         [] => (0, -1, false),
+        // As in Valkey.
+        [start] => (integer(start)?, -1, false),
         [start, end, rest @ ..] if rest.len() <= 1 => {
             (integer(start)?, integer(end)?, counts_bits(rest.first())?)
         }
@@ -308,8 +310,11 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
     let mut result = Vec::with_capacity(len);
-    let units = (pace.left() / (TO_FRESH_MEMORY + sources.len())).clamp(1, 256);
-    for start in (0..len).step_by(units * BYTES_PER_UNIT) {
+    let (mut sources, step_units) = (bitmap::Sources::from_slice(sources), pace.left());
+    while result.len() < len {
+        let start = result.len();
+        bitmap::drop_ended(&mut sources, start);
+        let units = (step_units / (TO_FRESH_MEMORY + sources.len())).clamp(1, 256);
         let end = start + units * BYTES_PER_UNIT;
         let parts = sources
             .iter()

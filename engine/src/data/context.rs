@@ -214,6 +214,17 @@ impl Data<'_> {
         self.overdue == Overdue::Delete && !self.config.import_mode
     }
 
+    /// The length up to which the command may extend a string. What comes from our primary or a file was accepted
+    /// before, maybe under a higher `proto-max-bulk-len`; it is only kept from asking for absurd amounts of memory.
+    #[inline]
+    pub(crate) fn max_string_len(&self) -> u64 {
+        const ACCEPTED_BEFORE: u64 = 16 << 30;
+        match self.overdue {
+            Overdue::Keep => self.config.proto_max_bulk_len.max(ACCEPTED_BEFORE),
+            _ => self.config.proto_max_bulk_len,
+        }
+    }
+
     /// The time (Unix milliseconds) before which fields of hashes have expired as far as this command is concerned.
     #[inline]
     pub fn due_before(&self) -> u64 {

@@ -374,7 +374,7 @@ pub(crate) fn strlen(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 fn check_length(d: &Data<'_>, len: u64) -> Outcome {
-    if len > d.config.proto_max_bulk_len {
+    if len > d.max_string_len() {
         Err(CommandError::TOO_LONG)
     } else {
         Ok(())

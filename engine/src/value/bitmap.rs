@@ -3,6 +3,8 @@
 
 use alloc::vec::Vec;
 
+use smallvec::SmallVec;
+
 /// The operations of BITOP. Shorter bitmaps are padded with zeros.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
@@ -48,13 +50,28 @@ impl Operation {
 /// Bytes combined at a time, so that the result stays in the cache while all sources are read.
 const BLOCK: usize = 8192;
 
+/// The sources of an operation.
+pub(crate) type Sources<'a> = SmallVec<[&'a [u8]; 8]>;
+
+/// Drops sources that have no bytes from `start` on and so make no difference there: all but the first source and one other.
+pub(crate) fn drop_ended(sources: &mut Sources<'_>, start: usize) {
+    let (mut is_first, mut has_ended) = (true, false);
+    sources.retain(|source| {
+        core::mem::take(&mut is_first)
+            || source.len() > start
+            || !core::mem::replace(&mut has_ended, true)
+    });
+}
+
 /// Combines bitmaps. The result is as long as the longest source.
 pub fn combine(operation: Operation, sources: &[&[u8]]) -> Vec<u8> {
     let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
     let mut out = alloc::vec![0u8; len];
     let mut twice = [0u8; BLOCK];
+    let mut sources = Sources::from_slice(sources);
     for (number, block) in out.chunks_mut(BLOCK).enumerate() {
         let (start, len) = (number * BLOCK, block.len());
+        drop_ended(&mut sources, start);
         let mut parts = sources.iter().map(|source| {
             let from = start.min(source.len());
             &source[from..source.len().min(start + len)]
@@ -63,10 +80,12 @@ pub fn combine(operation: Operation, sources: &[&[u8]]) -> Vec<u8> {
         match operation {
             Operation::And => {
                 block[..first.len()].copy_from_slice(first);
+                let mut shortest = first.len();
                 for part in parts {
                     fold(block, part, |a, b| a & b);
-                    block[part.len()..].fill(0);
+                    shortest = shortest.min(part.len());
                 }
+                block[shortest..].fill(0);
             }
             Operation::Or | Operation::Xor => {
                 block[..first.len()].copy_from_slice(first);
