@@ -2,14 +2,14 @@
 
 use alloc::format;
 
-use super::context::Data;
+use super::context::{Data, Overdue};
 use super::error::CommandError;
 use super::string::integer;
 use super::string_options::TimeUnit;
 use crate::value::hash::MAX_TIME_MS;
 use crate::value::number::parse_i64;
 
-/// The latest time, in Unix milliseconds, that commands accept.
+/// The latest time, in Unix milliseconds, that clients may give; as in Redis.
 const MAX_EXPIRY_MS: i64 = (MAX_TIME_MS >> 2) as i64;
 
 const NO_FIELDS: CommandError = CommandError::fixed("ERR missing FIELDS argument");
@@ -37,9 +37,14 @@ pub(super) fn parse_time(
         true => 0,
         false => d.now.unix_ms() as i64,
     };
+    // Valkey accepts later times, so they can come from our primary or a file.
+    let latest = match d.overdue {
+        Overdue::Keep => i64::MAX,
+        _ => MAX_EXPIRY_MS,
+    };
     time.checked_mul(if unit.seconds { 1000 } else { 1 })
-        .filter(|ms| *ms <= MAX_EXPIRY_MS - origin)
-        .map(|ms| (ms + origin) as u64)
+        .filter(|ms| *ms <= latest - origin)
+        .map(|ms| ((ms + origin) as u64).min(MAX_TIME_MS))
         .ok_or_else(|| {
             CommandError::text(format!("ERR invalid expire time in '{command}' command"))
         })
@@ -94,6 +99,7 @@ pub(super) enum Condition {
     Earlier,
     Later,
     Present,
+    PresentAndEarlier,
 }
 
 impl Condition {
@@ -111,6 +117,19 @@ impl Condition {
             .map(|(_, condition)| condition)
     }
 
+    /// Both conditions, if they go together. XX goes with GT and LT, as in Valkey and for keys.
+    fn and(self, other: Condition) -> Option<Condition> {
+        use Condition::{Always, Earlier, Later, Present, PresentAndEarlier};
+        match (self, other) {
+            (Always, _) => Some(other),
+            _ if self == other => Some(self),
+            (Present, Later) | (Later, Present) => Some(Later),
+            (Present, Earlier) | (Earlier, Present) => Some(PresentAndEarlier),
+            (PresentAndEarlier, Present | Earlier) => Some(self),
+            _ => None,
+        }
+    }
+
     /// Whether the option allows the new time. For GT and LT, no old time counts as an infinitely late one.
     pub fn allows(self, old: Option<u64>, new: u64) -> bool {
         match (self, old) {
@@ -119,6 +138,7 @@ impl Condition {
             (Condition::Present, old) => old.is_some(),
             (Condition::Later, old) => old.is_some_and(|old| new > old),
             (Condition::Earlier, old) => old.is_none_or(|old| new < old),
+            (Condition::PresentAndEarlier, old) => old.is_some_and(|old| new < old),
         }
     }
 }
@@ -126,13 +146,13 @@ impl Condition {
 /// The options of HEXPIRE and its relatives.
 pub(super) struct ExpireOptions<'a, 'b> {
     pub condition: Condition,
-    /// The condition as it was given.
+    /// The condition as it was given; the last, if there were several.
     pub condition_word: Option<&'a [u8]>,
     pub fields: &'b [&'a [u8]],
 }
 
 impl<'a, 'b> ExpireOptions<'a, 'b> {
-    /// Parses `[NX|XX|GT|LT] FIELDS n field …`.
+    /// Parses `[NX | [XX] [GT|LT]] FIELDS n field …`.
     pub fn parse(args: &'b [&'a [u8]]) -> Result<Self, CommandError> {
         let mut o = ExpireOptions {
             condition: Condition::Always,
@@ -143,11 +163,9 @@ impl<'a, 'b> ExpireOptions<'a, 'b> {
         while let [word, tail @ ..] = rest {
             rest = tail;
             if let Some(condition) = Condition::named(word) {
-                if o.condition != Condition::Always && o.condition != condition {
-                    return Err(CommandError::fixed(
-                        "ERR Multiple condition flags specified",
-                    ));
-                }
+                let condition = (o.condition.and(condition)).ok_or(CommandError::fixed(
+                    "ERR Multiple condition flags specified",
+                ))?;
                 (o.condition, o.condition_word) = (condition, Some(*word));
             } else if !word.eq_ignore_ascii_case(b"fields") {
                 return Err(if o.fields.is_empty() {
@@ -220,7 +238,7 @@ impl<'a, 'b> ExOptions<'a, 'b> {
                         "ERR Only one of FXX or FNX arguments can be specified",
                     ));
                 }
-            } else if (is("nx") || is("xx")) && o.key_present.is_none() {
+            } else if (is("nx") || is("xx")) && o.key_present != Some(is("nx")) {
                 o.key_present = Some(is("xx"));
             } else {
                 return Err(unknown_argument(word));

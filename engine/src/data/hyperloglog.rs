@@ -157,6 +157,15 @@ pub(crate) fn pfmerge(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `PFDEBUG GETREG|DECODE|ENCODING|TODENSE key`. <https://redis.io/commands/pfdebug/>
 pub(crate) fn pfdebug(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    if args[1].eq_ignore_ascii_case(b"simd") {
+        // There is only one implementation, so nothing is switched.
+        match args[2].to_ascii_lowercase().as_slice() {
+            b"on" => d.out.simple("enabled"),
+            b"off" => d.out.simple("disabled"),
+            _ => return Err(CommandError::fixed("ERR Argument must be ON or OFF")),
+        }
+        return Ok(());
+    }
     let key = d.key(args[2]);
     let found = d.look_to_write(key);
     let Some(place) = found else {

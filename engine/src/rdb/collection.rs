@@ -157,7 +157,9 @@ fn timed_pair(reader: &mut Reader<'_>, times: Times) -> ReadResult<TimedPair> {
             (field, value) = (reader.string()?, reader.string()?);
             time = match i64::from_le_bytes(reader.array()?) {
                 -1 => None,
-                time => Some(u64::try_from(time).map_err(|_| corrupt("invalid expireAt time"))?),
+                ..0 => return Err(corrupt("invalid expireAt time")),
+                // Valkey accepts times beyond the year 10,000.
+                time => Some((time as u64).min(MAX_TIME_MS)),
             };
         }
     }

@@ -58,6 +58,24 @@ pub const ALLOWED: &[Allowed] = &[
         },
     },
     Allowed {
+        command: "bitcount",
+        why: "the end of the range is optional, as in Valkey",
+        is: |args, _, oracle| args.len() == 3 && *oracle == Value::error("ERR syntax error"),
+    },
+    Allowed {
+        command: "*",
+        why: "in HEXPIRE and its variants XX goes with GT or LT, as in Valkey; the effect has one of them, which Redis can apply",
+        is: |args, subject, oracle| {
+            let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
+            let name = String::from_utf8_lossy(&args[0]).to_lowercase();
+            let is_reply = !matches!(subject.items().first(), Some(Value::Simple(_)));
+            (name.starts_with("hexpire") || name.starts_with("hpexpire"))
+                && has(b"XX")
+                && (has(b"GT") || has(b"LT"))
+                && (oracle.is_error() || !is_reply)
+        },
+    },
+    Allowed {
         command: "acl|cat",
         why: "a category has the commands of both Redis and Valkey",
         is: |args, subject, oracle| match (subject, oracle) {
