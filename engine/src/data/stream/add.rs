@@ -563,7 +563,12 @@ pub(crate) fn xsetid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     // Only our own journal resets the ID: see `Trimming::journal_apart`.
-    let max_deleted = max_deleted.filter(|id| !id.is_zero() || d.overdue == Overdue::Keep);
+    if d.overdue != Overdue::Keep && max_deleted.take_if(|id| id.is_zero()).is_some() {
+        let options = args[3..].chunks(2);
+        let others = options.filter(|option| !option[0].eq_ignore_ascii_case(b"maxdeletedid"));
+        let words: Vec<&[u8]> = args[..3].iter().chain(others.flatten()).copied().collect();
+        d.keyspace.effects.instead(d.db, &words);
+    }
     edit(d, key, place, |stream, _, _| {
         let entries = &mut stream.entries;
         entries.last_id = id;

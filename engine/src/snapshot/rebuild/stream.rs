@@ -327,8 +327,9 @@ fn write_counters(
     );
 }
 
+/// A counter as an argument. It may have counted on from the largest number that commands accept.
 fn number(number: u64) -> Vec<u8> {
-    alloc::format!("{number}").into_bytes()
+    alloc::format!("{}", number.min(i64::MAX as u64)).into_bytes()
 }
 
 fn group_of<'a>(stream: &'a Stream, name: &[u8]) -> &'a Group {
