@@ -1,5 +1,6 @@
 //! XDEL, XDELEX and XACKDEL, which delete single entries.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::{edit, journal_forgotten, journal_ids, parse_references, strict_id};
@@ -72,33 +73,64 @@ fn parse<'a>(mut words: &'a [&'a [u8]]) -> Result<(References, &'a [&'a [u8]]), 
     Ok((references.unwrap_or_default(), ids))
 }
 
-/// What was deleted, for the journal.
+/// A command's deletions.
 #[derive(Default)]
 struct Deleted {
+    references: References,
+    /// Unless references are kept: the groups in which the command's entries were pending when it began.
+    holders: BTreeMap<StreamId, Vec<Name>>,
+    /// With `ACKED`: the last ID that all groups have read.
+    read_by_all: StreamId,
+    /// What was deleted, for the journal.
     entries: Vec<StreamId>,
     /// Pending entries that groups have no longer.
     forgotten: Vec<(Name, Vec<StreamId>)>,
+    /// The index of each group in `forgotten`.
+    places: BTreeMap<Name, usize>,
 }
 
 impl Deleted {
-    fn forget(&mut self, group: Name, id: StreamId) {
-        match self.forgotten.iter_mut().find(|(name, _)| *name == group) {
-            Some((_, ids)) => ids.push(id),
-            None => self.forgotten.push((group, alloc::vec![id])),
+    fn new(stream: &Stream, ids: &[StreamId], references: References) -> Deleted {
+        let mut deleted = Deleted {
+            references,
+            ..Deleted::default()
+        };
+        if references != References::Keep {
+            (deleted.holders, deleted.read_by_all) = (stream.holders(ids), stream.read_by_all());
         }
+        deleted
     }
 
-    /// Deletes an entry as far as `references` allow it.
-    fn entry(&mut self, stream: &mut Stream, id: StreamId, references: References) -> i64 {
-        match references {
+    /// Acknowledges an entry in a group; returns whether it was pending there.
+    fn forget(&mut self, stream: &mut Stream, group: &Name, id: StreamId) -> bool {
+        if stream.with_group(group, |_, group| group.acknowledge(id).is_some()) != Some(true) {
+            return false;
+        }
+        let place = *self.places.entry(group.clone()).or_insert_with(|| {
+            self.forgotten.push((group.clone(), Vec::new()));
+            self.forgotten.len() - 1
+        });
+        self.forgotten[place].1.push(id);
+        true
+    }
+
+    /// Whether some group has not read an entry yet, or has not acknowledged it.
+    fn is_needed(&self, stream: &Stream, id: StreamId) -> bool {
+        let mut holders = self.holders.get(&id).into_iter().flatten();
+        id > self.read_by_all
+            || holders.any(|name| stream.groups.get(name).is_some_and(|group| group.needs(id)))
+    }
+
+    /// Deletes an entry as far as references allow it.
+    fn entry(&mut self, stream: &mut Stream, id: StreamId) -> i64 {
+        match self.references {
             References::Keep => {}
             References::Delete => {
-                let groups = stream.forget(&[id]);
-                groups
-                    .into_iter()
-                    .for_each(|(group, _)| self.forget(group, id));
+                for group in self.holders.remove(&id).unwrap_or_default() {
+                    self.forget(stream, &group, id);
+                }
             }
-            References::Respect if stream.is_needed(id) => return NEEDED,
+            References::Respect if self.is_needed(stream, id) => return NEEDED,
             References::Respect => {}
         }
         if stream.entries.delete(&[id]) == 0 {
@@ -113,7 +145,7 @@ impl Deleted {
 fn delete_each(
     d: &mut Data<'_>,
     args: &[&[u8]],
-    ids: &[&[u8]],
+    (references, ids): (References, &[&[u8]]),
     mut delete: impl FnMut(&mut Deleted, &mut Stream, StreamId) -> i64,
 ) -> Outcome {
     let key = d.first_key(args[1]);
@@ -123,7 +155,7 @@ fn delete_each(
     let ids: Result<Vec<_>, _> = ids.iter().map(|arg| strict_id(arg)).collect();
     let (ids, db) = (ids?, d.db);
     let deleted = edit(d, key, place, |stream, out, effects| {
-        let mut deleted = Deleted::default();
+        let mut deleted = Deleted::new(stream, &ids, references);
         out.array(ids.len());
         for id in ids {
             out.int(delete(&mut deleted, stream, id));
@@ -149,10 +181,7 @@ fn reply_missing(d: &mut Data<'_>, ids: &[&[u8]]) -> Outcome {
 pub(crate) fn xdelex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     find::<Stream>(d, key)?;
-    let (references, ids) = parse(&args[2..])?;
-    delete_each(d, args, ids, |deleted, stream, id| {
-        deleted.entry(stream, id, references)
-    })
+    delete_each(d, args, parse(&args[2..])?, Deleted::entry)
 }
 
 /// `XACKDEL key group [KEEPREF|DELREF|ACKED] IDS numids id [id …]`. <https://redis.io/commands/xackdel/>
@@ -169,13 +198,11 @@ pub(crate) fn xackdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return reply_missing(d, ids);
     }
     let group = Name::from(args[2]);
-    delete_each(d, args, ids, |deleted, stream, id| {
-        let acknowledged = stream.with_group(&group, |_, group| group.acknowledge(id).is_some());
-        if acknowledged != Some(true) {
+    delete_each(d, args, (references, ids), |deleted, stream, id| {
+        if !deleted.forget(stream, &group, id) {
             return MISSING;
         }
-        deleted.forget(group.clone(), id);
         // The entry is acknowledged, even if it was deleted before.
-        deleted.entry(stream, id, references).max(DELETED)
+        deleted.entry(stream, id).max(DELETED)
     })
 }

@@ -21,6 +21,7 @@ pub use id::{IdText, StreamId};
 pub use idempotency::{Idempotency, MessageKey};
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
@@ -93,12 +94,25 @@ impl Stream {
         self.groups.iter().any(|(_, group)| group.needs(id))
     }
 
+    /// Which groups have each of these entries pending.
+    pub(crate) fn holders(&self, ids: &[StreamId]) -> BTreeMap<StreamId, Vec<Name>> {
+        let mut ids = ids.to_vec();
+        ids.sort_unstable();
+        ids.dedup();
+        let mut holders: BTreeMap<StreamId, Vec<Name>> = BTreeMap::new();
+        for (name, group) in self.groups.iter() {
+            for id in pending_among(group, &ids, true) {
+                holders.entry(id).or_default().push(name.clone());
+            }
+        }
+        holders
+    }
+
     /// Removes pending entries from all groups; returns what each group had.
     pub fn forget(&mut self, ids: &[StreamId]) -> Vec<(Name, Vec<StreamId>)> {
-        let mut all = Vec::new();
+        let (mut all, is_sorted) = (Vec::new(), ids.is_sorted());
         for (name, group) in self.groups.iter() {
-            let pending = |id: &StreamId| group.pending().get(id).is_some();
-            let had: Vec<StreamId> = ids.iter().copied().filter(pending).collect();
+            let had = pending_among(group, ids, is_sorted);
             if !had.is_empty() {
                 all.push((name.clone(), had));
             }
@@ -112,7 +126,7 @@ impl Stream {
     }
 
     /// The last ID that all groups have read. They need each entry after it.
-    fn read_by_all(&self) -> StreamId {
+    pub(crate) fn read_by_all(&self) -> StreamId {
         self.groups
             .iter()
             .map(|(_, group)| group.last_id)
@@ -172,7 +186,10 @@ impl Stream {
     }
 
     fn trim_unneeded(&mut self, trim: &Trim, blocks: RangeInclusive<StreamId>) -> Vec<StreamId> {
-        let needed = |id| self.groups.iter().any(|(_, group)| group.needs(id));
+        let read_by_all = self.read_by_all();
+        let groups = self.groups.iter().map(|(_, group)| group.pending());
+        let pending: Vec<_> = groups.filter(|pending| !pending.is_empty()).collect();
+        let needed = |id| id > read_by_all || pending.iter().any(|ids| ids.get(&id).is_some());
         self.entries.trim_blocks_unless(trim, blocks, needed)
     }
 
@@ -217,4 +234,15 @@ impl Stream {
         self.groups.invariants();
         self.idempotency.iter().for_each(|i| i.invariants());
     }
+}
+
+/// Those of some entries that are pending in a group. If they are sorted, it takes the time of the shorter list.
+fn pending_among(group: &Group, ids: &[StreamId], is_sorted: bool) -> Vec<StreamId> {
+    let pending = group.pending();
+    if is_sorted && pending.len() < ids.len() {
+        let all = pending.iter().map(|(id, _)| *id);
+        return all.filter(|id| ids.binary_search(id).is_ok()).collect();
+    }
+    let all = ids.iter().copied();
+    all.filter(|id| pending.get(id).is_some()).collect()
 }
