@@ -2,7 +2,7 @@
 //! permitted completely by one of them.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use super::catalogue::{Bits, Catalogue};
@@ -100,9 +100,13 @@ pub struct Selector {
     /// All keys are permitted; `keys` is empty.
     pub(super) all_keys: bool,
     pub(super) keys: Vec<KeyPattern>,
+    /// The index of each pattern in `keys`.
+    key_places: BTreeMap<Box<[u8]>, usize>,
     /// All channels are permitted; `channels` is empty.
     pub(super) all_channels: bool,
     pub(super) channels: Vec<Box<[u8]>>,
+    /// The same patterns, to be found quickly.
+    known_channels: BTreeSet<Box<[u8]>>,
     pub(super) databases: Databases,
 }
 
@@ -116,8 +120,10 @@ impl Selector {
             first_args: BTreeMap::new(),
             all_keys: false,
             keys: Vec::new(),
+            key_places: BTreeMap::new(),
             all_channels,
             channels: Vec::new(),
+            known_channels: BTreeSet::new(),
             databases: Databases::All,
         }
     }
@@ -143,6 +149,10 @@ impl Selector {
         let fits =
             |key: &KeyPattern| key.allows & READ != 0 && glob_match(&key.pattern, name, false);
         self.all_keys || self.keys.iter().any(fits)
+    }
+
+    pub(super) fn has_channel_pattern(&self, pattern: &[u8]) -> bool {
+        self.known_channels.contains(pattern)
     }
 
     /// Checks the permission for a command with its arguments.
@@ -201,22 +211,10 @@ impl Selector {
         let word = c_string(rule);
         let is = |text: &str| word.eq_ignore_ascii_case(text.as_bytes());
         match rule {
-            _ if is("allkeys") || is("~*") => {
-                self.all_keys = true;
-                self.keys.clear();
-            }
-            _ if is("resetkeys") => {
-                self.all_keys = false;
-                self.keys.clear();
-            }
-            _ if is("allchannels") || is("&*") => {
-                self.all_channels = true;
-                self.channels.clear();
-            }
-            _ if is("resetchannels") => {
-                self.all_channels = false;
-                self.channels.clear();
-            }
+            _ if is("allkeys") || is("~*") => self.set_all_keys(true),
+            _ if is("resetkeys") => self.set_all_keys(false),
+            _ if is("allchannels") || is("&*") => self.set_all_channels(true),
+            _ if is("resetchannels") => self.set_all_channels(false),
             _ if is("alldbs") => self.databases = Databases::All,
             _ if is("resetdbs") => self.databases = Databases::Listed(Vec::new()),
             _ if is("allcommands") || is("+@all") => self.set_all_commands(true),
@@ -240,6 +238,18 @@ impl Selector {
             _ => return Err(RuleError::Syntax),
         }
         Ok(())
+    }
+
+    fn set_all_keys(&mut self, on: bool) {
+        self.all_keys = on;
+        self.keys.clear();
+        self.key_places.clear();
+    }
+
+    fn set_all_channels(&mut self, on: bool) {
+        self.all_channels = on;
+        self.channels.clear();
+        self.known_channels.clear();
     }
 
     fn set_all_commands(&mut self, on: bool) {
@@ -313,7 +323,11 @@ impl Selector {
         if has_spaces(pattern) {
             return Err(RuleError::Syntax);
         }
-        match self.keys.iter_mut().find(|key| &*key.pattern == pattern) {
+        let place = *self
+            .key_places
+            .entry(pattern.into())
+            .or_insert(self.keys.len());
+        match self.keys.get_mut(place) {
             Some(known) => known.allows |= allows,
             None => self.keys.push(KeyPattern {
                 pattern: pattern.into(),
@@ -330,7 +344,7 @@ impl Selector {
         if has_spaces(pattern) {
             return Err(RuleError::Syntax);
         }
-        if !self.channels.iter().any(|known| &**known == pattern) {
+        if self.known_channels.insert(pattern.into()) {
             self.channels.push(pattern.into());
         }
         Ok(())

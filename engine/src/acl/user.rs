@@ -168,8 +168,12 @@ impl User {
         let left: Vec<Box<[u8]>> = (new.all_selectors())
             .flat_map(|selector| selector.channels.iter().cloned())
             .collect();
+        let is_left = |own| {
+            new.all_selectors()
+                .any(|selector| selector.has_channel_pattern(own))
+        };
         let keeps = self.all_selectors().all(|selector| {
-            !selector.all_channels && selector.channels.iter().all(|own| left.contains(own))
+            !selector.all_channels && selector.channels.iter().all(|own| is_left(own))
         });
         (!keeps).then_some(left)
     }
