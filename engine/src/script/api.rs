@@ -468,6 +468,8 @@ fn between(lua: &Lua, args: &MultiValue, r: f64) -> mlua::Result<f64> {
 
 /// `redis.register_function`.
 fn register(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
+    /// The work of adding a function to a library.
+    const REGISTRATION: usize = 4096;
     let mut list = process.io.declared.borrow_mut();
     let Some(list) = list.as_mut() else {
         return Err(reply(
@@ -493,14 +495,13 @@ fn register(process: &Process<'_>, args: &MultiValue) -> mlua::Result<()> {
             "Library names can only contain letters, numbers, or underscores(_) and must be at least one character long",
         ));
     }
-    if list.iter().any(|(other, _)| other.name == declared.name) {
+    if !list.names.insert(declared.name.clone()) {
         return Err(reply("Function already exists in the library"));
     }
     // (The texts are copies, which Lua's memory limit does not see.)
     let copied = declared.name.len() + declared.description.as_ref().map_or(0, Vec::len);
-    let compared = list.len() * (16 + declared.name.len() / 16);
-    list.push((declared, function));
-    process.count_work(copied + compared).map_err(reply)
+    list.functions.push((declared, function));
+    process.count_work(REGISTRATION + 2 * copied).map_err(reply)
 }
 
 fn positional(name: &Value, callback: &Value) -> mlua::Result<(Declared, Function)> {

@@ -4,6 +4,7 @@
 //! `pcall`, in a metamethod, in the comparison of a sort. It is never accessed from outside; data is exchanged
 //! through [`Io`].
 
+use alloc::collections::BTreeSet;
 use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -150,7 +151,14 @@ pub struct Io {
     /// Steps of pattern matching, and of libraries' work, until the next pause.
     pub(super) search_steps: Cell<u32>,
     /// Functions that the current library has registered so far.
-    pub(super) declared: RefCell<Option<Vec<(Declared, Function)>>>,
+    pub(super) declared: RefCell<Option<Registered>>,
+}
+
+/// The functions of a library that is being loaded, in order, and their names.
+#[derive(Debug, Default)]
+pub(super) struct Registered {
+    pub functions: Vec<(Declared, Function)>,
+    pub names: BTreeSet<Vec<u8>>,
 }
 
 impl Io {
@@ -443,7 +451,7 @@ impl Interpreter<'_> {
         let body = self
             .compile(code, "@user_function")
             .map_err(|why| [b"Error compiling function: ", &why[..]].concat())?;
-        *io.declared.borrow_mut() = Some(Vec::new());
+        *io.declared.borrow_mut() = Some(Registered::default());
         let ended = self.sandbox.load(&body);
         let declared = io.declared.borrow_mut().take().unwrap_or_default();
         let failed = match ended {
@@ -461,7 +469,7 @@ impl Interpreter<'_> {
             declared.function = self.store_function(function)?;
             Ok(declared)
         };
-        declared.into_iter().map(number).collect()
+        declared.functions.into_iter().map(number).collect()
     }
 
     fn run(&mut self, process: &Process<'_>, function: u32, keys: usize, resp3: bool) -> Finished {
