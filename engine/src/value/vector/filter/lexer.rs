@@ -93,14 +93,21 @@ impl<'a> Lexer<'a> {
     }
 
     fn operator(&mut self) -> Result<Token, usize> {
-        let start = self.at;
-        let word = self.take(|b| b.is_ascii_alphabetic() || b"+-*%/!()<>=|&".contains(&b));
-        if word == b"null" {
+        let belongs = |b: u8| b.is_ascii_alphabetic() || b"+-*%/!()<>=|&".contains(&b);
+        // A word can be thousands of parentheses, so only its beginning is looked at.
+        let rest = self.rest();
+        if let Some(after) = rest.strip_prefix(b"null")
+            && !after.first().copied().is_some_and(belongs)
+        {
+            self.take(belongs);
             return Ok(Token::Value(Step::Constant(Constant::Null)));
         }
-        let matching = OPERATORS.iter().filter(|(name, _)| word.starts_with(name));
-        let (name, operator) = matching.max_by_key(|(name, _)| name.len()).ok_or(self.at)?;
-        self.at = start + name.len();
+        let matching = OPERATORS.iter().filter(|(name, _)| rest.starts_with(name));
+        let Some((name, operator)) = matching.max_by_key(|(name, _)| name.len()) else {
+            self.take(belongs);
+            return Err(self.at);
+        };
+        self.at += name.len();
         self.after_value = *operator == Operator::Close;
         Ok(Token::Operator(*operator))
     }
