@@ -154,7 +154,7 @@ pub enum Input {
         /// normally.
         reason: String,
     },
-    /// The reply to an [`Effect::Disk`]. Replies come in the order of the requests.
+    /// The reply to an [`Effect::Disk`]. Replies come in the order in which the requests were performed.
     Disk {
         /// The number of the request.
         op: OpId,
@@ -252,7 +252,7 @@ pub struct CertificateNames {
 /// What the runtime measures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Work {
-    /// The oldest disk request that has no reply yet; its reply is the next input.
+    /// The disk request whose reply is the next input.
     Disk,
     /// The last [`Input::Tick`].
     Tick,
@@ -493,9 +493,17 @@ pub struct FileId(pub u32);
 impl FileId {
     const SECRET: u32 = 1 << 31;
 
+    /// The increment of the append-only file that is in use, and the next one, take turns with these.
+    pub(crate) const INCREMENTS: [FileId; 2] = [FileId(5), FileId(6)];
+
     /// The ID of a file that contains passwords.
     pub(crate) const fn secret(n: u32) -> FileId {
         FileId(n | Self::SECRET)
+    }
+
+    /// Whether this is an increment of the append-only file.
+    pub fn is_increment(self) -> bool {
+        self == Self::INCREMENTS[0] || self == Self::INCREMENTS[1]
     }
 
     /// Whether the file contains passwords. A new one must only be accessible to its owner; if it replaces another by
@@ -516,8 +524,8 @@ pub enum OpenMode {
     Append,
 }
 
-/// A disk operation. Requests are performed one after the other, in order, on the runtime's disk thread. Paths are
-/// relative to the working directory unless they start with `/`.
+/// A disk operation. Requests are performed one after the other, in order, on the runtime's disk thread; only an
+/// [append](DiskRequest::is_append) may overtake others. Paths are relative to the working directory unless they start with `/`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskRequest {
     /// Opens a file → [`DiskReply::Opened`].
@@ -600,6 +608,14 @@ pub enum DiskRequest {
         /// The directory's path.
         path: String,
     },
+}
+
+impl DiskRequest {
+    /// Whether this writes to the append-only file. Replies to clients wait for that, so the runtime should not let it wait
+    /// for a sync or a snapshot: it may be performed and answered before all earlier requests that are no appends.
+    pub fn is_append(&self) -> bool {
+        matches!(self, DiskRequest::Write { file, .. } if file.is_increment())
+    }
 }
 
 /// The result of a disk request.

@@ -2,8 +2,11 @@
 //!
 //! ```text
 //! loop ── requests of a turn, together ──▶ thread
-//!      ◀── answers; a write's together with that of the sync after it ──
+//!      ◀── answers ──
 //! ```
+//!
+//! Appends to the append-only file do not go this way. Replies wait for them, so the loop makes them itself, as Redis does:
+//! that takes microseconds, while the thread may be in a sync or a snapshot for seconds.
 //!
 //! Each side is woken only while it sleeps. The thread parks when it has nothing to do. The loop waits for events or,
 //! for a short time while replies wait for a sync, for the thread.
@@ -12,9 +15,10 @@ mod files;
 
 use crate::cpus;
 use crate::mailbox::{Mailbox, sleep};
-use files::Disk;
+use bytes::Bytes;
+use files::{Disk, Increments};
 use mio::Waker;
-use reprise_engine::{DiskError, DiskReply, DiskRequest, OpId};
+use reprise_engine::{DiskError, DiskReply, DiskRequest, FileId, OpId};
 use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
@@ -29,6 +33,7 @@ pub type Answer = Result<DiskReply, DiskError>;
 pub struct DiskThread {
     shared: Arc<Shared>,
     thread: Thread,
+    increments: Increments,
     /// Requests of this turn.
     next: Vec<(OpId, DiskRequest)>,
     /// Answers from the thread that the loop has not handled yet.
@@ -68,6 +73,7 @@ impl DiskThread {
             poll_loop: thread::current(),
             waker,
         };
+        let increments = worker.disk.increments.clone();
         let handle = thread::Builder::new().name("disk".into()).spawn(move || {
             cpus::bind(&cpus);
             worker.serve();
@@ -75,10 +81,17 @@ impl DiskThread {
         Ok(DiskThread {
             shared,
             thread: handle.thread().clone(),
+            increments,
             next: Vec::new(),
             answers: VecDeque::new(),
             in_flight: 0,
         })
+    }
+
+    /// Performs an [append](DiskRequest::is_append) on this thread. Also returns how long that took.
+    pub fn append(&self, file: FileId, data: &[Bytes]) -> (Answer, Duration) {
+        let since = Instant::now();
+        (self.increments.append(file, data), since.elapsed())
     }
 
     /// Adds a request, which is sent with the next [`submit`](DiskThread::submit).
@@ -160,7 +173,7 @@ impl Worker {
     fn serve(mut self) {
         let shared = Arc::clone(&self.shared);
         while !shared.over.load(Ordering::SeqCst) {
-            while let Some((op, request)) = self.next(|_| true) {
+            while let Some((op, request)) = self.next() {
                 self.execute(op, request);
             }
             if shared.requests.may_sleep(sleep::PARKED) {
@@ -170,29 +183,13 @@ impl Worker {
         }
     }
 
-    /// The next request, if it fulfils the condition.
-    fn next(&self, wanted: impl FnOnce(&DiskRequest) -> bool) -> Option<(OpId, DiskRequest)> {
-        let mut requests = self.shared.requests.items();
-        let (_, first) = requests.front()?;
-        if wanted(first) {
-            requests.pop_front()
-        } else {
-            None
-        }
+    fn next(&self) -> Option<(OpId, DiskRequest)> {
+        self.shared.requests.items().pop_front()
     }
 
     fn execute(&mut self, op: OpId, request: DiskRequest) {
-        let written = match &request {
-            DiskRequest::Write { file, .. } => Some(*file),
-            _ => None,
-        };
-        let first = self.answer(op, request);
-        // A sync that follows a write: the reply needs both, so both are answered together.
-        let sync = written.and_then(|written| {
-            self.next(|next| matches!(next, DiskRequest::Sync { file } if *file == written))
-        });
-        let second = sync.map(|(op, request)| self.answer(op, request));
-        match self.shared.answers.put([first].into_iter().chain(second)) {
+        let answered = self.answer(op, request);
+        match self.shared.answers.put([answered]) {
             sleep::PARKED => self.poll_loop.unpark(),
             sleep::POLLING if self.waker.wake().is_err() => {
                 self.shared.over.store(true, Ordering::SeqCst);
@@ -218,8 +215,7 @@ impl Worker {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use bytes::Bytes;
-    use reprise_engine::{FileId, OpenMode};
+    use reprise_engine::OpenMode;
 
     const FILE: FileId = FileId(1);
 
@@ -261,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn write_and_sync_are_answered_together() {
+    fn the_loop_can_wait_for_a_sync() {
         let (mut disk, _poll, dir) = start();
         open(&mut disk, &dir);
         for op in (2..200).step_by(2) {
@@ -280,5 +276,31 @@ mod tests {
             !disk.await_sync(Duration::from_millis(1)),
             "nothing is under way"
         );
+    }
+
+    #[test]
+    fn an_append_waits_for_no_other_request() {
+        let (mut disk, _poll, dir) = start();
+        let path = dir.path().join("a");
+        let (file, data) = (FileId(5), [Bytes::from_static(b"x")]);
+        assert!(file.is_increment() && disk.append(file, &data).0.is_err());
+        let open = |path: &std::path::Path, file, mode| {
+            let path = path.to_str().unwrap().into();
+            DiskRequest::Open { file, path, mode }
+        };
+        disk.request(OpId(1), open(&path, file, OpenMode::Append));
+        disk.request(OpId(2), DiskRequest::Sync { file });
+        disk.submit();
+        while !disk.await_sync(Duration::from_secs(60)) {}
+
+        // Opening a pipe takes until it has a writer.
+        let pipe = dir.path().join("pipe");
+        let made = std::process::Command::new("mkfifo").arg(&pipe).status();
+        assert!(made.unwrap().success());
+        disk.request(OpId(3), open(&pipe, FILE, OpenMode::Read));
+        disk.submit();
+        assert_eq!(disk.append(file, &data).0, Ok(DiskReply::Done));
+        assert_eq!(std::fs::read(path).unwrap(), b"x");
+        std::fs::File::options().write(true).open(pipe).unwrap();
     }
 }

@@ -3,7 +3,7 @@
 //! ```text
 //! wait → record events → disk answers, new connections
 //!      → read all ready sockets into one arena, and take what I/O threads have read
-//!      → the engine executes all requests as one batch → apply effects
+//!      → the engine executes all requests as one batch → apply effects, among them the write to the append-only file
 //!      → one writev for each connection with output, or one batch of output for each I/O thread
 //! ```
 
@@ -39,7 +39,9 @@ use crate::tls::{FileWatch, Tls, TlsStream};
 use crate::yields::Yields;
 use mio::event::Event;
 use mio::{Events, Interest, Token, Waker};
-use reprise_engine::{ConnId, Effect, Input, Listener, Now, Status, ThreadReport, Work};
+use reprise_engine::{
+    ConnId, DiskRequest, Effect, Input, Listener, Now, Status, ThreadReport, Work,
+};
 use reprise_record::Recorded;
 use smallvec::SmallVec;
 use std::io::{self, IoSlice};
@@ -587,6 +589,14 @@ impl Server {
 
     fn effect(&mut self, effect: Effect) {
         match effect {
+            Effect::Disk {
+                op,
+                request: DiskRequest::Write { file, data },
+            } if file.is_increment() => {
+                let ((result, took), now) = (self.disk.append(file, &data), self.clock.last());
+                self.report_slow(now, Work::Disk, took);
+                self.engine.handle(now, Input::Disk { op, result });
+            }
             Effect::Disk { op, request } => self.disk.request(op, request),
             Effect::Close { conn } => self.close(conn),
             Effect::Connect {

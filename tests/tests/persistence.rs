@@ -4,7 +4,7 @@ use reprise_tests::files::{
     aof_files, copy, count, filled, held, settle, with_aof, write_until, written,
 };
 use reprise_tests::resp::command;
-use reprise_tests::server::Launch;
+use reprise_tests::server::{Launch, subject_is_oracle};
 use reprise_tests::wait::{SOON, pass, until};
 use reprise_tests::{Conn, Server, Value, oracle, subject};
 use std::fs;
@@ -104,8 +104,18 @@ fn save_points_start_snapshots() {
 }
 
 #[test]
-fn fsync_always_loses_no_acknowledged_write_in_a_crash() {
-    let mut server = with_aof("always").start();
+fn kill_9_loses_no_acknowledged_write_with_any_policy() {
+    for policy in ["always", "everysec", "no"] {
+        // (Redis puts writes off while it syncs.)
+        if !(subject_is_oracle() && policy == "everysec") {
+            kill_while_writing(policy);
+        }
+    }
+}
+
+fn kill_while_writing(policy: &str) {
+    let mut server = with_aof(policy).start();
+    let writes = if policy == "always" { 50 } else { 500 };
     for round in 0..3 {
         server.ok("FLUSHALL");
         let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
@@ -113,7 +123,7 @@ fn fsync_always_loses_no_acknowledged_write_in_a_crash() {
         thread::scope(|threads| {
             threads.spawn(|| write_until(&stop, &acknowledged, conn));
             until(SOON, "some writes", || {
-                acknowledged.load(Ordering::Acquire) > 50 + 70 * round
+                acknowledged.load(Ordering::Acquire) > writes + 70 * round
             });
             server.kill();
             stop.store(true, Ordering::Relaxed);
@@ -126,28 +136,8 @@ fn fsync_always_loses_no_acknowledged_write_in_a_crash() {
         // One more write may have been stored, but not acknowledged.
         assert!(
             kept == promised || kept == promised + 1,
-            "{promised} acknowledged, {kept} kept"
+            "{policy}: {promised} acknowledged, {kept} kept"
         );
-    }
-}
-
-#[test]
-fn fsync_everysec_loses_at_most_two_seconds_in_a_crash() {
-    for policy in ["everysec", "no"] {
-        let mut server = with_aof(policy).start();
-        let mut conn = server.conn();
-        for n in 0..1_000 {
-            conn.ok(&format!("SET n:{n} 1"));
-        }
-        // Writes older than two seconds must survive.
-        pass(Duration::from_millis(2_500));
-        for n in 1_000..2_000 {
-            conn.ok(&format!("SET n:{n} 1"));
-        }
-        server.kill();
-        server.restart();
-        let kept = written(&mut server.conn());
-        assert!((1_000..=2_000).contains(&kept), "{policy}: {kept} kept");
     }
 }
 

@@ -250,3 +250,20 @@ fn a_released_recording_of_changes_gives_its_changes_and_data() {
         "{history}"
     );
 }
+
+/// The numbers are those that `5ca9813f` itself prints.
+#[test]
+fn released_recordings_of_busy_servers_give_their_data() {
+    if subject_is_oracle() {
+        return;
+    }
+    for (folder, changes, digest) in [
+        ("aof", 4664, "7fe29e724c71231740e94f7454be62ca2663be05"),
+        ("evict", 12806, "46abf060f958dffc08dd9ca7448432c281257e4e"),
+        ("replica", 3346, "bdc55a558c7b52be349d29a2640cfc5589d362f2"),
+    ] {
+        let summary = play(&format!("5ca9813f-inputs/{folder}"), &[]);
+        let end = format!(", {changes} changes\n    digest {digest}\n");
+        assert!(summary.ends_with(&end), "{folder}: {summary}");
+    }
+}

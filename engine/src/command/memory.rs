@@ -14,7 +14,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::evict;
-use crate::exec::evict::fixed_bytes;
+use crate::exec::evict::FIXED_BYTES;
 use crate::exec::parts::{Parts, Server};
 use crate::face::{Effect, Now};
 use crate::resp::Output;
@@ -76,7 +76,7 @@ impl Overview {
         let backlog = journal.min(parts.config.repl_backlog_size);
         let others =
             clients + census.replica_bytes + journal + cached + functions + tracking + links;
-        let used = fixed_bytes(parts) + parts.keyspace.store.bytes() as u64 + others;
+        let used = FIXED_BYTES + parts.keyspace.store.bytes() as u64 + others;
         let databases = parts.keyspace.store.databases();
         let tables = databases
             .iter()
@@ -110,7 +110,7 @@ impl Overview {
             functions,
             links,
             tracking,
-            overhead: (fixed_bytes(parts) + others + tables).min(used),
+            overhead: (FIXED_BYTES + others + tables).min(used),
             resident: match report.rss_bytes {
                 0 => used,
                 resident => resident,

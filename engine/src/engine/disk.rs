@@ -1,5 +1,6 @@
 //! Disk requests and who gets the replies; and what is read before the data at start-up.
 
+use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -25,6 +26,8 @@ const LOCK_PATIENCE_MS: u64 = 1000;
 pub(super) enum DiskOwner {
     /// ACL LOAD and ACL SAVE.
     AclFile,
+    /// Persistence, for an [append](DiskRequest::is_append).
+    Append,
     /// A step of [`Boot`].
     Boot,
     /// The cluster.
@@ -39,6 +42,29 @@ pub(super) enum DiskOwner {
     Replication,
     /// A snapshot file that is sent to replicas.
     SyncFile,
+}
+
+/// The disk requests that have no reply yet.
+#[derive(Debug, Default)]
+pub(super) struct DiskQueue {
+    /// Their numbers, who gets the replies, and the LATENCY events to record if they are slow.
+    pending: VecDeque<(OpId, DiskOwner, Option<&'static str>)>,
+    /// The number of the last request.
+    last_op: u64,
+    /// How long the request has taken whose reply comes next, in microseconds, if it was slow.
+    pub slow_us: Option<u64>,
+}
+
+impl DiskQueue {
+    /// The position of the append with this number, if it is one.
+    fn append(&self, op: OpId) -> Option<usize> {
+        (self.pending.iter()).rposition(|&(id, owner, _)| id == op && owner == DiskOwner::Append)
+    }
+
+    /// Whether the request with this number is an append.
+    pub fn is_append(&self, op: OpId) -> bool {
+        self.append(op).is_some()
+    }
 }
 
 /// The steps of start-up before the data is loaded: the ACL file, nodes.conf.
@@ -67,6 +93,7 @@ impl Engine {
                 DiskOwner::Cluster => planted::is(Bug::ForgetsClusterSync),
                 DiskOwner::Replication => planted::is(Bug::ForgetsPromise),
                 DiskOwner::AclFile
+                | DiskOwner::Append
                 | DiskOwner::Boot
                 | DiskOwner::ConfigFile
                 | DiskOwner::Nobody
@@ -81,19 +108,33 @@ impl Engine {
         } else {
             request
         };
-        self.last_op += 1;
+        self.disk_queue.last_op += 1;
+        let op = OpId(self.disk_queue.last_op);
         let event = self.latency_event(owner, &request);
-        self.disk_owners.push_back((owner, event));
-        self.parts.pending.outbox.push_back(Effect::Disk {
-            op: OpId(self.last_op),
-            request,
-        });
+        let owner = if request.is_append() {
+            DiskOwner::Append
+        } else {
+            owner
+        };
+        self.disk_queue.pending.push_back((op, owner, event));
+        (self.parts.pending.outbox).push_back(Effect::Disk { op, request });
     }
 
-    /// Passes the disk's reply to the owner of the oldest request.
-    pub(super) fn on_disk_reply(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
-        match self.disk_owners.pop_front().map(|(owner, _)| owner) {
+    /// Passes the disk's reply to the owner of its request: an append, or else the oldest.
+    pub(super) fn on_disk_reply(
+        &mut self,
+        now: Now,
+        op: OpId,
+        result: Result<DiskReply, DiskError>,
+    ) {
+        let queue = &mut self.disk_queue;
+        let answered = queue.pending.remove(queue.append(op).unwrap_or(0));
+        if let (Some(micros), Some((_, _, Some(event)))) = (queue.slow_us.take(), answered) {
+            self.record_slow_request(now, event, micros);
+        }
+        match answered.map(|(_, owner, _)| owner) {
             None | Some(DiskOwner::Nobody) => {}
+            Some(DiskOwner::Append) => self.parts.persistence.on_append(now, result),
             Some(DiskOwner::AclFile) => self.on_acl_file_reply(now, result),
             Some(DiskOwner::Boot) => self.on_boot_reply(now, result),
             Some(DiskOwner::Cluster) => {

@@ -3,8 +3,7 @@
 
 use super::{DiskOwner, Engine};
 use crate::config::AppendFsync;
-use crate::face::{DiskRequest, FileId, Now, Work};
-use crate::persistence::file;
+use crate::face::{DiskRequest, Now, Work};
 
 /// What the last upkeep step did.
 #[derive(Clone, Copy, Debug, Default)]
@@ -16,36 +15,40 @@ pub(super) struct UpkeepWork {
 }
 
 impl Engine {
-    /// Records slow work as a LATENCY event, if it reaches `latency-monitor-threshold`.
+    /// Records slow work as a LATENCY event. What a disk request was is known only from its reply, which follows.
     pub(super) fn record_slow_work(&mut self, now: Now, work: Work, micros: u64) {
-        let parts = &mut self.parts;
-        let (threshold, ms) = (parts.config.latency_monitor_threshold, micros / 1000);
-        if threshold == 0 || ms < threshold {
-            return;
-        }
-        let latency = &mut parts.logs.latency;
-        let mut remember = |event| latency.add(now, event, ms);
         match work {
             Work::Tick => {
                 if self.last_upkeep.expired {
-                    remember("expire-cycle");
+                    self.record_event(now, "expire-cycle", micros);
                 }
                 if self.last_upkeep.evicted {
-                    remember("eviction-cycle");
+                    self.record_event(now, "eviction-cycle", micros);
                 }
             }
-            Work::Disk => {
-                let event = self.disk_owners.front().and_then(|(_, event)| *event);
-                event.into_iter().for_each(&mut remember);
-                // (As Redis does, also record which kind of write it was.)
-                if event == Some("aof-write") {
-                    let busy = parts.persistence.snapshotting() || parts.persistence.rewriting();
-                    remember(match busy {
-                        true => "aof-write-active-child",
-                        false => "aof-write-alone",
-                    });
-                }
-            }
+            Work::Disk => self.disk_queue.slow_us = Some(micros),
+        }
+    }
+
+    /// Records the [event](Engine::latency_event) of a slow disk request.
+    pub(super) fn record_slow_request(&mut self, now: Now, event: &'static str, micros: u64) {
+        self.record_event(now, event, micros);
+        // (As Redis does, also record which kind of write it was.)
+        if event == "aof-write" {
+            let persistence = &self.parts.persistence;
+            let kind = match persistence.snapshotting() || persistence.rewriting() {
+                true => "aof-write-active-child",
+                false => "aof-write-alone",
+            };
+            self.record_event(now, kind, micros);
+        }
+    }
+
+    /// Records an event if it reaches `latency-monitor-threshold`.
+    fn record_event(&mut self, now: Now, event: &'static str, micros: u64) {
+        let (threshold, ms) = (self.parts.config.latency_monitor_threshold, micros / 1000);
+        if threshold > 0 && ms >= threshold {
+            self.parts.logs.latency.add(now, event, ms);
         }
     }
 
@@ -56,11 +59,10 @@ impl Engine {
         request: &DiskRequest,
     ) -> Option<&'static str> {
         let always = self.parts.config.appendfsync == AppendFsync::Always;
-        let log = |id: FileId| id == file::INCREMENT_A || id == file::INCREMENT_B;
         match request {
             _ if owner != DiskOwner::Persistence => None,
-            DiskRequest::Write { file, .. } if log(*file) => Some("aof-write"),
-            DiskRequest::Sync { file } if always && log(*file) => Some("aof-fsync-always"),
+            _ if request.is_append() => Some("aof-write"),
+            DiskRequest::Sync { file } if always && file.is_increment() => Some("aof-fsync-always"),
             DiskRequest::Rename { to, .. } if to.ends_with(".aof") || to.ends_with(".manifest") => {
                 Some("aof-rename")
             }

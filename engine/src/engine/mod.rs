@@ -60,7 +60,7 @@ use crate::replication::{Filter, Replication};
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
-use disk::{Boot, DiskOwner};
+use disk::{Boot, DiskOwner, DiskQueue};
 use incoming::IncomingSnapshot;
 use key_delay::KeyDelay;
 use latency_events::UpkeepWork;
@@ -96,12 +96,9 @@ pub struct Engine {
     /// The time of the last input.
     pub(crate) now: Now,
     links: Links,
-    /// Who gets the reply to each pending disk request, in order, and the LATENCY event to record if it is slow.
-    disk_owners: VecDeque<(DiskOwner, Option<&'static str>)>,
+    disk_queue: DiskQueue,
     /// What the last upkeep step did, for LATENCY.
     last_upkeep: UpkeepWork,
-    /// The number of the last disk request.
-    last_op: u64,
     /// The current step of start-up before the data is loaded.
     boot: Option<Boot>,
     /// The session for commands of the AOF, while files are loaded.
@@ -244,7 +241,7 @@ impl Engine {
             config,
         };
         parts.process.startup_bytes =
-            crate::exec::evict::fixed_bytes(&parts) + parts.keyspace.store.bytes() as u64;
+            crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
         if let Some((host, port)) = parts.config.replicaof.0.clone() {
             parts.replication.start_following(now, &host, port);
         }
@@ -260,9 +257,8 @@ impl Engine {
             settled: false,
             now,
             links: Links::default(),
-            disk_owners: VecDeque::new(),
+            disk_queue: DiskQueue::default(),
             last_upkeep: UpkeepWork::default(),
-            last_op: 0,
             boot: None,
             loader: None,
             applier: Applier::default(),
@@ -312,6 +308,7 @@ impl Engine {
 
     /// Handles an event.
     pub fn handle(&mut self, now: Now, input: Input) {
+        let step_was_due = self.step_due;
         self.begin(now);
         match input {
             Input::Accepted {
@@ -355,7 +352,12 @@ impl Engine {
                 }
             }
             Input::Shutdown { signal } => self.on_signal(now, signal),
-            Input::Disk { result, .. } => self.on_disk_reply(now, result),
+            // Replies wait for this: no step of other work comes before them.
+            Input::Disk { op, result } if self.disk_queue.is_append(op) => {
+                self.step_due = step_was_due;
+                return self.on_disk_reply(now, op, result);
+            }
+            Input::Disk { op, result } => self.on_disk_reply(now, op, result),
             Input::Threads(report) => self.parts.process.threads_report = report,
             Input::Program { id, event } => {
                 self.with_sentinel(now, |sentinel| sentinel.on_program(now, id, event));

@@ -284,11 +284,11 @@ impl Engine {
         self.parts.persistence.begin_load(now, Source::Configured);
     }
 
-    /// Releases replies that waited for fsync (`appendfsync always`) or for replicas (`min-replicas-to-ack`).
+    /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
     pub(super) fn release_replies(&mut self) {
         let durable = self.parts.persistence.durable_offset();
-        let strict = self.parts.is(condition::STRICT);
-        let durable = match strict && durable < self.parts.keyspace.journal.data_end() {
+        let is_logged = self.parts.is(condition::APPEND_ONLY);
+        let durable = match is_logged && durable < self.parts.keyspace.journal.data_end() {
             true => durable,
             false => u64::MAX,
         };

@@ -36,7 +36,7 @@ pub mod condition {
     /// `min-replicas-to-ack`: replies wait until replicas have acknowledged the journal.
     pub const ACKNOWLEDGED: u32 = 1 << 14;
     /// Replies wait for something.
-    pub const HELD_REPLIES: u32 = STRICT | ACKNOWLEDGED;
+    pub const HELD_REPLIES: u32 = APPEND_ONLY | STRICT | ACKNOWLEDGED;
     /// Commands are checked for whether a cluster could execute them (`cluster-compatibility-sample-ratio`).
     pub const COMPATIBILITY: u32 = 1 << 15;
     /// We are to be a primary, but first get newer data from one of our replicas.
@@ -46,6 +46,8 @@ pub mod condition {
     /// `appendfsync always`: we were promoted while the first base after a full synchronisation is being written. A write
     /// would be in no file, so it waits.
     pub const NO_BASE: u32 = 1 << 18;
+    /// `appendonly yes`: replies wait until the journal is written to the file.
+    pub(crate) const APPEND_ONLY: u32 = 1 << 19;
     /// Writes to some keys wait.
     pub const LOCKS: u32 = MIGRATING | PREPARING;
 }
@@ -84,7 +86,7 @@ impl Parts {
     }
 
     /// The conditions that follow from other state, and whether each holds now.
-    pub(super) fn derived_conditions(&self) -> [(u32, bool); 15] {
+    pub(super) fn derived_conditions(&self) -> [(u32, bool); 16] {
         let (config, replication) = (&self.config, &self.replication);
         let tracking = &self.keyspace.watches.tracking;
         let strict = config.appendonly && config.appendfsync == AppendFsync::Always;
@@ -110,6 +112,7 @@ impl Parts {
                 config.cluster_compatibility_sample_ratio > 0 && !config.cluster_enabled,
             ),
             (condition::IMPORT, config.import_mode),
+            (condition::APPEND_ONLY, config.appendonly),
             (condition::STRICT, strict),
             (condition::REPLICA, follows),
             (condition::FETCHING, replication.is_fetching()),

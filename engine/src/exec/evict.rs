@@ -72,17 +72,14 @@ impl Pool {
     }
 }
 
-/// The fixed memory of an engine without data and clients.
-pub(crate) fn fixed_bytes(parts: &Parts) -> u64 {
-    let commands = parts.stats.commands.len() * size_of::<crate::data::stats::CommandStats>()
-        + parts.index.all().len() * size_of::<usize>();
-    (size_of::<Parts>() + commands) as u64
-}
+/// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
+/// constant so that every release evicts the same keys when it plays a recording.
+pub(crate) const FIXED_BYTES: u64 = 50_912;
 
 /// Bytes that count against `maxmemory`: the data and all other tracked memory, except for replicas' buffers and the
 /// journal.
 pub fn used(parts: &Parts) -> u64 {
-    fixed_bytes(parts)
+    FIXED_BYTES
         + parts.keyspace.store.bytes() as u64
         + parts.sessions.clients.weight()
         + parts.scripts.cache.bytes() as u64

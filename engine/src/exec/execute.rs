@@ -663,8 +663,8 @@ pub(super) fn finish_at_once(session: &mut Session, start: u64) {
     }
 }
 
-/// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is durable or
-/// acknowledged by replicas.
+/// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
+/// file or acknowledged by replicas.
 #[inline(always)]
 pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64) {
     if session.is(alert::MUTED) {
@@ -681,6 +681,10 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 
 #[inline(never)]
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+    let data_end = parts.keyspace.journal.data_end();
+    if data_end <= parts.persistence.durable_offset() && !parts.is(condition::ACKNOWLEDGED) {
+        return;
+    }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
     if session.multi.is_some() && forward::is_on(parts, session) {
         return;
@@ -693,7 +697,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
     }
     let offset = match parts.is(condition::ACKNOWLEDGED) {
         true => to_acknowledge(&parts.keyspace.journal),
-        false => parts.keyspace.journal.data_end(),
+        false => data_end,
     };
     // (With an empty journal, earlier replies may still wait for offset 1.)
     if offset > 0 {

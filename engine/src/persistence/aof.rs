@@ -14,9 +14,9 @@
 //! * `always`: [`Aof::durable`] is the synced offset; replies to later writes are held. A failed write or sync ends
 //!   the process, since clients were promised durability. (A checksum written on its own promises nothing: if it
 //!   fails it is retried, as under the other policies.)
-//! * `everysec`: replies are not held. A sync is sent at most a second after the first byte that needs it, even if no
-//!   more writes come.
-//! * `no`: the kernel decides when to sync.
+//! * `everysec`: replies are held until the kernel has the write, so that they survive the end of the process. A sync is
+//!   sent at most a second after the first byte that needs it, even if no more writes come.
+//! * `no`: the same, but the kernel decides when to sync.
 //!
 //! What happens when the disk fails: see `policy`.
 
@@ -97,6 +97,8 @@ struct Rewrite {
     stage: Stage,
     /// Why writing the base failed; the rewrite is aborted when the current chain ends.
     base_error: Option<String>,
+    /// For a first base: up to where the journal had been replied to when it was complete.
+    replied_to: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -322,7 +324,7 @@ impl Aof {
             .map_or(0, |appender| self.sealed.saturating_sub(appender.written))
     }
 
-    /// Writes that were sent although a slow sync was still running (`aof_delayed_fsync`).
+    /// `aof_delayed_fsync`.
     pub fn delayed_syncs(&self) -> u64 {
         self.figures.delayed_syncs
             + self
@@ -422,9 +424,10 @@ impl Aof {
     fn release(&mut self, settings: &Settings, snapshotting: bool) {
         let conditions = self.conditions(settings, snapshotting);
         let promised = conditions.promised || self.completing();
-        let held = conditions.fsync == Fsync::Always && !conditions.hold_sync && promised;
+        let needs_sync = conditions.fsync == Fsync::Always && !conditions.hold_sync;
         let durable = match &self.appender {
-            Some(appender) if held => appender.synced,
+            Some(appender) if promised && needs_sync => appender.synced,
+            Some(appender) if promised && self.error().is_none() => appender.written,
             _ => self.sealed,
         };
         self.durable = self.durable.max(durable);

@@ -3,6 +3,8 @@
 //! At most one write is in flight. New journal bytes go with the next one, so a slow disk makes batches larger, not
 //! queues longer (under `always` this is group commit: one write and one sync for all commands of a batch). Nothing
 //! is buffered here: a failed write is read from the journal again.
+//!
+//! Replies wait for the write under every policy, so no write is put off: neither to gather more, nor for a sync.
 
 use super::aof_sum::{self, NOTE_BYTES, RunningChecksum};
 use super::outbox::{Outbox, Ticket};
@@ -18,20 +20,13 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 
-/// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy.
+/// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy. A longer backlog is written
+/// in pieces.
 const MAX_BATCH: u64 = 8 << 20;
-/// The checksum of a write is computed in one turn. So unless replies wait, a backlog is written in pieces of this size,
-/// plus twice what the journal has grown by since the last piece.
-const PIECE_BYTES: u64 = 512 << 10;
 /// Of the places where a piece can end, about one in so many bytes is remembered.
 const CUT_BYTES: u64 = 64 << 10;
 /// Milliseconds between syncs under `everysec`, and between checksums.
 const SECOND_MS: u64 = 1000;
-/// Unless replies wait for them, a steady stream of small writes is gathered into one for each so many milliseconds: a
-/// write costs more than the commands in it. The first [`BURST`] after a pause, and large ones, are not delayed.
-const GATHER_MS: u64 = 2;
-const BURST: u64 = 100;
-const GATHER_BYTES: u64 = 64 << 10;
 /// Write errors are logged at most this often.
 const ERROR_LOG_MS: u64 = 30_000;
 
@@ -72,9 +67,6 @@ pub(super) struct Appender {
     /// From this offset on the journal belongs to the next increment.
     pub limit: u64,
     flight: Flight,
-    /// The end of the journal when the last write began, and when the first piece of the current backlog did.
-    last_end: u64,
-    backlog_end: u64,
     /// Offsets between two commands that are not written yet, ascending. A piece ends at one if it can, so that a
     /// process that is killed leaves no part of a command.
     cuts: VecDeque<u64>,
@@ -85,12 +77,8 @@ pub(super) struct Appender {
     synced_writes: u64,
     /// When the last sync began.
     pub last_sync_ms: u64,
-    /// Since when a write has been waiting for a slow sync.
-    postponed_ms: Option<u64>,
-    /// When the writes so far would have ended at one for each [`GATHER_MS`].
-    paced_ms: u64,
-    /// A write is being gathered until then.
-    gathers_until_ms: Option<u64>,
+    /// When the sync in flight began, or was last reported as slow.
+    slow_since_ms: u64,
     retry_ms: Option<u64>,
     last_error_log_ms: Option<u64>,
     /// The second in the last `#TS:` line.
@@ -120,7 +108,7 @@ pub(super) struct Appender {
     pub write_error: Option<String>,
     /// The sync error, if one failed. It is never cleared: nobody knows which bytes of this file are durable.
     pub sync_error: Option<String>,
-    /// Writes that were sent although a slow sync was still running.
+    /// For how many periods of [`SLOW_SYNC_MS`] writes have passed a sync.
     pub delayed_syncs: u64,
 }
 
@@ -173,16 +161,12 @@ impl Appender {
             synced_len: len,
             limit: u64::MAX,
             flight: Flight::None,
-            last_end: offset,
-            backlog_end: offset,
             cuts: VecDeque::new(),
             syncing: None,
             writes: 0,
             synced_writes: 0,
             last_sync_ms: now.mono_ms(),
-            postponed_ms: None,
-            paced_ms: 0,
-            gathers_until_ms: None,
+            slow_since_ms: 0,
             retry_ms: None,
             last_error_log_ms: None,
             timestamp_s: 0,
@@ -235,14 +219,10 @@ impl Appender {
             self.sync(now, outbox);
         }
         let nothing = self.written >= end && !self.is_inside_line() && !note_due;
-        self.gathers_until_ms = None;
-        if nothing || !self.may_write(now, conditions, outbox) {
+        if nothing || !self.may_write(conditions) {
             return;
         }
-        let is_small = end.saturating_sub(self.written) < GATHER_BYTES;
-        if is_small && !sync_due && !self.is_inside_backlog() && self.must_gather(now, conditions) {
-            return;
-        }
+        self.report_slow_sync(now, conditions, outbox);
         self.write(now, journal, end, conditions, outbox);
         if sync_due && note_first {
             // Under `everysec` the sync is sent after the write's answer, so that a slow sync can be told from a slow
@@ -264,21 +244,6 @@ impl Appender {
             && self.retry_ms.is_none()
             && self.syncing.is_none()
             && !self.may_note()
-    }
-
-    /// Whether a small write has to wait for more; otherwise it is counted.
-    fn must_gather(&mut self, now: Now, conditions: Conditions) -> bool {
-        // (During a slow sync, writes have waited already.)
-        if conditions.fsync == Fsync::Always || conditions.hurry || self.syncing.is_some() {
-            return false;
-        }
-        let earliest_ms = self.paced_ms.saturating_sub(BURST * GATHER_MS);
-        if now.mono_ms() < earliest_ms {
-            self.gathers_until_ms = Some(earliest_ms);
-            return true;
-        }
-        self.paced_ms = self.paced_ms.max(now.mono_ms()) + GATHER_MS;
-        false
     }
 
     /// Whether the file contains the journal up to the limit, with its checksum, and no operation is in flight.
@@ -342,15 +307,9 @@ impl Appender {
             && !conditions.hold_sync)
             .then_some(self.last_sync_ms + SECOND_MS)
             .filter(|_| self.is_dirty() && self.sync_error.is_none());
-        let write = self.postponed_ms.map(|since| since + SLOW_SYNC_MS);
-        let earliest = self.retry_ms.max(self.gathers_until_ms).unwrap_or(0);
-        let note = self
-            .may_note()
-            .then_some((self.noted_ms + SECOND_MS).max(earliest));
-        [sync, write, note, self.retry_ms, self.gathers_until_ms]
-            .into_iter()
-            .flatten()
-            .min()
+        let note_ms = (self.noted_ms + SECOND_MS).max(self.retry_ms.unwrap_or(0));
+        let note = self.may_note().then_some(note_ms);
+        [sync, note, self.retry_ms].into_iter().flatten().min()
     }
 
     /// What the next increment's `#PREV` note says: about this one or, if it is empty, about the one before it.
@@ -497,9 +456,7 @@ impl Appender {
         let due = match conditions.fsync {
             _ if conditions.hurry => true,
             Fsync::Always => true,
-            Fsync::EverySec => {
-                now.mono_ms() >= self.last_sync_ms + SECOND_MS && !self.is_inside_backlog()
-            }
+            Fsync::EverySec => now.mono_ms() >= self.last_sync_ms + SECOND_MS,
             Fsync::No => false,
         };
         due && self.syncing.is_none()
@@ -508,25 +465,9 @@ impl Appender {
             && !conditions.hold_sync
     }
 
-    /// Whether more pieces of a backlog are to follow. No sync comes between them: a disk whose syncs take a second would
-    /// get one piece in each, and fall behind for ever.
-    fn is_inside_backlog(&self) -> bool {
-        self.written < self.backlog_end.min(self.limit) && self.write_error.is_none()
-    }
-
     /// Up to where the next write goes, if the journal ends at `end`.
-    fn cut_batch(&mut self, end: u64, conditions: Conditions) -> u64 {
-        let is_behind = self.written < self.last_end;
-        let grown = end.saturating_sub(mem::replace(&mut self.last_end, end));
-        if !self.is_inside_backlog() {
-            self.backlog_end = end;
-        }
-        let most = match conditions.fsync == Fsync::Always || conditions.hurry {
-            true => MAX_BATCH,
-            false if is_behind => MAX_BATCH.min(PIECE_BYTES + 2 * grown),
-            false => PIECE_BYTES,
-        };
-        let to = self.written + most;
+    fn cut_batch(&self, end: u64) -> u64 {
+        let to = self.written + MAX_BATCH;
         if end <= to {
             return end;
         }
@@ -567,25 +508,23 @@ impl Appender {
                 len: self.len,
             },
         });
-        self.last_sync_ms = now.mono_ms();
+        (self.last_sync_ms, self.slow_since_ms) = (now.mono_ms(), now.mono_ms());
         outbox.disk(
             DiskRequest::Sync { file: self.file },
             Ticket::Aof(aof::Wait::Sync(self.file)),
         );
     }
 
-    /// Whether a write may be sent now: not right after an error, and under `everysec` only after waiting two seconds
-    /// for a sync in flight (it would wait in the disk's queue, and only make the next batch smaller).
-    fn may_write(&mut self, now: Now, conditions: Conditions, outbox: &mut Outbox) -> bool {
-        let ms = now.mono_ms();
-        if self.retry_ms.is_some() {
-            return false;
-        }
-        if self.syncing.is_some() && !conditions.hurry && conditions.fsync == Fsync::EverySec {
-            let since = *self.postponed_ms.get_or_insert(ms);
-            if ms < since + SLOW_SYNC_MS {
-                return false;
-            }
+    /// Whether a write may be sent now: not right after an error, and under `always` only after the sync of the last one.
+    fn may_write(&self, conditions: Conditions) -> bool {
+        self.retry_ms.is_none() && (self.syncing.is_none() || conditions.fsync != Fsync::Always)
+    }
+
+    /// Reports a sync of `everysec` that writes have been passing for two seconds.
+    fn report_slow_sync(&mut self, now: Now, conditions: Conditions, outbox: &mut Outbox) {
+        let is_late = self.syncing.is_some() && now.mono_ms() >= self.slow_since_ms + SLOW_SYNC_MS;
+        if is_late && conditions.fsync == Fsync::EverySec {
+            self.slow_since_ms = now.mono_ms();
             self.delayed_syncs += 1;
             outbox.notice(
                 "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF buffer without \
@@ -593,9 +532,6 @@ impl Appender {
                     .into(),
             );
         }
-        self.postponed_ms = None;
-        // Under `always` the sync in flight belongs to the last write: wait for both.
-        self.syncing.is_none() || conditions.fsync != Fsync::Always
     }
 
     fn write(
@@ -609,7 +545,7 @@ impl Appender {
         if self.at_boundary && self.prefix.is_empty() && self.written < end {
             self.prefix = self.prefix_due(now, conditions).into();
         }
-        let to = self.cut_batch(end, conditions);
+        let to = self.cut_batch(end);
         let mut data = Vec::new();
         data.extend((!self.prefix.is_empty()).then(|| self.prefix.clone()));
         data.extend(journal.read_for_file(self.written, to - self.written));

@@ -67,8 +67,8 @@ pub(crate) mod file {
     pub const SNAPSHOT: FileId = FileId(2);
     pub const BASE: FileId = FileId(3);
     pub const LOAD: FileId = FileId(4);
-    pub const INCREMENT_A: FileId = FileId(5);
-    pub const INCREMENT_B: FileId = FileId(6);
+    pub const INCREMENT_A: FileId = FileId::INCREMENTS[0];
+    pub const INCREMENT_B: FileId = FileId::INCREMENTS[1];
     pub const DIR_LOCK: FileId = FileId(7);
     pub const AOF_LOCK: FileId = FileId(8);
 }
@@ -283,9 +283,20 @@ impl Persistence {
     /// Handles the answer to the oldest unanswered [`Action::Disk`]. Call [`pump`](Persistence::pump) afterwards, as
     /// after any event.
     pub fn on_disk(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
+        let ticket = self.outbox.next_ticket();
+        self.on_answer(now, ticket, result);
+    }
+
+    /// The same for the oldest [append](crate::DiskRequest::is_append), which may have overtaken other requests.
+    pub(crate) fn on_append(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
+        let ticket = self.outbox.next_append_ticket();
+        self.on_answer(now, ticket, result);
+    }
+
+    fn on_answer(&mut self, now: Now, ticket: Ticket, result: Result<DiskReply, DiskError>) {
         let snapshotting = self.snapshotting();
         let (settings, outbox) = (&self.settings, &mut self.outbox);
-        match outbox.next_ticket() {
+        match ticket {
             Ticket::Aof(wait) => {
                 self.aof
                     .on_disk(now, wait, result, settings, snapshotting, outbox)
@@ -472,7 +483,8 @@ impl Persistence {
         self.walked = walked;
     }
 
-    /// Replies to commands up to this journal offset may be sent. Never decreases.
+    /// Replies to commands up to this journal offset may be sent: it is synced with `appendfsync always`, else written.
+    /// Never decreases.
     pub fn durable_offset(&self) -> u64 {
         self.aof.durable()
     }

@@ -1,6 +1,7 @@
 //! The queue of persistence actions, and which component waits for each disk answer.
 //!
-//! The disk answers in the order of the requests, so a queue of tickets is enough to route the answers.
+//! The disk answers appends in their order, and all other requests in theirs, so a queue of tickets is enough to route the
+//! answers.
 
 use super::{aof, load, save};
 use crate::face::{DiskRequest, LogLevel};
@@ -105,5 +106,12 @@ impl Outbox {
     /// Which component gets the next answer; `Nobody` for an unexpected one.
     pub fn next_ticket(&mut self) -> Ticket {
         self.tickets.pop_front().unwrap_or(Ticket::Nobody)
+    }
+
+    /// The same for the answer to an append.
+    pub fn next_append_ticket(&mut self) -> Ticket {
+        let is_append = |ticket: &Ticket| matches!(ticket, Ticket::Aof(aof::Wait::Write(_)));
+        let at = self.tickets.iter().position(is_append);
+        (at.and_then(|at| self.tickets.remove(at))).unwrap_or(Ticket::Nobody)
     }
 }

@@ -1,7 +1,7 @@
 //! How disk errors are handled, and the delays involved.
 //!
 //! * A failed **write** is undone by truncation and retried each second. Until it succeeds the write status is `err`
-//!   and write commands are refused.
+//!   and write commands are refused. No reply waits for it, as in Redis: the disk may be full for hours.
 //! * After a failed **sync** the kernel may have dropped the data, and later syncs may still succeed. So no later
 //!   sync of that file counts, and nothing more is written to it. The status is `err`, and a rewrite is due at once:
 //!   a new base that was written and synced clears the error.
@@ -10,8 +10,7 @@
 //!   starts, and the manifest is rewritten each second until it is durable.
 //! * Under `appendfsync always` replies promise durability, so each of these errors ends the process.
 //! * An increment is synced before the next one is used, so that the log has no gap.
-//! * Under `everysec` a **slow** sync delays writes for two seconds at most; after that they are sent anyway and
-//!   counted in `aof_delayed_fsync`.
+//! * Under `everysec` a **slow** sync delays no write. Each two seconds of it are counted in `aof_delayed_fsync`.
 //! * A failed **rewrite** or **save** leaves the old files in place and is retried. Repeated failures of rewrites
 //!   delay the next one by 1, 2, 4, … 60 minutes, or seconds while writes are refused.
 //! * At **startup** any failure ends the process with code 1, with nothing changed.
@@ -22,7 +21,7 @@ use super::Fsync;
 
 /// Delay before retrying a failed write, or a manifest whose directory sync failed.
 pub(super) const RETRY_MS: u64 = 1000;
-/// How long a slow sync delays a write under `everysec`.
+/// A sync that takes so long under `everysec` is reported.
 pub(super) const SLOW_SYNC_MS: u64 = 2000;
 /// Delay before a save point retries a failed save (Redis: 5 s).
 pub(super) const SAVE_RETRY_MS: u64 = 5000;

@@ -5,11 +5,12 @@ use crate::log::words;
 use bytes::Bytes;
 use reprise_engine::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 use smallvec::SmallVec;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, ErrorKind, IoSlice, Write};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, chown};
 use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -23,8 +24,24 @@ const LARGE_FILE_BYTES: u64 = 4 << 20;
 #[derive(Default)]
 pub(super) struct Disk {
     files: HashMap<FileId, File>,
+    pub increments: Increments,
     /// Files with passwords that were created and not yet renamed.
     secrets: Vec<String>,
+}
+
+/// Second handles of the open increments of the append-only file, for the poll loop.
+#[derive(Clone, Default)]
+pub(super) struct Increments(Arc<Mutex<BTreeMap<FileId, File>>>);
+
+impl Increments {
+    /// Appends to one of them.
+    pub(super) fn append(&self, file: FileId, data: &[Bytes]) -> Answer {
+        write(self.files().get(&file), data)
+    }
+
+    fn files(&self) -> MutexGuard<'_, BTreeMap<FileId, File>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Disk {
@@ -34,7 +51,7 @@ impl Disk {
         let result = match request {
             DiskRequest::Open { file, path, mode } => self.open(file, &path, mode),
             DiskRequest::Read { file, offset, len } => self.read(file, offset, len),
-            DiskRequest::Write { file, data } => return self.write(file, &data),
+            DiskRequest::Write { file, data } => return write(self.files.get(&file), &data),
             DiskRequest::Sync { file } => done(self.file(file).and_then(|f| f.sync_data())),
             DiskRequest::Truncate { path, len } => done(
                 OpenOptions::new()
@@ -43,6 +60,7 @@ impl Disk {
                     .and_then(|f| f.set_len(len)),
             ),
             DiskRequest::Close { file } => {
+                self.increments.files().remove(&file);
                 self.files.remove(&file);
                 Ok(DiskReply::Done)
             }
@@ -70,9 +88,7 @@ impl Disk {
     }
 
     fn file(&self, file: FileId) -> io::Result<&File> {
-        self.files
-            .get(&file)
-            .ok_or_else(|| io::Error::from_raw_os_error(libc::EBADF))
+        self.files.get(&file).ok_or_else(not_open)
     }
 
     fn open(&mut self, file: FileId, path: &str, mode: OpenMode) -> io::Result<DiskReply> {
@@ -93,6 +109,10 @@ impl Disk {
             self.secrets.push(path.into());
         }
         let len = opened.metadata()?.len();
+        if file.is_increment() {
+            let second = opened.try_clone()?;
+            self.increments.files().insert(file, second);
+        }
         self.files.insert(file, opened);
         Ok(DiskReply::Opened { len })
     }
@@ -169,46 +189,51 @@ impl Disk {
         self.files.insert(file, lock);
         Ok(DiskReply::Done)
     }
+}
 
-    fn write(&mut self, file: FileId, data: &[Bytes]) -> Answer {
-        const PIECES: usize = 64;
-        let mut file = self.file(file).map_err(|error| disk_error(&error, 0))?;
-        let mut written = 0u64;
-        // Index of the next piece, and how much of it is written.
-        let (mut next, mut offset) = (0, 0);
-        while next < data.len() {
-            let slices: SmallVec<[IoSlice<'_>; PIECES]> = data[next..]
-                .iter()
-                .take(PIECES)
-                .enumerate()
-                .map(|(i, piece)| IoSlice::new(if i == 0 { &piece[offset..] } else { piece }))
-                .collect();
-            if slices.iter().all(|slice| slice.is_empty()) {
-                next += slices.len();
-                offset = 0;
-                continue;
-            }
-            let mut n = match file.write_vectored(&slices) {
-                Ok(0) => {
-                    return Err(disk_error(
-                        &io::Error::from_raw_os_error(libc::ENOSPC),
-                        written,
-                    ));
-                }
-                Ok(n) => n,
-                Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-                Err(error) => return Err(disk_error(&error, written)),
-            };
-            written += n as u64;
-            while next < data.len() && n >= data[next].len() - offset {
-                n -= data[next].len() - offset;
-                next += 1;
-                offset = 0;
-            }
-            offset += n;
+/// Appends to an open file.
+fn write(file: Option<&File>, data: &[Bytes]) -> Answer {
+    const PIECES: usize = 64;
+    let mut file = file.ok_or_else(|| disk_error(&not_open(), 0))?;
+    let mut written = 0u64;
+    // Index of the next piece, and how much of it is written.
+    let (mut next, mut offset) = (0, 0);
+    while next < data.len() {
+        let slices: SmallVec<[IoSlice<'_>; PIECES]> = data[next..]
+            .iter()
+            .take(PIECES)
+            .enumerate()
+            .map(|(i, piece)| IoSlice::new(if i == 0 { &piece[offset..] } else { piece }))
+            .collect();
+        if slices.iter().all(|slice| slice.is_empty()) {
+            next += slices.len();
+            offset = 0;
+            continue;
         }
-        Ok(DiskReply::Done)
+        let mut n = match file.write_vectored(&slices) {
+            Ok(0) => {
+                return Err(disk_error(
+                    &io::Error::from_raw_os_error(libc::ENOSPC),
+                    written,
+                ));
+            }
+            Ok(n) => n,
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            Err(error) => return Err(disk_error(&error, written)),
+        };
+        written += n as u64;
+        while next < data.len() && n >= data[next].len() - offset {
+            n -= data[next].len() - offset;
+            next += 1;
+            offset = 0;
+        }
+        offset += n;
     }
+    Ok(DiskReply::Done)
+}
+
+fn not_open() -> io::Error {
+    io::Error::from_raw_os_error(libc::EBADF)
 }
 
 /// Removes or replaces the file at `path` by `unlink`. The system frees a file when its last name and descriptor are gone,

@@ -3,10 +3,13 @@
 //! That a change lies beyond the stop is known only when it has been made, and one call may make many. So the file is played
 //! a second time, up to the last call before that which left no change half made; the changes from there to the stop are
 //! then applied one by one.
+//!
+//! For a file of another release, a [`StandIn`] comes between the calls and the engine.
 
+use super::stand_in::StandIn;
 use super::{End, EventId, Failure, Moment, Needs, Observer, Part, Seen, Stop, apply};
 use crate::calls::{Call, CallReader, Rare, add_output};
-use crate::file::Kind;
+use crate::file::{self, Kind};
 use reprise_engine::changes::wire::{Malformed, Reader};
 use reprise_engine::changes::{Change, Decoder};
 use reprise_engine::config::Config;
@@ -55,6 +58,7 @@ struct Run<'a> {
     observer: Observer<'a>,
     reader: CallReader,
     decoder: Decoder,
+    stand_in: Option<StandIn>,
     /// The calls that were made, and how many may be.
     made: u64,
     most: u64,
@@ -79,6 +83,7 @@ impl<'a> Run<'a> {
             observer,
             reader: CallReader::default(),
             decoder: Decoder::default(),
+            stand_in: (part.header.version != file::VERSION).then(StandIn::default),
             made: 0,
             most,
             whole_after: 0,
@@ -142,26 +147,37 @@ impl<'a> Run<'a> {
 
     fn play_block(&mut self, engine: &mut Engine, block: &mut Reader<'_>) -> Result<(), Failure> {
         while let Some(call) = self.next(block)? {
-            match call {
-                Call::Handle(mut input) => {
+            let now = self.reader.now();
+            match (call, &mut self.stand_in) {
+                (Call::Handle(mut input), stand_in) => {
                     if let Input::Memory(report) = &mut input {
                         report.allocator = self.allocator;
                     }
-                    engine.handle(self.reader.now(), input);
+                    match stand_in {
+                        Some(stand_in) => stand_in.handle(engine, now, input),
+                        None => engine.handle(now, input),
+                    }
                 }
-                Call::Receive(reads) => self.play_turn(engine, &reads, block)?,
-                Call::PollEffect => drop(engine.poll_effect()),
-                Call::PollOutput => drop(engine.poll_output()),
-                Call::Sent(conn, len) => {
+                (Call::Receive(reads), _) => self.play_turn(engine, &reads, block)?,
+                (Call::PollEffect | Call::PollOutput, Some(stand_in)) => {
+                    stand_in.drain(engine, now)
+                }
+                (Call::PollEffect, None) => drop(engine.poll_effect()),
+                (Call::PollOutput, None) => drop(engine.poll_output()),
+                (Call::Sent(conn, _), Some(stand_in)) => stand_in.on_sent(engine, now, conn),
+                (Call::Sent(conn, len), None) => {
                     let diverged =
                         || Failure::Diverged(self.last, self.part.header.version.clone());
                     self.output_sum =
                         add_output(self.output_sum, engine, conn, len).ok_or_else(diverged)?;
                     engine.sent(conn, len);
                 }
-                Call::CountTurns(turns) => engine.count_turns(turns),
-                Call::Rare(call) => self.play_rare(engine, call),
-                Call::Step | Call::Stall | Call::EndTurn => return Err(Malformed.into()),
+                (Call::CountTurns(turns), _) => engine.count_turns(turns),
+                (Call::Rare(call), _) => self.play_rare(engine, call),
+                (Call::Step | Call::Stall | Call::EndTurn, _) => return Err(Malformed.into()),
+            }
+            if self.stand_in.as_ref().is_some_and(|s| s.has_diverged) {
+                self.differs_since_us.get_or_insert(now.unix_us);
             }
             let from = self.log.len();
             engine.drain_changes(&mut self.log);
@@ -176,13 +192,23 @@ impl<'a> Run<'a> {
         reads: &[(ConnId, &[u8])],
         block: &mut Reader<'_>,
     ) -> Result<(), Failure> {
+        if let Some(stand_in) = &mut self.stand_in {
+            reads.iter().for_each(|read| stand_in.on_received(read.0));
+        }
         let mut turn = engine.receive(reads);
         self.after_call(turn.engine(), self.log.len())?;
         while let Some(call) = self.next(block)? {
             match call {
                 Call::Step => drop(turn.step(self.reader.now())),
                 Call::Stall => drop(turn.stall()),
-                Call::EndTurn => return Ok(()),
+                Call::EndTurn if self.stand_in.is_none() => return Ok(()),
+                // This engine may need more steps than the recorded one.
+                Call::EndTurn => {
+                    let (now, from) = (self.reader.now(), self.log.len());
+                    while turn.step(now) {}
+                    turn.drain_changes(&mut self.log);
+                    return Ok(self.after_call(turn.engine(), from)?);
+                }
                 // The server has crashed in this turn.
                 Call::Rare(Rare::OutputSum(_)) => break,
                 _ => return Err(Malformed.into()),
@@ -205,6 +231,7 @@ impl<'a> Run<'a> {
             Rare::ShowRecording(report) => engine.show_recording(report),
             // (A file has it once.)
             Rare::Allocator(name) => self.allocator = name.leak(),
+            Rare::OutputSum(_) if self.stand_in.is_some() => {}
             Rare::OutputSum(recorded) => {
                 if std::mem::take(&mut self.output_sum) != recorded {
                     (self.differs_since_us).get_or_insert(self.reader.now().unix_us);

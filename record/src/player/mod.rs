@@ -2,6 +2,7 @@
 
 mod calls;
 mod changes;
+mod stand_in;
 
 use crate::file::{self, Blocks, Content, Header, Kind, Note, ReadError};
 use reprise_engine::changes::Change;
@@ -85,7 +86,7 @@ pub struct Moment {
     pub last: EventId,
     /// Why it has ended there.
     pub end: End,
-    /// When the replies of the engine first differed from the recorded ones, in Unix microseconds.
+    /// When the engine was first seen to do something else than the recorded one, in Unix microseconds.
     pub differs_since_us: Option<u64>,
 }
 

@@ -327,7 +327,7 @@ impl Recorder {
 
     fn create(&mut self, config: &Config, content: Content) -> u64 {
         let header = Header {
-            version: env!("CARGO_PKG_VERSION").into(),
+            version: file::VERSION.into(),
             now: self.now,
             port: match config.port {
                 0 => config.tls_port,

@@ -130,8 +130,8 @@ pub fn warn(part: &Part, moment: &Moment) {
     if let Some(unix_us) = moment.differs_since_us {
         let (time, version) = (time(unix_us), &part.header.version);
         eprintln!(
-            "{path}: at about {time} the replies differ from the recorded ones, so what follows may not be what \
-             happened; play it with the program that recorded it, Reprise {version}"
+            "{path}: at about {time} this program does not do what the recorded one did, so what follows may not \
+             be what happened; play it with the program that recorded it, Reprise {version}"
         );
     }
 }

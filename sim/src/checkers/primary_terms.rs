@@ -41,6 +41,8 @@ struct NodeState {
     term: Option<u32>,
     /// The term whose data it has, and how much of it.
     data: Option<(u32, Fork)>,
+    /// How much it has of that if the page cache is lost, while no process has synced what a killed one has left there.
+    durable: Option<Fork>,
     /// All terms whose data it ever had: its files may be from any of them.
     held: BTreeSet<u32>,
     /// It is about to take over from a primary that has paused its writes in this time.
@@ -140,7 +142,7 @@ impl PrimaryTerms {
                 });
                 state.held.insert(term);
                 state.term = Some(term);
-                state.data = Some((term, Fork::Nothing));
+                (state.data, state.durable) = (Some((term, Fork::Nothing)), None);
                 term
             }
         };
@@ -239,13 +241,25 @@ impl PrimaryTerms {
             history.terms[term as usize].end = Some(now);
         }
         if let Some((_, had)) = &mut state.data {
-            *had = match *had {
+            *had = match state.durable.take().unwrap_or(*had) {
                 _ if ruled.is_some() || matches!(fork, Fork::Anything | Fork::Everything) => fork,
                 // A replica's files guarantee nothing, and how current they are is not tracked.
                 Fork::Offset(_) => Fork::Anything,
                 // It died before it served anybody: what was durable before is still durable.
                 before => before,
             };
+        }
+    }
+
+    /// Like [`PrimaryTerms::gone`], if the page cache stays and has all that was acknowledged: `fork` is lost only if that
+    /// goes, too, before the next process has synced it.
+    pub fn killed(&mut self, history: &mut History, node: u16, now: Micros, fork: Fork) {
+        let state = &self.nodes[usize::from(node)];
+        let has_all = state.term.is_some() || state.durable.is_some();
+        self.gone(history, node, now, fork);
+        let state = &mut self.nodes[usize::from(node)];
+        if let Some((_, had)) = state.data.as_mut().filter(|_| has_all) {
+            state.durable = Some(std::mem::replace(had, Fork::Nothing));
         }
     }
 

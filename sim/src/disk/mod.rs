@@ -5,6 +5,8 @@
 //!                              │ lost or torn at power failure                    │ survives
 //! ```
 //!
+//! An [append](DiskRequest::is_append) overtakes the requests in the queue, as in the runtime.
+//!
 //! Killing a process only closes its files. A power failure leaves the platter and a random part of what was not
 //! synced: a prefix, some sectors, torn sectors, zeros, or the size without the data; the same for directory entries.
 //! After a failed sync, pages count as clean although they were not written, so the next sync succeeds without them
@@ -77,6 +79,8 @@ pub struct Disk {
     /// Locked files. Only one process uses a disk at a time, so locks never conflict.
     locks: BTreeMap<FileId, String>,
     queue: VecDeque<(OpId, DiskRequest, Micros)>,
+    /// Appends that overtake the queue, with the times at which they are done.
+    appends: VecDeque<(OpId, DiskRequest, Micros)>,
     delays: VecDeque<(Micros, Micros)>,
     /// A corrupted file with its old content, until a process has found the corruption.
     corrupted: Option<(String, Vec<u8>)>,
@@ -155,6 +159,7 @@ impl Disk {
             locks: BTreeMap::new(),
             corrupted: None,
             queue: VecDeque::new(),
+            appends: VecDeque::new(),
             delays: VecDeque::new(),
             events_seen: Vec::new(),
             failed_syncs: 0,
@@ -168,6 +173,7 @@ impl Disk {
         self.open.clear();
         self.locks.clear();
         self.queue.clear();
+        self.appends.clear();
         self.files = Files::from_image(image);
     }
 
@@ -201,20 +207,33 @@ impl Disk {
         self.faults.space = Some(extra);
     }
 
-    /// Queues a request. Returns when it will be done if the disk was idle: call [`Disk::complete`] then. Otherwise its
+    /// Queues a request. Returns when it will be done if it waits for no other: call [`Disk::complete`] then. Otherwise its
     /// turn comes after those before it.
     #[must_use]
     pub fn submit(&mut self, now: Micros, op: OpId, request: DiskRequest) -> Option<Micros> {
+        let may_pass = || !self.queue.iter().any(|(_, earlier, _)| earlier.is_append());
+        let is_busy = !self.queue.is_empty() || !self.appends.is_empty();
+        if request.is_append() && is_busy && may_pass() {
+            let due =
+                now + self.until_appended(now) + 1 + self.rng.exponential(self.settings.op_us);
+            self.appends.push_back((op, request, due));
+            return Some(due);
+        }
         self.queue.push_back((op, request, now));
         (self.queue.len() == 1).then(|| now + self.duration(now))
     }
 
-    /// Executes the first request of the queue. Also returns when the next one will be done.
+    /// Executes an append that is due, or else the first request of the queue. Also returns when the next one of the queue
+    /// will be done, if it begins now.
     pub fn complete(
         &mut self,
         now: Micros,
     ) -> Option<(OpId, Result<DiskReply, DiskError>, Option<Micros>)> {
-        let (op, request, since) = self.queue.pop_front()?;
+        let overtakes = self.appends.front().is_some_and(|&(.., due)| due <= now);
+        let (op, request, since) = match overtakes {
+            true => self.appends.pop_front()?,
+            false => self.queue.pop_front()?,
+        };
         let about = self.event_of(&request);
         let result = self.perform(request);
         self.events_seen
@@ -228,7 +247,7 @@ impl Disk {
         if took > 50 * MS {
             self.delays.push_back((now, took));
         }
-        let next = (!self.queue.is_empty()).then(|| now + self.duration(now));
+        let next = (!overtakes && !self.queue.is_empty()).then(|| now + self.duration(now));
         Some((op, result, next))
     }
 
@@ -295,7 +314,7 @@ impl Disk {
 
     /// Number of unanswered requests.
     pub fn backlog(&self) -> usize {
-        self.queue.len()
+        self.queue.len() + self.appends.len()
     }
 
     /// The process was killed. The request in progress may be half done. The page cache remains, but clean pages may be
@@ -407,8 +426,10 @@ impl Disk {
     fn half_done(&mut self) {
         self.first_failure = None;
 
-        let head = self.queue.pop_front();
+        // (What follows an append has not begun; for what it overtakes, that is one of the outcomes.)
+        let head = self.appends.pop_front().or_else(|| self.queue.pop_front());
         self.queue.clear();
+        self.appends.clear();
         match head {
             Some((_, DiskRequest::Write { file, data }, _)) => {
                 let total: usize = data.iter().map(|piece| piece.len()).sum();
@@ -424,18 +445,25 @@ impl Disk {
         }
     }
 
+    /// How long it takes until all appends that overtake the queue are done.
+    fn until_appended(&self, now: Micros) -> Micros {
+        (self.appends.back()).map_or(0, |&(.., due)| due.saturating_sub(now))
+    }
+
+    /// How long the first request of the queue takes from now. It overtakes no append.
     fn duration(&mut self, now: Micros) -> Micros {
         let is_sync = matches!(
             self.queue.front(),
             Some((_, DiskRequest::Sync { .. } | DiskRequest::SyncDir { .. }, _))
         );
-        if is_sync {
-            let slow = self.rng.exponential(self.faults.slow_sync_us);
-            let left = self.faults.slow_sync_until.saturating_sub(now);
-            1 + self.rng.exponential(self.settings.sync_us) + slow.min(left)
-        } else {
-            1 + self.rng.exponential(self.settings.op_us)
-        }
+        self.until_appended(now)
+            + if is_sync {
+                let slow = self.rng.exponential(self.faults.slow_sync_us);
+                let left = self.faults.slow_sync_until.saturating_sub(now);
+                1 + self.rng.exponential(self.settings.sync_us) + slow.min(left)
+            } else {
+                1 + self.rng.exponential(self.settings.op_us)
+            }
     }
 
     fn writable(&mut self, file: FileId) -> Result<&mut Inode, DiskError> {

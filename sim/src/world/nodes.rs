@@ -390,7 +390,14 @@ impl World<'_> {
         let node = &mut self.nodes[usize::from(id)];
         // (What a stranger loses is not the node's.)
         if !node.is_stranger() {
-            self.terms.gone(&mut self.history, id, now, fork);
+            // Replies wait until the kernel has the write, unless the disk fails.
+            let is_logged = matches!(self.plan.kind, Kind::EverySec | Kind::NoSync)
+                && !node.log_is_switched
+                && node.disk.first_failure.is_none();
+            match is_logged && !power {
+                true => self.terms.killed(&mut self.history, id, now, fork),
+                false => self.terms.gone(&mut self.history, id, now, fork),
+            }
         }
         self.observed[usize::from(id)] = None;
         self.progress[usize::from(id)].on_rest();
@@ -430,7 +437,7 @@ impl World<'_> {
         self.update_reachability_of_all();
     }
 
-    /// Which acknowledged operations may be lost if the node dies now.
+    /// Which acknowledged operations may be lost if the node loses its power now.
     pub(super) fn fork_at_death(&mut self, id: u16) -> Fork {
         let node = &self.nodes[usize::from(id)];
         if !node.persists() {

@@ -103,6 +103,7 @@ fn an_error_of_the_old_file_lasts_until_the_base_is_complete() {
     assert!(node.run("INCR k").starts_with("-MISCONF"));
     node.disk.faults.clear();
     work(&mut node, 200);
+    node.hold = false;
     assert_eq!(node.run("INCR k"), ":2");
 }
 

@@ -566,7 +566,8 @@ fn aborted_shutdown_does_not_mix_two_primaries() {
         node.turn();
         node.settle();
     }
-    assert_eq!(node.run("SHUTDOWN ABORT"), "+OK");
+    // (The reply to REPLICAOF has waited for the disk.)
+    assert_eq!(node.run("SHUTDOWN ABORT"), "+OK +OK");
     node.hold = false;
     node.settle();
     node.receive(conn, append);

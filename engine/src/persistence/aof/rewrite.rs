@@ -112,6 +112,10 @@ impl Aof {
             outbox.notice("Background append only file rewriting started".into());
         }
         if self.state == State::On && self.prepared.is_none() {
+            // Replies will wait for the last sync of this increment: leave little for that one.
+            if let Some(appender) = &mut self.appender {
+                appender.sync_rest(now, outbox);
+            }
             self.prepare(settings, outbox);
             return false;
         }
@@ -156,6 +160,7 @@ impl Aof {
             commands: (!settings.aof_use_rdb_preamble).then(RunningChecksum::default),
             stage,
             base_error: None,
+            replied_to: None,
         };
         self.rewrite = Some(rewrite);
         self.step(now, settings, outbox);
@@ -310,8 +315,14 @@ impl Aof {
                         return self.fail_rewrite(now, why, outbox);
                     }
                     let held = settings.fsync == Fsync::Always && !settings.no_fsync_on_rewrite;
-                    let behind = held && appender.synced < durable;
-                    if behind || appender.busy() || appender.sync_rest(now, outbox) {
+                    // Unless replies wait for syncs, writes pass them, and the file may never be synced to its end.
+                    let needed = match &mut self.rewrite {
+                        Some(rewrite) if !held => *rewrite.replied_to.get_or_insert(durable),
+                        _ => durable,
+                    };
+                    if appender.synced < needed
+                        || held && (appender.busy() || appender.sync_rest(now, outbox))
+                    {
                         return;
                     }
                 }

@@ -70,7 +70,7 @@ fn acknowledged_writes_survive_a_crash_at_any_disk_operation() {
                     operations_older_than_2s(&world),
                 );
                 let must = match (fsync, loss) {
-                    (Fsync::Always, _) => released,
+                    (Fsync::Always, _) | (_, Loss::Nothing) => released,
                     (Fsync::EverySec, _) => old,
                     (Fsync::No, _) => 0,
                 };
@@ -501,52 +501,63 @@ fn always_holds_replies_until_the_sync_and_batches_writes() {
 }
 
 #[test]
-fn a_slow_sync_delays_the_next_write_by_two_seconds() {
-    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
-    world.advance_ms(1500);
-    world.operate();
-    world.hold = true;
-    world.turn();
-    world.answer_held(1);
-    assert_eq!(world.held().len(), 1, "the sync");
-    world.operate();
-    world.turn();
-    assert_eq!(world.held().len(), 1);
-    assert_eq!(world.released, 2, "replies do not wait");
-    world.advance_ms(1900);
-    world.turn();
-    assert_eq!(world.held().len(), 1);
-    world.advance_ms(200);
-    world.turn();
-    assert_eq!(world.held().len(), 2, "the write goes behind the sync");
-    assert_eq!(world.logged("Asynchronous AOF fsync is taking too long"), 1);
-    let info = world.persistence.info(world.now, 0).aof.unwrap();
-    assert_eq!((info.delayed_fsync, info.pending_fsync), (1, 1));
+fn replies_wait_until_the_kernel_has_the_write() {
+    for fsync in [Fsync::EverySec, Fsync::No] {
+        let mut world = World::start(settings(fsync), Disk::default());
+        world.hold = true;
+        // However close they follow each other.
+        for count in 1..500 {
+            world.operate();
+            world.turn();
+            assert_eq!(world.released, count - 1);
+            assert!(world.answer_append());
+            assert_eq!(world.released, count);
+        }
+        (world.restart(Loss::Nothing)).check_recovered(499, 499, "killed");
+    }
 }
 
 #[test]
-fn no_timer_is_left_of_a_delayed_write_when_the_policy_changes() {
+fn writes_pass_a_slow_sync_which_is_reported() {
     let mut world = World::start(settings(Fsync::EverySec), Disk::default());
     world.advance_ms(1500);
-    world.operate();
     world.hold = true;
-    world.turn();
-    world.answer_held(1);
-    world.operate();
-    world.turn();
-    world.persistence.configure(settings(Fsync::Always));
-    world.advance_ms(2100);
-    world.turn();
-    assert_eq!(world.held().len(), 1, "the sync");
+    for count in 1..=6 {
+        world.operate();
+        world.turn();
+        assert!(world.answer_append());
+        assert_eq!((world.released, world.held().len()), (count, 1), "the sync");
+        world.advance_ms(500);
+    }
+    assert_eq!(world.logged("Asynchronous AOF fsync is taking too long"), 1);
+    let info = world.persistence.info(world.now, 0).aof.unwrap();
+    assert_eq!((info.delayed_fsync, info.pending_fsync), (1, 1));
     assert_eq!(world.persistence.deadline(), None);
+    world.answer_held(1);
+    assert_eq!(world.persistence.synced_offset(), Some(world.ends[0].0));
+    (world.restart(Loss::Nothing)).check_recovered(6, 6, "killed");
 }
 
-/// Journals a command of so many bytes that changes nothing.
-fn add_bytes(world: &mut World, bytes: usize) {
-    world
-        .journal
-        .append_command(&[b"PING", &alloc::vec![b'x'; bytes]]);
-    world.journal.seal();
+#[test]
+fn a_first_base_is_completed_although_writes_pass_every_sync() {
+    let off = Settings {
+        append_only: false,
+        ..settings(Fsync::EverySec)
+    };
+    let mut world = World::start(off, Disk::default());
+    world.persistence.set_append_only(true, 0);
+    (world.hold, world.pace) = (true, 1);
+    while world.rewrites_done == 0 {
+        assert!(world.executed() < 200, "{:?}", world.log);
+        world.operate();
+        world.settle();
+        world.answer_append();
+        world.advance_ms(100);
+        world.turn();
+    }
+    let (released, executed) = (world.released, world.executed());
+    world.persistence.configure(settings(Fsync::EverySec));
+    (world.restart(Loss::Nothing)).check_recovered(released, executed, "killed");
 }
 
 /// The size of the oldest request that the disk has not answered, if that is a write.
@@ -558,45 +569,8 @@ fn held_write(world: &World) -> Option<usize> {
 }
 
 #[test]
-fn a_slow_sync_covers_all_that_came_during_the_one_before() {
-    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
-    world.hold = true;
-    add_bytes(&mut world, 10);
-    world.advance_ms(1100);
-    world.settle();
-    for _ in 0..3 {
-        while held_write(&world).is_some() {
-            world.answer_held(1);
-        }
-        let end = world.journal.end();
-        add_bytes(&mut world, 9 << 20);
-        world.advance_ms(1100);
-        world.answer_held(1);
-        assert_eq!(world.persistence.synced_offset(), Some(end));
-    }
-}
-
-#[test]
-fn a_backlog_is_written_in_pieces_that_keep_up_with_clients() {
-    let pieces = |meanwhile: usize| {
-        let mut world = World::start(settings(Fsync::EverySec), Disk::default());
-        world.hold = true;
-        add_bytes(&mut world, 9 << 20);
-        world.settle();
-        [(); 4].map(|()| {
-            let piece = held_write(&world).unwrap();
-            add_bytes(&mut world, meanwhile);
-            world.answer_held(1);
-            piece >> 10
-        })
-    };
-    assert_eq!(pieces(0), [512; 4]);
-    assert_eq!(pieces(1 << 20), [512, 2560, 2560, 2560]);
-}
-
-#[test]
 fn a_kill_between_the_pieces_of_a_backlog_leaves_whole_commands() {
-    for pieces in 2..6 {
+    for pieces in 2..4 {
         let settings = Settings {
             load_truncated: false,
             ..settings(Fsync::EverySec)
@@ -605,12 +579,12 @@ fn a_kill_between_the_pieces_of_a_backlog_leaves_whole_commands() {
         world.hold = true;
         world.journal.select(0);
         for _ in 0..30 {
-            (world.journal).append_command(&[b"SET", &[b'k'; 99_000], b"1"]);
+            (world.journal).append_command(&[b"SET", &alloc::vec![b'k'; 1_500_000], b"1"]);
             world.journal.seal();
             world.settle();
         }
         world.answer_held(pieces);
-        assert!(held_write(&world).is_some_and(|bytes| bytes < 600_000));
+        assert!(held_write(&world).is_some_and(|bytes| bytes < 9 << 20));
         assert!(world.restart(Loss::Nothing).ready, "{pieces}");
     }
 }
@@ -630,6 +604,8 @@ fn starting_a_rewrite_does_not_delay_writes() {
             }
             world.operate();
             world.advance_ms(400);
+            world.settle();
+            while world.answer_append() {}
             world.turn();
             let synced = world.persistence.synced_offset().unwrap();
             let oldest = world.ends.iter().find(|(end, _)| *end > synced);
@@ -652,6 +628,7 @@ fn a_full_disk_refuses_writes_until_it_has_space() {
         .collect();
     world.operate();
     world.turn();
+    assert_eq!(world.released, 1, "no reply waits for space");
     let gate = world.persistence.write_gate().unwrap();
     assert_eq!(
         gate.message(),
@@ -678,31 +655,6 @@ fn a_full_disk_refuses_writes_until_it_has_space() {
         1
     );
     world.restart(Loss::All).check_recovered(1, 1, "room again");
-}
-
-#[test]
-fn only_a_steady_stream_of_writes_is_gathered() {
-    let mut world = World::start(settings(Fsync::EverySec), Disk::default());
-    let mut writes = |commands_per_ms: u64, ms: u64| {
-        let before = world.disk.operations;
-        for _ in 0..ms {
-            world.advance_ms(1);
-            for _ in 0..commands_per_ms {
-                world.operate();
-                world.turn();
-            }
-        }
-        let wait_us = world.persistence.deadline().unwrap() - world.now.mono_us;
-        (world.disk.operations - before, wait_us <= 2000)
-    };
-    assert_eq!(writes(50, 1), (50, false));
-    let (count, is_due_soon) = writes(50, 200);
-    assert!((140..=160).contains(&count) && is_due_soon, "{count}");
-    writes(0, 2);
-    world.turn();
-    let executed = world.executed();
-    let restarted = world.restart(Loss::Nothing);
-    restarted.check_recovered(executed, executed, "the process was killed");
 }
 
 /// KB-83: a later successful sync does not clear a failed one.

@@ -279,6 +279,18 @@ impl World {
         }
     }
 
+    /// Answers the append that was held back, before all other requests; false if there is none.
+    pub fn answer_append(&mut self) -> bool {
+        let at = self.held.iter().position(DiskRequest::is_append);
+        let Some(request) = at.and_then(|at| self.held.remove(at)) else {
+            return false;
+        };
+        let result = self.disk.perform(&request);
+        self.persistence.on_append(self.now, result);
+        self.settle();
+        true
+    }
+
     pub fn held(&self) -> Vec<&DiskRequest> {
         self.held.iter().collect()
     }
