@@ -60,6 +60,7 @@ impl Engine {
     /// Loads the next part of the files; true if there is more.
     pub(super) fn load_step(&mut self, now: Now) -> bool {
         if !self.parts.persistence.loading() {
+            self.loader_db = Default::default();
             return false;
         }
         let delay = self.parts.config.key_load_delay;
@@ -239,7 +240,9 @@ impl Engine {
                     first_hash: None,
                 };
                 let errors = self.parts.stats.unexpected_errors;
-                execute::process(&mut self.parts, &mut session, now, request);
+                if !(self.loader_db).refuses(&mut self.parts, &mut session, request) {
+                    execute::process(&mut self.parts, &mut session, now, request);
+                }
                 keep_transaction(&mut session);
                 let pending = session.out.pending() as usize;
                 session.out.advance(pending);

@@ -103,6 +103,7 @@ pub struct Engine {
     boot: Option<Boot>,
     /// The session for commands of the AOF, while files are loaded.
     loader: Option<Box<Session>>,
+    loader_db: crate::exec::selection::MissingDb,
     /// Loads the events of a snapshot file; lists the expired keys that it has dropped.
     applier: Applier,
     /// `key-load-delay`.
@@ -261,6 +262,7 @@ impl Engine {
             last_upkeep: UpkeepWork::default(),
             boot: None,
             loader: None,
+            loader_db: Default::default(),
             applier: Applier::default(),
             load_delay: KeyDelay::default(),
             save_delay: KeyDelay::default(),

@@ -13,6 +13,7 @@ use crate::exec::execute::Request;
 use crate::exec::long::{self, inner};
 use crate::exec::parts::Parts;
 use crate::exec::propagated::{Origin, fatal_error, keep_transaction};
+use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::Handler;
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
@@ -41,10 +42,11 @@ pub(crate) struct PrimaryStream {
     behind_since_us: Option<u64>,
     /// The next command is a TRIMSLOTS, whose keys are being deleted in steps.
     trims: bool,
+    missing_db: MissingDb,
 }
 
 impl PrimaryStream {
-    fn new() -> PrimaryStream {
+    fn new(missing_db: MissingDb) -> PrimaryStream {
         PrimaryStream {
             bytes: Vec::new(),
             partial: Partial::default(),
@@ -54,6 +56,7 @@ impl PrimaryStream {
             held: false,
             behind_since_us: None,
             trims: false,
+            missing_db,
         }
     }
 }
@@ -69,9 +72,12 @@ impl Engine {
         let id = self.parts.sessions.clients.take_id();
         let mut session = Session::new(id, conn, Listener::Tcp, peer, local, now);
         session.set(alert::TRUSTED, true);
-        session.db = db as usize;
+        let missing_db = MissingDb::of(&self.parts, db);
+        if missing_db.number().is_none() {
+            session.db = db as usize;
+        }
         self.parts.sessions.primary = Some(Box::new(session));
-        self.primary_stream = Some(PrimaryStream::new());
+        self.primary_stream = Some(PrimaryStream::new(missing_db));
     }
 
     /// The replication stream has ended.
@@ -172,7 +178,11 @@ impl Engine {
                     let errors = self.parts.stats.unexpected_errors;
                     link.trims = may_prepare && trim_ahead(&mut self.parts, &session, now, request);
                     link.held = link.trims
-                        || !process(&mut self.parts, &mut session, now, request, may_prepare);
+                        || !(link
+                            .missing_db
+                            .refuses(&mut self.parts, &mut session, request)
+                            || process(&mut self.parts, &mut session, now, request, may_prepare));
+                    keep_transaction(&mut session);
                     if link.held {
                         break false;
                     }
@@ -200,7 +210,7 @@ impl Engine {
             let pending = session.out.pending() as usize;
             session.out.advance(pending);
             if session.multi.is_none() {
-                let db = session.db as u32;
+                let db = link.missing_db.number().unwrap_or(session.db as u32);
                 self.parts.replication.applied(
                     now,
                     &mut self.parts.keyspace.journal,
@@ -264,7 +274,6 @@ fn process(
     };
     inner::before(parts, session.db, request.args, allowed);
     execute::process(parts, session, now, request);
-    keep_transaction(session);
     let Some(write) = inner::after(parts, number, request.args) else {
         return true;
     };

@@ -55,6 +55,7 @@ pub(crate) mod script;
 #[cfg(test)]
 mod script_tests;
 pub(crate) mod scripting;
+pub(crate) mod selection;
 pub(crate) mod slot_keys;
 pub mod slowlog;
 pub mod suspended;

@@ -185,7 +185,7 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ("subscribe", "as psubscribe"),
     ("sunsubscribe", "as psubscribe"),
     ("sync", "tests/replication.rs"),
-    ("trimslots", "between the nodes of a cluster"),
+    ("trimslots", "needs a cluster: tests/peer_streams.rs"),
     ("unsubscribe", "as psubscribe"),
     ("xidmprecord", "for the append-only file"),
 ];

@@ -205,3 +205,18 @@ fn a_failover_is_published_with_its_causes() {
     ];
     assert_eq!(events, expected);
 }
+
+#[test]
+fn an_incomplete_replica_stands_only_when_no_complete_one_is_left() {
+    let mut world = World::with_two_replicas(3);
+    world.configure(3, |settings| settings.replica_validity_factor = 0);
+    world.hosts[3].blocked = true;
+    world.hosts[3].offset = crate::cluster::View::INCOMPLETE_OFFSET;
+    // The other one takes long to win.
+    world.hosts[4].loses_votes = true;
+    world.crash(0);
+    world.run(8 * TIMEOUT);
+    assert!(!world.logged(3, "Start of election delayed"));
+    world.crash(4);
+    world.until(8 * TIMEOUT, "it takes over", |w| w.writable(3, 0));
+}

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::node::{Node, config};
+use super::pair::{ME, OTHER};
 use super::replica::{asked, payloads, snapshot, synchronised};
 use crate::face::ConnId;
 use crate::persistence::tests::disk::{Disk, Loss};
@@ -49,6 +50,11 @@ fn a_transaction_keeps_the_commands_that_can_be_applied() {
     node.receive(link, &stream("MULTI; GET; SET third 1; EXEC"));
     assert_eq!(node.run("EXISTS before after third"), ":3");
     assert_eq!(node.info("replica_unapplied_commands"), "2");
+    let metrics = node.engine.metrics(node.now);
+    let primary = r#"{master_host="10.0.0.9",master_port="7000"}"#;
+    for (name, value) in [("incomplete", 1), ("unapplied_commands", 2)] {
+        assert!(metrics.contains(&format!("redis_replica_{name}{primary} {value}\n")));
+    }
     let info = node.run("INFO replication");
     let first = r"replica_first_unapplied:ERR unknown command \'JSON.SET\' ";
     assert!(info.contains(first) && !info.contains("secret"), "{info}");
@@ -256,4 +262,57 @@ fn a_primary_hands_over_to_an_incomplete_replica_only_by_force() {
     );
     node.advance(200);
     assert_eq!(node.info("master_failover_state"), "failover-in-progress");
+}
+
+#[test]
+fn writes_to_a_missing_database_land_in_no_other() {
+    let files = "databases 2\nappendonly yes\nappendfsync always";
+    let (mut node, link) = replica(files);
+    node.receive(link, &stream("SET kept 1; SELECT 5; FLUSHDB; SET other 1"));
+    // The stream goes on without a SELECT, after a new link and in a new file.
+    node.lose(link);
+    let (link, _) = asked(&mut node);
+    node.receive(link, b"+CONTINUE\r\n");
+    node.advance(1000);
+    let commands = "SET other 2; MULTI; SET other 3; SELECT 0; INCR kept; EXEC";
+    node.receive(link, &stream(commands));
+    let assert_data = |node: &mut Node| assert_eq!(node.run("MGET kept other"), "*2 $1 2 $-1");
+    assert_data(&mut node);
+    assert_data(&mut node.restart(Loss::All, 0));
+}
+
+#[test]
+fn the_keys_of_trimmed_slots_are_deleted_in_steps() {
+    let mut disk = Disk::default();
+    let conf = format!(
+        "{OTHER} 127.0.0.1:1@10001 master - 0 0 1 connected 0-16383\n\
+         {ME} 127.0.0.1:6379@16379 myself,slave {OTHER} 0 0 1 connected\n\
+         vars currentEpoch 1 lastVoteEpoch 0\n"
+    );
+    disk.put("nodes.conf", conf.as_bytes());
+    let mut node = Node::start(config("cluster-enabled yes"), disk);
+    let link = loop {
+        let conn = node.connected();
+        if sent_text(&mut node, conn) == "*1 $4 PING " {
+            break conn;
+        }
+    };
+    let answers = format!(
+        "+PONG\r\n+OK\r\n+OK\r\n+OK\r\n+FULLRESYNC {:b<40} 9\r\n",
+        ""
+    );
+    node.receive(link, answers.as_bytes());
+    node.receive(link, &payloads(&snapshot(&[]))[0]);
+    node.advance(100);
+    let sets: Vec<String> = (0..5000).map(|n| format!("SET {{b}}{n} v")).collect();
+    node.receive(link, &stream(&sets.join("; ")));
+    let keys = |node: &Node| node.engine.parts.keyspace.store.slot_size(3300);
+    assert_eq!(keys(&node), 5000, "{:?}", node.log);
+
+    node.hold = true;
+    node.receive(link, &stream("TRIMSLOTS RANGES 1 3300 3300; SET {b}new v"));
+    assert!((2000..5000).contains(&keys(&node)), "{}", keys(&node));
+    node.hold = false;
+    node.settle();
+    assert_eq!(keys(&node), 1);
 }
