@@ -21,7 +21,25 @@ function read_file(path, depth,    status, text, lines, count, i) {
 # A carriage return ends a line, too.
 function read_lines(text, depth,    lines, count, i) {
     count = split(text, lines, "\r")
-    for (i = 1; i <= count; i++) if (lines[i] !~ /^[ \t]*(#|$)/) read_line(lines[i], depth)
+    for (i = 1; i <= count; i++) if (lines[i] !~ /^[ \t]*(#|$)/) read_line(without_comment(lines[i]), depth)
+}
+
+# The line without a comment at its end, by the server's rule: `#` begins one where no further value is needed.
+function without_comment(line,    i, words, count) {
+    for (i = 2; i <= length(line); i++) {
+        if (substr(line, i - 1, 2) !~ /^[ \t]#$/) continue
+        count = split_words(substr(line, 1, i - 1), words)
+        if (count < 2 || count < needed_words(tolower(words[1]), tolower(words[2]))) continue
+        if (tolower(words[1]) != "user" || substr(line, i + 1, 1) ~ /^[ \t#]?$/) return substr(line, 1, i - 1)
+    }
+    return line
+}
+
+function needed_words(name, option) {
+    if (name != "sentinel") return name == "rename-command" ? 3 : 2
+    if (option == "monitor") return 6
+    if (option ~ /^(known-|rename-command$)/) return 5
+    return option ~ /^(announce|deny|sentinel|current|myid|resolve)/ ? 3 : 4
 }
 
 function read_line(line, depth,    words, name) {

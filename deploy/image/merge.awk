@@ -6,7 +6,7 @@
 #   found    what the sentinels say; these lines always win
 #
 # A directive that is given as before keeps its saved value. One that has changed, is new or is gone loses it.
-# A server includes the given lines, so they are not printed. A sentinel cannot: it would monitor its groups twice.
+# A server includes the given lines, so they are not printed. A sentinel gets them in its file: there a changed address or quorum counts.
 
 {
     part = $1
