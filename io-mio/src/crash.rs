@@ -59,6 +59,7 @@ static ENGINE: AtomicPtr<Recorded> = AtomicPtr::new(ptr::null_mut());
 static ENGINE_THREAD: AtomicUsize = AtomicUsize::new(0);
 static REPORTING: AtomicBool = AtomicBool::new(false);
 static EXIT_ON_PANIC: AtomicBool = AtomicBool::new(false);
+static HIDES_USER_DATA: AtomicBool = AtomicBool::new(false);
 
 /// Installs the panic hook, and the signal handlers if they are enabled. To be called once, on the engine's thread.
 pub fn install(config: &Config, log: &Arc<Logger>) {
@@ -70,6 +71,12 @@ pub fn install(config: &Config, log: &Arc<Logger>) {
     std::panic::set_hook(Box::new(|panic| {
         let thread = std::thread::current();
         let thread = thread.name().unwrap_or("?");
+        // A message that is no literal may quote data.
+        let is_hidden = HIDES_USER_DATA.load(Ordering::Relaxed) && !panic.payload().is::<&str>();
+        let panic = match panic.location() {
+            Some(place) if is_hidden => format!("panicked at {place}:\n*redacted*"),
+            _ => panic.to_string(),
+        };
         end_in_panic(&format!(
             "Reprise {} broke in its thread '{thread}'\n{panic}",
             env!("CARGO_PKG_VERSION")
@@ -79,9 +86,10 @@ pub fn install(config: &Config, log: &Arc<Logger>) {
     configure(config);
 }
 
-/// Applies `crash-log-enabled`, `use-exit-on-panic` and `watchdog-period`.
+/// Applies `crash-log-enabled`, `use-exit-on-panic` and `hide-user-data-from-log`.
 pub fn configure(config: &Config) {
     EXIT_ON_PANIC.store(config.use_exit_on_panic, Ordering::Relaxed);
+    HIDES_USER_DATA.store(config.hide_user_data_from_log, Ordering::Relaxed);
     for signal in FATAL {
         if config.crash_log_enabled {
             handle(

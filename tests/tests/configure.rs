@@ -1,7 +1,8 @@
 //! Configuration files in all forms in which they are saved, the names by which the server may be called, and
 //! containers.
 
-use reprise_tests::server::{subject_is_oracle, subject_path};
+use reprise_tests::server::{Launch, subject_is_oracle, subject_path};
+use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, subject};
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -276,4 +277,87 @@ fn docker_entrypoint_accepts_files_options_and_programs() {
         .output()
         .expect("it runs");
     assert_eq!(other.stdout, b"hello\n");
+}
+
+/// Runs `provoke` on a server with and without `hide-user-data-from-log`. It returns a log, which must have each of the
+/// `secrets` only without it.
+fn check_hidden(secrets: &[&str], provoke: impl Fn(Launch) -> String) {
+    for (hides, is_shown) in [("no", true), ("yes", false)] {
+        let log = provoke(subject().set("hide-user-data-from-log", hides));
+        for secret in secrets {
+            assert_eq!(log.contains(secret), is_shown, "{secret}\n{log}");
+        }
+        assert_eq!(log.contains("*redacted*"), !is_shown, "{log}");
+        assert!(!log.contains(['\u{fdd0}', '\u{fdd1}']), "{log}");
+    }
+}
+
+#[test]
+fn requests_and_clients_can_be_hidden_from_the_log_and_the_crash_report() {
+    if subject_is_oracle() {
+        return;
+    }
+    let secrets = [
+        "secret-key",
+        "secret-name",
+        "secret-user",
+        "SECRETCODE",
+        "secret-password",
+    ];
+    check_hidden(&secrets, |launch| {
+        let launch = launch.set("client-query-buffer-limit", "1mb");
+        let mut server = launch.set("enable-debug-command", "yes").start();
+        server.ok("ACL SETUSER secret-user on nopass +@all ~*");
+        let [mut large, mut crashing] = [(); 2].map(|()| {
+            let mut conn = server.conn();
+            conn.ok("HELLO 2 AUTH secret-user x SETNAME secret-name");
+            conn
+        });
+        assert!(
+            large
+                .run("CLIENT INFO")
+                .text()
+                .contains(" name=secret-name ")
+        );
+        large.cmd(&["EVAL", "return redis.error_reply('SECRETCODE x')", "0"]);
+        assert_eq!(large.info("errorstats", "errorstat_SECRETCODE"), "count=1");
+        let head = b"*3\r\n$3\r\nSET\r\n$10\r\nsecret-key\r\n$9000000\r\n";
+        large.send_raw(&[&head[..], &vec![b'x'; 1_100_000]].concat());
+        edit(&server, |text| {
+            (text + "requirepass secret-password x\n").into()
+        });
+        server.signal("HUP");
+        until(SOON, "both are logged", || {
+            let log = server.log();
+            log.contains("max query buffer length") && log.contains("stays as it is")
+        });
+        crashing.send(&["DEBUG", "PANIC"]);
+        until(SOON * 3, "the report is written", || {
+            server.log().contains("BUG REPORT END")
+        });
+        server.wait_exit();
+        server.log()
+    });
+}
+
+#[test]
+fn what_cannot_be_loaded_can_be_hidden_from_the_log() {
+    if subject_is_oracle() {
+        return;
+    }
+    check_hidden(&["secret-group", "secret-key"], |launch| {
+        let commands: [&[&str]; 2] = [
+            &["XADD", "s", "1-1", "a", "b"],
+            &["XGROUP", "SETID", "s", "secret-group", "0"],
+        ];
+        let aof = commands.map(reprise_tests::resp::command).concat();
+        let mut server = (launch.set("appendonly", "yes"))
+            .start_with(|dir| fs::write(dir.join("appendonly.aof"), &aof).expect("a file"));
+        server.kill();
+        fs::remove_dir_all(server.path("appendonlydir")).expect("its files");
+        let key = b"\x00\x0asecret-key\x01v";
+        let twice = [&b"REDIS0009"[..], key, key, b"\xff", &[0; 8]].concat();
+        fs::write(server.path("dump.rdb"), twice).expect("a file");
+        server.restart_fails()
+    });
 }

@@ -34,7 +34,7 @@ pub(crate) fn warn_of_first_arg_rules<'a>(
             let text = alloc::format!(
                 "Deprecation warning: Allowing a first arg of an otherwise blocked command is a misuse of ACL and may \
                  get disabled in the future (offender: {})",
-                alloc::string::String::from_utf8_lossy(rule)
+                crate::resp::user_data(rule)
             );
             parts.log(LogLevel::Warning, text);
         }

@@ -15,7 +15,7 @@ use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
 use crate::exec::parts::{Parts, Server, condition};
 use crate::face::Now;
-use crate::resp::{list_value, one_line};
+use crate::resp::{list_value, one_line, unmarked, user_data};
 
 /// What the sections report from.
 struct Report<'a> {
@@ -90,6 +90,7 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 Shown::Never => false,
             }
     });
+    let text = unmarked(text, false);
     match s.parts.sentinel {
         None => s.session.out.verbatim(text.as_bytes()),
         // (As Redis's do.)
@@ -100,6 +101,11 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// All sections, for callers other than a client.
 pub(crate) fn report(parts: &Parts, now: Now) -> String {
+    unmarked(marked_report(parts, now), false)
+}
+
+/// All sections, with users' data marked for the log.
+pub(super) fn marked_report(parts: &Parts, now: Now) -> String {
     let report = Report {
         now,
         parts,
@@ -717,7 +723,7 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
 
 fn errorstats(s: &Report<'_>, out: &mut String) -> Result {
     for (code, count) in &s.parts.stats.errors {
-        let code = String::from_utf8_lossy(code);
+        let code = user_data(code);
         write!(out, "errorstat_{code}:count={count}\r\n")?;
     }
     Ok(())

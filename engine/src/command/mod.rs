@@ -73,7 +73,7 @@ pub fn sentinel_catalogue() -> crate::acl::Catalogue {
 /// The state of a crashing server for the crash report: INFO, the clients and the current or last command.
 pub(crate) fn crash_report(parts: &Parts, now: Now) -> String {
     let mut text = String::from("\n------ INFO OUTPUT ------\n");
-    text += &info::report(parts, now);
+    text += &info::marked_report(parts, now);
     text += "\n------ CLIENT LIST OUTPUT ------\n";
     for session in parts.sessions.clients.iter() {
         text += &describe(parts, session, now);
@@ -83,5 +83,5 @@ pub(crate) fn crash_report(parts: &Parts, now: Now) -> String {
         text += "\n------ CURRENT CLIENT INFO ------\n";
         text += &alloc::format!("id={id} conn={conn:?} cmd={command}\n");
     }
-    text
+    crate::resp::unmarked(text, parts.config.hide_user_data_from_log)
 }

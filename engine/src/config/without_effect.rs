@@ -44,7 +44,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "extended-redis-compatibility",
         "the server always calls itself Redis",
     ),
-    ("hide-user-data-from-log", "the log never shows users' data"),
     ("hz", "timers do not depend on a rate"),
     (
         "ignore-warnings",

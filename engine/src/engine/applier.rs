@@ -12,6 +12,7 @@ use crate::data::access;
 use crate::exec::libraries;
 use crate::face::Now;
 use crate::rdb::{Event, ITEM_AUX, Plain};
+use crate::resp::user_data;
 use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
 use crate::store::{ItemMeta, Store};
@@ -163,7 +164,7 @@ impl Applier {
                     }
                     Ok(false) => Err(duplicate_key(db, &key)),
                     Err(why) => {
-                        let key = String::from_utf8_lossy(&key);
+                        let key = user_data(&key);
                         Err(corrupt(&format!("key '{key}': {why}")))
                     }
                 }
@@ -215,7 +216,7 @@ impl Applier {
 }
 
 fn duplicate_key(db: u32, key: &[u8]) -> String {
-    let key = String::from_utf8_lossy(key);
+    let key = user_data(key);
     format!("RDB has duplicated key '{key}' in DB {db}")
 }
 

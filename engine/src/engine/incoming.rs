@@ -189,8 +189,7 @@ impl IncomingSnapshot {
                     self.apply(event, &rules);
                 }
                 Err(error) => {
-                    let hides_key = config.hide_user_data_from_log;
-                    let text = self.decoder.explain_with_key(&error.kind, hides_key);
+                    let text = self.decoder.explain_with_key(&error.kind);
                     self.failed = Some(format!("{text} (at offset {})", error.offset));
                 }
             }

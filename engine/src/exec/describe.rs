@@ -9,7 +9,7 @@ use super::tracking;
 use crate::client::tracking::Mode;
 use crate::client::{Blocked, Scope, Session, alert};
 use crate::face::{Address, Now};
-use crate::resp::Arg;
+use crate::resp::{Arg, user_data};
 use crate::value::number::write_i64;
 
 /// The letters of a session's capabilities (CLIENT CAPA).
@@ -56,8 +56,23 @@ pub fn write_flags(out: &mut Vec<u8>, parts: &Parts, session: &Session) {
     }
 }
 
-/// The line of CLIENT LIST for a client, without a line end.
+/// A client for the log: its line of CLIENT LIST, in which the names are marked as users' data.
 pub fn describe(parts: &Parts, session: &Session, now: Now) -> String {
+    let mark = |field: &str| match field.split_once('=') {
+        Some((label @ ("name" | "user"), name)) if !name.is_empty() => {
+            alloc::format!("{label}={}", user_data(name))
+        }
+        _ => field.into(),
+    };
+    let fields: Vec<String> = client_line(parts, session, now)
+        .split(' ')
+        .map(mark)
+        .collect();
+    fields.join(" ")
+}
+
+/// The line of CLIENT LIST for a client, without a line end.
+pub fn client_line(parts: &Parts, session: &Session, now: Now) -> String {
     let mut line = Vec::with_capacity(LINE);
     write_line(&mut line, parts, session, now);
     String::from_utf8_lossy(&line).into_owned()

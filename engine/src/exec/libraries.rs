@@ -267,7 +267,7 @@ pub fn refresh(parts: &mut Parts) {
     }
     parts.scripts.libraries = libraries;
     for why in broken {
-        let why = alloc::string::String::from_utf8_lossy(&why).into_owned();
+        let why = crate::resp::user_error(why);
         let line = alloc::format!("A function library cannot be used: {why}");
         parts.log(LogLevel::Warning, line);
     }

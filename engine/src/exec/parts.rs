@@ -202,7 +202,7 @@ impl Parts {
     pub fn log(&mut self, level: LogLevel, text: impl Into<alloc::string::String>) {
         self.pending.outbox.push_back(Effect::Log {
             level,
-            text: text.into(),
+            text: crate::resp::unmarked(text.into(), self.config.hide_user_data_from_log),
         });
     }
 
@@ -284,6 +284,7 @@ impl Parts {
         if let Some(session) = self.sessions.clients.get(conn) {
             let client = super::describe::describe(self, session, now);
             let start = query[..query.len().min(64)].escape_ascii();
+            let start = crate::resp::user_data(alloc::format!("{start}"));
             self.log(
                 LogLevel::Warning,
                 alloc::format!(

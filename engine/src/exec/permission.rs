@@ -160,7 +160,7 @@ pub(crate) fn check(
     let user = parts.acl.name(session.user).to_vec();
     let client = match client {
         Some(describe) => describe(parts),
-        None => super::describe::describe(parts, session, now),
+        None => super::describe::client_line(parts, session, now),
     };
     log_denial(parts, now, reason, context, object, &user, client);
     Err(denied)
@@ -251,7 +251,7 @@ pub(crate) fn authenticate(
         } else {
             Context::TopLevel
         };
-        let client = super::describe::describe(s.parts, s.session, s.now);
+        let client = super::describe::client_line(s.parts, s.session, s.now);
         log_denial(s.parts, s.now, Reason::Auth, context, word, name, client);
         return Err(CommandError::fixed(
             "WRONGPASS invalid username-password pair or user is disabled.",
@@ -289,7 +289,7 @@ pub(crate) fn authenticate_by_certificate(
         session.authenticated = true;
         update_session(&parts.acl, &mut session);
     } else if let Some(name) = names.last() {
-        let client = super::describe::describe(parts, &session, now);
+        let client = super::describe::client_line(parts, &session, now);
         let (reason, context) = (Reason::Certificate, Context::TopLevel);
         log_denial(parts, now, reason, context, b"", name, client);
     }

@@ -11,6 +11,7 @@ use crate::client::{Session, alert};
 use crate::config::{Config, PropagationErrorBehavior};
 use crate::data::error::CommandError;
 use crate::face::LogLevel;
+use crate::resp::user_error;
 
 /// Where a command came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,7 +99,7 @@ fn log_error(
     parts.stats.unexpected_errors += 1;
     let text = format!(
         "== CRITICAL == This {us} is sending an error to its {them}: '{}' after processing the command '{}'",
-        String::from_utf8_lossy(&error.0),
+        user_error(&error.0),
         command.map_or("<unknown>", |command| command.name),
     );
     parts.log(LogLevel::Warning, text);

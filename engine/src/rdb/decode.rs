@@ -762,14 +762,14 @@ impl Decoder {
         }
     }
 
-    /// The same, with the key at which it has failed, if any. The key's name is left out with `hides_key`.
-    pub(crate) fn explain_with_key(&self, kind: &RdbErrorKind, hides_key: bool) -> String {
+    /// The same, with the key at which it has failed, if any, marked as users' data.
+    pub(crate) fn explain_with_key(&self, kind: &RdbErrorKind) -> String {
         let (text, db) = (self.explain(kind), self.db);
         match self.key_under_way() {
             None => text,
-            Some(_) if hides_key => format!("{text}; in a key of DB {db}"),
             Some(key) => {
                 let shown = key[..key.len().min(SHOWN_KEY_BYTES)].escape_ascii();
+                let shown = crate::resp::user_data(shown.to_string());
                 format!("{text}; in the key '{shown}' of DB {db}")
             }
         }

@@ -60,7 +60,7 @@ impl Facts {
             Event::EmptyKey { key } => {
                 self.empty_keys += 1;
                 if self.empty_keys <= EMPTY_KEYS_LOGGED {
-                    let key = String::from_utf8_lossy(key);
+                    let key = crate::resp::user_data(key);
                     log(
                         LogLevel::Warning,
                         format!("rdbLoadObject skipping empty key: {key}"),

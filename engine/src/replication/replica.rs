@@ -716,7 +716,8 @@ impl Following {
         }
         let Some(payload) = Payload::parse(line) else {
             let line = format!(
-                "Bad protocol from MASTER, the first byte is not '$' (we received '{text}'), are you sure the host and port are right?"
+                "Bad protocol from MASTER, the first byte is not '$' (we received '{}'), are you sure the host and port are right?",
+                crate::resp::user_data(line)
             );
             return self.retry_now(cx, line);
         };

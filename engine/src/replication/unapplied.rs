@@ -135,7 +135,8 @@ impl Replication {
             failures.map_or(0, |failures| failures.count),
         )?;
         if let Some(Unapplied { first, .. }) = &self.unapplied {
-            write!(out, "replica_first_unapplied:{}\r\n", list_value(first))?;
+            let first = crate::resp::user_data(list_value(first));
+            write!(out, "replica_first_unapplied:{first}\r\n")?;
         }
         if let Some(failures) = failures {
             let error = list_value(&failures.reason);

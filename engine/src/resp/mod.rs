@@ -8,6 +8,7 @@ mod output;
 mod push;
 mod reply;
 mod request;
+mod user_data;
 mod words;
 
 pub(crate) use decode::decode_after_name;
@@ -20,5 +21,6 @@ pub use output::Output;
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer};
 pub use request::{write_command, write_header, write_word};
+pub(crate) use user_data::{unmarked, user_data, user_error};
 pub(crate) use words::split_words_until;
 pub use words::{quote, split_words, word};

@@ -1,6 +1,7 @@
 //! SIGHUP: reads the configuration again, and applies what can change at run time.
 
 use super::Server;
+use crate::args::LoadError;
 use crate::limits;
 use reprise_engine::Input;
 
@@ -18,7 +19,15 @@ impl Server {
                 let config = Box::new(config);
                 self.inputs.push(Input::Reload { config, names });
             }
-            Err(error) => {
+            Err(mut error) => {
+                // The line may have a password, and the reason may quote it.
+                if self.engine.config().hide_user_data_from_log
+                    && let LoadError::Invalid { error, .. } = &mut error
+                    && let Some((_, line)) = &mut error.line
+                {
+                    *line = "*redacted*".into();
+                    error.reason = "the line is not valid".into();
+                }
                 let text = format!("The configuration stays as it is: {}", error.line());
                 self.log.warning(&text);
                 self.environment.supervisor.reloaded();

@@ -165,7 +165,7 @@ pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(),
         Err(why) => (
             Progress::Failed,
             LogLevel::Warning,
-            format!("has failed: {why}"),
+            format!("has failed: {}", crate::resp::user_error(why)),
         ),
     };
     report.error = result.clone().err().unwrap_or_default();

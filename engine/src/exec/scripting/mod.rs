@@ -208,7 +208,7 @@ impl Running {
     /// To be called if it goes on after its first step: its client may be gone when a command is denied.
     fn remember_client(&mut self, parts: &Parts, caller: &Session) {
         if caller.is(alert::LIMITED) {
-            self.client = super::describe::describe(parts, caller, self.start);
+            self.client = super::describe::client_line(parts, caller, self.start);
         }
     }
 

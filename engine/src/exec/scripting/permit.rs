@@ -11,7 +11,7 @@ use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::exec::demotion;
-use crate::exec::describe::describe;
+use crate::exec::describe::client_line;
 use crate::exec::execute::Request;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::redirect::{CROSS_SLOT, redirect};
@@ -141,7 +141,7 @@ pub(super) fn check_command(
     }
     if running.session.is(alert::LIMITED) {
         let client = |parts: &Parts| match caller.or(parts.sessions.clients.get(running.caller)) {
-            Some(caller) => describe(parts, caller, running.start),
+            Some(caller) => client_line(parts, caller, running.start),
             None => running.client.clone(),
         };
         let (session, start) = (&running.session, running.start);

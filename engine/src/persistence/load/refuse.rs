@@ -20,7 +20,7 @@ impl Load {
 
     /// Ends loading: there is no command of this name.
     pub fn reject_command(&mut self, name: &[u8], settings: &Settings, outbox: &mut Outbox) {
-        let name = String::from_utf8_lossy(name);
+        let name = crate::resp::user_data(name);
         let text = format!(
             "Unknown command '{name}' reading the append only file {}",
             self.file_name()
@@ -122,7 +122,7 @@ impl Load {
                 terminating,
             ],
             kind => {
-                let text = decoder.map(|decoder| decoder.explain_with_key(kind, false));
+                let text = decoder.map(|decoder| decoder.explain_with_key(kind));
                 vec![
                     inside(&text.unwrap_or_else(|| kind.to_string())),
                     terminating,

@@ -197,7 +197,7 @@ fn damage_in_the_middle_is_refused_with_redis_messages() {
     );
     assert_refused(
         &start(&[("a.incr.aof", b"*1\r\n$4\r\nNOPE\r\n")]),
-        "Unknown command 'NOPE' reading the append only file a.incr.aof",
+        "Unknown command '\u{fdd0}NOPE\u{fdd1}' reading the append only file a.incr.aof",
     );
 }
 

@@ -192,7 +192,7 @@ impl Following {
             Some(Step::Auth) if error => {
                 let line = format!(
                     "Unable to AUTH to MASTER: {}",
-                    String::from_utf8_lossy(line)
+                    crate::resp::user_error(line)
                 );
                 return self.retry_later(cx, line);
             }

@@ -49,7 +49,10 @@ impl Following {
                 return self.send_options(cx);
             }
             Step::Auth if error => {
-                let line = format!("Unable to AUTH to MASTER: {}", text());
+                let line = format!(
+                    "Unable to AUTH to MASTER: {}",
+                    crate::resp::user_error(line)
+                );
                 return self.retry_later(cx, line);
             }
             Step::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {

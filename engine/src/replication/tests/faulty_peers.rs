@@ -68,7 +68,7 @@ impl Server {
                     self.repl.connected(self.now, &mut self.journal, conn);
                 }
                 Action::Close { .. } => self.closed += 1,
-                Action::Log { text, .. } => self.log.push(text),
+                Action::Log { text, .. } => self.log.push(crate::resp::unmarked(text, false)),
                 Action::PayloadEnd { .. } => self.repl.loaded(self.now, &mut self.journal, None),
                 Action::Send { bytes, .. } => self.sent.extend_from_slice(&bytes),
                 Action::Stream(bytes) => {

@@ -564,7 +564,7 @@ impl World {
             }
             Action::FailoverOver => {}
             Action::Demoted | Action::Rewound => {}
-            Action::Log { text, .. } => self.nodes[n].log.push(text),
+            Action::Log { text, .. } => self.nodes[n].log.push(crate::resp::unmarked(text, false)),
             Action::Payload(bytes) => self.nodes[n].payload.extend_from_slice(&bytes),
             Action::PayloadAbort => {
                 self.nodes[n].payload.clear();
