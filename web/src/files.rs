@@ -71,6 +71,7 @@ const FILES: &[(&str, &str)] = files![
     "style/base.css",
     "style/views.css",
     "topology/cluster.js",
+    "topology/incomplete.js",
     "topology/picture.js",
     "topology/replication.js",
     "topology/ring.js",

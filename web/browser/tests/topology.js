@@ -55,6 +55,22 @@ export default {
     await tab.sees(".node.self", "link down");
   },
 
+  async "a replica that cannot apply a command"({ servers, tab }) {
+    const primary = await servers.start(["repl-diskless-sync-delay 0"]);
+    const replica = await servers.start([`replicaof 127.0.0.1 ${primary.port}`, "databases 2"]);
+    await tab.open(primary, "topology");
+    await tab.sees(node(tab, replica, ".good"), "up to date");
+    await primary.all([
+      ["SELECT", 5],
+      ["SET", "key", "value"],
+    ]);
+    await tab.sees(node(tab, replica, ".doubtful"), "incomplete");
+    for (const view of ["now", "topology"]) {
+      await tab.open(replica, view);
+      await tab.sees(".problem:visible", "2 commands of its primary. The first: select: ERR DB index is out of range");
+    }
+  },
+
   async "a cluster whose slots move and whose node fails"({ servers, tab }) {
     const [first, second, third, replica] = await startCluster(servers);
     await first.call("SET", "b", "in slot 3300");

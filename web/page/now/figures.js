@@ -1,6 +1,7 @@
 // The panels that need only INFO: the server, requests, hits and memory.
 
 import { keyCounts } from "../client/info.js";
+import { incompleteWarning } from "../topology/incomplete.js";
 import { facts, note } from "../ui/dom.js";
 import { count, duration, percent, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
@@ -14,7 +15,7 @@ export function serverPanel(read) {
   return new Panel({ title: "Server", everyMs: 1000, width: "full" }, async () => {
     const info = await read();
     const hasData = info.redis_mode !== "sentinel";
-    return facts([
+    const figures = facts([
       ["Version", `${info.reprise_version} (as Redis ${info.redis_version})`],
       ["Role", ROLES[info.role] ?? "sentinel"],
       ["Port", info.tcp_port],
@@ -24,6 +25,7 @@ export function serverPanel(read) {
       hasData && ["Expired", count(BigInt(info.expired_keys))],
       hasData && ["Evicted", count(BigInt(info.evicted_keys))],
     ]);
+    return [incompleteWarning(info), figures];
   });
 }
 

@@ -3,6 +3,7 @@
 import { readInfo, rowsOf } from "../client/info.js";
 import { facts, note } from "../ui/dom.js";
 import { count, counted, duration, size } from "../ui/format.js";
+import { incompleteWarning } from "./incomplete.js";
 import { address, picture } from "./picture.js";
 
 export async function drawReplication(session, width) {
@@ -13,10 +14,12 @@ export async function drawReplication(session, width) {
     title: `port ${info.tcp_port}`,
     role: isReplica ? "replica" : "primary",
     detail: isReplica ? linkState(info) : counted(replicas.length, "replica"),
+    health: info.replica_incomplete === "1" ? "doubtful" : "good",
     isSelf: true,
     unlinked: isReplica && info.master_link_status !== "up",
   };
   return [
+    incompleteWarning(info),
     facts([
       ["Offset", count(BigInt(info.master_repl_offset))],
       ["Backlog", `${size(info.repl_backlog_histlen)} of ${size(info.repl_backlog_size)}`],
@@ -63,9 +66,10 @@ function replica(row, primaryOffset) {
   return {
     title: address(row.ip, row.port),
     role: "replica",
-    health: online && !silent ? "good" : "doubtful",
+    health: online && !silent && !row.incomplete ? "good" : "doubtful",
     detail: online
-      ? lag(primaryOffset, row.offset) + (silent ? `, silent ${duration(1000 * row.lag)}` : "")
+      ? (row.incomplete ? "incomplete" : lag(primaryOffset, row.offset)) +
+        (silent ? `, silent ${duration(1000 * row.lag)}` : "")
       : `synchronising (${row.state})`,
   };
 }
