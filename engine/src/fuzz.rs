@@ -262,8 +262,13 @@ pub fn session(data: &[u8]) {
     converse(data, Listener::Tcp);
 }
 
-/// Like [`session`], but the first client speaks memcached's protocol.
+/// Like [`session`], but the first client speaks memcached's protocol: the text or the binary one, by its first byte. The input
+/// is also taken for a datagram, which stays complete when a request is appended.
 pub fn memcached(data: &[u8]) {
+    if let Some(requests) = crate::memcached::whole_conversation(data.get(1..).unwrap_or_default())
+    {
+        assert!(crate::memcached::whole_conversation(&requests).is_some());
+    }
     converse(data, Listener::Memcached);
 }
 
@@ -461,6 +466,14 @@ mod tests {
         (
             "memcached",
             include_bytes!("../../fuzz/seeds/memcached/commands"),
+        ),
+        (
+            "memcached",
+            include_bytes!("../../fuzz/seeds/memcached/binary"),
+        ),
+        (
+            "memcached",
+            include_bytes!("../../fuzz/seeds/memcached/lists"),
         ),
         ("rdb", include_bytes!("../../fuzz/seeds/rdb/hashes")),
         ("rdb", include_bytes!("../../fuzz/seeds/rdb/strings")),

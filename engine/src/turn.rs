@@ -28,7 +28,6 @@ use crate::exec::memcached;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::scripting;
 use crate::face::{ConnId, Now};
-use crate::memcached::Frame;
 use crate::planted::{self, Bug};
 use crate::resp::{Arg, ProtocolError, split_words};
 
@@ -339,12 +338,11 @@ impl<'a> Turn<'a> {
                         inline = split_words(&bytes[..line]).unwrap_or_default();
                         inline.iter().map(Vec::as_slice).collect()
                     }
-                    // (The line alone: a block may be a password.)
-                    RequestKind::Memcached {
-                        frame: Frame::Whole { line },
-                        ..
-                    } => crate::memcached::words(&bytes[..line as usize]).collect(),
-                    RequestKind::Broken(_) | RequestKind::Memcached { .. } => return,
+                    RequestKind::Memcached { frame, .. } => match frame.shown(bytes) {
+                        Some(words) => words.into_vec(),
+                        None => return,
+                    },
+                    RequestKind::Broken(_) => return,
                 };
                 (source.conn, item.len, words)
             }
@@ -451,7 +449,11 @@ impl<'a> Turn<'a> {
             },
             RequestKind::Broken(error) => refuse_invalid(parts, &mut session, now, error),
             RequestKind::Memcached { frame, hash } => {
-                memcached::process(parts, &mut session, now, (frame, bytes), hash);
+                if memcached::process(parts, &mut session, now, (frame, bytes), hash) {
+                    let conn = session.conn;
+                    self.end_request(now, at, session, (processed, reply_from));
+                    return self.engine.parts.unblock(conn);
+                }
             }
         }
         self.end_request(now, at, session, (processed, reply_from));

@@ -256,6 +256,8 @@ pub struct Session {
     pub transaction_flags: u32,
     /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
     pub skip_bytes: u32,
+    /// What else memcached's protocols keep.
+    pub(crate) memcached: crate::memcached::Connection,
     /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
     pub(crate) is_held_up: bool,
     /// While [`Session::commands`] has this value, the next request is known to be a long write.
@@ -298,6 +300,7 @@ impl Session {
                 0
             },
             skip_bytes: 0,
+            memcached: Default::default(),
             user: UserId::DEFAULT,
             authenticated: false,
             db: 0,

@@ -160,6 +160,9 @@ choices! {
         Local7 = "local7",
     }
 
+    /// Which protocols memcached's clients may speak.
+    MemcachedProtocol { Auto = "auto", Ascii = "ascii", Binary = "binary", }
+
     /// Whether TLS clients must show a certificate.
     TlsAuthClients { No = "no", Yes = "yes", Optional = "optional", }
 

@@ -10,8 +10,8 @@
 use super::checks;
 use super::choices::{
     AclPubsubDefault, AppendFsync, ClusterConfigSaveBehavior, ClusterPreferredEndpointType,
-    ClusterRebalance, LogFormat, LogLevel, LogTimestampFormat, MaxmemoryPolicy, OomScoreAdj,
-    PropagationErrorBehavior, ProtectedAction, RdbCompatibility, ReplDisklessLoad,
+    ClusterRebalance, LogFormat, LogLevel, LogTimestampFormat, MaxmemoryPolicy, MemcachedProtocol,
+    OomScoreAdj, PropagationErrorBehavior, ProtectedAction, RdbCompatibility, ReplDisklessLoad,
     SanitizeDumpPayload, Supervised, SyslogFacility, TlsAuthClients, TlsAuthClientsUser,
     VersionCheck,
 };
@@ -277,7 +277,15 @@ directives! {
     // memcached's protocol; not in Redis.
     /// 0 disables it.
     memcached_port: u16 = 0, "memcached-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
-    memcached_udp_port: u16 = 0, "memcached-udp-port" => PORT, [UNLISTED | IMMUTABLE];
+    memcached_tls_port: u16 = 0, "memcached-tls-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
+    memcached_udp_port: u16 = 0, "memcached-udp-port" => PORT, [UNLISTED | APPLIED_BY_RUNTIME];
+    /// Listeners that do not follow `bind`: each is `host:port` or `tls:host:port`; separated by spaces or commas.
+    memcached_listen: String = text(""), "memcached-listen" => MAY_BE_EMPTY, [UNLISTED | IMMUTABLE];
+    memcached_protocol: MemcachedProtocol = MemcachedProtocol::Auto, "memcached-protocol", [UNLISTED];
+    /// Whether these clients may list the items.
+    memcached_dump: bool = true, "memcached-dump", [UNLISTED];
+    /// Whether they have the command `shutdown`.
+    memcached_shutdown: bool = false, "memcached-shutdown", [UNLISTED];
     memcached_unixsocket: String = text(""), "memcached-unixsocket", [UNLISTED | IMMUTABLE];
     memcached_max_item_size: u64 = MEGABYTE as u64, "memcached-max-item-size" => Rule::memory(1024, 512 << 20), [UNLISTED];
 

@@ -17,13 +17,14 @@ use crate::store::{Deadline, ItemMeta, Key, Place};
 use crate::value::number::ItoaBuffer;
 
 /// Larger times are Unix times.
-const RELATIVE_MAX_S: i32 = 30 * 24 * 60 * 60;
+const RELATIVE_MAX_S: i64 = 30 * 24 * 60 * 60;
 
 /// The highest bit of a version that is a hash: below 2⁶³ for clients with signed numbers, and above all versions from the clock.
 pub(crate) const HASHED_VERSION: u64 = 1 << 62;
 
 /// The expiry, in Unix milliseconds, that a time of the protocol means.
-pub(crate) fn deadline(now: Now, time: i32) -> Option<u64> {
+pub(crate) fn deadline(now: Now, time: impl Into<i64>) -> Option<u64> {
+    let time = time.into();
     match time {
         0 => None,
         ..0 => Some(1),
@@ -223,6 +224,14 @@ fn renewed(d: &Data<'_>, place: Place, cas: u64) -> ItemMeta {
     }
 }
 
+/// The number that the string at a place is.
+pub(crate) fn number(d: &Data<'_>, place: Place) -> Result<u64, Unchanged> {
+    match core::str::from_utf8(text(d, place).trim_ascii()).map(str::parse) {
+        Ok(Ok(number)) => Ok(number),
+        _ => Err(Unchanged::NotNumeric),
+    }
+}
+
 /// Adds to a number of 64 bits, which wraps around, or subtracts down to 0. Returns its new place.
 pub(crate) fn count(
     d: &mut Data<'_>,
@@ -231,10 +240,7 @@ pub(crate) fn count(
     (delta, up): (u64, bool),
     cas: u64,
 ) -> Result<Place, Unchanged> {
-    let old = core::str::from_utf8(text(d, place).trim_ascii()).map(str::parse::<u64>);
-    let Ok(Ok(old)) = old else {
-        return Err(Unchanged::NotNumeric);
-    };
+    let old = number(d, place)?;
     let new = if up {
         old.wrapping_add(delta)
     } else {

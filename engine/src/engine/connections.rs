@@ -109,7 +109,9 @@ impl Engine {
             || match session.blocked.as_deref() {
                 None => is_patient && session.out.waits_for().is_some(),
                 Some(Blocked::Migrate | Blocked::Reload | Blocked::Save | Blocked::Steps) => true,
-                Some(Blocked::Paused) => parts.persistence.saving_in_foreground(),
+                Some(Blocked::Paused) => {
+                    parts.persistence.saving_in_foreground() || session.memcached.cursor.is_some()
+                }
                 Some(
                     Blocked::AclFile
                     | Blocked::Config { .. }

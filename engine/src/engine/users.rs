@@ -304,7 +304,10 @@ impl Engine {
             };
             permission::begin(&parts.acl, session);
             if let Some(error) = limits::exposure(&parts.config, open, &session.peer) {
-                session.out.error(error);
+                match session.is(alert::MEMCACHED) {
+                    true => crate::exec::memcached::refuse_connection(&mut session.out, error),
+                    false => session.out.error(error),
+                }
                 session.set(alert::CLOSING, true);
                 parts.stats.rejected_connections += 1;
                 parts.sessions.clients.queue_output(conn);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use crate::acl::{Acl, DEFAULT};
 use crate::client::{Session, alert};
-use crate::memcached::{self, Frame};
+use crate::memcached::{self, Frame, Packet};
 use crate::planted::{self, Bug};
 use crate::resp::{Decoded, Limits, Partial, decode, split_words};
 
@@ -26,7 +26,7 @@ pub(crate) fn is_flood(acl: &Acl, session: &Session, requests: &[u8]) -> bool {
 #[cold]
 fn logs_in(acl: &Acl, session: &Session, requests: &[u8]) -> bool {
     let words = match session.is(alert::MEMCACHED) {
-        true => memcached_login(requests),
+        true => memcached_login(session, requests),
         false => first_request(requests),
     };
     let words = Vec::from_iter(words.iter().flatten().map(Vec::as_slice));
@@ -55,20 +55,24 @@ fn first_request(bytes: &[u8]) -> Option<Vec<Vec<u8>>> {
     }
 }
 
-/// The `AUTH` that the first request stands for, if its value is a name, a space and a password.
-fn memcached_login(bytes: &[u8]) -> Option<Vec<Vec<u8>>> {
+/// The `AUTH` that the first request stands for, if it has a name and a password.
+fn memcached_login(session: &Session, bytes: &[u8]) -> Option<Vec<Vec<u8>>> {
     let limits = memcached::Limits {
         block: usize::MAX,
         unauthenticated: true,
     };
-    let (len, Frame::Whole { line }) = memcached::frame(bytes, &mut Partial::default(), &limits)?
-    else {
-        return None;
+    let dialect = session.memcached.dialect?;
+    let (user, password) = match memcached::frame(dialect, bytes, &mut Partial::default(), &limits)?
+    {
+        (len, Frame::Whole { line }) => {
+            let login = bytes[line as usize..len].strip_suffix(b"\r\n")?;
+            let space = memchr::memchr(b' ', login)?;
+            (&login[..space], &login[space + 1..])
+        }
+        (len, Frame::Packet { .. }) => Packet::parse(&bytes[..len])?.login()?,
+        _ => return None,
     };
-    let login = bytes[line as usize..len].strip_suffix(b"\r\n")?;
-    let words = [&b"auth"[..]].into_iter();
-    let words = words.chain(login.splitn(2, |byte| *byte == b' '));
-    Some(words.map(Vec::from).collect())
+    Some([b"auth", user, password].map(Vec::from).into())
 }
 
 #[cfg(test)]

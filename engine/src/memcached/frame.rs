@@ -1,7 +1,10 @@
 //! Finds the end of a request.
 
+use alloc::vec::Vec;
+
+use super::binary::{self, HEADER, Header, Packet, REQUEST_MAGIC};
 use super::number;
-use super::request::words;
+use super::request::{Words, words};
 use crate::resp::Partial;
 
 /// The longest line, and the longest one of a request for many keys, in bytes.
@@ -11,8 +14,24 @@ const KEYS_LINE_MAX: usize = 2 << 20;
 /// The longest block before a client has authenticated.
 const UNAUTHENTICATED_BLOCK_MAX: usize = 16 << 10;
 
-/// The first byte of each request of the binary protocol.
-const BINARY_MAGIC: u8 = 0x80;
+/// The protocol of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Dialect {
+    /// The text protocol, with the meta commands.
+    Text,
+    /// The binary protocol.
+    Binary,
+}
+
+impl Dialect {
+    /// That of a connection which begins with this byte.
+    pub fn of(first: u8) -> Dialect {
+        match first {
+            REQUEST_MAGIC => Dialect::Binary,
+            _ => Dialect::Text,
+        }
+    }
+}
 
 /// Limits for a client's requests.
 #[derive(Clone, Copy, Debug)]
@@ -26,7 +45,7 @@ pub struct Limits {
 /// The beginning of a connection's bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Frame {
-    /// A request.
+    /// A request of the text protocol.
     Whole {
         /// The length of its line, with the line's end. What follows is its block, with two more bytes.
         line: u32,
@@ -38,16 +57,92 @@ pub enum Frame {
     },
     /// A line is too long: the connection must be closed.
     LongLine,
-    /// It is the binary protocol: the connection must be closed.
-    Binary,
+    /// A request of the binary protocol.
+    Packet {
+        /// If its value is too long: so many bytes follow, and are to be skipped.
+        skip: u32,
+    },
+    /// It is not the connection's protocol: the connection must be closed.
+    Foreign,
+}
+
+impl Frame {
+    /// How many bytes after it are to be skipped.
+    pub fn skip(self) -> u32 {
+        match self {
+            Frame::Oversized { skip } | Frame::Packet { skip } => skip,
+            Frame::Whole { .. } | Frame::LongLine | Frame::Foreign => 0,
+        }
+    }
+
+    /// The key of most requests.
+    pub fn key(self, bytes: &[u8]) -> Option<&[u8]> {
+        match self {
+            Frame::Whole { line } => words(&bytes[..line as usize]).nth(1),
+            Frame::Packet { .. } => Packet::parse(bytes).map(|packet| packet.key),
+            Frame::Oversized { .. } | Frame::LongLine | Frame::Foreign => None,
+        }
+    }
+
+    /// What logs show of a request. That is never its value, which may be a password.
+    pub fn shown(self, bytes: &[u8]) -> Option<Words<'_>> {
+        match self {
+            Frame::Whole { line } => Some(words(&bytes[..line as usize]).collect()),
+            Frame::Packet { .. } => Packet::parse(bytes)
+                .map(|packet| Words::from_slice(&[packet.name().as_bytes(), packet.key])),
+            Frame::Oversized { .. } | Frame::LongLine | Frame::Foreign => None,
+        }
+    }
+}
+
+/// The requests of a datagram as all that a connection sends: with a last one that closes it without a reply. `None` if
+/// one of them is incomplete.
+pub fn whole_conversation(requests: &[u8]) -> Option<Vec<u8>> {
+    let dialect = Dialect::of(*requests.first()?);
+    let limits = Limits {
+        block: usize::MAX,
+        unauthenticated: false,
+    };
+    let mut rest = requests;
+    while !rest.is_empty() {
+        rest = &rest[frame(dialect, rest, &mut Partial::default(), &limits)?.0..];
+    }
+    Some(match dialect {
+        Dialect::Text => [requests, b"quit\r\n"].concat(),
+        Dialect::Binary => [requests, &binary::QUIT].concat(),
+    })
 }
 
 /// The frame at the start of `bytes` with its length; `None` if more bytes are needed. Then call again with the same
 /// `partial`.
-pub fn frame(bytes: &[u8], partial: &mut Partial, limits: &Limits) -> Option<(usize, Frame)> {
-    if *bytes.first()? == BINARY_MAGIC {
-        return Some((bytes.len(), Frame::Binary));
+pub fn frame(
+    dialect: Dialect,
+    bytes: &[u8],
+    partial: &mut Partial,
+    limits: &Limits,
+) -> Option<(usize, Frame)> {
+    match (dialect, *bytes.first()? == REQUEST_MAGIC) {
+        (Dialect::Text, false) => text_frame(bytes, partial, limits),
+        (Dialect::Binary, true) => binary_frame(bytes, partial, limits),
+        _ => Some((bytes.len(), Frame::Foreign)),
     }
+}
+
+fn binary_frame(bytes: &[u8], partial: &mut Partial, limits: &Limits) -> Option<(usize, Frame)> {
+    *partial = Partial::default();
+    let (before_value, value) = Header::read(bytes)?.lengths().unwrap_or((HEADER, 0));
+    let is_oversized =
+        value > limits.block || limits.unauthenticated && value > UNAUTHENTICATED_BLOCK_MAX;
+    let skip = if is_oversized { value } else { 0 };
+    let len = before_value + value - skip;
+    if bytes.len() < len {
+        *partial = Partial::waiting(HEADER - 1, len - HEADER);
+        return None;
+    }
+    Some((len, Frame::Packet { skip: skip as u32 }))
+}
+
+fn text_frame(bytes: &[u8], partial: &mut Partial, limits: &Limits) -> Option<(usize, Frame)> {
     let many_keys = [&b"get "[..], b"gets ", b"gat ", b"gats "];
     let most = match many_keys.iter().any(|name| bytes.starts_with(name)) {
         true if !limits.unauthenticated => KEYS_LINE_MAX,
@@ -104,7 +199,7 @@ mod tests {
     /// Offers one more byte at a time.
     fn first(bytes: &[u8]) -> Option<(usize, Frame)> {
         let mut partial = Partial::default();
-        (0..=bytes.len()).find_map(|len| frame(&bytes[..len], &mut partial, &LIMITS))
+        (0..=bytes.len()).find_map(|len| frame(Dialect::Text, &bytes[..len], &mut partial, &LIMITS))
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! memcached's text and meta protocols: where a request ends, and what it says. `exec/memcached/` executes it.
+//! memcached's text, meta and binary protocols: where a request ends, and what it says. `exec/memcached/` executes it.
 //!
 //! ```text
 //! get key…\r\n                                  most requests are one line of words
@@ -8,21 +8,42 @@
 //!
 //! Source: <https://github.com/memcached/memcached/blob/master/doc/protocol.txt>, and the behaviour of memcached 1.6.
 
+mod binary;
 mod frame;
 mod meta;
 mod request;
 
-pub(crate) use frame::{Frame, Limits, frame};
+pub(crate) use binary::{Operation, Packet, Response, Status};
+pub use frame::whole_conversation;
+pub(crate) use frame::{Dialect, Frame, Limits, frame};
 pub(crate) use meta::{Meta, MetaCommand};
-pub(crate) use request::{Mode, Request, Words, is_quiet, parse, words};
+pub(crate) use request::{DumpFormat, Mode, Request, Words, is_quiet, parse, words};
 
 /// The version of memcached whose protocol this is.
 pub const VERSION: &str = "1.6.45";
 
 /// The longest key, in bytes.
-const KEY_MAX: usize = 250;
+pub(crate) const KEY_MAX: usize = 250;
 
 const BAD_FORMAT: &str = "CLIENT_ERROR bad command line format";
+
+/// What a session keeps for these protocols.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Connection {
+    /// Its first byte decides.
+    pub dialect: Option<Dialect>,
+    /// Set while its request lists items.
+    pub cursor: Option<Cursor>,
+}
+
+/// How far a list of items has got.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Cursor {
+    /// The next position in the key table; `None` if only the list's last line is missing.
+    pub position: Option<u64>,
+    /// How many more items are wanted.
+    pub left: u64,
+}
 
 /// A decimal number.
 fn number<T: core::str::FromStr>(word: &[u8]) -> Option<T> {

@@ -8,6 +8,9 @@ use super::{BAD_FORMAT, KEY_MAX, number};
 
 const BAD_TIME: &str = "CLIENT_ERROR invalid exptime argument";
 
+/// memcached's slab classes end before this one. All items are in class 1.
+const CLASSES: u32 = 64;
+
 /// The commands that need arguments.
 const ON_ITEMS: &str =
     "add append cas decr delete gat gats get gets incr ma md me mg ms prepend replace set touch";
@@ -28,6 +31,17 @@ pub enum Mode {
     Append,
     /// Before it.
     Prepend,
+}
+
+/// What a list says of each item.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DumpFormat {
+    /// `lru_crawler metadump`.
+    Metadata,
+    /// `lru_crawler mgdump`.
+    Keys,
+    /// `stats cachedump`.
+    Sizes,
 }
 
 /// A request. A time is 0 for never, seconds from now up to 30 days, and otherwise a Unix time.
@@ -55,12 +69,16 @@ pub enum Request<'a> {
     Touch { key: &'a [u8], time: i32 },
     /// `mg`, `ms`, `md`, `ma`, `me`.
     Meta(Meta<'a>),
-    /// `mn`, `verbosity`: nothing happens, and this is the reply.
+    /// `mn`, `verbosity`, and what tunes memcached's crawler: nothing happens, and this is the reply.
     Nothing(&'static str),
     /// `flush_all`.
     Flush { time: i32 },
     /// `stats`, with its argument if it has one.
     Stats(&'a [u8]),
+    /// A list of at most so many items.
+    Dump { format: DumpFormat, limit: u64 },
+    /// `shutdown`.
+    Shutdown,
     /// `cache_memlimit`.
     MemoryLimit { megabytes: u32 },
     /// `version`.
@@ -81,11 +99,17 @@ pub fn words(line: &[u8]) -> impl Iterator<Item = &[u8]> {
 
 /// Whether the client expects no reply, not even an error.
 pub fn is_quiet(words: &[&[u8]]) -> bool {
-    match words {
-        [b"get" | b"gets" | b"gat" | b"gats" | [b'm', _], ..] | [b"delete", _] => false,
-        [_, .., last] => *last == b"noreply",
-        _ => false,
-    }
+    // A command that does not know the word, or lacks arguments, is answered.
+    let least_before = match words {
+        [name, .., b"noreply"] => match *name {
+            b"cache_memlimit" | b"flush_all" | b"verbosity" => 1,
+            b"decr" | b"delete" | b"incr" | b"touch" => 2,
+            b"add" | b"append" | b"cas" | b"prepend" | b"replace" | b"set" => 4,
+            _ => return false,
+        },
+        _ => return false,
+    };
+    words.len() > least_before
 }
 
 /// Parses a line with these words. An error is the reply.
@@ -129,7 +153,7 @@ pub fn parse<'a>(line: &[u8], words: &'a [&'a [u8]]) -> Result<Request<'a>, &'st
                 _ => None,
             },
         }),
-        [b"delete", name, ..] => Ok(Request::Delete { key: key(name)? }),
+        [b"delete", name] | [b"delete", name, _] => Ok(Request::Delete { key: key(name)? }),
         [command @ (b"incr" | b"decr"), name, delta, ..] => Ok(Request::Count {
             key: key(name)?,
             delta: number(delta).ok_or("CLIENT_ERROR invalid numeric delta argument")?,
@@ -141,6 +165,9 @@ pub fn parse<'a>(line: &[u8], words: &'a [&'a [u8]]) -> Result<Request<'a>, &'st
         }),
         [b"flush_all"] => Ok(Request::Flush { time: 0 }),
         [b"flush_all", at, ..] => Ok(Request::Flush { time: time(at)? }),
+        [b"stats", b"cachedump", class, limit, ..] => parse_cachedump(class, limit),
+        [b"stats", b"cachedump", ..] => Err("CLIENT_ERROR bad command line"),
+        [b"lru_crawler", ..] => parse_crawler(&words[1..]),
         [b"stats", ..] => Ok(Request::Stats(words.get(1).copied().unwrap_or_default())),
         [b"cache_memlimit", limit, ..] => Ok(Request::MemoryLimit {
             megabytes: number(limit).ok_or("ERROR")?,
@@ -150,9 +177,52 @@ pub fn parse<'a>(line: &[u8], words: &'a [&'a [u8]]) -> Result<Request<'a>, &'st
             .ok_or(BAD_FORMAT),
         [b"version", ..] => Ok(Request::Version),
         [b"quit", ..] => Ok(Request::Quit),
-        [b"shutdown", ..] => Err("ERROR: shutdown not enabled"),
+        [b"shutdown"] | [b"shutdown", b"graceful"] => Ok(Request::Shutdown),
+        [b"shutdown", ..] => Err("CLIENT_ERROR invalid shutdown mode"),
         [_, .., last] if last.starts_with(b"HTTP/") => Ok(Request::Http),
         [name, ..] if !ON_ITEMS.split(' ').any(|known| known.as_bytes() == name) => Err("ERROR"),
         _ => Err(BAD_FORMAT),
     }
+}
+
+fn parse_cachedump(class: &[u8], limit: &[u8]) -> Result<Request<'static>, &'static str> {
+    let limit = match number(class).zip(number(limit)).ok_or(BAD_FORMAT)? {
+        (CLASSES.., _) => return Err("CLIENT_ERROR Illegal slab id"),
+        (1, 0) => u64::MAX,
+        (1, limit) => limit,
+        _ => 0,
+    };
+    let format = DumpFormat::Sizes;
+    Ok(Request::Dump { format, limit })
+}
+
+/// The words after `lru_crawler`.
+fn parse_crawler(words: &[&[u8]]) -> Result<Request<'static>, &'static str> {
+    let dump = |format, classes| {
+        let limit = if has_items(classes)? { u64::MAX } else { 0 };
+        Ok(Request::Dump { format, limit })
+    };
+    match *words {
+        [b"metadump", classes] => dump(DumpFormat::Metadata, classes),
+        [b"mgdump", classes] => dump(DumpFormat::Keys, classes),
+        // Items that have expired are deleted unasked.
+        [b"crawl", classes] => has_items(classes).map(|_| Request::Nothing("OK")),
+        [b"enable" | b"disable"] => Ok(Request::Nothing("OK")),
+        [b"sleep" | b"tocrawl", count] => number::<u32>(count)
+            .map(|_| Request::Nothing("OK"))
+            .ok_or(BAD_FORMAT),
+        _ => Err("ERROR"),
+    }
+}
+
+/// Whether a list of slab classes has the one with the items.
+fn has_items(classes: &[u8]) -> Result<bool, &'static str> {
+    if matches!(classes, b"all" | b"hash") {
+        return Ok(true);
+    }
+    let mut classes = classes.split(|byte| *byte == b',').map(number::<u32>);
+    classes.try_fold(false, |has, class| match class {
+        Some(class @ 1..CLASSES) => Ok(has || class == 1),
+        _ => Err("BADCLASS invalid class id"),
+    })
 }

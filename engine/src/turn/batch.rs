@@ -13,10 +13,11 @@ use smallvec::SmallVec;
 use super::heads::{Head, Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
+use crate::config::MemcachedProtocol;
 use crate::exec::login;
 use crate::exec::table::Recent;
 use crate::face::ConnId;
-use crate::memcached::{self, Frame};
+use crate::memcached::{self, Dialect, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode, decode_after_name};
 use crate::store::{Key, Located, Object, Store, Table, same_key};
 use crate::value::hashtable::{fetch, prefetch_lines};
@@ -349,17 +350,21 @@ impl Turn<'_> {
             block: parts.config.memcached_max_item_size as usize,
             unauthenticated: session.is(alert::UNAUTHENTICATED),
         };
-        let Some((len, frame)) = memcached::frame(bytes, &mut source.partial, &limits) else {
+        let framed = bytes.first().and_then(|first| {
+            let new = || match parts.config.memcached_protocol {
+                MemcachedProtocol::Auto => Dialect::of(*first),
+                MemcachedProtocol::Ascii => Dialect::Text,
+                MemcachedProtocol::Binary => Dialect::Binary,
+            };
+            let dialect = *session.memcached.dialect.get_or_insert_with(new);
+            memcached::frame(dialect, bytes, &mut source.partial, &limits)
+        });
+        let Some((len, frame)) = framed else {
             session.awaited_bytes = source.partial.wanted(0);
             return Decode::NextSource;
         };
-        // In most requests the second word is a key.
         let store = &parts.keyspace.store;
-        let hash = match frame {
-            Frame::Whole { line } => memcached::words(&bytes[..line as usize]).nth(1),
-            _ => None,
-        }
-        .map(|key| store.hasher().hash(key));
+        let hash = frame.key(&bytes[..len]).map(|key| store.hasher().hash(key));
         if let Some(hash) = hash {
             let table = store.database(session.db).table();
             add_lookup(&mut self.scratch.batch.lookups, table, session.db, hash);
@@ -373,9 +378,9 @@ impl Turn<'_> {
             kind: RequestKind::Memcached { frame, hash },
             repeats: false,
         });
-        match frame {
-            Frame::Oversized { .. } => Decode::EndBatch,
-            _ => Decode::More,
+        match frame.skip() {
+            0 => Decode::More,
+            _ => Decode::EndBatch,
         }
     }
 

@@ -1,17 +1,14 @@
-//! Requests that concern the server: authentication, `flush_all`, `cache_memlimit`, `stats`.
+//! Requests that concern the server: authentication, `flush_all`, `cache_memlimit`, `shutdown`.
 
 use alloc::format;
-use alloc::string::String;
-use core::fmt::{Display, Write as _};
 
 use super::{Call, Command, Stop};
 use crate::client::Session;
-use crate::config::MaxmemoryPolicy;
 use crate::data::item;
 use crate::exec::execute;
 use crate::exec::parts::{Parts, condition};
 use crate::face::Now;
-use crate::memcached::{self, Mode, Request};
+use crate::memcached::{Mode, Request};
 
 /// The least `cache_memlimit`, as in memcached.
 const LIMIT_MIN_MB: u32 = 8;
@@ -29,21 +26,31 @@ impl Call<'_> {
         let Some(space) = memchr::memchr(b' ', login) else {
             return self.refuse("CLIENT_ERROR bad authentication token format");
         };
-        let start = self.session.out.position();
-        let outcome = self.as_redis(&[b"auth", &login[..space], &login[space + 1..]]);
-        if outcome == Err(Stop::Later) {
-            return outcome;
-        }
-        self.session.out.truncate(start);
-        self.parts.stats.items.auth.count(outcome.is_ok());
-        match outcome {
-            Ok(()) => self.answer("STORED"),
-            Err(_) => self.refuse("CLIENT_ERROR authentication failure"),
+        match self.log_in(&login[..space], &login[space + 1..])? {
+            true => self.answer("STORED"),
+            false => self.refuse("CLIENT_ERROR authentication failure"),
         }
     }
 
-    /// `flush_all`: empties the database, at once or at a time.
-    pub(super) fn flush(&mut self, time: i32) -> Result<(), Stop> {
+    /// Returns whether the session is now this user's. Adds nothing to the reply.
+    pub(super) fn log_in(&mut self, user: &[u8], password: &[u8]) -> Result<bool, Stop> {
+        let start = self.session.out.position();
+        let outcome = self.as_redis(&[b"auth", user, password]);
+        if outcome == Err(Stop::Later) {
+            return Err(Stop::Later);
+        }
+        self.session.out.truncate(start);
+        self.parts.stats.items.auth.count(outcome.is_ok());
+        Ok(outcome.is_ok())
+    }
+
+    /// Whether a login can make a difference.
+    pub(super) fn has_logins(&self) -> bool {
+        self.parts.acl.wants_authentication() || self.parts.acl.len() > 1
+    }
+
+    /// `flush_all`: empties the database, at once or at a time. A success has no reply yet.
+    pub(super) fn flush(&mut self, time: i64) -> Result<(), Stop> {
         if self.parts.index.find(b"flushdb").is_none() {
             return self.refuse("CLIENT_ERROR flush_all not allowed");
         }
@@ -54,7 +61,7 @@ impl Call<'_> {
         }
         self.parts.memcached.flush_at_ms = later;
         self.parts.stats.items.flushes += 1;
-        self.answer("OK")
+        Ok(())
     }
 
     /// `cache_memlimit`.
@@ -67,30 +74,16 @@ impl Call<'_> {
         self.answer("OK")
     }
 
-    /// `stats`.
-    pub(super) fn stats(&mut self, which: &[u8]) -> Result<(), Stop> {
-        if which == b"reset" {
-            self.as_redis(&[b"config", b"resetstat"])?;
-            return self.answer("RESET");
+    /// `shutdown`.
+    pub(super) fn shut_down(&mut self) -> Result<(), Stop> {
+        if !self.parts.config.memcached_shutdown {
+            return self.refuse("ERROR: shutdown not enabled");
         }
-        self.admit(&[b"info"])?;
-        let mut lines = Lines::default();
-        match which {
-            b"" => {
-                lines.add_process(self.parts, self.now);
-                lines.add_commands(self.parts);
-            }
-            b"settings" => lines.add_settings(self.parts),
-            // Monitors ask for these; there are no slabs to tell of.
-            b"items" | b"slabs" | b"sizes" => {}
-            _ => return self.refuse("ERROR"),
-        }
-        self.session.out.raw(lines.0.as_bytes());
-        self.answer("END")
+        self.as_redis(&[b"shutdown"])
     }
 
-    /// Executes a Redis command that never blocks, and drops its reply unless that is an error.
-    fn as_redis(&mut self, words: &[&[u8]]) -> Result<(), Stop> {
+    /// Executes a Redis command, and drops its reply unless that is an error.
+    pub(super) fn as_redis(&mut self, words: &[&[u8]]) -> Result<(), Stop> {
         let start = self.session.out.position();
         let command = Command {
             args: words,
@@ -124,92 +117,5 @@ pub(super) fn flush_if_due(parts: &mut Parts, now: Now) {
             first_hash: None,
         };
         execute::process(parts, &mut Session::trusted(now), now, command);
-    }
-}
-
-/// The reply of `stats`, with memcached's names.
-#[derive(Default)]
-struct Lines(String);
-
-impl Lines {
-    fn add(&mut self, name: &str, value: impl Display) {
-        let _ = write!(self.0, "STAT {name} {value}\r\n");
-    }
-
-    fn add_process(&mut self, parts: &Parts, now: Now) {
-        let (process, stats) = (&parts.process, &parts.stats);
-        let report = &process.memory_report;
-        self.add("pid", report.process_id);
-        self.add(
-            "uptime",
-            now.mono_us.saturating_sub(process.started.mono_us) / 1_000_000,
-        );
-        self.add("time", now.unix_ms() / 1000);
-        self.add("version", memcached::VERSION);
-        self.add("pointer_size", usize::BITS);
-        self.add("rusage_user", format_args!("{:.6}", report.cpu_user));
-        self.add("rusage_system", format_args!("{:.6}", report.cpu_sys));
-        self.add("threads", parts.process.threads_report.threads.len().max(1));
-        self.add("max_connections", parts.config.maxclients);
-        self.add("curr_connections", parts.sessions.clients.len());
-        self.add("total_connections", stats.connections);
-        self.add("rejected_connections", stats.rejected_connections);
-        self.add("accepting_conns", 1);
-        self.add("bytes_read", stats.bytes_in);
-        self.add("bytes_written", stats.bytes_out);
-        self.add("limit_maxbytes", parts.config.maxmemory);
-        self.add("bytes", parts.keyspace.store.bytes());
-        self.add("curr_items", parts.keyspace.store.database(0).len());
-        self.add("evictions", stats.evicted);
-        self.add("reclaimed", stats.expired);
-        self.add("get_expired", stats.expired - stats.expired_in_background);
-    }
-
-    fn add_commands(&mut self, parts: &Parts) {
-        let items = &parts.stats.items;
-        self.add("total_items", items.stored);
-        self.add("cmd_get", items.get.hits + items.get.misses);
-        self.add("cmd_set", items.sets);
-        self.add("cmd_flush", items.flushes);
-        self.add("cmd_touch", items.touch.hits + items.touch.misses);
-        self.add("cmd_meta", items.metas);
-        for (name, outcomes) in [
-            ("get", items.get),
-            ("delete", items.delete),
-            ("incr", items.incr),
-            ("decr", items.decr),
-            ("cas", items.cas),
-            ("touch", items.touch),
-        ] {
-            self.add(&format!("{name}_hits"), outcomes.hits);
-            self.add(&format!("{name}_misses"), outcomes.misses);
-        }
-        self.add("cas_badval", items.cas_mismatches);
-        self.add("store_too_large", items.store_too_large);
-        self.add("store_no_memory", items.store_no_memory);
-        self.add("auth_cmds", items.auth.hits + items.auth.misses);
-        self.add("auth_errors", items.auth.misses);
-    }
-
-    fn add_settings(&mut self, parts: &Parts) {
-        let config = &parts.config;
-        let yes = |is: bool| if is { "yes" } else { "no" };
-        let socket = Some(&config.memcached_unixsocket[..]).filter(|path| !path.is_empty());
-        let evicts = config.maxmemory_policy != MaxmemoryPolicy::NoEviction;
-        self.add("maxbytes", config.maxmemory);
-        self.add("maxconns", config.maxclients);
-        self.add("tcpport", config.memcached_port);
-        self.add("udpport", config.memcached_udp_port);
-        self.add("domain_socket", socket.unwrap_or("NULL").escape_debug());
-        self.add("evictions", if evicts { "on" } else { "off" });
-        self.add("item_size_max", config.memcached_max_item_size);
-        self.add("tcp_backlog", config.tcp_backlog);
-        self.add("idle_timeout", config.timeout);
-        self.add("binding_protocol", "ascii");
-        self.add("cas_enabled", "yes");
-        self.add("flush_enabled", yes(parts.index.find(b"flushdb").is_some()));
-        self.add("auth_enabled_ascii", yes(parts.acl.wants_authentication()));
-        self.add("auth_enabled_sasl", "no");
-        self.add("shutdown_command", "no");
     }
 }

@@ -43,7 +43,7 @@ impl Call<'_> {
 
 /// The expiry that a flag asks for.
 fn deadline(d: &Data<'_>, meta: &Meta<'_>, letter: u8) -> Option<u64> {
-    item::deadline(d.now, meta.number(letter).unwrap_or(0))
+    item::deadline(d.now, meta.number::<i32>(letter).unwrap_or(0))
 }
 
 /// Creates an item that is missing, with the expiry of the flag `N`.
@@ -230,7 +230,7 @@ fn seconds_left(d: &Data<'_>, place: Place) -> i64 {
 }
 
 /// Since the item's last use, which is not recorded under an LFU policy.
-fn idle_s(d: &Data<'_>, place: Place) -> u32 {
+pub(super) fn idle_s(d: &Data<'_>, place: Place) -> u32 {
     match access::is_lfu(d.config) {
         true => 0,
         false => access::idle_s(d.now, d.keyspace.store.entry(d.db, place).access()),

@@ -2,9 +2,14 @@
 //!
 //! Each request stands for a Redis command on the same keys. It passes that command's gates, so rights, `maxmemory`,
 //! replicas, pauses and held replies apply to both protocols alike, and statistics and MONITOR show it as that command.
+//! What a flag reads or writes beyond that command needs further [`rights`].
 
 mod admin;
+mod binary;
+mod dump;
 mod meta;
+mod rights;
+mod stats;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -19,7 +24,7 @@ use crate::client::{Blocked, Session, alert};
 use crate::data::context::Data;
 use crate::data::item::{Unchanged, Versions};
 use crate::face::Now;
-use crate::memcached::{self, Frame, MetaCommand, Mode, Request, Words};
+use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
 use crate::value::number::ItoaBuffer;
 
@@ -29,8 +34,8 @@ pub(crate) struct State {
     versions: Versions,
     /// When a `flush_all` with a time is due, in Unix milliseconds.
     flush_at_ms: Option<u64>,
-    /// A request waits for the files to be loaded.
-    waits_for_data: bool,
+    /// A request waits for the files to be loaded, or for its client to read.
+    has_waiting: bool,
 }
 
 /// For so long after the start requests wait for the files instead of failing, in microseconds: memcached's clients
@@ -39,7 +44,7 @@ const START_US: u64 = 1_000_000;
 
 /// Periodic work.
 pub(crate) fn housekeeping(parts: &mut Parts, now: Now) {
-    if core::mem::take(&mut parts.memcached.waits_for_data) {
+    if core::mem::take(&mut parts.memcached.has_waiting) {
         parts.unblock_all(&Blocked::Paused, |_| {});
     }
     admin::flush_if_due(parts, now);
@@ -50,12 +55,14 @@ struct Call<'a> {
     parts: &'a mut Parts,
     session: &'a mut Session,
     now: Now,
+    /// It has done a step, and is to be executed again in the next turn.
+    goes_on: bool,
 }
 
 /// Why a request was not executed. Its reply is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stop {
-    /// The server is paused, and the session blocked.
+    /// The session is blocked.
     Later,
     /// There is no memory for a value.
     Full,
@@ -64,13 +71,15 @@ enum Stop {
 }
 
 /// Executes or refuses the request in `bytes`. Like [`execute::process`], it may block the session instead.
+///
+/// Returns whether the request has only done a step. Then its session is blocked so that it is kept: unblock that.
 pub(crate) fn process(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
     (frame, bytes): (Frame, &[u8]),
     first_hash: Option<u64>,
-) {
+) -> bool {
     session.active_ms = now.mono_ms();
     session.last_command = None;
     let start = session.out.position();
@@ -78,45 +87,19 @@ pub(crate) fn process(
         parts,
         session,
         now,
+        goes_on: false,
     };
-    let (line, block) = match frame {
-        Frame::Whole { line } => bytes.split_at(line as usize),
-        Frame::Oversized { .. } => (bytes, &[][..]),
-        Frame::LongLine => return call.close("CLIENT_ERROR line too long"),
-        Frame::Binary => return call.close("SERVER_ERROR the binary protocol is not supported"),
-    };
-    let is_new = || {
-        now.mono_us
-            .saturating_sub(call.parts.process.started.mono_us)
-            < START_US
-    };
-    if call.parts.is(condition::LOADING) && is_new() {
-        parts.memcached.waits_for_data = true;
-        return execute::wait_for_pause(parts, session);
-    }
-    let words: Words<'_> = memcached::words(line).collect();
-    let outcome = match (memcached::parse(line, &words), frame) {
-        (Ok(Request::Http), _) => return super::http::close_http(call.parts, call.session, now),
-        (Ok(request), _) if call.session.is(alert::UNAUTHENTICATED) => {
-            call.authenticate(&request, block)
-        }
-        (Ok(request), Frame::Oversized { .. }) => call.refuse_oversized(&request),
-        (Ok(request), _) => match block.strip_suffix(b"\r\n") {
-            None if !block.is_empty() => call.refuse("CLIENT_ERROR bad data chunk"),
-            value => call.execute(&request, value.unwrap_or_default(), first_hash),
-        },
-        (Err(error), _) => call.refuse(error),
-    };
-    if outcome == Err(Stop::Later) {
-        return session.out.truncate(start);
-    }
-    if let Frame::Oversized { skip } = frame {
-        session.skip_bytes = skip;
-    }
-    if memcached::is_quiet(&words) {
+    if call.frame(frame, bytes, first_hash) == Err(Stop::Later) {
         session.out.truncate(start);
+        return false;
     }
+    let goes_on = call.goes_on;
+    session.skip_bytes = frame.skip();
     execute::after_command(parts, session, now, start);
+    if goes_on {
+        execute::wait_for_pause(parts, session);
+    }
+    goes_on
 }
 
 /// Tells a new client why it is not served; `error` is the one for Redis's clients.
@@ -128,12 +111,65 @@ pub(crate) fn refuse_connection(out: &mut Output, error: &str) {
 }
 
 impl Call<'_> {
+    fn frame(&mut self, frame: Frame, bytes: &[u8], hash: Option<u64>) -> Result<(), Stop> {
+        let started_us = self.parts.process.started.mono_us;
+        if self.parts.is(condition::LOADING)
+            && self.now.mono_us.saturating_sub(started_us) < START_US
+        {
+            return self.wait();
+        }
+        match frame {
+            Frame::Whole { line } => {
+                let (line, block) = bytes.split_at(line as usize);
+                self.text(line, Some(block), hash)
+            }
+            Frame::Oversized { .. } => self.text(bytes, None, hash),
+            Frame::LongLine => self.close("CLIENT_ERROR line too long"),
+            Frame::Packet { skip } => match Packet::parse(bytes) {
+                Some(packet) => self.binary(&packet, skip > 0, hash),
+                None => unreachable!("such a frame has a header and a key"),
+            },
+            Frame::Foreign => self.close(match self.session.memcached.dialect {
+                Some(Dialect::Binary) => "CLIENT_ERROR this connection speaks the binary protocol",
+                _ => "CLIENT_ERROR this connection does not speak the binary protocol",
+            }),
+        }
+    }
+
+    /// Executes or refuses a request of the text protocol. `block` is `None` if it is too long.
+    fn text(&mut self, line: &[u8], block: Option<&[u8]>, hash: Option<u64>) -> Result<(), Stop> {
+        let start = self.session.out.position();
+        let words: Words<'_> = memcached::words(line).collect();
+        let outcome = match (memcached::parse(line, &words), block) {
+            (Ok(Request::Http), _) => {
+                super::http::close_http(self.parts, self.session, self.now);
+                Ok(())
+            }
+            (Ok(request), _)
+                if self.session.is(alert::UNAUTHENTICATED) && !matches!(request, Request::Quit) =>
+            {
+                self.authenticate(&request, block.unwrap_or_default())
+            }
+            (Ok(request), None) => self.refuse_oversized(&request),
+            (Ok(request), Some(block)) => match block.strip_suffix(b"\r\n") {
+                None if !block.is_empty() => self.refuse("CLIENT_ERROR bad data chunk"),
+                value => self.execute(&request, value.unwrap_or_default(), hash),
+            },
+            (Err(error), _) => self.refuse(error),
+        };
+        if memcached::is_quiet(&words) {
+            self.session.out.truncate(start);
+        }
+        outcome
+    }
+
     fn execute(
         &mut self,
         request: &Request<'_>,
         value: &[u8],
         hash: Option<u64>,
     ) -> Result<(), Stop> {
+        self.check_rights(request)?;
         let outcome = match request {
             Request::Get {
                 keys,
@@ -156,8 +192,10 @@ impl Call<'_> {
             Request::Count { key, delta, up } => self.count(key, *delta, *up),
             Request::Touch { key, time } => self.touch(key, *time),
             Request::Meta(meta) => self.meta(meta, value),
-            Request::Flush { time } => self.flush(*time),
-            Request::Stats(which) => self.stats(which),
+            Request::Flush { time } => self.flush((*time).into()).and_then(|()| self.answer("OK")),
+            Request::Stats(which) => self.text_stats(which),
+            Request::Dump { format, limit } => self.dump(*format, *limit),
+            Request::Shutdown => self.shut_down(),
             Request::MemoryLimit { megabytes } => self.limit_memory(*megabytes),
             Request::Nothing(text) => self.answer(text),
             Request::Version => self.answer(&format!("VERSION {}", memcached::VERSION)),
@@ -168,34 +206,22 @@ impl Call<'_> {
         };
         if outcome == Err(Stop::Full) {
             self.parts.stats.items.store_no_memory += 1;
-            self.forget_replaced(request)?;
+            self.forget_replaced(replaced_key(request))?;
         }
         outcome
     }
 
     fn refuse_oversized(&mut self, request: &Request<'_>) -> Result<(), Stop> {
-        self.forget_replaced(request)?;
+        self.forget_replaced(replaced_key(request))?;
         self.parts.stats.items.store_too_large += 1;
         self.refuse("SERVER_ERROR object too large for cache")
     }
 
     /// A value that could not be stored was to replace another one, which is out of date therefore: deletes that, as
     /// memcached does. Adds nothing to the reply.
-    fn forget_replaced(&mut self, request: &Request<'_>) -> Result<(), Stop> {
-        let key = match request {
-            Request::Store {
-                mode: Mode::Set,
-                key,
-                cas: None,
-                ..
-            } => *key,
-            Request::Meta(meta)
-                if (meta.command, meta.store_mode()) == (MetaCommand::Set, Mode::Set)
-                    && !meta.has(b'C') =>
-            {
-                &meta.key
-            }
-            _ => return Ok(()),
+    fn forget_replaced(&mut self, key: Option<&[u8]>) -> Result<(), Stop> {
+        let Some(key) = key else {
+            return Ok(());
         };
         let end = self.session.out.position();
         let outcome = self.delete(key);
@@ -248,9 +274,21 @@ impl Call<'_> {
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
             Verdict::Forward => return self.refuse("SERVER_ERROR another node has the key"),
         };
-        self.parts.stats.commands[found.0].rejected += 1;
-        self.parts.stats.error(&error.0);
-        Err(self.translate_error(&error.0))
+        Err(self.reject(found.0, &error.0))
+    }
+
+    /// Counts that the command with this number was refused, and replies with the error.
+    fn reject(&mut self, number: usize, error: &[u8]) -> Stop {
+        self.parts.stats.commands[number].rejected += 1;
+        self.parts.stats.error(error);
+        self.translate_error(error)
+    }
+
+    /// Leaves the request to be executed again after the next round of periodic work.
+    fn wait(&mut self) -> Result<(), Stop> {
+        self.parts.memcached.has_waiting = true;
+        execute::wait_for_pause(self.parts, self.session);
+        Err(Stop::Later)
     }
 
     fn run_admitted(&mut self, command: Command<'_>, body: impl FnOnce(&mut Data<'_>)) {
@@ -291,9 +329,28 @@ impl Call<'_> {
         Err(Stop::Refused)
     }
 
-    fn close(&mut self, line: &str) {
-        reply(&mut self.session.out, line);
+    fn close(&mut self, line: &str) -> Result<(), Stop> {
         self.session.set(alert::CLOSING, true);
+        self.refuse(line)
+    }
+}
+
+/// The key whose value a request replaces in any case.
+fn replaced_key<'a>(request: &'a Request<'_>) -> Option<&'a [u8]> {
+    match request {
+        Request::Store {
+            mode: Mode::Set,
+            key,
+            cas: None,
+            ..
+        } => Some(key),
+        Request::Meta(meta)
+            if (meta.command, meta.store_mode()) == (MetaCommand::Set, Mode::Set)
+                && !meta.has(b'C') =>
+        {
+            Some(&meta.key)
+        }
+        _ => None,
     }
 }
 

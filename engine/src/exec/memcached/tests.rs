@@ -1,5 +1,6 @@
-//! What concerns both protocols. The replies alone are compared with memcached's in `tests/tests/memcached.rs`.
+//! What concerns both protocols. The replies alone are compared with memcached's in `tests/tests/memcached/`.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -216,4 +217,127 @@ fn a_full_server_does_not_keep_what_was_to_be_replaced() {
         full.repeat(2)
     );
     assert_eq!(ask(e, "get k other|"), "VALUE other 0 1|a|END|");
+}
+
+#[test]
+fn only_commands_that_know_noreply_are_silent() {
+    let e = &mut connect(engine());
+    assert!(ask(e, "version noreply|").starts_with("VERSION "));
+    assert_eq!(ask(e, "stats noreply|nonsense noreply|"), "ERROR|ERROR|");
+    assert_eq!(ask(e, "delete noreply|mn noreply|"), "NOT_FOUND|MN|");
+    assert!(ask(e, "set k noreply|").starts_with("CLIENT_ERROR"));
+    assert_eq!(
+        ask(e, "flush_all noreply|delete k 0 noreply|incr k x noreply|"),
+        ""
+    );
+}
+
+#[test]
+fn lists_show_the_items() {
+    let e = &mut connect(engine());
+    ask(e, "ms a/b 2 F3 E77 T9|xy|ms gone 1 T-1|x|");
+    run(e, "HSET h f v");
+    let (now, end) = (NOW.unix_ms() / 1000, (NOW.unix_ms() + 9000).div_ceil(1000));
+    let line = ask(e, "lru_crawler metadump all|");
+    let start = format!("key=a%2Fb exp={end} la={now} cas=77 fetch=no cls=1 size=");
+    assert!(
+        line.starts_with(&start) && line.ends_with(" flags=3\nEND|"),
+        "{line}"
+    );
+    assert_eq!(
+        ask(e, "stats cachedump 1 0|"),
+        format!("ITEM a/b [2 b; {end} s]|END|")
+    );
+    assert_eq!(
+        ask(e, "stats cachedump 2 0|lru_crawler mgdump 2,3|"),
+        "END|EN|"
+    );
+    ask(e, "md a/b|ms YSBi 1 b|x|");
+    assert_eq!(
+        ask(e, "lru_crawler mgdump hash|stats cachedump 1 0|"),
+        "mg YSBi b|EN|END|"
+    );
+    run(e, "CONFIG SET memcached-dump no");
+    assert_eq!(
+        ask(e, "lru_crawler metadump all|"),
+        "ERROR metadump not allowed|"
+    );
+}
+
+/// An engine with so many items, whose keys are long.
+fn with_items(count: usize) -> Engine {
+    let mut e = connect(engine());
+    let sets = (0..count).map(|n| format!("ms old{n:0200} 1 q|a|"));
+    ask(&mut e, &sets.collect::<String>());
+    e
+}
+
+#[test]
+fn a_long_list_goes_in_steps_and_has_each_item_once() {
+    let e = &mut with_items(3000);
+    let mut list = ask(e, "lru_crawler mgdump all|mn|");
+    assert!((1..1000).contains(&list.matches('|').count()));
+    for step in 0..1000 {
+        // (The table grows meanwhile.)
+        let pairs: String = (0..200).map(|n| format!(" new{step}:{n} a")).collect();
+        if step < 20 {
+            assert_eq!(run(e, &format!("MSET{pairs}")), "+OK");
+        }
+        list += &ask_at(e, after_ms(step * 100), "");
+    }
+    let lines: Vec<_> = list.strip_suffix("|EN|MN|").unwrap().split('|').collect();
+    assert_eq!(BTreeSet::from_iter(&lines).len(), lines.len());
+    assert_eq!(list.matches("mg old").count(), 3000);
+
+    let mut list = ask(e, "stats cachedump 1 2500|");
+    (1000..1100).for_each(|step| list += &ask_at(e, after_ms(step * 100), ""));
+    assert!(list.ends_with("END|"));
+    assert_eq!(list.matches("ITEM").count(), 2500);
+}
+
+#[test]
+fn a_list_waits_for_its_reader() {
+    let e = &mut with_items(6000);
+    let mut list = ask(e, "lru_crawler mgdump all|");
+    for step in 0..500 {
+        e.handle(after_ms(step * 100), Input::Tick);
+        run_at(e, after_ms(step * 100), "PING");
+    }
+    let unread = e.output(client()).flatten().count();
+    assert!((200_000..500_000).contains(&unread), "{unread}");
+    assert!(e.works_for(client()));
+    (500..1000).for_each(|step| list += &ask_at(e, after_ms(step * 100), ""));
+    assert_eq!(list.matches('|').count(), 6001);
+}
+
+#[test]
+fn binary_requests_may_come_in_any_pieces() {
+    let config = Config {
+        memcached_max_item_size: 1024,
+        ..Config::default()
+    };
+    let set = |key: &[u8; 1], value: &[u8]| {
+        let mut header = [0; 32];
+        header[..5].copy_from_slice(&[0x80, 0x01, 0, 1, 8]);
+        header[8..12].copy_from_slice(&(9 + value.len() as u32).to_be_bytes());
+        [&header[..], key, value].concat()
+    };
+    let skipped = set(b"c", b"x").repeat(40);
+    let bytes = [set(b"a", b"1"), set(b"b", &skipped), set(b"d", b"2")].concat();
+    for piece in [1, 7, 500, bytes.len()] {
+        let e = &mut connect(engine_with(config.clone()));
+        for piece in bytes.chunks(piece) {
+            let reads = [(client(), piece)];
+            let mut turn = e.receive(&reads);
+            while turn.step(NOW) {}
+        }
+        assert_eq!(
+            e.output(client()).flatten().count(),
+            3 * 24 + "Too large.".len()
+        );
+        assert_eq!(
+            (run(e, "EXISTS a d"), run(e, "DBSIZE")),
+            (":2".into(), ":2".into())
+        );
+    }
 }

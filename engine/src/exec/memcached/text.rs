@@ -114,12 +114,7 @@ impl Call<'_> {
     /// `touch`.
     pub(super) fn touch(&mut self, key: &[u8], time: i32) -> Result<(), Stop> {
         self.run(&[b"getex", key], None, |d| {
-            let key = d.key(key);
-            let found = d.look_to_write(key);
-            d.stats.items.touch.count(found.is_some());
-            if let Some(place) = found {
-                item::touch(d, key, place, item::deadline(d.now, time));
-            }
+            let found = touch(d, d.key(key), time.into());
             reply(d.out, found.map_or("NOT_FOUND", |_| "TOUCHED"));
         })
     }
@@ -131,6 +126,13 @@ pub(super) fn stands_for(mode: Mode) -> &'static [u8] {
         Mode::Append | Mode::Prepend => b"append",
         Mode::Set | Mode::Add | Mode::Replace => b"set",
     }
+}
+
+/// [`item::touch`] of a key of any type, counted.
+pub(super) fn touch(d: &mut Data<'_>, key: Key<'_>, time: i64) -> Option<Place> {
+    let found = d.look_to_write(key);
+    d.stats.items.touch.count(found.is_some());
+    found.inspect(|place| item::touch(d, key, *place, item::deadline(d.now, time)))
 }
 
 /// [`item::store`], counted.
@@ -183,10 +185,15 @@ fn write_item(d: &mut Data<'_>, key: Key<'_>, place: Place, with_cas: bool) {
 
 /// Appends the string at a place, and a line end.
 pub(super) fn write_value(d: &mut Data<'_>, place: Place) {
+    write_string(d, place);
+    d.out.raw(b"\r\n");
+}
+
+/// Appends the string at a place.
+pub(super) fn write_string(d: &mut Data<'_>, place: Place) {
     match Text::of(d.keyspace.store.entry(d.db, place).value()) {
         Some(Text::Long(text)) => d.out.raw_value(text),
         Some(text) => d.out.raw(&text),
         None => {}
     }
-    d.out.raw(b"\r\n");
 }
