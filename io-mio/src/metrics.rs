@@ -1,8 +1,8 @@
 //! The endpoint for Prometheus: `GET /metrics` on `metrics-port`, by HTTP/1.1, with one request for each connection.
 //!
 //! The poll loop accepts connections and renders the text. A short-lived thread for each connection reads the request
-//! and writes the response, because a peer may take up to [`TIMEOUT`] for either. There are at most [`MAX_REQUESTS`]
-//! threads.
+//! and writes the response, because a peer may take up to [`TIMEOUT`] for either. With more than [`MAX_REQUESTS`]
+//! connections an old one is closed, so that idle ones cannot keep Prometheus out.
 //!
 //! Sources: RFC 9112, <https://prometheus.io/docs/instrumenting/exposition_formats/>.
 
@@ -11,17 +11,17 @@ use crate::log::words;
 use mio::unix::SourceFd;
 use mio::{Interest, Registry, Token, Waker};
 use reprise_engine::config::Config;
+use reprise_web::places::{Place, Places};
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::os::fd::AsRawFd;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Maximum number of requests at the same time; further connections are closed at once.
-const MAX_REQUESTS: usize = 16;
+/// Maximum number of requests at the same time.
+const MAX_REQUESTS: usize = 32;
 /// Time limit for reading a request, and for writing the response.
 const TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of a request's head.
@@ -37,6 +37,7 @@ pub struct Endpoint {
     pub ready: bool,
     questions: Receiver<TextRequest>,
     handler: RequestHandler,
+    places: Places,
 }
 
 /// What a thread needs to handle a request.
@@ -44,7 +45,6 @@ pub struct Endpoint {
 struct RequestHandler {
     questions: Sender<TextRequest>,
     waker: Arc<Waker>,
-    busy: Arc<AtomicUsize>,
 }
 
 impl Endpoint {
@@ -54,13 +54,13 @@ impl Endpoint {
         let handler = RequestHandler {
             questions: sender,
             waker,
-            busy: Arc::default(),
         };
         Endpoint {
             listener: None,
             ready: false,
             questions,
             handler,
+            places: Places::new(MAX_REQUESTS),
         }
     }
 
@@ -105,7 +105,11 @@ impl Endpoint {
         };
         for _ in 0..MAX_REQUESTS {
             match listener.accept() {
-                Ok((stream, _)) => self.handler.spawn_handler(stream),
+                Ok((stream, peer)) => {
+                    if let Ok(place) = self.places.take(stream, peer) {
+                        self.handler.spawn_handler(place);
+                    }
+                }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(_) => {
                     self.ready = false;
@@ -129,33 +133,19 @@ impl Endpoint {
 }
 
 impl RequestHandler {
-    fn spawn_handler(&self, stream: TcpStream) {
-        if self.busy.fetch_add(1, Ordering::Relaxed) >= MAX_REQUESTS {
-            self.busy.fetch_sub(1, Ordering::Relaxed);
-            return;
-        }
+    fn spawn_handler(&self, place: Arc<Place>) {
         let handler = self.clone();
-        let started = thread::Builder::new()
-            .name("metrics".into())
-            .spawn(move || {
-                // Errors are ignored: they concern only this peer.
-                let _ = handler.serve(stream);
-                handler.busy.fetch_sub(1, Ordering::Relaxed);
-            });
-        if started.is_err() {
-            self.busy.fetch_sub(1, Ordering::Relaxed);
-        }
+        let thread = thread::Builder::new().name("metrics".into());
+        // Errors are ignored: they concern only this peer.
+        let _ = thread.spawn(move || handler.serve(place.stream()));
     }
 
-    fn serve(&self, mut stream: TcpStream) -> io::Result<()> {
+    fn serve(&self, stream: &TcpStream) -> io::Result<()> {
         stream.set_nonblocking(false)?;
-        let head = match read_head(&mut stream)? {
+        let head = match read_head(stream)? {
             Some(head) => head,
             None => {
-                return write(
-                    &mut stream,
-                    &answer("431 Request Header Fields Too Large", ""),
-                );
+                return write(stream, &answer("431 Request Header Fields Too Large", ""));
             }
         };
         let reply = match target_of(&head) {
@@ -169,7 +159,7 @@ impl RequestHandler {
             },
             Target::Nothing(status) => answer(status, "Metrics are at /metrics.\n"),
         };
-        write(&mut stream, &reply)
+        write(stream, &reply)
     }
 
     fn text(&self) -> Option<String> {
@@ -181,7 +171,7 @@ impl RequestHandler {
 }
 
 /// Reads the head of a request; `None` if it is too long.
-fn read_head(stream: &mut TcpStream) -> io::Result<Option<Vec<u8>>> {
+fn read_head(mut stream: &TcpStream) -> io::Result<Option<Vec<u8>>> {
     let deadline = Instant::now() + TIMEOUT;
     let mut head = Vec::new();
     let mut buffer = [0; 1024];
@@ -246,7 +236,7 @@ fn answer(status: &str, body: &str) -> String {
     )
 }
 
-fn write(stream: &mut TcpStream, text: &str) -> io::Result<()> {
+fn write(mut stream: &TcpStream, text: &str) -> io::Result<()> {
     let deadline = Instant::now() + TIMEOUT;
     let mut rest = text.as_bytes();
     while !rest.is_empty() {

@@ -13,6 +13,7 @@ use socket2::Socket;
 use tungstenite::protocol::{Role, WebSocketConfig};
 use tungstenite::{Bytes, Error, Message, WebSocket};
 
+use crate::places::Place;
 use crate::wait::{Waiter, is_transient};
 
 /// The page cuts longer requests into several messages.
@@ -22,7 +23,7 @@ const PIECE_BYTES: usize = 64 * 1024;
 const PING_AFTER: Duration = Duration::from_secs(30);
 
 /// Returns when either side has closed or broken the protocol. Both sockets must be non-blocking.
-pub(crate) fn run(browser: &TcpStream, server: Socket, waiter: &Waiter) -> io::Result<()> {
+pub(crate) fn run(place: &Place, server: Socket, waiter: &Waiter) -> io::Result<()> {
     let config = WebSocketConfig::default()
         .read_buffer_size(PIECE_BYTES)
         .write_buffer_size(0)
@@ -30,8 +31,10 @@ pub(crate) fn run(browser: &TcpStream, server: Socket, waiter: &Waiter) -> io::R
         .max_frame_size(Some(MESSAGE_BYTES_MAX))
         .max_message_size(Some(MESSAGE_BYTES_MAX));
     let mut bridge = Bridge {
-        browser: WebSocket::from_raw_socket(browser, Role::Server, Some(config)),
+        browser: WebSocket::from_raw_socket(place.stream(), Role::Server, Some(config)),
         server,
+        place,
+        login: Login::BeforeLine,
         to_server: Bytes::new(),
         piece: vec![0; PIECE_BYTES],
         browser_is_behind: false,
@@ -47,6 +50,8 @@ pub(crate) fn run(browser: &TcpStream, server: Socket, waiter: &Waiter) -> io::R
 struct Bridge<'a> {
     browser: WebSocket<&'a TcpStream>,
     server: Socket,
+    place: &'a Place,
+    login: Login,
     /// What the server has not yet taken of the browser's last message.
     to_server: Bytes,
     piece: Vec<u8>,
@@ -54,6 +59,28 @@ struct Bridge<'a> {
     browser_is_behind: bool,
     server_has_closed: bool,
     ping_at: Instant,
+}
+
+/// Whether the server's replies show that the browser has logged in, or need not. Before that it gets only single lines that
+/// begin with `-` or `+`; the page's HELLO gets a map.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Login {
+    BeforeLine,
+    InLine,
+    Done,
+}
+
+impl Login {
+    fn after(mut self, replies: &[u8]) -> Login {
+        for byte in replies {
+            self = match (self, byte) {
+                (Login::InLine, b'\n') => Login::BeforeLine,
+                (Login::InLine, _) | (Login::BeforeLine, b'-' | b'+') => Login::InLine,
+                _ => return Login::Done,
+            };
+        }
+        self
+    }
 }
 
 /// The bridge has nothing more to carry.
@@ -101,7 +128,13 @@ impl Bridge<'_> {
 
     fn next_for_browser(&mut self) -> Option<Message> {
         match self.server.read(&mut self.piece) {
-            Ok(count @ 1..) => Some(Message::binary(self.piece[..count].to_vec())),
+            Ok(count @ 1..) => {
+                self.login = self.login.after(&self.piece[..count]);
+                if self.login == Login::Done {
+                    self.place.keep();
+                }
+                Some(Message::binary(self.piece[..count].to_vec()))
+            }
             Err(error) if is_transient(&error) => {
                 (Instant::now() >= self.ping_at).then(|| Message::Ping(Bytes::new()))
             }

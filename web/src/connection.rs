@@ -8,6 +8,7 @@ use socket2::Socket;
 use tungstenite::handshake::server::{create_response, write_response};
 use tungstenite::http::Method;
 
+use crate::places::Place;
 use crate::request::{self, Request};
 use crate::response::{Refusal, Response};
 use crate::wait::TimedStream;
@@ -23,7 +24,8 @@ enum Answer {
     Upgrade { handshake: Vec<u8>, server: Socket },
 }
 
-pub(crate) fn serve(stream: &TcpStream, shared: &Shared) -> io::Result<()> {
+pub(crate) fn serve(place: &Place, shared: &Shared) -> io::Result<()> {
+    let stream = place.stream();
     let within = |time| TimedStream {
         stream,
         waiter: &shared.waiter,
@@ -37,7 +39,7 @@ pub(crate) fn serve(stream: &TcpStream, shared: &Shared) -> io::Result<()> {
         Answer::Bytes(bytes) => within(TIMEOUT).write_all(&bytes)?,
         Answer::Upgrade { handshake, server } => {
             within(TIMEOUT).write_all(&handshake)?;
-            bridge::run(stream, server, &shared.waiter)?;
+            bridge::run(place, server, &shared.waiter)?;
         }
     }
     // To close with unread input would reset the connection, and the browser might lose what was sent last.

@@ -3,7 +3,7 @@
 //! This crate serves the files of `page/`, and bridges each WebSocket to one ordinary client connection, byte for
 //! byte. The page speaks RESP3 and logs in as any client does, so nothing here knows of users, commands or sessions.
 //!
-//! One thread accepts (`listener`), and each connection has a thread of its own (`connection`): it reads one request
+//! One thread accepts (`listener`, `places`), and each connection has a thread of its own (`connection`): it reads one request
 //! (`request`), checks where it comes from (`guards`), and answers with a file (`files`, `response`) or becomes a
 //! `bridge`. All sockets are non-blocking, and every thread sleeps in `wait`, which the end of the server interrupts.
 
@@ -12,6 +12,8 @@ mod connection;
 mod files;
 mod guards;
 mod listener;
+#[doc(hidden)] // The server's endpoint for metrics uses it, too.
+pub mod places;
 mod request;
 mod response;
 mod wait;

@@ -1,7 +1,7 @@
 //! Accepts connections, up to a limit, and gives each a thread.
 
 use std::io::{self, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::thread;
@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustix::event::PollFlags;
 
+use crate::places::Places;
 use crate::response::Refusal;
 use crate::wait::is_transient;
 use crate::{Shared, connection};
@@ -20,16 +21,21 @@ const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Returns when the server is dropped.
 pub(crate) fn run(listener: &TcpListener, shared: &Arc<Shared>) {
-    while accept_next(listener, shared).is_ok() {}
+    let mut places = Places::new(CONNECTIONS_MAX);
+    while accept_next(listener, &mut places, shared).is_ok() {}
 }
 
-fn accept_next(listener: &TcpListener, shared: &Arc<Shared>) -> io::Result<()> {
+fn accept_next(
+    listener: &TcpListener,
+    places: &mut Places,
+    shared: &Arc<Shared>,
+) -> io::Result<()> {
     shared
         .waiter
         .wait(&[(listener.as_fd(), PollFlags::IN)], None)?;
     if let Err(error) = listener
         .accept()
-        .and_then(|(stream, _)| admit(stream, shared))
+        .and_then(|(stream, peer)| admit(stream, peer, places, shared))
         && !is_transient(&error)
     {
         shared
@@ -39,17 +45,24 @@ fn accept_next(listener: &TcpListener, shared: &Arc<Shared>) -> io::Result<()> {
     Ok(())
 }
 
-fn admit(mut stream: TcpStream, shared: &Arc<Shared>) -> io::Result<()> {
+fn admit(
+    stream: TcpStream,
+    peer: SocketAddr,
+    places: &mut Places,
+    shared: &Arc<Shared>,
+) -> io::Result<()> {
     stream.set_nonblocking(true)?;
-    // This thread holds one reference, and each connection another.
-    if Arc::strong_count(shared) > CONNECTIONS_MAX {
-        let _ = stream.write(&Refusal::TooManyConnections.response().to_bytes());
-        return Ok(());
-    }
+    let place = match places.take(stream, peer) {
+        Ok(place) => place,
+        Err(mut stream) => {
+            let _ = stream.write(&Refusal::TooManyConnections.response().to_bytes());
+            return Ok(());
+        }
+    };
     let shared = Arc::clone(shared);
     thread::Builder::new().name("web".into()).spawn(move || {
         // An error means that the browser has gone or was too slow: there is nobody to tell.
-        let _ = connection::serve(&stream, &shared);
+        let _ = connection::serve(&place, &shared);
     })?;
     Ok(())
 }

@@ -3,10 +3,13 @@
 mod common;
 
 use std::io::{ErrorKind, Read, Write};
+use std::net::TcpStream;
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use common::{Page, TIMEOUT, read_status, upgrade};
+use tungstenite::WebSocket;
 
 #[test]
 fn every_file_of_the_page_is_served() {
@@ -192,10 +195,37 @@ fn a_request_that_trickles_is_cut_off() {
     }
 }
 
+/// A WebSocket that has got these replies.
+fn answered(page: &Page, replies: &str) -> (WebSocket<TcpStream>, UnixStream) {
+    let (mut browser, mut server) = page.bridge();
+    assert_carries(&mut browser, &mut server, replies);
+    (browser, server)
+}
+
+fn assert_carries(browser: &mut WebSocket<TcpStream>, server: &mut UnixStream, replies: &str) {
+    server.write_all(replies.as_bytes()).unwrap();
+    assert_eq!(browser.read().unwrap().into_data(), replies.as_bytes());
+}
+
+#[test]
+fn connections_that_do_not_log_in_keep_nobody_out() {
+    let page = Page::start();
+    let (mut browser, mut server) = answered(&page, "-WRONGPASS no\r\n%0\r\n");
+    let refused = "-NOAUTH Authentication required.\r\n+RESET\r\n";
+    let mut strangers: Vec<_> = (0..130).map(|_| answered(&page, refused)).collect();
+    assert!(page.get("/").starts_with("HTTP/1.1 200"));
+    // The oldest has lost its place, and its connection to the server.
+    assert_eq!(strangers[0].1.read(&mut [0]).unwrap(), 0);
+    let _silent: Vec<_> = (0..130).map(|_| page.connect()).collect();
+    assert!(page.get("/").starts_with("HTTP/1.1 200"));
+    answered(&page, "%0\r\n");
+    assert_carries(&mut browser, &mut server, ":1\r\n");
+}
+
 #[test]
 fn connections_are_limited_and_their_places_come_free() {
     let page = Page::start();
-    let bridges: Vec<_> = (0..128).map(|_| page.bridge()).collect();
+    let bridges: Vec<_> = (0..128).map(|_| answered(&page, "%0\r\n")).collect();
     assert_eq!(read_status(&mut page.connect()), 503);
     drop(bridges);
     let start = Instant::now();
