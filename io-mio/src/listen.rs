@@ -18,6 +18,8 @@ use std::os::unix::fs::PermissionsExt;
 pub enum Open {
     /// For clients or the cluster bus.
     Tcp(TcpListener),
+    /// For memcached's clients that speak TLS.
+    Secure(TcpListener),
     /// For clients.
     Unix(UnixListener),
 }
@@ -30,26 +32,30 @@ pub struct Accepted {
     pub peer: Address,
     /// The local address, as the peer sees it.
     pub local: Address,
+    /// It speaks TLS, whatever its kind of listener.
+    pub is_secure: bool,
 }
 
 impl Open {
     /// The socket to register.
     pub fn source(&mut self) -> &mut dyn Source {
         match self {
-            Open::Tcp(listener) => listener,
+            Open::Tcp(listener) | Open::Secure(listener) => listener,
             Open::Unix(listener) => listener,
         }
     }
 
     /// Whether it has a port.
     pub fn is_tcp(&self) -> bool {
-        matches!(self, Open::Tcp(_))
+        !matches!(self, Open::Unix(_))
     }
 
     /// Whether other machines can reach it.
     fn is_reachable(&self) -> bool {
         match self {
-            Open::Tcp(tcp) => tcp.local_addr().is_ok_and(|at| !at.ip().is_loopback()),
+            Open::Tcp(tcp) | Open::Secure(tcp) => {
+                tcp.local_addr().is_ok_and(|at| !at.ip().is_loopback())
+            }
             Open::Unix(_) => false,
         }
     }
@@ -57,13 +63,14 @@ impl Open {
     /// Accepts the next connection.
     pub fn accept(&self, keepalive_s: u32) -> io::Result<Accepted> {
         match self {
-            Open::Tcp(tcp) => {
+            Open::Tcp(tcp) | Open::Secure(tcp) => {
                 let (stream, peer) = tcp.accept()?;
                 connect::set_socket_options(&stream, keepalive_s);
                 Ok(Accepted {
                     local: Address::Ip(stream.local_addr()?),
                     peer: Address::Ip(peer),
                     stream: Stream::Tcp(stream),
+                    is_secure: matches!(self, Open::Secure(_)),
                 })
             }
             Open::Unix(unix) => {
@@ -75,6 +82,7 @@ impl Open {
                     local: path.clone(),
                     peer: path,
                     stream: Stream::Unix(stream),
+                    is_secure: false,
                 })
             }
         }
@@ -117,26 +125,67 @@ pub fn open_clients(
 ) -> Result<Vec<(Listener, Open)>, Failed> {
     let port = match kind {
         Listener::Tls => config.tls_port,
-        Listener::Memcached => memcached_port(config)?,
+        Listener::Memcached => return memcached(config, log),
         _ => config.port,
     };
     if port == 0 {
         Ok(Vec::new())
     } else {
-        tcp(config, port, kind, log)
+        tcp(config, (&config.bind.0, port), kind, log)
     }
 }
 
-/// `memcached-port`, if that protocol can be spoken at all.
-fn memcached_port(config: &Config) -> Result<u16, Failed> {
-    let ports = (config.memcached_port, config.memcached_udp_port);
-    let is_wanted = ports != (0, 0) || !config.memcached_unixsocket.is_empty();
+/// Opens the TCP listeners for memcached's clients, if that protocol can be spoken at all.
+fn memcached(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
+    let mut wanted = vec![
+        (config.bind.0.clone(), config.memcached_port, false),
+        (config.bind.0.clone(), config.memcached_tls_port, true),
+    ];
+    for (entry, is_secure) in further_addresses(config) {
+        let parsed = entry.rsplit_once(':').and_then(|(host, port)| {
+            Some((
+                vec![host.trim_matches(['[', ']']).into()],
+                port.parse().ok()?,
+                is_secure,
+            ))
+        });
+        let invalid = || {
+            Failed(format!(
+                "memcached-listen: '{entry}' is not of the form host:port."
+            ))
+        };
+        wanted.push(parsed.ok_or_else(invalid)?);
+    }
+    wanted.retain(|(_, port, _)| *port != 0);
+    let is_wanted = !wanted.is_empty()
+        || config.memcached_udp_port != 0
+        || !config.memcached_unixsocket.is_empty();
     if is_wanted && (config.cluster_enabled || config.sentinel_mode) {
         return Err(Failed(
             "Neither a cluster node nor a sentinel speaks memcached's protocol.".into(),
         ));
     }
-    Ok(config.memcached_port)
+    let mut all = Vec::new();
+    for (hosts, port, is_secure) in wanted {
+        let opened = tcp(config, (&hosts, port), Listener::Memcached, log)?;
+        all.extend(opened.into_iter().map(|(kind, open)| match open {
+            Open::Tcp(listener) if is_secure => (kind, Open::Secure(listener)),
+            open => (kind, open),
+        }));
+    }
+    Ok(all)
+}
+
+/// The entries of `memcached-listen`, and whether each has TLS.
+fn further_addresses(config: &Config) -> impl Iterator<Item = (&str, bool)> {
+    let entries = config.memcached_listen.split([' ', ',']);
+    (entries.filter(|entry| !entry.is_empty()))
+        .map(|entry| (entry.strip_prefix("tls:")).map_or((entry, false), |rest| (rest, true)))
+}
+
+/// Whether a listener for memcached's clients speaks TLS.
+pub fn has_memcached_tls(config: &Config) -> bool {
+    config.memcached_tls_port != 0 || further_addresses(config).any(|(_, is_secure)| is_secure)
 }
 
 /// Opens the listeners of the cluster bus. The bus has no passwords: only TLS protects it.
@@ -147,7 +196,7 @@ fn bus(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, Failed> {
         ));
     }
     let port = bus_port(config)?;
-    let open = tcp(config, port, Listener::Bus, log)?;
+    let open = tcp(config, (&config.bind.0, port), Listener::Bus, log)?;
     let closed = config.tls_cluster || !config.cluster_allowed_peers.is_empty();
     if !closed && open.iter().any(|(_, open)| open.is_reachable()) {
         log.warning(&format!(
@@ -179,12 +228,12 @@ fn bus_port(config: &Config) -> Result<u16, Failed> {
 
 fn tcp(
     config: &Config,
-    port: u16,
+    (hosts, port): (&[String], u16),
     kind: Listener,
     log: &Logger,
 ) -> Result<Vec<(Listener, Open)>, Failed> {
     let mut open = Vec::new();
-    for entry in &config.bind.0 {
+    for entry in hosts {
         let (optional, host) = match entry.strip_prefix('-') {
             Some(host) => (true, host),
             None => (false, entry.as_str()),
@@ -242,13 +291,22 @@ fn is_unsupported(error: &io::Error) -> bool {
     )
 }
 
-/// Listening sockets for all addresses of a host. A name may stand for addresses of both families, and the machine may
-/// lack one of them.
+/// Listening sockets for all addresses of a host.
 fn sockets(host: &str, port: u16, config: &Config) -> io::Result<Vec<Socket>> {
+    for_all_addresses(host, port, |address| listening(address, config))
+}
+
+/// Opens a socket for each address of a host. A name may stand for addresses of both families, and the machine may lack
+/// one of them.
+fn for_all_addresses<T>(
+    host: &str,
+    port: u16,
+    bind: impl Fn(SocketAddr) -> io::Result<T>,
+) -> io::Result<Vec<T>> {
     let mut open = Vec::new();
     let mut unavailable = io::Error::from_raw_os_error(libc::EADDRNOTAVAIL);
     for address in addresses(host, port)? {
-        match listening(address, config) {
+        match bind(address) {
             Ok(socket) => open.push(socket),
             Err(error) if is_unavailable(&error) => unavailable = error,
             Err(error) => return Err(error),
@@ -282,11 +340,11 @@ pub fn datagram_sockets(host: &str, port: u16) -> io::Result<Vec<std::net::UdpSo
         socket.bind(&address.into())?;
         Ok(socket.into())
     };
-    addresses(host, port)?.into_iter().map(bind).collect()
+    for_all_addresses(host, port, bind)
 }
 
 /// Whether the machine lacks the address or its family.
-fn is_unavailable(error: &io::Error) -> bool {
+pub fn is_unavailable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EADDRNOTAVAIL) || is_unsupported(error)
 }
 

@@ -106,7 +106,11 @@ fn perform(program: String, task: Task) -> ExitCode {
             eprintln!("{what}");
             return ExitCode::FAILURE;
         }
-        Task::Serve { line, sentinel } => return ExitCode::from(serve(program, line, sentinel)),
+        Task::Serve {
+            line,
+            sentinel,
+            user,
+        } => return ExitCode::from(serve(program, line, sentinel, user.as_deref())),
         Task::Version => print!("{}", args::version()),
     }
     ExitCode::SUCCESS
@@ -121,7 +125,7 @@ fn exit_code(good: std::io::Result<bool>) -> ExitCode {
 }
 
 /// Starts the server and runs it; returns the exit code.
-fn serve(program: String, line: CommandLine, sentinel: bool) -> u8 {
+fn serve(program: String, line: CommandLine, sentinel: bool, user: Option<&str>) -> u8 {
     allocator::leave_purging_to_one_thread();
     let pages = Pages::without_huge_pages();
     let early = Logger::new("", LogLevel::Notice);
@@ -166,7 +170,7 @@ fn serve(program: String, line: CommandLine, sentinel: bool) -> u8 {
         pages,
     };
     crash::install(&config, &log);
-    let code = start(&mut config, environment, &log).unwrap_or_else(|text| {
+    let code = start(&mut config, environment, user, &log).unwrap_or_else(|text| {
         log.warning(&text);
         1
     });
@@ -174,7 +178,12 @@ fn serve(program: String, line: CommandLine, sentinel: bool) -> u8 {
 }
 
 /// Everything that may fail while starting and serving; an error becomes the last line of the log.
-fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Result<i32, String> {
+fn start(
+    config: &mut Config,
+    environment: Environment,
+    user: Option<&str>,
+    log: &Arc<Logger>,
+) -> Result<i32, String> {
     if let Some(missing) = args::missing_state_file(config) {
         return Err(missing);
     }
@@ -183,12 +192,13 @@ fn start(config: &mut Config, environment: Environment, log: &Arc<Logger>) -> Re
         Some(_) => 'S',
         None => 'M',
     });
-    let tls = if tls::wanted(config) {
+    let tls = if tls::wanted(config) || listen::has_memcached_tls(config) {
         let failed = "Failed to configure TLS. Check logs for more info.";
         Some(tls::Tls::load(config, log).ok_or(failed)?)
     } else {
         None
     };
+    user.map_or(Ok(()), memcached::become_user)?;
     for (name, why) in config.idle() {
         log.notice(&format!("Directive {name} has no effect: {why}."));
     }

@@ -397,3 +397,10 @@ pub fn become_user(name: &str) -> io::Result<()> {
     };
     is_done.then_some(()).ok_or_else(io::Error::last_os_error)
 }
+
+/// Makes SIGUSR1 a request to stop, like SIGTERM.
+pub fn stop_on_sigusr1() -> io::Result<()> {
+    use signal_hook::low_level::{raise, register};
+    // SAFETY: the handler only calls `raise`, which is async-signal-safe.
+    unsafe { register(libc::SIGUSR1, || _ = raise(libc::SIGTERM)) }.map(drop)
+}

@@ -69,6 +69,8 @@ pub enum Task {
         line: CommandLine,
         /// In Sentinel mode.
         sentinel: bool,
+        /// Whom to become once the keys for TLS are read.
+        user: Option<String>,
     },
     /// Test this many megabytes of memory.
     TestMemory(usize),
@@ -104,16 +106,21 @@ impl Task {
             _ => {
                 let args: Vec<&[u8]> = args.iter().map(Vec::as_slice).collect();
                 let line = CommandLine::parse(&args);
-                Task::Serve { line, sentinel }
+                Task::Serve {
+                    line,
+                    sentinel,
+                    user: None,
+                }
             }
         }
     }
 
-    /// Parses memcached's arguments, and changes to the user that they name.
+    /// Parses memcached's arguments, and changes to the user that they name unless that has to wait.
     pub fn of_memcached(args: Vec<OsString>) -> Task {
         match MemcachedOptions::parse_args(args).prepare() {
-            Ok(line) => Task::Serve {
+            Ok((line, user)) => Task::Serve {
                 line,
+                user,
                 sentinel: false,
             },
             Err(why) => Task::Invalid(why),
@@ -174,7 +181,7 @@ mod tests {
         ] {
             assert!(matches!(parse(wrong), Task::Invalid(_)));
         }
-        let Task::Serve { line, sentinel } = parse(&["a.conf", "--sentinel"]) else {
+        let Task::Serve { line, sentinel, .. } = parse(&["a.conf", "--sentinel"]) else {
             panic!("it is to serve");
         };
         assert!(sentinel && line.file.as_deref() == Some("a.conf"));

@@ -21,6 +21,7 @@ pub struct Gateways {
     connections: Receiver<(Listener, Accepted)>,
     connector: Connector,
     page: Option<reprise_web::Server>,
+    udp: Vec<udp::Port>,
 }
 
 /// Lets a thread make connections.
@@ -41,16 +42,24 @@ impl Gateways {
                 waker,
             },
             page: None,
+            udp: Vec::new(),
         }
     }
 
     /// Opens those that the configuration asks for. An error is a line for the log.
     pub fn open(&mut self, config: &Config) -> Result<(), String> {
-        udp::serve(config, &self.connector).map_err(|error| {
+        self.serve_udp(config)?;
+        self.serve_page(config)
+    }
+
+    /// Closes the UDP port, and opens it as the configuration says now. An error is a line for the log.
+    pub fn serve_udp(&mut self, config: &Config) -> Result<(), String> {
+        self.udp.clear();
+        self.udp = udp::serve(config, &self.connector).map_err(|error| {
             let port = config.memcached_udp_port;
             format!("Failed listening on port {port} (UDP): {}", words(&error))
         })?;
-        self.serve_page(config)
+        Ok(())
     }
 
     /// Ends the web page, and serves it as the configuration says now. An error is a line for the log.
@@ -99,6 +108,7 @@ impl Connector {
             stream: Stream::Unix(mio::net::UnixStream::from_std(theirs)),
             peer: Address::Ip(peer),
             local: Address::Ip(local),
+            is_secure: false,
         };
         let sent = self.connections.send((kind, accepted));
         sent.map_err(|_| io::ErrorKind::ConnectionRefused)?;

@@ -118,8 +118,9 @@ impl Server {
 
     /// Gives a connection its id, and chooses the thread that serves it.
     fn add_connection(&mut self, kind: Listener, accepted: Accepted, now: Now) {
-        let secure =
-            kind == Listener::Tls || kind == Listener::Bus && self.engine.config().tls_cluster;
+        let secure = accepted.is_secure
+            || kind == Listener::Tls
+            || kind == Listener::Bus && self.engine.config().tls_cluster;
         let stream = match accepted.stream {
             Stream::Tcp(socket) if secure => match self.tls_stream(socket, kind == Listener::Bus) {
                 Ok(Some(stream)) => stream,

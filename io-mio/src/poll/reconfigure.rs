@@ -31,12 +31,13 @@ impl Server {
         }
         for &name in names {
             match name {
-                "port" | "tls-port" | "memcached-port" | "bind" => {
+                "port" | "tls-port" | "memcached-port" | "memcached-tls-port"
+                | "memcached-udp-port" | "bind" => {
                     let kinds: &[Listener] = match name {
                         "port" => &[Listener::Tcp],
                         "tls-port" => &[Listener::Tls],
-                        "memcached-port" => &[Listener::Memcached],
-                        _ => &[Listener::Tcp, Listener::Tls, Listener::Memcached],
+                        "bind" => &[Listener::Tcp, Listener::Tls, Listener::Memcached],
+                        _ => &[Listener::Memcached],
                     };
                     if let Err(failed) = self.listen_anew(kinds) {
                         self.log.warning(&failed);
@@ -100,7 +101,7 @@ impl Server {
     /// Reads certificates and keys again, if TLS is used. False if that fails: then the old ones remain.
     fn load_tls(&mut self) -> bool {
         let config = self.engine.config();
-        if !tls::wanted(config) {
+        if !tls::wanted(config) && !listen::has_memcached_tls(config) {
             return true;
         }
         let Some(loaded) = Tls::load(config, &self.log) else {
@@ -140,11 +141,14 @@ impl Server {
             self.watch_listeners(opened)
                 .map_err(|error| format!("Watching a listener failed: {}", words(&error)))?;
         }
+        if kinds.contains(&Listener::Memcached) {
+            self.gateways.serve_udp(self.engine.config())?;
+        }
         Ok(())
     }
 }
 
 /// Whether this directive is used for the TLS contexts.
 fn is_tls_setting(name: &str) -> bool {
-    name.starts_with("tls-")
+    name.starts_with("tls-") || name == "memcached-tls-port"
 }

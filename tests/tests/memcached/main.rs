@@ -1,5 +1,11 @@
 //! memcached's protocol: beside a real memcached, through files and replication, and by memcached's command line.
 
+mod binary;
+mod clients;
+mod listeners;
+mod options;
+mod rights;
+
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 use reprise_tests::server::{Launch, free_port, subject_is_oracle, subject_path};
@@ -47,23 +53,39 @@ impl Memcached {
         Some(Memcached(command.args(options).spawn().ok()?, port))
     }
 
-    fn ours(options: &[&str]) -> Option<Memcached> {
+    fn our_command() -> Command {
         let mut command = Command::new(subject_path());
         command.arg0("memcached").current_dir("/");
-        (!subject_is_oracle()).then(|| Memcached::start(command, options).expect("it starts"))
+        command
+    }
+
+    fn ours(options: &[&str]) -> Option<Memcached> {
+        let start = || Memcached::start(Memcached::our_command(), options).expect("it starts");
+        (!subject_is_oracle()).then(start)
     }
 
     fn real() -> Option<Memcached> {
-        let started = Memcached::start(Command::new("memcached"), &[]);
-        if started.is_none() {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "no memcached: CI installs one"
-            );
-            eprintln!("skipped: no memcached on this machine");
-        }
-        started
+        Memcached::real_with(&[])
     }
+
+    fn real_with(options: &[&str]) -> Option<Memcached> {
+        is_installed("memcached", &["-V"])
+            .then(|| Memcached::start(Command::new("memcached"), options))?
+    }
+}
+
+/// Whether a program succeeds with these arguments. In CI it must.
+fn is_installed(program: &str, args: &[&str]) -> bool {
+    let output = Command::new(program).args(args).output();
+    let is_there = output.is_ok_and(|output| output.status.success());
+    if !is_there {
+        assert!(
+            std::env::var_os("CI").is_none(),
+            "no {program} {args:?}: CI installs it"
+        );
+        eprintln!("skipped: no {program} {args:?} on this machine");
+    }
+    is_there
 }
 
 impl Drop for Memcached {
@@ -116,6 +138,11 @@ const REQUESTS: &[&str] = &[
     "ma K q|",
     "mg YQ== b s|",
     "nonsense|",
+    "nonsense noreply|",
+    "stats noreply|",
+    "verbosity 0 noreply|",
+    "lru_crawler crawl 64|",
+    "stats cachedump 64 0|",
 ];
 
 #[test]
@@ -293,11 +320,6 @@ fn what_is_not_the_protocol_is_refused() {
     assert_eq!(ask("POST / HTTP/1.1|set k 0 0 1|a|"), "closed");
     assert_eq!(ask("set k 0 0 1|abc"), "CLIENT_ERROR bad data chunk|");
     assert_eq!(ask(&"x".repeat(3000)), "CLIENT_ERROR line too long|closed");
-    let mut binary = Client::connect(port);
-    binary.0.get_mut().write_all(&[0x80, 0x0b, 0, 0]).unwrap();
-    let mut line = String::new();
-    binary.0.read_line(&mut line).unwrap();
-    assert!(line.contains("binary protocol"), "{line}");
     assert_eq!(server.ok("DBSIZE"), reprise_tests::Value::Int(0));
 
     let node = subject().set("cluster-enabled", "yes").start();
