@@ -293,6 +293,10 @@ fn crash_after_a_fault(fsync: Fsync) {
                     continue;
                 }
                 write_with_rewrites(&mut world);
+                if fsync != Fsync::Always && world.failed_sync.is_some_and(|(_, passed)| passed) {
+                    // As after a power failure that leaves a hole, the start may be refused.
+                    continue;
+                }
                 let released = match fsync {
                     Fsync::Always => world.released,
                     Fsync::EverySec | Fsync::No => 0,

@@ -5,7 +5,7 @@
 //! after `i` operations is known, and a loaded state shows which prefix of the operations it contains, if any.
 
 use super::disk::{Disk, Loss};
-use crate::face::{DiskRequest, LogLevel, Now};
+use crate::face::{DiskRequest, FileId, LogLevel, Now};
 use crate::journal::Journal;
 use crate::persistence::{Action, Fsync, LoadItem, Persistence, Settings, Source};
 use crate::rdb::{Encoder, Event, Header, KeyMeta, Options, Value, ValueView};
@@ -96,6 +96,9 @@ pub struct World {
     held: VecDeque<DiskRequest>,
     /// The files contained something that no operation writes.
     pub has_unknown_data: bool,
+    /// The file whose sync has failed last, and whether a write to it was under way then. A crash before the manifest says
+    /// where the file ends can leave a hole in it.
+    pub failed_sync: Option<(FileId, bool)>,
     /// The world crashes after this many disk operations.
     pub crash_at: Option<u64>,
 }
@@ -129,6 +132,7 @@ impl World {
             pace: 0,
             held: VecDeque::new(),
             has_unknown_data: false,
+            failed_sync: None,
             crash_at: None,
         }
     }
@@ -308,6 +312,18 @@ impl World {
             Action::Disk(request) if self.hold => self.held.push_back(request),
             Action::Disk(request) => {
                 let result = self.disk.perform(&request);
+                match (&request, &mut self.failed_sync) {
+                    (DiskRequest::Sync { file }, _) if result.is_err() && file.is_increment() => {
+                        self.failed_sync = Some((*file, false));
+                    }
+                    (DiskRequest::Write { file, .. }, Some((failed, passed))) => {
+                        *passed |= file == failed;
+                    }
+                    (DiskRequest::Close { file }, failed) => {
+                        failed.take_if(|(failed, _)| failed == file);
+                    }
+                    _ => {}
+                }
                 self.persistence.on_disk(self.now, result);
             }
             Action::Log { level, text } => self.log.push((level, text)),
