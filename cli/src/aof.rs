@@ -1,30 +1,40 @@
-//! `reprise-check-aof`: checks an append-only file, or a directory of them by its manifest, and truncates it at an
-//! error or at a given time.
+//! `reprise-check-aof`: checks an append-only file, or a directory of them by its manifest, truncates it at an
+//! error or at a given time, and accepts it after an edit.
 //!
 //! Only the end of the last file can be truncated: commands after a damaged part were executed after it, and would have
 //! another effect without it.
 
+mod edits;
+mod loss;
+
 use crate::progress::Progress;
 use crate::rdb::{Check, PIECE};
 use crate::{Code, version, words};
+use loss::Loss;
 use reprise_engine::persistence::{CommandReader, Manifest, Next, read_previous};
-use std::fs::{File, OpenOptions};
+use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{self, BufRead, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-const USAGE: &str = "Usage: reprise-check-aof [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n";
+const USAGE: &str = "Usage: reprise-check-aof [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n       \
+    reprise-check-aof --accept-edits <file.manifest|file.aof>\n";
 
 const HELP: &str = "\n\
     Reads the append-only file, or all files of a manifest, as a server would, and says where they are damaged.\n  \
-    --fix                          cut off what is not whole at the end of the last file, after asking\n  \
+    --accept-edits                 take files that were changed on purpose as they are; removes no command\n  \
+    --fix                          cut the last file off where it is damaged, after saying what that drops and asking\n  \
     --truncate-to-timestamp TIME   cut off what was written after this Unix time (needs aof-timestamp-enabled)\n\
     The exit code is 0 if all is whole, or has been made so, and 1 if not.\n";
 
-/// What to do after the check.
+const IF_EDITED: &str =
+    "If it was changed on purpose, use the --accept-edits option, which removes no command.";
+
+/// What to do besides the check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Task {
     Look,
+    AcceptEdits,
     Fix,
     CutAfter(i64),
 }
@@ -42,6 +52,7 @@ pub fn run(args: &[String], answers: &mut dyn BufRead, out: &mut dyn Write) -> C
             return ExitCode::SUCCESS;
         }
         [path] if !path.starts_with("--") => (Task::Look, path),
+        ["--accept-edits", path] | [path, "--accept-edits"] => (Task::AcceptEdits, path),
         ["--fix", path] => (Task::Fix, path),
         ["--truncate-to-timestamp", time, path] => match time.parse() {
             Ok(time) => (Task::CutAfter(time), path),
@@ -56,6 +67,13 @@ pub fn run(args: &[String], answers: &mut dyn BufRead, out: &mut dyn Write) -> C
         }
     };
     let path = Path::new(path);
+    let _lock = match (task != Task::Look).then(|| lock(path)) {
+        Some(Err(error)) => {
+            let _ = writeln!(out, "{}: {error}", path.display());
+            return ExitCode::FAILURE;
+        }
+        lock => lock,
+    };
     let found = match is_manifest(path) {
         Ok(true) => check_manifest(path, task, answers, out),
         Ok(false) => check_single(path, task, answers, out),
@@ -79,6 +97,24 @@ pub fn run(args: &[String], answers: &mut dyn BufRead, out: &mut dyn Write) -> C
     }
 }
 
+/// Takes the lock of the append-only file that a manifest or a file belongs to, if it has one: a running server would go
+/// on writing to what is cut off or replaced.
+fn lock(path: &Path) -> Result<Option<File>, &'static str> {
+    // NAME.manifest, NAME.1.incr.aof, NAME.1.base.rdb
+    let endings = match path.extension().is_some_and(|end| end == "manifest") {
+        true => 0,
+        false => 2,
+    };
+    let name = (0..endings).fold(path.to_owned(), |name, _| name.with_extension(""));
+    let Ok(lock) = File::open(name.with_extension("lock")) else {
+        return Ok(None);
+    };
+    match lock.try_lock() {
+        Err(TryLockError::WouldBlock) => Err("a server is using it. Stop that, or work on a copy"),
+        _ => Ok(Some(lock)),
+    }
+}
+
 fn is_manifest(path: &Path) -> io::Result<bool> {
     let mut head = Vec::new();
     File::open(path)?.take(5).read_to_end(&mut head)?;
@@ -93,13 +129,10 @@ fn check_single(
 ) -> io::Result<bool> {
     writeln!(out, "Start checking Old-Style AOF")?;
     let name = path.display().to_string();
-    let mut file = Aof {
-        path: path.into(),
-        name,
-        kind: "AOF",
-        last: true,
-        previous: None,
-    };
+    let mut file = Aof::new(path.into(), name, "AOF");
+    if task == Task::AcceptEdits {
+        edits::accept(&file, out)?;
+    }
     file.check(task, answers, out)
 }
 
@@ -110,6 +143,9 @@ fn check_manifest(
     out: &mut dyn Write,
 ) -> io::Result<bool> {
     writeln!(out, "Start checking Multi Part AOF")?;
+    if task == Task::AcceptEdits && !edits::accept_all(path, out)? {
+        return Ok(false);
+    }
     let manifest = match Manifest::parse(&std::fs::read(path)?) {
         Ok(manifest) => manifest,
         Err(error) => {
@@ -127,18 +163,15 @@ fn check_manifest(
     let increments = manifest.increments.len();
     if let Some(base) = &manifest.base {
         let mut file = Aof {
-            path: dir.join(&base.name),
-            name: base.name.clone(),
-            kind: "BASE AOF",
             last: increments == 0,
-            previous: None,
+            ..Aof::new(dir.join(&base.name), base.name.clone(), "BASE AOF")
         };
         let size = file.open()?.metadata()?.len();
         if base.bytes.is_some_and(|bytes| bytes != size) {
             let bytes = base.bytes.unwrap_or_default();
             writeln!(
                 out,
-                "BASE AOF {} has {size} bytes and had {bytes} when it was written",
+                "BASE AOF {} has {size} bytes and had {bytes} when it was written\n{IF_EDITED}",
                 base.name
             )?;
             return Ok(false);
@@ -166,11 +199,8 @@ fn check_manifest(
     }
     for (at, entry) in manifest.increments.iter().enumerate() {
         let mut file = Aof {
-            path: dir.join(&entry.name),
-            name: entry.name.clone(),
-            kind: "INCR AOF",
             last: at + 1 == increments,
-            previous: None,
+            ..Aof::new(dir.join(&entry.name), entry.name.clone(), "INCR AOF")
         };
         if !file.check(task, answers, out)? {
             return Ok(false);
@@ -183,7 +213,7 @@ fn check_manifest(
             if size != bytes {
                 writeln!(
                     out,
-                    "INCR AOF {} has {size} bytes and had {bytes} when the next one was begun",
+                    "INCR AOF {} has {size} bytes and had {bytes} when the next one was begun\n{IF_EDITED}",
                     previous.name
                 )?;
                 return Ok(false);
@@ -218,9 +248,24 @@ struct ValidPart {
     later: Option<u64>,
     /// Position and description of the error.
     fault: Option<(u64, String)>,
+    /// The error is a wrong checksum: the commands can be read.
+    is_changed: bool,
+    /// The error is that the file ends within a command or transaction.
+    ends_early: bool,
 }
 
 impl Aof {
+    /// The last file, or the only one.
+    fn new(path: PathBuf, name: String, kind: &'static str) -> Aof {
+        Aof {
+            path,
+            name,
+            kind,
+            last: true,
+            previous: None,
+        }
+    }
+
     fn holds_snapshot(&self) -> io::Result<bool> {
         let mut head = Vec::new();
         self.open()?.take(6).read_to_end(&mut head)?;
@@ -251,7 +296,10 @@ impl Aof {
             return Ok(false);
         };
         self.previous = extent.previous;
-        if let Task::CutAfter(time) = task {
+        // (Damage hides the times behind it.)
+        if let Task::CutAfter(time) = task
+            && (extent.later.is_some() || extent.fault.is_none() || extent.ends_early)
+        {
             return self.cut_after(time, &extent, out);
         }
         if let Some((at, text)) = &extent.fault {
@@ -267,7 +315,12 @@ impl Aof {
             writeln!(out, "{kind} {name} is valid")?;
             return Ok(true);
         }
-        if task == Task::Look {
+        let loss = Loss::of(self.open()?, valid)?;
+        writeln!(out, "Cutting it at offset {valid} would drop {loss}.")?;
+        if extent.is_changed {
+            writeln!(out, "{IF_EDITED}")?;
+        }
+        if task != Task::Fix {
             writeln!(
                 out,
                 "AOF {name} is not valid. Use the --fix option to try fixing it."
@@ -321,6 +374,7 @@ impl Aof {
                 return Ok(false);
             }
             Some(at) => {
+                writeln!(out, "This drops {}.", Loss::of(self.open()?, at)?)?;
                 self.truncate(at)?;
                 writeln!(out, "Successfully truncated AOF {name} to timestamp {time}")?;
             }
@@ -410,6 +464,7 @@ impl Parser {
                 Next::NeedMore => return false,
                 Next::Short => {
                     let at = self.reader.offset();
+                    self.extent.ends_early = true;
                     self.fault(
                         at,
                         format!(
@@ -426,12 +481,17 @@ impl Parser {
                         .unwrap_or_default();
                     let found = found[..found.len().min(16)].escape_ascii().to_string();
                     let expected = self.reader.expected();
-                    self.fault(at, format!("Expected {expected}, got: {found}"));
+                    let cause = match here.get((at - self.reader.offset()) as usize) {
+                        Some(b'\n') => " (lines must end in CR LF: has an editor changed them?)",
+                        _ => "",
+                    };
+                    self.fault(at, format!("Expected {expected}, got: {found}{cause}"));
                     return true;
                 }
                 Next::Rot(from) => {
                     let to = self.reader.offset();
                     self.extent.valid = self.extent.valid.min(from);
+                    self.extent.is_changed = true;
                     self.fault(
                         from,
                         format!("The bytes from here to offset {to} are not those that were written, by their checksum"),
@@ -475,6 +535,7 @@ impl Parser {
     }
 
     fn ends(&mut self) {
+        self.extent.ends_early = true;
         if !self.reader.at_boundary() {
             self.fault(
                 self.size,

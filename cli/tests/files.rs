@@ -374,3 +374,97 @@ fn manifests_cannot_point_to_other_directories() {
     }
     assert_eq!(fs::read(&outside).unwrap(), (set + "junk").as_bytes());
 }
+
+const WRONG_SUM: &str = "#SUM:99:0123456789abcdef\r\n";
+
+#[test]
+fn a_repair_says_what_it_would_drop() {
+    let (set, del) = (command(&["SET", "k", "v"]), command(&["DEL", "k"]));
+    let changed = format!("{set}{set}{WRONG_SUM}{del}");
+    let half_deleted = format!("{set}*1\r\n$8\r\n{del}{del}{set}");
+    let garbage = format!("{set}{}{del}", "*x\r\n".repeat(50_000));
+    for (log, drops) in [
+        (
+            &changed,
+            "0 would drop 3 whole commands (2 SET, 1 DEL), from 'SET k' on.\nIf it was changed on purpose, use the --accept-edits",
+        ),
+        (
+            &half_deleted,
+            "27 would drop 2 whole commands (1 DEL, 1 SET), from 'DEL k' on, and bytes that cannot be read.\n",
+        ),
+        (
+            &garbage,
+            "27 would drop 1 whole command, 'DEL k', and bytes that cannot be read.\n",
+        ),
+        (
+            &format!("{set}{}", &set[..9]),
+            "27 would drop no whole command, and bytes",
+        ),
+    ] {
+        let (dir, manifest) = directory("", log);
+        let (good, out) = check_aof(&["--fix", text(&manifest)], "");
+        let (told, asked) = (out.find(drops), out.find("Continue?"));
+        assert!(!good && told.is_some() && told < asked, "{out}");
+        assert_eq!(
+            &fs::read_to_string(dir.0.path().join("a.2.incr.aof")).unwrap(),
+            log
+        );
+    }
+}
+
+#[test]
+fn edited_files_are_accepted_with_all_their_commands() {
+    use std::os::unix::fs::PermissionsExt;
+    // A value may look like a note.
+    let set = command(&["SET", "k", WRONG_SUM]);
+    let first = format!("#TS:1\r\n{set}{WRONG_SUM}{set}");
+    let second = format!("#PREV:1:7\r\n{set}#HISTORY:abc:0:5\r\n{WRONG_SUM}");
+    let (dir, manifest) = directory(&first, &second);
+    let lines = fs::read_to_string(&manifest).unwrap();
+    let (lines, last) = lines.split_at(lines.rfind("file").unwrap());
+    fs::write(&manifest, format!("{lines}#SUM:0123456789abcdef{last}\n")).unwrap();
+    let path = dir.0.path().join("a.1.incr.aof");
+    fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
+
+    let (good, out) = check_aof(&["--accept-edits", text(&manifest)], "");
+    assert!(good && check_aof(&[text(&manifest)], "").0, "{out}");
+    let read = |name: &str| fs::read_to_string(dir.0.path().join(name)).unwrap();
+    assert_eq!(read("a.1.incr.aof"), format!("#TS:1\r\n{set}{set}"));
+    assert_eq!(read("a.2.incr.aof"), set);
+    assert!(read("a.manifest").contains(last));
+    assert_eq!(fs::read(dir.0.path().join("a.1.base.rdb")).unwrap(), VALKEY);
+    assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    assert_eq!(fs::read_dir(dir.0.path()).unwrap().count(), 4);
+}
+
+#[test]
+fn an_edit_that_cannot_be_read_is_kept_and_reported() {
+    let set = command(&["SET", "k", "v"]);
+    let rest = set.replace("\r\n", "\n");
+    let (dir, manifest) = directory("", &format!("{set}{WRONG_SUM}{rest}"));
+    let (good, out) = check_aof(&["--accept-edits", text(&manifest)], "y\n");
+    assert!(!good && out.contains("lines must end in CR LF"), "{out}");
+    let kept = fs::read_to_string(dir.0.path().join("a.2.incr.aof")).unwrap();
+    assert_eq!(kept, set + &rest);
+}
+
+#[test]
+fn a_time_behind_damage_is_not_taken_for_absent() {
+    let set = command(&["SET", "k", "v"]);
+    let (_dir, manifest) = directory("", &format!("#TS:1\r\n{set}{WRONG_SUM}#TS:9\r\n{set}"));
+    let (good, out) = check_aof(&["--truncate-to-timestamp", "5", text(&manifest)], "");
+    assert!(!good && out.contains("by their checksum"), "{out}");
+}
+
+#[test]
+fn the_files_of_a_running_server_are_not_changed() {
+    let (dir, manifest) = directory("", WRONG_SUM);
+    let lock = fs::File::open(dir.file("a.lock", b"")).unwrap();
+    lock.lock().unwrap();
+    let increment = dir.0.path().join("a.2.incr.aof");
+    for (option, path) in [("--fix", &manifest), ("--accept-edits", &increment)] {
+        let (good, out) = check_aof(&[option, text(path)], "y\n");
+        assert!(!good && out.contains("a server is using it"), "{out}");
+    }
+    assert_eq!(fs::read_to_string(increment).unwrap(), WRONG_SUM);
+}

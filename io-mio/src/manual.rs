@@ -105,7 +105,11 @@ fn check_aof() -> Command {
         .arg(file("The manifest, or a single file"))
         .arg(flag(
             "fix",
-            "Cut off what is not whole at the end, after asking",
+            "Cut the last file off where it is damaged, after saying what that drops and asking",
+        ))
+        .arg(flag(
+            "accept-edits",
+            "Take files that were changed on purpose as they are",
         ))
         .arg(time.help("Cut off what was written after this Unix time"))
 }

@@ -3,13 +3,14 @@
 use reprise_tests::files::{
     aof_files, copy, count, filled, held, settle, with_aof, write_until, written,
 };
-use reprise_tests::server::{Launch, subject_is_oracle};
+use reprise_tests::server::{Launch, link, subject_is_oracle, tool};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::zoo::{Kept, Zoo, encodings, view};
-use reprise_tests::{Conn, Value, oracle, subject};
+use reprise_tests::{Conn, Server, Value, oracle, peers, subject};
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
+use std::process::Command;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
@@ -269,10 +270,10 @@ fn data_can_be_restored_to_a_point_in_time() {
     server.terminate();
     let tool = match subject_is_oracle() {
         true => PathBuf::from("redis-check-aof"),
-        false => reprise_tests::server::tool("reprise-check-aof"),
+        false => tool("reprise-check-aof"),
     };
     let manifest = server.path("appendonlydir/appendonly.aof.manifest");
-    let output = std::process::Command::new(tool)
+    let output = Command::new(tool)
         .arg("--truncate-to-timestamp")
         .arg(moment.to_string())
         .arg(manifest)
@@ -326,10 +327,7 @@ fn redis_check_tools_accept_the_files() {
     server.ok("SAVE");
     server.terminate();
     let check = |tool: &str, file: PathBuf| {
-        let output = std::process::Command::new(tool)
-            .arg(file)
-            .output()
-            .expect("the tool");
+        let output = Command::new(tool).arg(file).output().expect("the tool");
         assert!(
             output.status.success(),
             "{}",
@@ -341,4 +339,128 @@ fn redis_check_tools_accept_the_files() {
         .pop()
         .expect("a manifest");
     check("redis-check-aof", manifest);
+}
+
+/// Writes 300 keys and flushes them; stops the server once `ready` has returned. Returns the increment and its text.
+fn flushed_by_mistake(server: &mut Server, ready: impl FnOnce(&Server)) -> (PathBuf, String) {
+    let mut conn = server.conn();
+    for n in 0..300 {
+        conn.ok(&format!("SET n:{n} 1"));
+    }
+    let path = server.path("appendonlydir/appendonly.aof.1.incr.aof");
+    let text = || fs::read_to_string(&path).unwrap();
+    let is_summed = || text().lines().last().unwrap().starts_with("#SUM:");
+    until(SOON, "a checksum follows the keys", is_summed);
+    conn.ok("FLUSHALL");
+    until(SOON, "a checksum follows the flush", is_summed);
+    ready(server);
+    server.terminate();
+    let text = text();
+    (path, text)
+}
+
+const FLUSHALL: &str = "*1\r\n$8\r\nFLUSHALL\r\n";
+
+#[test]
+fn a_flushall_can_be_deleted_from_the_append_only_file() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = with_aof("everysec").start();
+    let (path, text) = flushed_by_mistake(&mut server, |server| drop(server.ok("SET n:300 1")));
+    fs::write(path, text.replace(FLUSHALL, "")).unwrap();
+    let log = server.restart_fails();
+    let offer = log.split("run: reprise-check-aof ").nth(1).expect(&log);
+    let accepted = Command::new(tool("reprise-check-aof"))
+        .args(offer.split_whitespace().take(2))
+        .current_dir(server.dir())
+        .output();
+    assert!(accepted.as_ref().unwrap().status.success(), "{accepted:?}");
+    for count in [301, 302] {
+        server.restart();
+        assert_eq!(written(&mut server.conn()), count);
+        server.ok(&format!("SET n:{count} 1"));
+        server.terminate();
+    }
+}
+
+#[test]
+fn replicas_do_not_continue_after_an_edit_that_no_checksum_shows() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = with_aof("everysec").start();
+    let primary = format!("127.0.0.1 {}", server.port());
+    let replica = subject().set("replicaof", &primary).start();
+    let in_step = |server: &Server| {
+        until(SOON, "the replica has everything", || {
+            server.ok("WAIT 1 100").int() == Some(1) && replica.run("DBSIZE") == server.ok("DBSIZE")
+        });
+    };
+    in_step(&server);
+    let (path, text) = flushed_by_mistake(&mut server, in_step);
+    // With the checksum that follows it.
+    let from = text.find(FLUSHALL).unwrap();
+    let sum = from + text[from..].find("#SUM:").unwrap();
+    let to = sum + text[sum..].find('\n').unwrap() + 1;
+    fs::write(path, [&text[..from], &text[to..]].concat()).unwrap();
+    server.restart();
+    in_step(&server);
+    assert_eq!(written(&mut replica.conn()), 300);
+}
+
+#[test]
+fn an_append_only_file_can_be_piped_into_a_server() {
+    if subject_is_oracle() {
+        return;
+    }
+    let (path, text) = flushed_by_mistake(&mut with_aof("everysec").start(), |_| {});
+    assert!(text.contains("#SUM:"), "{}", path.display());
+    let target = subject().start();
+    let mut conn = target.conn();
+    conn.send_raw(text.replace(FLUSHALL, "").as_bytes());
+    conn.send(&["DBSIZE"]);
+    let last = std::iter::repeat_with(|| conn.reply()).find(|reply| !reply.is_ok());
+    assert_eq!(last, Some(Value::Int(300)));
+}
+
+/// The README's commands, while a client writes to the old server and moves when that refuses.
+#[test]
+fn moving_as_the_readme_tells_loses_no_write() {
+    let readme = include_str!("../../README.md");
+    let section = readme.split("## Moving from Redis or Valkey").nth(1);
+    let script = section.and_then(|section| section.split("```").nth(1));
+    let script = script.and_then(|block| block.strip_prefix("sh")).unwrap();
+    let peers = (oracle().into_iter())
+        .chain(peers::every_redis())
+        .chain(peers::valkey());
+    for old in peers {
+        let (old, new) = (old.start(), with_aof("everysec").start());
+        let script = (script.replace("6379", "$OLD").replace("6380", "$NEW"))
+            .replace("reprise cli", link("reprise-cli").to_str().unwrap());
+        let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
+        let count = || acknowledged.load(Ordering::Acquire);
+        let conn = old.conn();
+        let moved = thread::scope(|threads| {
+            threads.spawn(|| write_until(&stop, &acknowledged, conn));
+            until(SOON, "some writes", || count() > 100);
+            let moved = Command::new("timeout")
+                .args(["60", "sh", "-ec", &script])
+                .env("OLD", old.port().to_string())
+                .env("NEW", new.port().to_string())
+                .output();
+            // (With the way that loses writes, the old server goes on taking them.)
+            let late = old.run("SET late 1");
+            stop.store(true, Ordering::Relaxed);
+            (moved.unwrap(), late)
+        });
+        let name = old.program().display();
+        assert!(moved.0.status.success(), "{name}: {moved:?}");
+        assert!(moved.1.text().starts_with("READONLY"), "{name}: {moved:?}");
+        assert_eq!(written(&mut new.conn()), count(), "{name}");
+        new.ok("SET new 1");
+        until(SOON, "the old server follows the new one", || {
+            old.run("GET new") == Value::bulk("1")
+        });
+    }
 }

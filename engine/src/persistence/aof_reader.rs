@@ -54,6 +54,8 @@ pub struct CommandReader {
     /// Where the range of the next checksum may begin: behind the last one that was valid, and where checksums restart
     /// since then (which corrupted bytes may say, too).
     sum_starts: Vec<u64>,
+    /// Checksums are notes like any other.
+    ignores_checksums: bool,
     /// Complete arguments of the current command.
     args: Command,
     state: State,
@@ -83,9 +85,17 @@ impl CommandReader {
             file_len,
             sum: RunningChecksum::default(),
             sum_starts: Vec::from([offset]),
+            ignores_checksums: false,
             args: Vec::new(),
             state: State::Between,
         }
+    }
+
+    /// The same reader for a file that was changed on purpose: it never returns [`Next::Rot`].
+    #[must_use]
+    pub fn ignoring_checksums(mut self) -> CommandReader {
+        self.ignores_checksums = true;
+        self
     }
 
     /// Appends the file's next bytes.
@@ -111,7 +121,12 @@ impl CommandReader {
 
     /// Whether the file may end here, that is, between two commands.
     pub fn at_boundary(&self) -> bool {
-        self.state == State::Between && self.at == self.buffer.len()
+        self.is_between_commands() && self.at == self.buffer.len()
+    }
+
+    /// Whether nothing of the next command has been parsed.
+    pub fn is_between_commands(&self) -> bool {
+        self.state == State::Between
     }
 
     /// Input that is not parsed yet.
@@ -165,6 +180,7 @@ impl CommandReader {
                         let from = self.unchecked_from();
                         match self.sum.check(&line) {
                             Verdict::Other => self.take(end + 1),
+                            Verdict::Mismatch if self.ignores_checksums => self.take(end + 1),
                             Verdict::Mismatch => return Err((State::Between, Next::Rot(from))),
                             Verdict::Valid => {
                                 self.take(end + 1);

@@ -5,8 +5,9 @@
 //!                                      such note, or since the start of the file
 //! #SUM:0:\r\n                          the checksum restarts here: another program may have written the bytes before
 //! #PREV:<seq>:<bytes>\r\n              sequence number and length of the previous increment
-//! #HISTORY:<id>:<db>:<offset>\r\n      replication ID, selected database and offset of the data up to here;
-//!                                      written at a clean shutdown
+//! #HISTORY:<id>:<db>:<offset>:<at>\r\n replication ID, selected database and offset of the data up to here; written at
+//!                                      a clean shutdown. It counts only at position `at` of the file: elsewhere,
+//!                                      commands before it were removed or added. (Format version 2 has no `at`.)
 //! ```
 //!
 //! Corruption that turns one command into another valid one can only be found with a checksum, which also tells
@@ -15,6 +16,7 @@
 
 use crate::planted::{self, Bug};
 use crate::rdb::LoadedReplication;
+use crate::resp::FILE_NOTES;
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
@@ -29,20 +31,28 @@ const PREVIOUS: &str = "#PREV:";
 /// Prefix of a note about the replication history.
 const HISTORY: &str = "#HISTORY:";
 
-/// The start of the note about the replication history; the offset is appended later.
+/// The start of the note about the replication history; the offset and the position are appended later.
 pub(super) fn history_note(id: &str, db: u32) -> String {
     format!("{HISTORY}{id}:{db}:")
 }
 
-/// Parses a `#HISTORY` note (without its line end): the replication ID and offset of the data before it.
-pub(super) fn read_history(note: &[u8]) -> Option<LoadedReplication> {
+/// Parses a `#HISTORY` note (without its line end) that ends at `end` in its file: the replication ID and offset of the
+/// data before it.
+pub(super) fn read_history(note: &[u8], end: u64) -> Option<LoadedReplication> {
     let said = core::str::from_utf8(note).ok()?.strip_prefix(HISTORY)?;
-    let mut words = said.splitn(3, ':');
-    Some(LoadedReplication {
+    let mut words = said.splitn(4, ':');
+    let history = LoadedReplication {
         id: words.next().map(String::from),
         selected_db: Some(words.next()?.parse().ok()?),
         offset: Some(words.next()?.parse().ok()?),
-    })
+    };
+    let at = end.checked_sub(note.len() as u64 + 2);
+    (words.next().is_none_or(|said| said.parse().ok() == at)).then_some(history)
+}
+
+/// Whether a note is one of these, and not one of Redis or of a person.
+pub fn is_own_note(note: &[u8]) -> bool {
+    (FILE_NOTES.iter()).any(|prefix| note.starts_with(prefix.as_bytes()))
 }
 
 /// How many bytes before it a checksum note covers; `None` if it is none, or covers nothing.

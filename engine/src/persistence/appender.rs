@@ -559,7 +559,10 @@ impl Appender {
         let may_note = to == end;
         let is_time = self.note_time(now, conditions);
         let history = self.history.as_ref().filter(|_| may_note);
-        let mut note = history.map_or_else(String::new, |history| format!("{history}{to}\r\n"));
+        let mut note = history.map_or_else(String::new, |history| {
+            let at = self.len + data.iter().map(|piece| piece.len() as u64).sum::<u64>();
+            format!("{history}{to}:{at}\r\n")
+        });
         self.next_history_at = history.map(|_| to);
         if data.is_empty() && note.is_empty() && !self.may_note() {
             // A probe. No checksum is under way, so its restart says nothing.

@@ -320,7 +320,7 @@ impl Load {
             Stage::CloseOldStyle => self.on_old_style(settings, outbox),
             Stage::Upgrade(chain) => self.on_upgrade(chain, result, settings, outbox),
             Stage::Size(index) => self.on_size(index, result, outbox),
-            Stage::CloseSized(index) => self.size_next(now, index + 1, outbox),
+            Stage::CloseSized(index) => self.size_next(now, index + 1, settings, outbox),
             Stage::OpenFile => self.on_file_open(now, result, outbox),
             Stage::Truncating { len, allowed_by } => {
                 self.on_truncated(now, (len, allowed_by), result, outbox);

@@ -103,6 +103,22 @@ impl Manifest {
         Ok(manifest)
     }
 
+    /// Reads a manifest that was changed on purpose: its checksum, wherever that is now, does not count.
+    pub fn parse_edited(text: &[u8]) -> Result<Manifest, ManifestError> {
+        let mut kept = Vec::new();
+        for line in text.split_inclusive(|&byte| byte == b'\n') {
+            // (What is appended to the file continues the checksum's line.)
+            let line = match line.strip_prefix(SUM.as_bytes()) {
+                Some(sum) => sum.get(16..).unwrap_or_default().trim_ascii(),
+                None => line.trim_ascii(),
+            };
+            if !line.is_empty() {
+                kept.extend(line.iter().chain(b"\n"));
+            }
+        }
+        Manifest::parse(&kept)
+    }
+
     fn add_line(&mut self, line: &[u8]) -> Result<(), &'static str> {
         let words = split_words(line).ok_or(INVALID)?;
         if words.len() < 6 || words.len() % 2 != 0 {

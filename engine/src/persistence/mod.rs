@@ -39,7 +39,7 @@ pub(crate) mod tests;
 
 pub use aof::FlushState;
 pub use aof_reader::{Command, CommandReader, Next};
-pub use aof_sum::read_previous;
+pub use aof_sum::{is_own_note, read_previous};
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
 pub use load::{LoadItem, Source};
 pub use manifest::{Manifest, ManifestError};

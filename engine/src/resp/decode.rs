@@ -369,8 +369,19 @@ fn number_line(
     }
 }
 
+/// How the notes in Reprise's append-only files begin. As requests they are skipped, since people load such a file by sending
+/// it to a server.
+pub(crate) const FILE_NOTES: [&str; 3] = ["#HISTORY:", "#PREV:", "#SUM:"];
+
 fn inline(buf: &[u8]) -> Result<Decoded, ProtocolError> {
     match memchr::memchr(b'\n', &buf[..buf.len().min(INLINE_MAX + 1)]) {
+        Some(end)
+            if FILE_NOTES
+                .iter()
+                .any(|note| buf.starts_with(note.as_bytes())) =>
+        {
+            Ok(Decoded::Empty { len: end + 1 })
+        }
         Some(end) => {
             let line = if end > 0 && buf[end - 1] == b'\r' {
                 end - 1

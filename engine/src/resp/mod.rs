@@ -11,8 +11,8 @@ mod request;
 mod user_data;
 mod words;
 
-pub(crate) use decode::decode_after_name;
 pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
+pub(crate) use decode::{FILE_NOTES, decode_after_name};
 pub use error::{c_string, error_text, shown};
 pub(crate) use line::{field_name_byte, list_value};
 pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};

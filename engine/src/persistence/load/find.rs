@@ -4,6 +4,7 @@ use super::super::chain::{Chain, Progress};
 use super::super::manifest::{Entry, ManifestError};
 use super::super::outbox::{Outbox, Ticket};
 use super::super::{Settings, aof, file, lock};
+use super::refuse::remedies;
 use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade, Wait};
 use crate::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, LogLevel, Now};
 use alloc::collections::BTreeSet;
@@ -381,7 +382,13 @@ impl Load {
         }
     }
 
-    pub(super) fn size_next(&mut self, now: Now, index: usize, outbox: &mut Outbox) {
+    pub(super) fn size_next(
+        &mut self,
+        now: Now,
+        index: usize,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
         if let Some(next) = self.files.get(index) {
             let path = next.path.clone();
             self.stage = Stage::Size(index);
@@ -402,8 +409,10 @@ impl Load {
         {
             let text = format!(
                 "The append only file {} has {} bytes and had {bytes} when it was written: it was cut short or changed. \
-                 Use a backup.",
-                file.name, file.len
+                 {}",
+                file.name,
+                file.len,
+                remedies(settings)
             );
             return self.refuse([text], outbox);
         }

@@ -3,6 +3,7 @@
 use super::super::aof_reader::{Command, CommandReader, Next};
 use super::super::outbox::{Outbox, Ticket};
 use super::super::{Settings, aof_sum, file};
+use super::refuse::remedies;
 use super::tail::Tail;
 use super::{
     AHEAD, Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage,
@@ -138,7 +139,7 @@ impl Load {
             match self.parse(now, settings, outbox) {
                 Found::Item(item) => return Some(item),
                 Found::Nothing | Found::Refused => {}
-                Found::Short => self.begin_tail(outbox),
+                Found::Short => self.begin_tail(settings, outbox),
                 Found::NeedMore => {
                     let reading = self.reading.as_mut()?;
                     if let Some(piece) = reading.pieces.pop_front() {
@@ -185,7 +186,7 @@ impl Load {
             Form::Commands(reader) => reader.feed(piece),
             Form::Tail(tail) => {
                 if let Some((from, to)) = tail.feed(piece) {
-                    self.refuse_rot(from, to, outbox);
+                    self.refuse_rot(from, to, settings, outbox);
                 }
             }
             Form::Zeros(_) if piece.iter().all(|&byte| byte == 0) => {}
@@ -231,7 +232,10 @@ impl Load {
             Form::Unknown(_) | Form::Zeros(_) | Form::Tail(_) => Found::NeedMore,
             Form::Commands(reader) => match reader.next_command() {
                 Next::NeedMore => Found::NeedMore,
-                Next::Note(note) => self.on_note(&note, outbox),
+                Next::Note(note) => {
+                    let end = reader.offset();
+                    self.on_note(&note, end, settings, outbox)
+                }
                 Next::Short => Found::Short,
                 Next::Damage(at) if at - reader.offset() < reader.rest().len() as u64 => {
                     self.damaged(at, settings, outbox)
@@ -239,7 +243,7 @@ impl Load {
                 Next::Damage(at) => self.refuse_format(at, settings, outbox),
                 Next::Rot(from) => {
                     let to = reader.offset();
-                    self.refuse_rot(from, to, outbox)
+                    self.refuse_rot(from, to, settings, outbox)
                 }
                 Next::Command(command) => {
                     let end = reader.offset();
@@ -256,8 +260,14 @@ impl Load {
     }
 
     /// Handles a note: it may contain the length of the previous increment, or the replication history of the data.
-    fn on_note(&mut self, note: &[u8], outbox: &mut Outbox) -> Found {
-        if let Some(history) = aof_sum::read_history(note) {
+    fn on_note(
+        &mut self,
+        note: &[u8],
+        end: u64,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> Found {
+        if let Some(history) = aof_sum::read_history(note, end) {
             self.facts.replication = history;
             self.ends_in_history_note = true;
         }
@@ -271,7 +281,8 @@ impl Load {
                 let (name, has) = (&previous.name, previous.len);
                 let text = format!(
                     "The append only file {name} has {has} bytes and had {len} when the next one was begun: it was cut \
-                     short or changed. Use a backup."
+                     short or changed. {}",
+                    remedies(settings)
                 );
                 self.refuse_item(text, outbox)
             }
@@ -295,7 +306,7 @@ impl Load {
     }
 
     /// A command seems to reach beyond the end of the file: that was cut short by a crash, unless checksums follow.
-    fn begin_tail(&mut self, outbox: &mut Outbox) {
+    fn begin_tail(&mut self, settings: &Settings, outbox: &mut Outbox) {
         let Some(reading) = &mut self.reading else {
             return;
         };
@@ -306,7 +317,7 @@ impl Load {
         let found = tail.feed(reader.rest());
         reading.form = Form::Tail(tail);
         if let Some((from, to)) = found {
-            self.refuse_rot(from, to, outbox);
+            self.refuse_rot(from, to, settings, outbox);
         }
     }
 

@@ -12,6 +12,15 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec;
 
+/// What to do about a file that is not as it was written.
+pub(super) fn remedies(settings: &Settings) -> String {
+    let manifest = settings.manifest_path();
+    format!(
+        "Nothing was changed. If it is damaged, use a backup; reprise-check-aof {manifest} shows what a repair would drop. \
+         If you have edited it, run: reprise-check-aof --accept-edits {manifest}"
+    )
+}
+
 impl Load {
     /// Ends loading with this error in the log: the engine could not apply an item.
     pub fn reject(&mut self, text: String, outbox: &mut Outbox) {
@@ -78,12 +87,18 @@ impl Load {
     }
 
     /// Checksum mismatch for the bytes between these offsets.
-    pub(super) fn refuse_rot(&mut self, from: u64, to: u64, outbox: &mut Outbox) -> Found {
+    pub(super) fn refuse_rot(
+        &mut self,
+        from: u64,
+        to: u64,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> Found {
         let name = self.file_name();
         let text = format!(
             "Bad checksum reading the append only file {name}: the bytes from offset {from} to {to} are not those that \
-             were written. Use a backup, or make a copy and look at that place with \
-             ./reprise-check-aof <filename.manifest>"
+             were written. {}",
+            remedies(settings)
         );
         self.refuse_item(text, outbox)
     }
@@ -149,7 +164,7 @@ impl Load {
         lines.push(format!("{}\n", error.reason));
         lines.push(format!(
             "{} is not as it was written. Nothing was changed: use a backup of it, or see to it that it names the files \
-             that are there.",
+             that are there. If you have edited it, run: reprise-check-aof --accept-edits {0}",
             settings.manifest_path()
         ));
         self.refuse(lines, outbox);
@@ -170,9 +185,7 @@ impl Load {
             format!("reprise-check-rdb {path} shows what can be read, a backup is what helps")
         } else {
             let manifest = settings.manifest_path();
-            format!(
-                "reprise-check-aof {manifest} shows the place, and with --fix cuts off what follows"
-            )
+            format!("reprise-check-aof {manifest} shows the place, and what --fix would cut off")
         };
         format!("{path}, at offset {at}: expected {expected}. Nothing was changed: {help}.")
     }
