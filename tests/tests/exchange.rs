@@ -352,7 +352,9 @@ fn flushed_by_mistake(server: &mut Server, ready: impl FnOnce(&Server)) -> (Path
     let is_summed = || text().lines().last().unwrap().starts_with("#SUM:");
     until(SOON, "a checksum follows the keys", is_summed);
     conn.ok("FLUSHALL");
-    until(SOON, "a checksum follows the flush", is_summed);
+    until(SOON, "a checksum follows the flush", || {
+        text().contains(FLUSHALL) && is_summed()
+    });
     ready(server);
     server.terminate();
     let text = text();
