@@ -191,6 +191,9 @@ impl Connection {
         if target.resp3 {
             step("HELLO 3".into(), &[b"HELLO", b"3"])?;
         }
+        if let Some(name) = &target.name {
+            step("CLIENT SETNAME".into(), &[b"CLIENT", b"SETNAME", name])?;
+        }
         Ok(())
     }
 

@@ -10,6 +10,7 @@ mod resp;
 mod slot;
 mod target;
 mod tls;
+mod variables;
 
 /// The version of Redis whose tools these replace.
 pub const REDIS_VERSION: &str = "8.0.6";

@@ -67,6 +67,8 @@ pub struct Target {
     pub user: Option<Vec<u8>>,
     /// For AUTH.
     pub password: Option<Vec<u8>>,
+    /// For CLIENT SETNAME.
+    pub name: Option<Vec<u8>>,
     /// For SELECT.
     pub db: u32,
     /// Whether to send `HELLO 3`.
@@ -97,7 +99,7 @@ pub struct TargetOptions {
     #[arg(short = 'h', value_name = "HOST")]
     pub host: Option<String>,
     /// Its port [default: 6379]
-    #[arg(short = 'p', value_name = "PORT")]
+    #[arg(short = 'p', value_name = "PORT", value_parser = |text: &str| text.trim().parse::<u16>())]
     pub port: Option<u16>,
     /// Its Unix socket, instead of host and port
     #[arg(short = 's', value_name = "PATH")]
@@ -140,6 +142,7 @@ impl TargetOptions {
             address,
             user: bytes(&self.user).or(uri.user),
             password: bytes(&self.password).or(uri.password),
+            name: None,
             db: uri.db,
             resp3: false,
             connect_timeout: None,
@@ -162,16 +165,21 @@ struct Uri {
 impl Uri {
     /// Errors do not quote the text: it may have a password.
     fn parse(text: &str) -> Result<Uri, String> {
-        let (scheme, rest) = text.split_once("://").unwrap_or_default();
+        let (scheme, rest) = text.trim().split_once("://").unwrap_or_default();
         let tls = match scheme.to_ascii_lowercase().as_str() {
             "redis" | "valkey" => false,
             "rediss" | "valkeys" => true,
             _ => return Err("Invalid URI scheme".into()),
         };
-        let (login, rest) = rest.rsplit_once('@').unwrap_or(("", rest));
+        let (login, rest) = split_login(rest);
         // Unlike in other URIs, a single word is the password.
         let (user, password) = login.split_once(':').unwrap_or(("", login));
-        let (server, db) = rest.split_once('/').unwrap_or((rest, ""));
+        // As in redis-cli, what applications add for their libraries is ignored: a query, a fragment, a namespace.
+        let mut path = rest.split(['?', '#']).next().unwrap_or_default().split('/');
+        let (server, db) = (
+            path.next().unwrap_or_default(),
+            path.next().unwrap_or_default(),
+        );
         let (host, port) = match server.rsplit_once(':') {
             Some((host, port)) if !server.ends_with(']') => (host, Some(port)),
             _ => (server, None),
@@ -188,6 +196,25 @@ impl Uri {
             db: db.map_err(|_| "Invalid database number in the URI")?,
         })
     }
+}
+
+/// Splits at the `@` that ends the login. People leave any character of a password unencoded, so that is the last one,
+/// unless a query follows a login and a host with a port or a path.
+fn split_login(text: &str) -> (&str, &str) {
+    let before_query = text
+        .split_once('?')
+        .filter(|(_, query)| query.contains('='));
+    let has_port_or_path = |(_, server): &(&str, &str)| {
+        let port = server
+            .split('/')
+            .next()
+            .and_then(|host| host.rsplit_once(':'));
+        let db = server.split('/').nth(1);
+        (port.map(|(_, port)| port).or(db)).is_some_and(|number| number.parse::<u16>().is_ok())
+    };
+    (before_query.and_then(|(before, _)| before.rsplit_once('@').filter(has_port_or_path)))
+        .or_else(|| text.rsplit_once('@'))
+        .unwrap_or(("", text))
 }
 
 #[cfg(test)]

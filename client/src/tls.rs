@@ -37,10 +37,10 @@ pub struct TlsOptions {
     #[arg(long)]
     insecure: bool,
     /// The certificate to authenticate with
-    #[arg(long, value_name = "FILE", requires = "key")]
+    #[arg(long, value_name = "FILE")]
     cert: Option<String>,
     /// Its private key
-    #[arg(long, value_name = "FILE", requires = "cert")]
+    #[arg(long, value_name = "FILE")]
     key: Option<String>,
     /// Cipher suites for TLS 1.2, in OpenSSL's notation
     #[arg(long, value_name = "LIST")]
@@ -86,12 +86,13 @@ impl Tls {
             .map_err(|error| error.to_string())?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(verifier));
-        let mut config = match options.cert.as_ref().zip(options.key.as_ref()) {
-            Some((cert, key)) => {
+        let mut config = match (&options.cert, &options.key) {
+            (Some(cert), Some(key)) => {
                 let identity = identity(cert, key, &authorities, &provider)?;
                 builder.with_client_cert_resolver(Arc::new(identity))
             }
-            None => builder.with_no_client_auth(),
+            (None, None) => builder.with_no_client_auth(),
+            _ => return Err("Options --cert and --key must be given together".into()),
         };
         // As with Redis's tools, each connection costs a full handshake, which `benchmark -k 0` measures.
         config.resumption = Resumption::disabled();

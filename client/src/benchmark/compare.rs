@@ -77,6 +77,7 @@ fn compare(
 }
 
 fn run_round(options: &Options, server: &Server, test: &Test, seed: u64) -> Result<Figures, Error> {
+    measure::warm_up(options, server, test, seed)?;
     let clients = measure::connect(options, server)?;
     let before = cpu::seconds(server);
     let result = measure::run(options, server, clients, test, seed)?;

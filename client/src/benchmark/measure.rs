@@ -3,7 +3,7 @@
 use super::client::Client;
 use super::error::Error;
 use super::latency::Measurement;
-use super::options::{Format, Options};
+use super::options::{Format, Load, Options};
 use super::pipeline::Pipeline;
 use super::progress::{self, Counters, Progress};
 use super::rhythm::Rhythm;
@@ -37,6 +37,22 @@ pub fn connect<'a>(options: &Options, server: &'a Server) -> Result<Vec<Client<'
         .collect()
 }
 
+/// Runs the test for the time of `--warmup`, on connections of its own.
+pub fn warm_up(options: &Options, server: &Server, test: &Test, seed: u64) -> Result<(), Error> {
+    match options.load.for_warmup() {
+        Some(load) => run_with(
+            &load,
+            options,
+            server,
+            connect(options, server)?,
+            test,
+            !seed,
+        )
+        .map(drop),
+        None => Ok(()),
+    }
+}
+
 /// Runs the test. The same seed gives the same keys.
 pub fn run(
     options: &Options,
@@ -45,9 +61,20 @@ pub fn run(
     test: &Test,
     seed: u64,
 ) -> Result<Measurement, Error> {
-    let (load, cluster) = (&options.load, server.is_cluster());
-    let size = load.pipeline as usize;
-    let pipeline = Pipeline::new(&test.request, size, options.keyspace, cluster, seed);
+    run_with(&options.load, options, server, clients, test, seed)
+}
+
+fn run_with(
+    load: &Load,
+    options: &Options,
+    server: &Server,
+    clients: Vec<Client<'_>>,
+    test: &Test,
+    seed: u64,
+) -> Result<Measurement, Error> {
+    let (size, cluster) = (load.pipeline as usize, server.is_cluster());
+    let mut pipeline = Pipeline::new(&test.request, size, options.keyspace, cluster, seed);
+    pipeline.is_sequential = options.sequential;
     let job = Job {
         schedule: Schedule::new(load),
         rhythm: Rhythm::of(options),

@@ -98,8 +98,10 @@ fn run_tests(options: &Options, mut suite: Suite, server: &Server) -> Result<(),
     }
     loop {
         for test in suite.next_pass() {
+            let seed = seeds.u64(..);
+            measure::warm_up(options, server, &test, seed)?;
             let clients = measure::connect(options, server)?;
-            let result = measure::run(options, server, clients, &test, seeds.u64(..))?;
+            let result = measure::run(options, server, clients, &test, seed)?;
             print(match format {
                 Format::Full => report::full(&test, options, server, &result),
                 Format::Quiet => report::quiet(&test, &result),

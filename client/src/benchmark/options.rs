@@ -38,7 +38,8 @@ pub struct Options {
     #[arg(value_name = "COMMAND", trailing_var_arg = true)]
     pub command: Vec<OsString>,
     /// Run only these tests, separated by commas: ping (ping_inline, ping_mbulk), set, get, incr, lpush, rpush, lpop,
-    /// rpop, sadd, hset, spop, zadd, zpopmin, lrange (lrange_100, lrange_300, lrange_500, lrange_600), mset, xadd
+    /// rpop, sadd, hset, spop, zadd, zpopmin, lrange (lrange_100, lrange_300, lrange_500, lrange_600), mset, xadd; mget
+    /// runs only if it is named
     #[arg(short = 't', value_name = "TESTS")]
     pub tests: Option<String>,
     /// The size of the values in the tests
@@ -49,6 +50,9 @@ pub struct Options {
     #[arg(short = 'r', value_name = "KEYS")]
     #[arg(value_parser = value_parser!(u64).range(..=KEYSPACE_MAX as u64))]
     pub keyspace: Option<u64>,
+    /// With -r, count the numbers up instead of drawing them
+    #[arg(long)]
+    pub sequential: bool,
     /// Draw the same random numbers as in other runs with this seed
     #[arg(long, value_name = "NUMBER", allow_negative_numbers = true)]
     seed: Option<i64>,
@@ -83,7 +87,7 @@ pub struct Options {
 }
 
 /// How many requests are sent, and when.
-#[derive(clap::Args)]
+#[derive(Clone, clap::Args)]
 #[command(next_help_heading = "Load", about = None, long_about = None)]
 pub struct Load {
     /// The number of connections
@@ -97,10 +101,16 @@ pub struct Load {
     /// Run each test for so long, instead of counting its requests
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub duration: Option<Duration>,
+    /// Before each test, run it for so long without measuring
+    #[arg(long, value_name = "SECONDS", value_parser = |text: &str| or_zero(text).map(Duration::from_secs_f64))]
+    pub warmup: Option<Duration>,
     /// Make so many requests due each second, whatever the server does, and count latency from then [default: send as
     /// soon as the replies are there]
     #[arg(long, value_name = "REQUESTS", value_parser = positive)]
-    pub rate: Option<f64>,
+    rate: Option<f64>,
+    /// valkey-benchmark's name for --rate; 0 is no limit
+    #[arg(long, value_name = "REQUESTS", value_parser = or_zero, overrides_with = "rate")]
+    rps: Option<f64>,
     /// The number of requests that a connection sends together
     #[arg(short = 'P', value_name = "REQUESTS", default_value_t = 1)]
     #[arg(value_parser = value_parser!(u32).range(1..))]
@@ -247,6 +257,18 @@ impl Options {
 }
 
 impl Load {
+    /// The requests that are due each second, if that is fixed.
+    pub fn rate(&self) -> Option<f64> {
+        self.rate.or(self.rps).filter(|&rate| rate > 0.0)
+    }
+
+    /// The same load for the time of `--warmup`, if there is one.
+    pub fn for_warmup(&self) -> Option<Load> {
+        let mut load = self.clone();
+        load.duration = Some(self.warmup.filter(|time| !time.is_zero())?);
+        Some(load)
+    }
+
     /// The threads that were asked for, if any.
     pub fn threads(&self) -> Option<usize> {
         let asked = self.threads.filter(|&threads| threads > 0);
@@ -275,6 +297,10 @@ fn positive(text: &str) -> Result<f64, &'static str> {
     let number = text.parse().ok();
     let number = number.filter(|number| (0.001..=1e9).contains(number));
     number.ok_or("expected a number from 0.001 to 1000000000")
+}
+
+fn or_zero(text: &str) -> Result<f64, &'static str> {
+    if text == "0" { Ok(0.0) } else { positive(text) }
 }
 
 fn seconds(text: &str) -> Result<Duration, &'static str> {

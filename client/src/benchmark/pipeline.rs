@@ -19,8 +19,12 @@ pub struct Pipeline {
     bytes: Vec<u8>,
     /// In the order of their offsets.
     places: Vec<Place>,
+    /// How many of them are for numbers.
+    numbers: u64,
     keyspace: u64,
     seed: u64,
+    /// Whether the numbers count up, from pipeline to pipeline.
+    pub is_sequential: bool,
 }
 
 /// What distinguishes one sending of the pipeline from the others.
@@ -37,6 +41,8 @@ pub struct Variant {
 struct Place {
     start: usize,
     end: usize,
+    /// Counts the places of its kind.
+    rank: u64,
 }
 
 impl Pipeline {
@@ -49,16 +55,26 @@ impl Pipeline {
         seed: u64,
     ) -> Pipeline {
         let bytes = request.repeat(times);
-        let place = |start, len| Place {
+        let place = |start, len, rank| Place {
             start,
             end: start + len,
+            rank,
         };
         let mut places = Vec::new();
         if keyspace.is_some() {
-            places.extend(memmem::find_iter(&bytes, NUMBER).map(|at| place(at, NUMBER.len())));
+            places.extend(
+                memmem::find_iter(&bytes, NUMBER)
+                    .zip(0..)
+                    .map(|(at, rank)| place(at, NUMBER.len(), rank)),
+            );
         }
+        let numbers = places.len() as u64;
         if cluster {
-            places.extend(memmem::find_iter(&bytes, TAG).map(|at| place(at + 1, size_of::<Tag>())));
+            places.extend(
+                memmem::find_iter(&bytes, TAG)
+                    .zip(0..)
+                    .map(|(at, rank)| place(at + 1, size_of::<Tag>(), rank)),
+            );
         }
         places.sort_unstable();
         Pipeline {
@@ -66,6 +82,8 @@ impl Pipeline {
             places,
             keyspace: keyspace.unwrap_or(0).max(1),
             seed,
+            numbers,
+            is_sequential: false,
         }
     }
 
@@ -93,6 +111,12 @@ impl Pipeline {
             let bytes = &mut self.bytes[place.start..place.end];
             if place.is_tag() {
                 bytes.copy_from_slice(&variant.tag);
+            } else if self.is_sequential {
+                let count = variant
+                    .number
+                    .wrapping_mul(self.numbers)
+                    .wrapping_add(place.rank);
+                write_digits(bytes, count % self.keyspace);
             } else {
                 let mut random = random(self.seed, earlier.wrapping_add(index));
                 write_digits(bytes, random.u64(..self.keyspace));

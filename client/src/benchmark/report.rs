@@ -42,7 +42,7 @@ pub fn full(test: &Test, options: &Options, server: &Server, result: &Measuremen
         Some(threads) => format!("  multi-thread: yes\n  threads: {threads}\n"),
         None => "  multi-thread: no\n".into(),
     };
-    if let Some(rate) = load.rate {
+    if let Some(rate) = load.rate() {
         text += &format!("  target rate: {rate} per second\n");
     }
     titled("====== ", test, &(text + &latencies(result)))
@@ -69,7 +69,7 @@ pub fn warnings(
     result: &Measurement,
 ) -> impl Iterator<Item = String> {
     let (rps, unanswered) = (result.throughput(), result.unanswered);
-    let missed = options.load.rate.filter(|rate| rps < rate * RATE_REACHED);
+    let missed = options.load.rate().filter(|rate| rps < rate * RATE_REACHED);
     let all = [
         missed.map(|rate| format!("the rate of {rate} per second was not reached, only {rps:.2}")),
         (unanswered > 0).then(|| {

@@ -33,7 +33,7 @@ impl Rhythm {
     /// A fixed rate and a second server have no counterpart to agree with, and gain from a tool that does little.
     pub fn of(options: &Options) -> Rhythm {
         let load = &options.load;
-        match load.fast || load.rate.is_some() || options.comparison.compare.is_some() {
+        match load.fast || load.rate().is_some() || options.comparison.compare.is_some() {
             true => Rhythm::Fast,
             false => Rhythm::RedisBenchmark,
         }

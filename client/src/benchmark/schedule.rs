@@ -39,12 +39,12 @@ impl Schedule {
     /// The schedule of one test.
     pub fn new(load: &Load) -> Schedule {
         let size = u64::from(load.pipeline);
-        let requests = match (load.duration, load.rate) {
+        let requests = match (load.duration, load.rate()) {
             (None, _) => load.requests,
             (Some(duration), Some(rate)) => (duration.as_secs_f64() * rate).round() as u64,
             (Some(_), None) => u64::MAX,
         };
-        let pace = match load.rate {
+        let pace = match load.rate() {
             Some(rate) => Pace::Open {
                 interval_s: size as f64 / rate,
                 clients: load.clients.into(),

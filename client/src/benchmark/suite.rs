@@ -151,7 +151,11 @@ impl Arguments {
 /// The tests that a list names, in the order of the table.
 fn select(list: Option<&str>) -> Result<Vec<&'static BuiltIn>, Error> {
     let Some(list) = list.map(str::to_ascii_lowercase) else {
-        return Ok(BUILT_IN.iter().collect());
+        // redis-benchmark lacks this one.
+        return Ok(BUILT_IN
+            .iter()
+            .filter(|test| test.names != ["mget"])
+            .collect());
     };
     let names: Vec<&str> = list.split(',').filter(|name| !name.is_empty()).collect();
     let exists = |name: &&str| BUILT_IN.iter().any(|test| test.names.contains(name));
@@ -219,6 +223,7 @@ static BUILT_IN: &[BuiltIn] = {
         test("LRANGE_500 (first 500 elements)", &["lrange", "lrange_500"], Words("LRANGE mylist{tag} 0 499")),
         test("LRANGE_600 (first 600 elements)", &["lrange", "lrange_600"], Words("LRANGE mylist{tag} 0 599")),
         test("MSET (10 keys)", &["mset"], Repeated("MSET", "key{tag}:__rand_int__ VALUE", 10)),
+        test("MGET (10 keys)", &["mget"], Repeated("MGET", "key{tag}:__rand_int__", 10)),
         test("XADD", &["xadd"], Words("XADD mystream{tag} * myfield VALUE")),
     ]
 };

@@ -8,10 +8,9 @@ use super::format::Format;
 use super::options::{Options, OutputOptions, SessionOptions};
 use super::output;
 use super::words::Word;
-use crate::password;
 use crate::target::{Family, Target};
+use crate::{password, variables};
 use clap::{Arg, ArgMatches, Command, FromArgMatches};
-use std::env;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStringExt;
 
@@ -153,6 +152,7 @@ fn target(options: &Options) -> Result<Target> {
     let (target, session) = (options.target.resolve()?, &options.session);
     Ok(Target {
         password: password(target.password, session)?,
+        name: session.name.clone().map(OsString::into_vec),
         db: session.db.unwrap_or(target.db),
         resp3: session.resp3,
         connect_timeout: session.connect_timeout.filter(|time| !time.is_zero()),
@@ -175,7 +175,7 @@ fn password(given: Option<Vec<u8>>, options: &SessionOptions) -> Result<Option<V
         return password::ask("Please input password: ")
             .map_err(Failure::io("Can't read the password"));
     }
-    Ok(given.or_else(|| env::var_os("REDISCLI_AUTH").map(OsString::into_vec)))
+    Ok(given.or_else(|| variables::get("AUTH").map(OsString::into_vec)))
 }
 
 fn format(options: &OutputOptions, matches: &ArgMatches) -> Format {

@@ -11,6 +11,7 @@ Environment:
   REDISCLI_AUTH       the password, unless an option gives one
   REDISCLI_HISTFILE   the prompt's history [default: ~/.rediscli_history]
   REDISCLI_RCFILE     the prompt's preferences [default: ~/.redisclirc]
+  Each may begin with VALKEYCLI_ instead.
 
 Examples:
   reprise cli -p 6380                          open the prompt; type \"help\" there
@@ -76,8 +77,11 @@ pub struct SessionOptions {
     #[arg(long)]
     pub no_auth_warning: bool,
     /// The number of the database
-    #[arg(short = 'n', value_name = "DB")]
+    #[arg(short = 'n', value_name = "DB", value_parser = database)]
     pub db: Option<u32>,
+    /// The name of the connection in CLIENT LIST
+    #[arg(long, value_name = "NAME")]
+    pub name: Option<OsString>,
     /// Give up connecting after this time, such as 0.5; 0 leaves it to the system
     #[arg(short = 't', value_name = "SECONDS", value_parser = seconds)]
     pub connect_timeout: Option<Duration>,
@@ -202,6 +206,9 @@ pub struct KeyOptions {
     /// Find the most used keys; needs an LFU maxmemory-policy
     #[arg(long)]
     pub hotkeys: bool,
+    /// Like --hotkeys, listing so many keys instead of 16
+    #[arg(long, value_name = "N")]
+    pub hotkeys_count: Option<usize>,
     /// Scan only the keys that match this glob
     #[arg(long, value_name = "GLOB", overrides_with = "quoted_pattern")]
     pub pattern: Option<OsString>,
@@ -265,6 +272,14 @@ pub struct TransferOptions {
     /// Print the commands that the server sends to its replicas
     #[arg(long, visible_alias = "slave")]
     pub replica: bool,
+}
+
+/// A variable that is not set means the first.
+fn database(text: &str) -> Result<u32, std::num::ParseIntError> {
+    match text.trim() {
+        "" => Ok(0),
+        number => number.parse(),
+    }
 }
 
 fn seconds(text: &str) -> Result<Duration, &'static str> {

@@ -88,7 +88,7 @@ pub struct Options {
 impl Options {
     /// Whether plans are accepted without a question.
     pub(super) fn accepts_plans(&self) -> bool {
-        self.cluster_yes || std::env::var_os("REDISCLI_CLUSTER_YES").is_some_and(|yes| yes == "1")
+        self.cluster_yes || crate::variables::get("CLUSTER_YES").is_some_and(|yes| yes == "1")
     }
 
     pub(super) fn migrate_timeout(&self) -> Duration {

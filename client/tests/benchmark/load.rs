@@ -177,3 +177,21 @@ fn a_terminal_shows_progress() {
     });
     running.finish().succeeded();
 }
+
+#[test]
+fn options_of_valkey_benchmark_work() {
+    let server = subject().start();
+    run(
+        server.port(),
+        "-c 3 -P 2 -n 100 -r 100 --sequential --rps 0 -t set,mget",
+    )
+    .succeeded();
+    assert_eq!((keys(&server).len(), calls(&server, "mget")), (100, 100));
+    let outcome = run(server.port(), "-c 1 -n 5 --rps 1000 --warmup 0.1 -t incr").succeeded();
+    assert!(
+        outcome.out.contains(" 5 requests completed"),
+        "{}",
+        outcome.out
+    );
+    assert!(calls(&server, "incr") > 5);
+}

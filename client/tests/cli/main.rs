@@ -2,6 +2,7 @@
 
 mod bad_input;
 mod cluster;
+mod command_lines;
 mod commands;
 mod formats;
 mod keyspace;

@@ -19,7 +19,7 @@ const PLACES: usize = 16;
 pub fn run(invocation: &Invocation) -> Result {
     let mut scanner = Scanner::connect(invocation, SURVEY_STEPS_PER_PAUSE)?;
     let mut progress = Progress::new(scanner.begin_survey()?);
-    let mut hottest = Ranking::new(PLACES);
+    let mut hottest = Ranking::new(invocation.options.keys.hotkeys_count.unwrap_or(PLACES));
     print_line(INTRODUCTION)?;
     while let Some(keys) = scanner.next_keys()? {
         for key in &keys {

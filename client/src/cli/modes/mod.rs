@@ -45,7 +45,7 @@ pub fn run(invocation: &Invocation) -> Option<Result> {
         keyspace::biggest::run(invocation, Measure::Memory(keys.memkeys_samples))
     } else if keys.keystats || keys.keystats_samples.is_some() {
         keyspace::statistics::run(invocation)
-    } else if keys.hotkeys {
+    } else if keys.hotkeys || keys.hotkeys_count.is_some() {
         keyspace::hottest::run(invocation)
     } else if measure.stat {
         stat::run(target, interval)

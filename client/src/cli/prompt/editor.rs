@@ -37,7 +37,7 @@ impl Editor {
             shows_hints: true,
             has_text: Cell::new(false),
         }));
-        let file = super::dotfile("REDISCLI_HISTFILE", ".rediscli_history").map(HistoryFile::new);
+        let file = super::dotfile("HISTFILE", ".rediscli_history").map(HistoryFile::new);
         for line in file.iter().flat_map(HistoryFile::load) {
             lines.add_history_entry(line).map_err(explain)?;
         }

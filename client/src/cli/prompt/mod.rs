@@ -15,8 +15,10 @@ use super::session::Session;
 use super::words::{self, Word};
 use super::{output, quoting};
 use crate::target::Address;
+use crate::variables;
 use docs::Docs;
 use input::Input;
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
@@ -243,7 +245,7 @@ impl Prompt {
     }
 
     fn load_preferences(&mut self) -> Result {
-        let path = dotfile("REDISCLI_RCFILE", ".redisclirc");
+        let path = dotfile("RCFILE", ".redisclirc");
         let text = path
             .and_then(|path| fs::read(path).ok())
             .unwrap_or_default();
@@ -290,9 +292,9 @@ fn repetition(words: &[Word]) -> (Option<i64>, &[Word]) {
 
 /// The file that the variable names, or else the one in the home directory. `/dev/null` means none.
 fn dotfile(variable: &str, name: &str) -> Option<PathBuf> {
-    let value = |variable| env::var_os(variable).filter(|value| !value.is_empty());
-    match value(variable) {
+    let is_set = |value: &OsString| !value.is_empty();
+    match variables::get(variable).filter(is_set) {
         Some(path) => (path != "/dev/null").then(|| path.into()),
-        None => Some(PathBuf::from(value("HOME")?).join(name)),
+        None => Some(PathBuf::from(env::var_os("HOME").filter(is_set)?).join(name)),
     }
 }

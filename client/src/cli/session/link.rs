@@ -86,8 +86,9 @@ impl Link {
             Ok(()) => {}
             Err(ref error @ Error::Session { ref step, .. }) => {
                 let only_protocol = step.starts_with("HELLO");
-                self.db_is_refused = !only_protocol && target.db != 0;
-                self.state.resp3 = false;
+                let only_name = step.starts_with("CLIENT");
+                self.db_is_refused = !only_protocol && !only_name && target.db != 0;
+                self.state.resp3 &= only_name;
                 if only_protocol && self.resp2_will_do {
                     output::warn(error.to_string());
                     begun = Ok(());
