@@ -64,6 +64,8 @@ def build():
     for instruction, rest in re.findall(r"^([A-Z]+) (.*)", stage, re.M):
         words = rest.split()
         match instruction:
+            case "COPY" if words[:2] == ["--from=build", "/licences"]:
+                pass  # deploy/packages/check tests them, in the packages.
             case "COPY" if words[0] == "--from=build":
                 copy_program(os.environ["DEPLOY_SERVER"], image.root, words[2])
             case "COPY":
