@@ -10,6 +10,10 @@ const path = require("node:path");
 const program = path.join(__dirname, "reprise");
 const ATTEMPTS = 5;
 
+// Reads the server's process id, then a line when the server has ended. If the pipe closes before that, its owner is gone:
+// a process that was killed, or a worker thread that was terminated.
+const WATCH = 'read -r pid && ! read -r _ && { kill -9 "$pid"; rm -rf "$1"; }';
+
 async function server(directives = {}) {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -27,9 +31,14 @@ async function start(directives) {
   const text = (value) => (typeof value === "boolean" ? (value ? "yes" : "no") : String(value));
   const args = Object.entries(chosen).flatMap(([name, value]) => [`--${name}`, text(value)]);
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), "reprise-"));
+  const watcher = spawn("/bin/sh", ["-c", WATCH, "sh", cwd], { detached: true, stdio: ["pipe", "ignore", "ignore"] });
+  // The server also works without a watcher.
+  for (const part of [watcher, watcher.stdin]) part.on("error", () => {});
   const child = spawn(program, ["server", ...args], { cwd, stdio: ["ignore", "pipe", "pipe"] });
+  watcher.stdin.write(`${child.pid}\n`);
   const abandon = () => {
     child.kill("SIGKILL");
+    watcher.stdin.end("\n");
     fs.rmSync(cwd, { recursive: true, force: true, maxRetries: 3 });
   };
   process.on("exit", abandon);
