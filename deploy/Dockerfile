@@ -5,14 +5,16 @@ FROM rust:1-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN binary=$(deploy/packages/build-static) && cp "$binary" /reprise
+RUN mkdir /licences && cp LICENSE-* /licences && deploy/packages/licences >/licences/LICENSE-THIRD-PARTY
 
 FROM busybox:1-musl
 COPY --from=build /reprise /usr/local/bin/reprise
+COPY --from=build /licences /usr/share/doc/reprise
 COPY deploy/docker-entrypoint.sh /usr/local/lib/reprise/
 COPY deploy/image /usr/local/lib/reprise/image
 RUN /usr/local/lib/reprise/image/install
-# A default, which a configuration file, REPRISE_METRICS_PORT and options override.
-ENV REPRISE_DEFAULT_METRICS_PORT=9121
+# Defaults, which a configuration file, other variables and options override.
+ENV REPRISE_DEFAULT_METRICS_PORT=9121 REPRISE_DEFAULT_PROTECTED_MODE=no
 USER 999:999
 WORKDIR /data
 VOLUME /data

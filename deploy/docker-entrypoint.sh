@@ -10,9 +10,11 @@ case ${1-} in
     reprise) case ${2-} in server | sentinel) mode=$2 && shift 2 ;; *) exec "$@" ;; esac ;;
     /opt/bitnami/scripts/*-sentinel/run.sh) mode=sentinel && shift ;;
     /opt/bitnami/scripts/*/run.sh) mode=server && shift ;;
+    # The commands of older images of Bitnami, and of redis-stack.
+    /run.sh | /entrypoint.sh) shift ;;
     '' | *.conf) ;;
     *) case ${1##*/} in
-        reprise-server | redis-server | valkey-server) mode=server && shift ;;
+        reprise-server | redis-server | valkey-server | redis-stack-server) mode=server && shift ;;
         reprise-sentinel | redis-sentinel | valkey-sentinel) mode=sentinel && shift ;;
         *) exec "$@" ;;
     esac ;;
@@ -20,7 +22,8 @@ esac
 file=
 case ${1-} in
     -v | --version | -h | --help | --check-system | --test-memory) exec reprise-server "$@" ;;
-    '' | -*) ;;
+    '') [ $# = 0 ] || shift ;;
+    -*) ;;
     /*) file=$1 && shift ;;
     *) file=$PWD/$1 && shift ;;
 esac
@@ -36,6 +39,7 @@ for word; do
 done
 if [ -z "$mode" ]; then mode=$(mode_from_environment); fi
 if [ -z "$file" ]; then file=$(bitnami_file "$mode"); fi
+if [ -z "$file" ] && [ "$mode" = server ] && [ -f /redis-stack.conf ]; then file=/redis-stack.conf; fi
 [ -z "$file" ] || [ -r "$file" ] || fail "cannot read the configuration file $file"
 enter_directories
 options=$(arguments_as_lines "$@")

@@ -15,7 +15,7 @@ checked() {
         port) case $value in *[!0-9]* | ??????*) false ;; *) [ "$value" -le 65535 ] ;; esac || wrong 'a port, 0 to 65535' ;;
         threads) case $value in auto) ;; 0* | *[!0-9]*) wrong 'a number from 1, or auto' ;; esac ;;
         host) case $value in *[!A-Za-z0-9_.:-]*) wrong 'a host name or an address' ;; esac ;;
-        hosts) case $value in *[!A-Za-z0-9_.:,[:space:]-]*) wrong 'a list of hosts' ;; esac ;;
+        hosts) case $value in *[!A-Za-z0-9_.:,\;[:space:]-]*) wrong 'a list of hosts' ;; esac ;;
         path) [ -r "$value" ] || wrong "a path that user $(id -u) can read" ;;
         text) ;;
     esac
@@ -34,7 +34,7 @@ from() {
 # hosts NAME PORT: prints the hosts of a list as HOST:PORT, one a line.
 hosts() {
     checked hosts "$1" || return 0
-    for host in $(echo "$value" | tr , ' '); do
+    for host in $(echo "$value" | tr ',;' '  '); do
         case $host in *:*) echo "$host" ;; *) echo "$host:$2" ;; esac
     done
 }
@@ -46,13 +46,16 @@ group_name() {
 }
 
 sentinel_port() {
-    if is_on SENTINEL_TLS_ENABLED; then checked port SENTINEL_TLS_PORT_NUMBER; else checked port SENTINEL_PORT_NUMBER; fi ||
-        value=26379
+    if is_on SENTINEL_TLS_ENABLED; then
+        checked port SENTINEL_TLS_PORT_NUMBER || checked port SENTINEL_TLS_PORT
+    else
+        checked port SENTINEL_PORT_NUMBER
+    fi || value=26379
     echo "$value"
 }
 
 server_port() {
-    if is_on TLS_ENABLED; then checked port TLS_PORT_NUMBER; else checked port PORT_NUMBER; fi || value=6379
+    if is_on TLS_ENABLED; then checked port TLS_PORT_NUMBER || checked port TLS_PORT; else checked port PORT_NUMBER; fi || value=6379
     echo "$value"
 }
 
@@ -135,6 +138,7 @@ cluster_environment() {
     if is_on TLS_ENABLED; then echo 'tls-cluster yes'; fi
     from CLUSTER_ANNOUNCE_IP host cluster-announce-ip
     from CLUSTER_ANNOUNCE_PORT port cluster-announce-port
+    from CLUSTER_ANNOUNCE_TLS_PORT port cluster-announce-tls-port
     from CLUSTER_ANNOUNCE_BUS_PORT port cluster-announce-bus-port
     from CLUSTER_ANNOUNCE_HOSTNAME host cluster-announce-hostname
     from CLUSTER_PREFERRED_ENDPOINT_TYPE text cluster-preferred-endpoint-type
@@ -188,7 +192,7 @@ shared_environment() {
 tls_environment() {
     get "${1}TLS_CERT_FILE" || fail "TLS needs REPRISE_${1}TLS_CERT_FILE"
     get "${1}TLS_KEY_FILE" || fail "TLS needs REPRISE_${1}TLS_KEY_FILE"
-    checked port "${1}TLS_PORT_NUMBER" || value=$2
+    checked port "${1}TLS_PORT_NUMBER" || checked port "${1}TLS_PORT" || value=$2
     tls_port=$value
     echo "tls-port $tls_port"
     # There is no port without TLS unless one is asked for.

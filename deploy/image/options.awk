@@ -2,6 +2,8 @@
 
 BEGIN {
     count = split_words(ENVIRON["TEXT"], words)
+    # Other images only split at blanks, so a quote within a word is part of a password.
+    if (count < 0 && ENVIRON["TEXT"] !~ /(^|[ \t\n])["']/) count = split(ENVIRON["TEXT"], words)
     if (count < 0) fail(ENVIRON["SOURCE"] ": a quote is not closed")
     for (i = 1; i <= count; i++) {
         word = words[i]

@@ -52,6 +52,25 @@ class Arguments(Case):
             self.assertIn(output, container.log())
         self.assertEqual(serve("sh", "-c", "exec redis-server --port 7001 --requirepass a").client("a", 7001)("PING"), "PONG")
 
+    def test_servers_that_a_shell_starts_are_open_to_other_containers(self):
+        for shell, program in [("sh", "redis-server"), ("/bin/bash", "redis-stack-server")]:
+            self.assertEqual(serve(shell, "-c", f"exec {program} --appendonly yes").client()("PING"), "PONG")
+        closed = serve("sh", "-c", "exec redis-server --protected-mode yes")
+        self.assertRaisesRegex(resp.Error, "DENIED", closed.client(), "PING")
+
+    def test_commands_of_other_images(self):
+        mounts = {"/redis-stack.conf:ro": directory({"f": "timeout 4\n"}) / "f"}
+        for program in [["/run.sh"], ["/entrypoint.sh"], ["redis-stack-server"], ["redis-server", ""]]:
+            server = serve(*program, "--hz", "20", mounts=mounts, REDIS_ARGS="--requirepass it's")
+            assert_config(server.client("it's"), {"timeout": "4", "hz": "20"})
+
+    def test_variables_of_bitnamis_cluster(self):
+        env = {"REDIS_NODES": "a;b;c", "REDIS_CLUSTER_ANNOUNCE_TLS_PORT": "7001", "REDIS_TLS_PORT": "7000"}
+        env |= {f"REDIS_TLS_{name}": value for name, value in TLS.items()}
+        server = serve(mounts={"/tls:ro": certificates()}, REDIS_PORT_NUMBER="6379", **env)
+        expected = {"cluster-seeds": "a:7000 b:7000 c:7000", "cluster-announce-tls-port": "7001", "tls-port": "7000"}
+        assert_config(server.client(), expected)
+
     def test_file_then_environment_then_options(self):
         text = "\ufefftimeout 1\r\nport 1\r\ninclude /etc/redis/more/*.conf\r\nmetrics-port 9000\r\nsave 1 1\r\n"
         files = directory({"redis.conf": text, "more/a b.conf": "databases 3\nrequirepass 'from \\'a\\' file'\n"})

@@ -14,6 +14,10 @@ use std::path::{Path, PathBuf};
 /// The port of a sentinel that does not set one.
 const SENTINEL_PORT: u16 = 26379;
 
+/// The image sets this to `no`, for servers that a shell starts in place of its entrypoint. Redis's image has that default
+/// compiled in.
+const PROTECTED_MODE_VARIABLE: &str = "REPRISE_DEFAULT_PROTECTED_MODE";
+
 /// Why the configuration could not be loaded. At the start, both end the process with code 1.
 #[derive(Debug)]
 pub enum LoadError {
@@ -82,10 +86,12 @@ pub struct Sources {
 impl Sources {
     /// Records what the command line names; reads standard input if it is one of the sources.
     pub fn new(
-        command_line: CommandLine,
+        mut command_line: CommandLine,
         sentinel: bool,
         log: &Logger,
     ) -> Result<Sources, LoadError> {
+        // As in `redis-server "$FILE"` without that variable.
+        command_line.file.take_if(|file| file.is_empty());
         let mut stdin = Vec::new();
         if command_line.stdin {
             log.warning("Reading config from stdin");
@@ -119,6 +125,9 @@ impl Sources {
             .map(|path| path.to_string_lossy().into_owned())
             .unwrap_or_default();
         defaults.os = operating_system();
+        if std::env::var_os(PROTECTED_MODE_VARIABLE).is_some_and(|value| value == "no") {
+            defaults.protected_mode = false;
+        }
         let commands = if self.sentinel {
             defaults.sentinel_mode = true;
             defaults.port = SENTINEL_PORT;
@@ -395,6 +404,12 @@ mod tests {
             load(line(&[&endless])),
             Err(LoadError::Invalid { .. })
         ));
+    }
+
+    #[test]
+    fn an_empty_name_is_no_file() {
+        let config = load(line(&["", "--hz", "20"])).unwrap();
+        assert_eq!((config.hz, &*config.config_file), (20, ""));
     }
 
     /// Patterns work as in glob(3), which Redis uses.
