@@ -192,7 +192,7 @@ fn start(
         Some(_) => 'S',
         None => 'M',
     });
-    let tls = if tls::wanted(config) || listen::has_memcached_tls(config) {
+    let tls = if tls::wanted(config) {
         let failed = "Failed to configure TLS. Check logs for more info.";
         Some(tls::Tls::load(config, log).ok_or(failed)?)
     } else {

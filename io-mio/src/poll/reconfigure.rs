@@ -101,7 +101,7 @@ impl Server {
     /// Reads certificates and keys again, if TLS is used. False if that fails: then the old ones remain.
     fn load_tls(&mut self) -> bool {
         let config = self.engine.config();
-        if !tls::wanted(config) && !listen::has_memcached_tls(config) {
+        if !tls::wanted(config) {
             return true;
         }
         let Some(loaded) = Tls::load(config, &self.log) else {

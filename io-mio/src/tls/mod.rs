@@ -49,7 +49,10 @@ pub struct Tls {
 
 /// Whether any directive enables TLS.
 pub fn wanted(config: &Config) -> bool {
-    config.tls_port != 0 || config.tls_replication || config.tls_cluster
+    config.tls_port != 0
+        || config.tls_replication
+        || config.tls_cluster
+        || crate::listen::has_memcached_tls(config)
 }
 
 impl Tls {
