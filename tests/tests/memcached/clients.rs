@@ -114,12 +114,17 @@ fn dalli_works() {
     let launch = authority.serve(subject(), "server", 0);
     let (server, port) = both(launch.set("memcached-tls-port", &tls_port.to_string()));
     let run = |port: u16, options: &str| {
+        // (Dalli 3.0 cannot get several keys at once with TLS.)
+        let read = match port == tls_port {
+            true => "[c.get('a'), c.get('b')]",
+            false => "c.get_multi('a', 'b', 'c').values",
+        };
         let code = format!(
             "require 'dalli'; require 'openssl'; Dalli.logger.level = Logger::ERROR
              tls = OpenSSL::SSL::SSLContext.new; tls.set_params(ca_file: '{}')
              c = Dalli::Client.new('localhost:{port}', socket_timeout: 20, {options})
              c.flush; c.set('a', [1]); c.cas('a') {{ |list| list + [2] }}; c.multi {{ c.set('b', 3, 99) }}
-             p [c.get_multi('a', 'b', 'c').values, c.incr('n', 2, 0, 5), c.incr('n', 2), c.add('b', 4), c.touch('b', 9),
+             p [{read}, c.incr('n', 2, 0, 5), c.incr('n', 2), c.add('b', 4), c.touch('b', 9),
                 c.gat('b', 9), c.delete('b'), c.stats.values[0]['curr_items']]",
             authority.file("ca.crt")
         );
@@ -130,5 +135,6 @@ fn dalli_works() {
     run(port, "");
     run(port, login);
     server.ok("CONFIG SET requirepass secret");
+    run(port, login);
     run(tls_port, &format!("{login}, ssl_context: tls"));
 }
