@@ -496,6 +496,22 @@ impl FileId {
     /// The increment of the append-only file that is in use, and the next one, take turns with these.
     pub(crate) const INCREMENTS: [FileId; 2] = [FileId(5), FileId(6)];
 
+    /// The configuration file.
+    pub(crate) const CONFIG: FileId = FileId::secret(0x2_0001);
+    /// The ACL file.
+    pub(crate) const USERS: FileId = FileId::secret(0x2_0002);
+    /// nodes.conf.
+    pub(crate) const NODES: FileId = FileId(0x1_0000);
+    /// nodes.conf.lock.
+    pub(crate) const NODES_LOCK: FileId = FileId(0x2_0004);
+
+    /// Whether it is a file of configuration, or the lock `NAME.lock` of one. Where such a file cannot be replaced, a
+    /// runtime may carry out the requests from [`OpenMode::Create`] to [`DiskRequest::Rename`] by overwriting it, and
+    /// lock the file itself. No other file may be overwritten.
+    pub fn is_configuration(self) -> bool {
+        [Self::CONFIG, Self::USERS, Self::NODES, Self::NODES_LOCK].contains(&self)
+    }
+
     /// The ID of a file that contains passwords.
     pub(crate) const fn secret(n: u32) -> FileId {
         FileId(n | Self::SECRET)

@@ -2,8 +2,8 @@
 //! the new one is durable.
 //!
 //! A save has six steps, each sent when the previous one was answered: create a temporary file, write, sync and close
-//! it, rename it, and sync the directory. The file is never overwritten in place (KB-27). After an
-//! error the save starts over with a new temporary file, since a failed sync leaves the old one in an unknown state.
+//! it, rename it, and sync the directory. So the file is not overwritten in place (KB-27), unless the
+//! runtime cannot replace it ([`FileId::is_configuration`]). After an error the save starts over with a new temporary file, since a failed sync leaves the old one in an unknown state.
 //! An error stops only what waits for the save (KB-28).
 
 use crate::{DiskError, DiskReply, DiskRequest, FileId, OpenMode};
@@ -27,6 +27,8 @@ pub struct Saver {
     urgent: bool,
     run: Option<Run>,
     retry_at: Option<u64>,
+    /// The last save that has ended has failed.
+    has_failed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -71,6 +73,7 @@ impl Saver {
             urgent: false,
             run: None,
             retry_at: None,
+            has_failed: false,
         }
     }
 
@@ -89,6 +92,11 @@ impl Saver {
     /// The last version that survives a crash.
     pub fn durable(&self) -> u64 {
         self.durable
+    }
+
+    /// Whether the last save that has ended has failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed
     }
 
     /// Whether to start a save now. `lazily`: also for changes that are not urgent.
@@ -150,6 +158,7 @@ impl Saver {
             (Step::SyncingDir, Ok(_)) => {
                 self.durable = run.version;
                 self.run = None;
+                self.has_failed = false;
                 return Progress::Saved(self.durable);
             }
         };
@@ -166,6 +175,7 @@ impl Saver {
     fn fail(&mut self, now_ms: u64, error: DiskError) -> Progress {
         let version = self.run.take().map_or(self.durable, |run| run.version);
         self.urgent = true;
+        self.has_failed = true;
         self.retry_at = Some(now_ms + RETRY_MS);
         Progress::Failed(version, error)
     }

@@ -95,7 +95,7 @@ use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 
 /// The id of nodes.conf, which is outside of persistence's range.
-const CONF_FILE: FileId = FileId(0x1_0000);
+const CONF_FILE: FileId = FileId::NODES;
 
 /// The cluster, as seen by this node.
 #[derive(Debug)]
@@ -482,6 +482,11 @@ impl Cluster {
             Progress::Idle => {}
         }
         self.settle(now);
+    }
+
+    /// Whether the last save of nodes.conf has failed.
+    pub(crate) fn has_save_failed(&self) -> bool {
+        self.saver.has_failed()
     }
 
     /// What depends on this version of nodes.conf may now happen.

@@ -731,7 +731,16 @@ fn errorstats(s: &Report<'_>, out: &mut String) -> Result {
 
 fn cluster(s: &Report<'_>, out: &mut String) -> Result {
     let enabled = u8::from(s.parts.config.cluster_enabled);
-    write!(out, "cluster_enabled:{enabled}\r\n")
+    write!(out, "cluster_enabled:{enabled}\r\n")?;
+    let Some(cluster) = &s.parts.cluster else {
+        return Ok(());
+    };
+    let status = if cluster.has_save_failed() {
+        "err"
+    } else {
+        "ok"
+    };
+    write!(out, "cluster_config_save_status:{status}\r\n")
 }
 
 fn keyspace(s: &Report<'_>, out: &mut String) -> Result {

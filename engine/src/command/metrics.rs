@@ -211,7 +211,10 @@ const FIELDS: &[(&str, &str, Kind)] = &[
     ("config_maxmemory", "config_maxmemory", Gauge),
     ("config_io_threads", "config_io_threads", Gauge),
     ("latest_fork_seconds", "latest_fork_seconds", Gauge),
+    // Sentinel.
+    ("sentinel_config_save_status", "sentinel_config_save_status", Gauge),
     // Cluster, and CLUSTER INFO.
+    ("cluster_config_save_status", "cluster_config_save_status", Gauge),
     ("cluster_enabled", "cluster_enabled", Gauge),
     ("cluster_state", "cluster_state", Gauge),
     ("cluster_slots_assigned", "cluster_slots_assigned", Gauge),

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Engine;
+use crate::config::ClusterConfigSaveBehavior;
 use crate::exec::parts::condition;
 use crate::face::{
     DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpId, OpenMode,
@@ -16,7 +17,7 @@ use crate::saver::sync_name;
 const BOOT_FILE: FileId = FileId(0x2_0000);
 
 /// The file that nodes lock instead of nodes.conf, since each save replaces nodes.conf itself.
-const CLUSTER_LOCK: FileId = FileId(0x2_0004);
+const CLUSTER_LOCK: FileId = FileId::NODES_LOCK;
 
 /// How long to wait for another node's lock: a node that is being replaced needs so long to exit.
 const LOCK_PATIENCE_MS: u64 = 1000;
@@ -185,6 +186,8 @@ impl Engine {
     /// Two processes with the same nodes.conf would have the same node ID, so the second one does not start.
     fn cluster_locked(&mut self, result: Result<DiskReply, DiskError>) {
         let path = self.parts.config.cluster_config_file.clone();
+        let must_save =
+            self.parts.config.cluster_config_save_behavior == ClusterConfigSaveBehavior::Sync;
         match result {
             Err(error) if error.kind == DiskErrorKind::Locked => {
                 let text = alloc::format!(
@@ -198,6 +201,16 @@ impl Engine {
                     .pending
                     .outbox
                     .push_back(Effect::Exit { code: 1 });
+            }
+            // It could never vote, nor take over a slot.
+            Err(error) if error.kind == DiskErrorKind::Denied && must_save => {
+                let text = alloc::format!(
+                    "Can't open {path} in order to acquire a lock: {}. A cluster node must be able to write this file.",
+                    error.message
+                );
+                self.parts.log(LogLevel::Warning, text);
+                let exit = Effect::Exit { code: 1 };
+                return self.parts.pending.outbox.push_back(exit);
             }
             Err(error) => {
                 let text = alloc::format!(

@@ -17,7 +17,7 @@ use crate::saver::sync_name;
 use crate::sentinel::beside_included;
 
 /// The ID of the file that is open: the old one, then the new one.
-const FILE: FileId = FileId::secret(0x2_0001);
+const FILE: FileId = FileId::CONFIG;
 
 /// Only so many bytes of a configuration file are read.
 const MAX_BYTES: u32 = 16 << 20;

@@ -1,8 +1,11 @@
 //! Executes disk requests: the open files and the system calls.
 
+mod in_place;
+
 use super::Answer;
 use crate::log::words;
 use bytes::Bytes;
+use in_place::Drafts;
 use reprise_engine::{DiskError, DiskErrorKind, DiskReply, DiskRequest, FileId, OpenMode};
 use smallvec::SmallVec;
 use std::collections::{BTreeMap, HashMap};
@@ -27,6 +30,10 @@ pub(super) struct Disk {
     pub increments: Increments,
     /// Files with passwords that were created and not yet renamed.
     secrets: Vec<String>,
+    /// New files of configuration.
+    drafts: Drafts,
+    /// A file of configuration that is locked itself, besides its lock file.
+    locked_in_place: Option<File>,
 }
 
 /// Second handles of the open increments of the append-only file, for the poll loop.
@@ -48,7 +55,18 @@ impl Disk {
     /// Executes a request.
     pub(super) fn execute(&mut self, request: DiskRequest) -> Answer {
         let done = |result: io::Result<()>| result.map(|()| DiskReply::Done);
+        if let Some(result) = self.drafts.execute_in_memory(&request) {
+            return done(result).map_err(|error| disk_error(&error, 0));
+        }
         let result = match request {
+            DiskRequest::Open {
+                file,
+                path,
+                mode: mode @ OpenMode::Create,
+            } if file.is_configuration() => {
+                let opened = self.open(file, &path, mode);
+                self.drafts.begin(file, path, opened)
+            }
             DiskRequest::Open { file, path, mode } => self.open(file, &path, mode),
             DiskRequest::Read { file, offset, len } => self.read(file, offset, len),
             DiskRequest::Write { file, data } => return write(self.files.get(&file), &data),
@@ -64,7 +82,10 @@ impl Disk {
                 self.files.remove(&file);
                 Ok(DiskReply::Done)
             }
-            DiskRequest::Rename { from, to } => done(self.rename(&from, &to)),
+            DiskRequest::Rename { from, to } => {
+                let renamed = self.rename(&from, &to);
+                done(self.drafts.end(&from, &to, renamed))
+            }
             DiskRequest::Remove { path } => done(unlinking(&path, || fs::remove_file(&path))),
             DiskRequest::MakeDir { path } => done(make_dir(&path)),
             DiskRequest::List { path } => list(&path).map(DiskReply::Names),
@@ -73,11 +94,14 @@ impl Disk {
                 path,
                 patience_ms,
             } => {
-                return self.lock(
-                    file,
-                    or_working_directory(&path),
-                    Duration::from_millis(patience_ms),
-                );
+                let timeout = Duration::from_millis(patience_ms);
+                let locked = self.lock(file, or_working_directory(&path), timeout);
+                return match path.strip_suffix(".lock") {
+                    Some(path) if file.is_configuration() => {
+                        self.lock_in_place(path, timeout, locked)
+                    }
+                    _ => locked,
+                };
             }
             DiskRequest::SyncDir { path } => done(
                 File::open(or_working_directory(&path))
@@ -172,21 +196,29 @@ impl Disk {
         {
             return Ok(DiskReply::Done);
         }
-        let until = Instant::now() + timeout;
-        loop {
-            match lock.try_lock() {
-                Ok(()) => break,
-                Err(TryLockError::WouldBlock) if Instant::now() < until => {
-                    thread::sleep(LOCK_RETRY)
-                }
-                Err(TryLockError::WouldBlock) => return Err(locked_by(&lock)),
-                Err(TryLockError::Error(error)) => return Err(disk_error(&error, 0)),
-            }
-        }
+        wait_for_lock(&lock, timeout)?;
         // For information only, so errors are ignored.
         let _ = lock.set_len(0);
         let _ = lock.write_all_at(format!("{}\n", std::process::id()).as_bytes(), 0);
         self.files.insert(file, lock);
+        Ok(DiskReply::Done)
+    }
+
+    /// Locks a file of configuration itself if it is going to be written in place, after this result for its lock file.
+    /// That is not enough then: it cannot be created, or each container that mounts the file has its own.
+    fn lock_in_place(&mut self, path: &str, timeout: Duration, beside: Answer) -> Answer {
+        let is_in_place = match &beside {
+            Ok(_) => in_place::is_mounted_alone(path),
+            Err(error) => error.kind == DiskErrorKind::Denied && Path::new(path).exists(),
+        };
+        if !is_in_place {
+            return beside;
+        }
+        self.locked_in_place = None;
+        let opened = OpenOptions::new().write(true).open(path);
+        let lock = opened.map_err(|error| disk_error(&error, 0))?;
+        wait_for_lock(&lock, timeout)?;
+        self.locked_in_place = Some(lock);
         Ok(DiskReply::Done)
     }
 }
@@ -253,6 +285,18 @@ fn unlinking(path: &str, unlink: impl FnOnce() -> io::Result<()>) -> io::Result<
 fn open_if_large(path: &str) -> Option<File> {
     let found = fs::symlink_metadata(path).ok()?;
     (found.is_file() && found.len() >= LARGE_FILE_BYTES).then(|| File::open(path).ok())?
+}
+
+fn wait_for_lock(lock: &File, timeout: Duration) -> Result<(), DiskError> {
+    let until = Instant::now() + timeout;
+    loop {
+        match lock.try_lock() {
+            Ok(()) => return Ok(()),
+            Err(TryLockError::WouldBlock) if Instant::now() < until => thread::sleep(LOCK_RETRY),
+            Err(TryLockError::WouldBlock) => return Err(locked_by(lock)),
+            Err(TryLockError::Error(error)) => return Err(disk_error(&error, 0)),
+        }
+    }
 }
 
 /// Whether both are the same file, possibly under different names.
