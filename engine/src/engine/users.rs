@@ -15,10 +15,11 @@ use crate::exec::{permission, revocation};
 use crate::face::{
     ConnId, DiskError, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpenMode,
 };
+use crate::resp::user_data;
 use crate::saver::sync_name;
 
 /// The ID of the file that is open: the old one, or the new one.
-const FILE: FileId = FileId::secret(0x2_0002);
+const FILE: FileId = FileId::USERS;
 
 /// Bytes per read.
 const PIECE: u32 = 1 << 20;
@@ -84,7 +85,7 @@ impl Engine {
                 .into_iter()
                 .for_each(|n| parts.log(LogLevel::Notice, n)),
             Err(why) => {
-                parts.log(LogLevel::Warning, String::from_utf8_lossy(&why.0));
+                parts.log(LogLevel::Warning, user_data(&why.0));
                 let last = "Critical error while loading ACLs. Exiting.";
                 parts.log(LogLevel::Warning, last);
                 parts.pending.outbox.push_back(Effect::Exit { code: 1 });
@@ -238,7 +239,7 @@ impl Engine {
                 self.begin_data(now);
             }
             (Some(Job::Boot), Err(why)) => {
-                let why = String::from_utf8_lossy(&why);
+                let why = user_data(why);
                 let text = format!("Aborting Redis startup because of ACL errors: {why}");
                 parts.log(LogLevel::Warning, text);
                 parts.pending.outbox.push_back(Effect::Exit { code: 1 });
@@ -287,7 +288,7 @@ impl Engine {
             }
             (Some(_), Some(error)) => parts.fail(conn, crate::resp::error_text(&[&error])),
             (None, Some(error)) => {
-                let text = String::from_utf8_lossy(&error);
+                let text = user_data(error);
                 parts.log(LogLevel::Warning, format!("The ACL file: {text}"));
             }
             (None, None) => {}
