@@ -221,6 +221,7 @@ fn config_has_every_directive_of_redis() {
         // Reprise defragments by default, and begins earlier.
         theirs.insert("activedefrag".into(), "yes".into());
         theirs.insert("active-defrag-ignore-bytes".into(), "10485760".into());
+        theirs.insert("replica-ignore-disk-write-errors".into(), "yes".into());
     }
     let differing: Vec<String> = theirs
         .iter()

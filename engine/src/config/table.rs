@@ -408,7 +408,7 @@ directives! {
         => Rule::NONE.with_check(checks::announced_ip);
     replica_announce_port: u16 = 0, "replica-announce-port" / "slave-announce-port" => PORT;
     replica_announced: bool = true, "replica-announced";
-    replica_ignore_disk_write_errors: bool = false, "replica-ignore-disk-write-errors";
+    replica_ignore_disk_write_errors: bool = true, "replica-ignore-disk-write-errors";
     repl_mptcp: bool = false, "repl-mptcp", [UNLISTED];
     repl_diskless_sync: bool = true, "repl-diskless-sync";
     /// Seconds.

@@ -48,8 +48,9 @@ fn names_and_defaults_equal_redis_8_0() {
         .filter(|l| !l.starts_with('#'))
         .map(String::from)
         .collect();
-    // Reprise defragments by default, and begins earlier.
+    // Reprise defragments by default, and begins earlier. Its replicas outlive a full disk.
     let like_redis = Config {
+        replica_ignore_disk_write_errors: false,
         activedefrag: false,
         active_defrag_ignore_bytes: 100 << 20,
         ..Config::default()

@@ -12,7 +12,7 @@ use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::long::{self, inner};
 use crate::exec::parts::Parts;
-use crate::exec::propagated::{Origin, fatal_error, keep_transaction};
+use crate::exec::propagated::{Origin, fatal_disk_error, fatal_error, keep_transaction};
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::Handler;
@@ -186,7 +186,8 @@ impl Engine {
                     if link.held {
                         break false;
                     }
-                    if let Some(why) = fatal_error(&self.parts, Origin::Primary, errors) {
+                    let fatal = fatal_error(&self.parts, Origin::Primary, errors);
+                    if let Some(why) = fatal.or_else(|| fatal_disk_error(&self.parts, &request)) {
                         // (Do not report the failed command as applied: the primary must send it again.)
                         self.parts.log(LogLevel::Warning, why);
                         return self

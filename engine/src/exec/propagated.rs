@@ -5,8 +5,9 @@
 use alloc::format;
 use alloc::string::String;
 
+use super::execute::Request;
 use super::parts::{Parts, condition};
-use super::table::Command;
+use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::config::{Config, PropagationErrorBehavior};
 use crate::data::error::CommandError;
@@ -113,5 +114,18 @@ pub(crate) fn fatal_error(parts: &Parts, origin: Origin, errors_before: u64) -> 
     let (us, them) = origin.roles();
     Some(format!(
         "This {us} ends because a command of its {them} failed (propagation-error-behavior)"
+    ))
+}
+
+/// The reason to exit after a command of the primary, if it is a write that our files may never get.
+#[inline]
+pub(crate) fn fatal_disk_error(parts: &Parts, request: &Request<'_>) -> Option<String> {
+    if !parts.is(condition::DISK_ERROR) || parts.config.replica_ignore_disk_write_errors {
+        return None;
+    }
+    (request.command).filter(|(_, command)| command.flags & flag::WRITE != 0)?;
+    let why = parts.persistence.write_gate()?.message();
+    Some(format!(
+        "Replica was unable to write command to disk, and ends (replica-ignore-disk-write-errors): {why}"
     ))
 }
