@@ -4,6 +4,16 @@
 set -eu
 lib=$(dirname "$(readlink -f "$0")")/image
 
+# memcached: by its name, by the scripts of Bitnami's image, or as in its own image by an option that Redis does not have.
+case ${1-} in
+    memcached | /usr/local/bin/memcached | /opt/bitnami/scripts/memcached/run.sh) shift && exec "$lib/start-memcached" "$@" ;;
+    # Bitnami's charts of Redis have this script, too.
+    /run.sh) if [ -n "${MEMCACHED_PORT_NUMBER-}" ]; then shift && exec "$lib/start-memcached" "$@"; fi ;;
+    -[BIMSUYZclmoptu]* | -vv* | --conn-limit* | --extended* | --max-item-size* | --memory-file* | --memory-limit* | --threads*)
+        exec "$lib/start-memcached" "$@"
+        ;;
+esac
+
 mode=
 case ${1-} in
     -*) ;;

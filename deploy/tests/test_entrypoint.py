@@ -2,6 +2,7 @@
 
 import itertools
 import signal
+import socket
 
 import resp
 from containers import Case, Container, Host, certificates, directory, eventually, names, publish_names, volume
@@ -44,6 +45,30 @@ class Arguments(Case):
             server = serve(*program, *options)
             assert_config(server.client(PASSWORD, 7000), {"maxmemory": "134217728", "save": "", "masterauth": "--dashes"})
             self.assertIn("redis_up 1", server.metrics())
+
+    def test_memcached(self) -> None:
+        def ask(container: Container, port: int, request: bytes) -> bytes:
+            with socket.create_connection((container.host.address, port), 20) as connection:
+                connection.sendall(request + b"\r\nquit\r\n")
+                return connection.makefile("rb").read()
+
+        for args in [["memcached", "-m", "99"], ["-m 99"], ["--memory-limit=99"]]:
+            self.assertIn(b"maxbytes 103809024", ask(serve(*args), 11211, b"stats settings"))
+        for script in ["/run.sh", "/opt/bitnami/scripts/memcached/run.sh"]:
+            server = serve(
+                script,
+                "-c77",
+                MEMCACHED_PORT_NUMBER="7000",
+                MEMCACHED_CACHE_SIZE="99",
+                MEMCACHED_MAX_CONNECTIONS="55",
+                MEMCACHED_EXTRA_FLAGS="-M -I 2m",
+                MEMCACHED_USERNAME="app",
+                MEMCACHED_PASSWORD="pw",
+            )
+            self.assertIn(b"unauthenticated", ask(server, 7000, b"get k"))
+            settings = ask(server, 7000, b"set login 0 0 6\r\napp pw\r\nstats settings")
+            for line in [b"maxbytes 103809024", b"maxconns 77", b"evictions off", b"item_size_max 2097152"]:
+                self.assertIn(line, settings)
 
     def test_other_programs(self):
         for args, output in [(["echo", "hello"], "hello"), (["--version"], "Reprise"), (["redis-server", "-v"], "Reprise")]:
