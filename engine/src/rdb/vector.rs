@@ -12,7 +12,8 @@
 //! ```
 //!
 //! Distances, range and norm are the bits of a float. The quantisation is 0 (floats), 1 (8 bits) or 2 (one bit). All
-//! links go both ways, which is checked. We write ids from 1 on without gaps; Redis does not always.
+//! links go both ways, which is checked. We write ids from 1 on without gaps; Redis does not always. An element may have
+//! any number of links: a graph with too many is repaired when it has been read.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -39,8 +40,11 @@ const HAS_ATTRIBUTES: u64 = 2;
 /// More dimensions would make integer sums overflow.
 const MAX_DIM: u64 = (1 << 17) - 1;
 
-/// An element has fewer numbers: they are read at once.
-const MAX_NUMBERS: u64 = 1 << 18;
+/// So many of an element's numbers are read in one step.
+const NUMBERS_PER_STEP: u64 = 256;
+
+/// More links than these are searched in a sorted copy.
+const MAX_SCANNED_LINKS: usize = 128;
 
 mod op {
     pub const END: u64 = 0;
@@ -172,6 +176,19 @@ pub(super) struct Builder {
     in_order: bool,
     /// Links to elements that follow, minus those that these had in return.
     unanswered: usize,
+    /// Sorted copies of long lists of links, by element and level.
+    sorted_links: HashMap<(u32, usize), Vec<u32>>,
+    /// The element whose numbers are being read.
+    partial: Option<PartialElement>,
+}
+
+struct PartialElement {
+    name: Vec<u8>,
+    attributes: Vec<u8>,
+    vector: Vec<u8>,
+    numbers: Vec<u64>,
+    /// Numbers that follow.
+    left: u64,
 }
 
 /// The numbers that describe an element's place in the graph.
@@ -233,14 +250,23 @@ impl InSteps for Builder {
         if !self.begun {
             self.head(reader)?;
             self.begun = true;
+        } else if let Some(partial) = &mut self.partial {
+            let count = partial.left.min(NUMBERS_PER_STEP);
+            let numbers = (0..count).map(|_| read_unsigned(reader));
+            (partial.numbers).append(&mut numbers.collect::<ReadResult<_>>()?);
+            partial.left -= count;
+            if let Some(complete) = self.partial.take_if(|partial| partial.left == 0) {
+                self.add(complete)?;
+            }
         } else if self.left > 0 {
-            self.element(reader)?;
+            self.partial = Some(self.begin_element(reader)?);
             self.left -= 1;
         } else {
             if reader.length()? != op::END {
                 return Err(damaged());
             }
             self.check_links()?;
+            self.set.repair();
             return Ok(true);
         }
         Ok(false)
@@ -294,20 +320,29 @@ impl Builder {
         Ok(())
     }
 
-    fn element(&mut self, reader: &mut Reader<'_>) -> ReadResult<()> {
+    fn begin_element(&self, reader: &mut Reader<'_>) -> ReadResult<PartialElement> {
         let name = read_text(reader)?;
         let attributes = match self.has_attributes {
             true => read_text(reader)?,
             false => Vec::new(),
         };
-        let vector = read_text(reader)?;
-        let count = read_unsigned(reader)?;
-        if count > MAX_NUMBERS {
-            return Err(damaged());
-        }
-        let numbers = (0..count)
-            .map(|_| read_unsigned(reader))
-            .collect::<ReadResult<Vec<u64>>>()?;
+        Ok(PartialElement {
+            name,
+            attributes,
+            vector: read_text(reader)?,
+            numbers: Vec::new(),
+            left: read_unsigned(reader)?,
+        })
+    }
+
+    fn add(&mut self, element: PartialElement) -> ReadResult<()> {
+        let PartialElement {
+            name,
+            attributes,
+            vector,
+            numbers,
+            ..
+        } = element;
         let mut numbers = Numbers(numbers.into_iter());
         let id = numbers.id()?;
         let version_and_level = numbers.number()?;
@@ -345,7 +380,20 @@ impl Builder {
 
     /// Checks that the links of an element to earlier ones are all of those that they have to it.
     fn answer(&mut self, number: u32) -> ReadResult<()> {
-        let (earlier, later) = self.set.graph().count_links(number).ok_or_else(damaged)?;
+        let graph = self.set.graph();
+        let links_back = |other, level| match graph.links(other, level) {
+            links if links.len() <= MAX_SCANNED_LINKS => links.contains(&number),
+            _ => (self.sorted_links.get(&(other, level)))
+                .is_some_and(|sorted| sorted.binary_search(&number).is_ok()),
+        };
+        let (earlier, later) = (graph.count_links_by(number, links_back)).ok_or_else(damaged)?;
+        for level in 0..=graph.level(number) {
+            if graph.links(number, level).len() > MAX_SCANNED_LINKS {
+                let mut sorted = graph.links(number, level).to_vec();
+                sorted.sort_unstable();
+                self.sorted_links.insert((number, level), sorted);
+            }
+        }
         self.unanswered = self.unanswered.checked_sub(earlier).ok_or_else(damaged)? + later;
         Ok(())
     }

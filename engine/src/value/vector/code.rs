@@ -120,6 +120,23 @@ impl Code {
         }
     }
 
+    /// Whether both are stored alike, bit for bit.
+    pub(super) fn is_same(&self, other: &Code) -> bool {
+        match (self, other) {
+            (Code::Float(a), Code::Float(b)) => {
+                (a.iter().zip(&**b)).all(|(a, b)| a.to_bits() == b.to_bits())
+            }
+            (
+                Code::Q8 { range, values },
+                Code::Q8 {
+                    range: r,
+                    values: v,
+                },
+            ) => range.to_bits() == r.to_bits() && values == v,
+            _ => self == other,
+        }
+    }
+
     /// The stored bytes, in the form of Redis: little-endian.
     pub fn to_bytes(&self) -> Vec<u8> {
         match self {

@@ -7,14 +7,19 @@
 //! All links go both ways, so that a removed element leaves nothing behind. Elements are numbered without gaps: the last
 //! one takes the number of a removed one. What happens depends only on the links, their order and the distances, never
 //! on chance: a replica that carries out the same commands has the same graph, also if it began with a snapshot.
+//!
+//! Elements with equal vectors are *twins*. Only the first of them takes part in the graph as described; the others hang
+//! from it in a chain on level 0. Linked like the rest, they would take up all of each other's links, and cut themselves
+//! and their neighbours off. Graphs from snapshots need not have this form.
+
+mod linking;
+mod repair;
 
 use alloc::rc::Rc;
-use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
 use super::paged::Paged;
-use super::search::{Best, Exploration};
 use crate::value::copy_on_write::make_mut;
 use crate::value::stream::tree::Tree;
 
@@ -121,7 +126,8 @@ struct Node {
     above: Option<Rc<Vec<Links>>>,
 }
 
-/// The graph. Distances are arguments: `between` gives that of two elements, `to` that of one from the query.
+/// The graph. Distances are arguments: `between` gives that of two elements, `to` that of one from the query; `same`
+/// says whether two elements are twins.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     nodes: Paged<Node>,
@@ -134,6 +140,11 @@ pub struct Graph {
 /// The most links of an element on a level, for `m` links of a new one.
 fn capacity(level: usize, m: usize) -> usize {
     if level == 0 { 2 * m } else { m }
+}
+
+/// An element's key in [`Graph::tops`].
+fn top_key(level: usize, element: u32) -> (u8, u32) {
+    ((MAX_LEVEL - level) as u8, element)
 }
 
 impl Graph {
@@ -204,7 +215,7 @@ impl Graph {
         let new = self.nodes.len() as u32;
         self.links += ground.to.len() + above.iter().map(|links| links.to.len()).sum::<usize>();
         if !above.is_empty() {
-            self.tops.insert(((MAX_LEVEL - above.len()) as u8, new), ());
+            self.tops.insert(top_key(above.len(), new), ());
         }
         let above = (!above.is_empty()).then(|| Rc::new(above));
         self.nodes.push(Node { ground, above });
@@ -224,11 +235,22 @@ impl Graph {
     /// The number of links to elements before this one, and after it. `None` if an earlier one is not linked back, or
     /// the element to itself.
     pub fn count_links(&self, element: u32) -> Option<(usize, usize)> {
+        self.count_links_by(element, |other, level| {
+            self.links(other, level).contains(&element)
+        })
+    }
+
+    /// Like [`Graph::count_links`]; `links_back` says whether another element is linked to this one on a level.
+    pub(crate) fn count_links_by(
+        &self,
+        element: u32,
+        links_back: impl Fn(u32, usize) -> bool,
+    ) -> Option<(usize, usize)> {
         let (mut earlier, mut later) = (0, 0);
         for level in 0..=self.level(element) {
             for other in self.links(element, level) {
                 match other.cmp(&element) {
-                    Ordering::Less if self.links(*other, level).contains(&element) => earlier += 1,
+                    Ordering::Less if links_back(*other, level) => earlier += 1,
                     Ordering::Greater => later += 1,
                     _ => return None,
                 }
@@ -237,12 +259,17 @@ impl Graph {
         Some((earlier, later))
     }
 
+    /// Where searches begin.
+    fn entry(&self) -> u32 {
+        self.tops.first().map_or(0, |((_, entry), ())| *entry)
+    }
+
     /// Walks from the entry towards the query, down to the level above `level`.
     pub(super) fn approach(&self, level: usize, to: &impl Fn(u32) -> f32) -> Option<Found> {
         if self.nodes.len() == 0 {
             return None;
         }
-        let entry = self.tops.first().map_or(0, |((_, entry), ())| *entry);
+        let entry = self.entry();
         let mut nearest = Found::new(to(entry), entry);
         for level in (level + 1..=self.top_level()).rev() {
             loop {
@@ -254,73 +281,6 @@ impl Graph {
             }
         }
         Some(nearest)
-    }
-
-    /// The `count` nearest elements that looking around on one level finds, nearest first.
-    fn explore(
-        &self,
-        starts: &[Found],
-        level: usize,
-        count: usize,
-        to: &impl Fn(u32) -> f32,
-    ) -> Vec<Found> {
-        let mut best = Best::new(count);
-        let mut exploration = Exploration::new(self, level, usize::MAX);
-        exploration.start_at(starts, &mut best, &|_| true);
-        while exploration.advance(&mut best, to, &|_| true).is_some() {}
-        best.into_sorted()
-    }
-
-    /// Adds an element, whose number is that of the elements so far. `m`: how many links it gets on each level;
-    /// `effort`: among how many near elements they are chosen.
-    pub fn insert(
-        &mut self,
-        level: usize,
-        m: usize,
-        effort: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        let new = self.nodes.len() as u32;
-        let to = |id| between(new, id);
-        let mut near: Vec<Found> = self.approach(level, &to).into_iter().collect();
-        let mut chosen = Vec::new();
-        for level in (0..=level.min(self.top_level())).rev() {
-            near = self.explore(&near, level, effort, &to);
-            chosen.push((level, choose(&near, m, between)));
-        }
-        self.push(Links::default(), vec![Links::default(); level]);
-        for (level, chosen) in chosen {
-            for found in &chosen {
-                self.offer(new, *found, level, m, between);
-            }
-            let refused = self.links(new, level).is_empty();
-            if let Some(nearest) = chosen.first().filter(|_| refused) {
-                self.link(new, nearest.element(), nearest.distance(), level);
-            }
-        }
-    }
-
-    /// Links a new element to another, unless that has enough links to nearer ones.
-    fn offer(
-        &mut self,
-        new: u32,
-        found: Found,
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        let (other, distance) = (found.element(), found.distance());
-        if self.links(other, level).len() >= capacity(level, m) {
-            let farthest = self.farthest(other, level, between);
-            self.edit(other, level, |links| links.farthest = farthest);
-            let given_up = self.links(other, level)[farthest.0 as usize];
-            // Whoever has few links keeps them, or searches would not find it.
-            if farthest.1 <= distance || self.links(given_up, level).len() <= m / 2 {
-                return;
-            }
-            self.unlink(other, given_up, level);
-        }
-        self.link(new, other, distance, level);
     }
 
     fn link(&mut self, a: u32, b: u32, distance: f32, level: usize) {
@@ -336,19 +296,19 @@ impl Graph {
         }
     }
 
-    /// Removes an element, links those around it with each other, and gives its number to the last element.
-    pub fn remove(&mut self, element: u32, m: usize, between: &impl Fn(u32, u32) -> f32) {
-        let level = self.level(element);
-        for level in 0..=level {
-            let around = self.links(element, level).to_vec();
-            around
-                .iter()
-                .for_each(|other| self.unlink(element, *other, level));
-            self.reconnect(&around, level, m, between);
+    /// Gives an element levels up to `level`, without links, unless it has them.
+    fn raise(&mut self, element: u32, level: usize) {
+        let old = self.level(element);
+        if level > old {
+            self.tops.remove(&top_key(old, element));
+            self.tops.insert(top_key(level, element), ());
+            let above = self.nodes.at_mut(element).above.get_or_insert_default();
+            make_mut(above).resize(level, Links::default());
         }
-        if level > 0 {
-            self.tops.remove(&((MAX_LEVEL - level) as u8, element));
-        }
+    }
+
+    /// Drops an element that has no links and is not among the tops, and gives its number to the last element.
+    fn swap_remove(&mut self, element: u32) {
         let last = self.nodes.len() as u32 - 1;
         if element != last {
             let level = self.level(last);
@@ -358,36 +318,11 @@ impl Graph {
                 }
             }
             if level > 0 {
-                self.tops.remove(&((MAX_LEVEL - level) as u8, last));
-                self.tops.insert(((MAX_LEVEL - level) as u8, element), ());
+                self.tops.remove(&top_key(level, last));
+                self.tops.insert(top_key(level, element), ());
             }
         }
         self.nodes.swap_remove(element);
-    }
-
-    /// Gives each of some elements that have lost a link another one among them.
-    fn reconnect(
-        &mut self,
-        around: &[u32],
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        let mut served = Vec::new();
-        for a in around {
-            if served.contains(a) {
-                continue;
-            }
-            let alone = self.links(*a, level).is_empty();
-            let others = around.iter().filter(|b| {
-                let has_room = self.links(**b, level).len() < capacity(level, m);
-                *b != a && (has_room || alone) && !self.links(*a, level).contains(b)
-            });
-            if let Some(nearest) = others.map(|b| Found::new(between(*a, *b), *b)).min() {
-                self.link(*a, nearest.element(), nearest.distance(), level);
-                served.push(nearest.element());
-            }
-        }
     }
 
     /// Approximate heap memory.
@@ -422,24 +357,4 @@ impl Graph {
         }
         assert_eq!((links, tops), (self.links, self.tops.len()));
     }
-}
-
-/// Chooses up to `count` of near elements: first those that are nearer to the new one than to each other, so that the
-/// links lead into all directions, then the nearest of the rest.
-fn choose(near: &[Found], count: usize, between: &impl Fn(u32, u32) -> f32) -> Vec<Found> {
-    let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
-    for found in near {
-        if chosen.len() == count {
-            return chosen;
-        }
-        let apart = |other: &Found| between(found.element(), other.element()) > found.distance();
-        if chosen.iter().all(apart) {
-            chosen.push(*found);
-        } else {
-            rest.push(*found);
-        }
-    }
-    rest.truncate(count - chosen.len());
-    chosen.extend(rest);
-    chosen
 }

@@ -184,9 +184,9 @@ impl VectorSet {
         self.remove(name);
         self.put(name, code, norm, attributes.map(Rc::from).or(kept));
         let m = self.shape.m;
-        let between = between(&self.vectors);
+        let (between, same) = (between(&self.vectors), same(&self.vectors));
         self.graph
-            .insert(level_of(name), m, effort.max(m), &between);
+            .insert_with_twins(level_of(name), m, effort.max(m), &between, &same);
         match old {
             None => Change::Added,
             Some(_) => Change::Changed,
@@ -235,13 +235,23 @@ impl VectorSet {
         self.graph.renumber(renumber)
     }
 
+    /// Mends a graph from a snapshot in which some elements have far too many links.
+    pub(crate) fn repair(&mut self) {
+        let (between, same) = (between(&self.vectors), same(&self.vectors));
+        self.graph.repair(self.shape.m, &between, &same);
+    }
+
     /// Removes an element; returns whether it existed.
     pub fn remove(&mut self, name: &[u8]) -> bool {
         let Some(number) = self.names.remove(name) else {
             return false;
         };
-        self.graph
-            .remove(number, self.shape.m, &between(&self.vectors));
+        self.graph.remove_with_twins(
+            number,
+            self.shape.m,
+            &between(&self.vectors),
+            &same(&self.vectors),
+        );
         self.vectors.swap_remove(number);
         if let Some(element) = self.elements.swap_remove(number) {
             self.forget_text(&element.attributes);
@@ -389,6 +399,10 @@ impl PartialEq for VectorSet {
 
 fn between(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> f32 {
     move |a, b| vectors.at(a).distance(vectors.at(b))
+}
+
+fn same(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> bool {
+    move |a, b| vectors.at(a).is_same(vectors.at(b))
 }
 
 /// The level of an element in the graph: each is one in sixteen of the one below. It depends on the name alone, so that

@@ -7,7 +7,7 @@ use core::cmp::Reverse;
 use core::ops::Range;
 
 use super::graph::{Found, Graph};
-use super::{Code, Filter, VectorSet};
+use super::{Code, Filter, VectorSet, same};
 
 /// What a search looks for.
 #[derive(Clone, Copy, Debug)]
@@ -75,7 +75,7 @@ impl<'a> Searching<'a> {
             (Best::new(search.count), Left::Elements(0..set.len() as u32))
         } else {
             let mut best = Best::new(search.kept());
-            let mut exploration = Exploration::new(&set.graph, 0, search.tries);
+            let mut exploration = Exploration::new(&set.graph, 0, search.tries, search.kept());
             let start = (set.graph).approach(0, &|number| set.code(number).distance(&query));
             let accepts = |number| search.accepts(set, number);
             exploration.start_at(start.as_slice(), &mut best, &accepts);
@@ -96,7 +96,9 @@ impl<'a> Searching<'a> {
         let to = |number| self.set.code(number).distance(&self.query);
         let accepts = |number| self.search.accepts(self.set, number);
         match &mut self.left {
-            Left::Graph(exploration) => exploration.advance(&mut self.best, &to, &accepts),
+            Left::Graph(exploration) => {
+                exploration.advance(&mut self.best, &to, &same(&self.set.vectors), &accepts)
+            }
             Left::Elements(elements) => {
                 let element = elements.next()?;
                 let found = Found::new(to(element), element);
@@ -110,7 +112,11 @@ impl<'a> Searching<'a> {
 
     /// The nearest elements, in any order. They may be more than were asked for.
     pub fn into_found(self) -> Vec<Found> {
-        self.best.heap.into_vec()
+        let mut found = self.best.heap.into_vec();
+        if let Left::Graph(exploration) = self.left {
+            found.extend(exploration.twins.heap);
+        }
+        found
     }
 }
 
@@ -137,6 +143,12 @@ impl Best {
         self.heap.len() < self.count || self.heap.peek().is_some_and(|worst| found <= *worst)
     }
 
+    /// Like [`Best::has_room_for`], but not for one that is as far as the farthest.
+    fn is_improved_by(&self, found: Found) -> bool {
+        let is_nearer = |worst: &Found| found.distance() < worst.distance();
+        self.heap.len() < self.count || self.heap.peek().is_some_and(is_nearer)
+    }
+
     #[inline]
     fn add(&mut self, found: Found) {
         if self.heap.len() >= self.count {
@@ -152,17 +164,22 @@ pub(super) struct Exploration<'a> {
     level: usize,
     seen: Seen,
     open: BinaryHeap<Reverse<Found>>,
+    /// The nearest elements that were reached from their twins. They are kept apart: among the others they would fill all
+    /// places, and the search would end at the first vector that many elements have.
+    twins: Best,
     /// About how many more elements the filter may be asked.
     tries: usize,
 }
 
 impl<'a> Exploration<'a> {
-    pub fn new(graph: &'a Graph, level: usize, tries: usize) -> Exploration<'a> {
+    /// `twins`: how many elements that are reached from their twins it keeps in mind.
+    pub fn new(graph: &'a Graph, level: usize, tries: usize, twins: usize) -> Exploration<'a> {
         Exploration {
             graph,
             level,
             seen: Seen::new(graph.len()),
             open: BinaryHeap::new(),
+            twins: Best::new(twins),
             tries,
         }
     }
@@ -170,7 +187,7 @@ impl<'a> Exploration<'a> {
     pub fn start_at(&mut self, starts: &[Found], best: &mut Best, accepts: &impl Fn(u32) -> bool) {
         for start in starts {
             self.seen.add(start.element());
-            self.visit(*start, best, accepts);
+            self.visit(*start, false, best, accepts);
         }
     }
 
@@ -180,6 +197,7 @@ impl<'a> Exploration<'a> {
         &mut self,
         best: &mut Best,
         to: &impl Fn(u32) -> f32,
+        same: &impl Fn(u32, u32) -> bool,
         accepts: &impl Fn(u32) -> bool,
     ) -> Option<usize> {
         let Reverse(next) = self.open.pop().filter(|next| best.has_room_for(next.0))?;
@@ -189,7 +207,9 @@ impl<'a> Exploration<'a> {
                 continue;
             }
             compared += 1;
-            if !self.visit(Found::new(to(link), link), best, accepts) {
+            let found = Found::new(to(link), link);
+            let is_twin = found.distance() == next.distance() && same(next.element(), link);
+            if !self.visit(found, is_twin, best, accepts) {
                 self.open.clear();
                 break;
             }
@@ -199,13 +219,20 @@ impl<'a> Exploration<'a> {
 
     /// Returns false if that was the last try.
     #[inline]
-    fn visit(&mut self, found: Found, best: &mut Best, accepts: &impl Fn(u32) -> bool) -> bool {
-        if !best.has_room_for(found) {
+    fn visit(
+        &mut self,
+        found: Found,
+        is_twin: bool,
+        best: &mut Best,
+        accepts: &impl Fn(u32) -> bool,
+    ) -> bool {
+        if !best.has_room_for(found) || (is_twin && !self.twins.is_improved_by(found)) {
             return true;
         }
         self.open.push(Reverse(found));
         if accepts(found.element()) {
-            best.add(found);
+            let kept = if is_twin { &mut self.twins } else { best };
+            kept.add(found);
         }
         self.tries = self.tries.saturating_sub(1);
         self.tries > 0

@@ -75,3 +75,162 @@ fn search_finds_what_brute_force_finds_also_after_changes() {
         assert!(recall(&set, &mut random, 50) > 0.93);
     }
 }
+
+fn name(number: usize) -> Vec<u8> {
+    format!("{number}").into_bytes()
+}
+
+/// Checks that no element has too many links, and that all can be reached.
+#[track_caller]
+fn assert_bounded_and_connected(set: &VectorSet, case: &str) {
+    set.invariants();
+    let (graph, m) = (set.graph(), set.shape().m);
+    for element in 0..set.len() as u32 {
+        for level in 0..=graph.level(element) {
+            let most = if level == 0 { 2 * m } else { m };
+            assert!(graph.links(element, level).len() <= most, "{case}");
+        }
+    }
+    let (mut seen, mut open) = (alloc::collections::BTreeSet::from([0]), alloc::vec![0]);
+    while let Some(element) = open.pop() {
+        open.extend(
+            graph
+                .links(element, 0)
+                .iter()
+                .filter(|it| seen.insert(**it)),
+        );
+    }
+    assert_eq!(seen.len(), set.len(), "{case}");
+}
+
+/// The part of the results of searches for some vectors that are as near as brute force finds them.
+fn recall_by_distance(set: &VectorSet, queries: &[Vec<f32>], count: usize) -> f64 {
+    let mut hits = 0;
+    for query in queries {
+        let truth = set.search(query, &looking_for(count, true));
+        let found = set.search(query, &looking_for(count, false));
+        assert_eq!(found.len(), count);
+        let pairs = truth.iter().zip(found);
+        hits += pairs.filter(|(a, b)| a.distance() == b.distance()).count();
+    }
+    hits as f64 / (count * queries.len()) as f64
+}
+
+#[test]
+fn repeated_vectors_leave_links_bounded_and_all_elements_findable() {
+    use Quantisation::{Binary, None as Floats, Q8};
+    const ELEMENTS: usize = 900;
+    type Pick = fn(usize, &[Vec<f32>]) -> Vec<f32>;
+    let cases: [(&str, Quantisation, Pick); 9] = [
+        ("equal", Q8, |_, pool| pool[0].clone()),
+        ("zeros", Floats, |_, _| alloc::vec![0.0; 8]),
+        ("infinite", Floats, |_, _| alloc::vec![f32::INFINITY; 8]),
+        ("a few", Q8, |at, pool| pool[at % 5].clone()),
+        ("one after the other", Floats, |at, pool| {
+            pool[at / 20].clone()
+        }),
+        ("equal signs", Binary, |at, pool| pool[at].clone()),
+        ("some others", Floats, |at, pool| {
+            pool[if at % 4 == 3 { at } else { 0 }].clone()
+        }),
+        ("zeros among others", Q8, |at, pool| match at % 3 {
+            1 => pool[at].clone(),
+            _ => alloc::vec![0.0; 8],
+        }),
+        ("almost equal", Q8, |at, pool| {
+            let noisy = pool[0].iter().zip(&pool[at]);
+            noisy.map(|(x, noise)| x + noise * 1e-4).collect()
+        }),
+    ];
+    let mut random = Random::new([2; 32], "vectors");
+    let pool: Vec<_> = (0..ELEMENTS)
+        .map(|_| random_vector(&mut random, 8))
+        .collect();
+    for (case, quantisation, pick) in cases {
+        let mut set = set(quantisation, 8);
+        let queries: Vec<_> = (0..ELEMENTS)
+            .step_by(31)
+            .map(|at| pick(at, &pool))
+            .collect();
+        let check = |set: &VectorSet| {
+            assert_bounded_and_connected(set, case);
+            let recall = recall_by_distance(set, &queries, 10);
+            assert!(recall > 0.95, "{case}: {recall}");
+        };
+        for at in 0..ELEMENTS {
+            set.add(&name(at), &pick(at, &pool), 40, None);
+        }
+        check(&set);
+        // The oldest are those that the others hang from.
+        for at in 0..ELEMENTS / 2 {
+            assert!(set.remove(&name(at)));
+        }
+        check(&set);
+        for at in (0..ELEMENTS).step_by(3) {
+            set.add(&name(at), &pick(ELEMENTS - 1 - at, &pool), 40, None);
+        }
+        check(&set);
+    }
+}
+
+#[test]
+fn search_among_equal_vectors_does_not_compare_them_all() {
+    let mut set = set(Quantisation::Q8, 3);
+    for at in 0..5000 {
+        set.add(&name(at), &[1.0, 2.0, 3.0], 200, None);
+    }
+    let mut searching = Searching::new(&set, &[1.0, 2.0, 3.0], looking_for(10, false));
+    let compared: usize = core::iter::from_fn(|| searching.advance()).sum();
+    assert!((10..200).contains(&compared), "{compared}");
+}
+
+#[test]
+fn equidistant_vectors_leave_links_bounded() {
+    const DIM: usize = 300;
+    let mut set = VectorSet::new(Shape {
+        m: 4,
+        ..set(Quantisation::Binary, DIM).shape().clone()
+    });
+    for at in 0..DIM {
+        let vector: Vec<f32> = (0..DIM).map(|it| f32::from(u8::from(it == at))).collect();
+        set.add(&name(at), &vector, 10, None);
+    }
+    assert_bounded_and_connected(&set, "added");
+    for at in 0..DIM / 2 {
+        set.remove(&name(at));
+    }
+    assert_bounded_and_connected(&set, "removed");
+}
+
+#[test]
+fn repair_links_anew_only_what_a_hub_holds() {
+    let mut random = Random::new([3; 32], "vectors");
+    let pool: Vec<_> = (0..700).map(|_| random_vector(&mut random, 8)).collect();
+    let mut sound = set(Quantisation::None, 8);
+    for (at, vector) in pool[..600].iter().enumerate() {
+        sound.add(&name(at), vector, 40, None);
+    }
+    let mut unchanged = sound.clone();
+    unchanged.repair();
+    assert!(unchanged == sound);
+    // Twins of element 0, and some others, are linked only to it.
+    let mut set = set(Quantisation::None, 8);
+    for at in 0..1000 {
+        let links = |to: &[u32]| Links::new(to, (0, f32::NAN));
+        let (mut ground, mut above) = (alloc::vec![0], Vec::new());
+        if let number @ ..600 = at as u32 {
+            ground = sound.graph.links(number, 0).to_vec();
+            ground.extend((600..1000).filter(|_| at == 0));
+            let levels = 1..=sound.graph.level(number);
+            above.extend(levels.map(|level| links(sound.graph.links(number, level))));
+        }
+        let code = Code::new(pool.get(at).unwrap_or(&pool[0]), Quantisation::None);
+        assert!(set.restore(&name(at), code, b"", links(&ground), above));
+    }
+    set.repair();
+    assert_bounded_and_connected(&set, "repaired");
+    assert!(recall_by_distance(&set, &pool[550..], 1) > 0.98);
+    assert!(recall_by_distance(&set, &pool[..1], 50) > 0.98);
+    let is_kept = |it: &u32| set.graph.links(*it, 0) == sound.graph.links(*it, 0);
+    assert!((0..600).filter(is_kept).count() > 10);
+}

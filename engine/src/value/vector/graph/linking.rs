@@ -1,0 +1,342 @@
+//! Which links an element gets when it comes, and its neighbours when it goes. No element ever gets a link beyond its
+//! [`capacity`].
+
+use alloc::borrow::ToOwned;
+use alloc::vec;
+use alloc::vec::Vec;
+use core::cell::Cell;
+use core::cmp::Reverse;
+
+use super::{Found, Graph, Links, capacity, top_key};
+use crate::value::vector::search::{Best, Exploration};
+
+impl Graph {
+    /// Adds an element, whose number is that of the elements so far. `m`: how many links it gets on each level;
+    /// `effort`: among how many near elements they are chosen. No elements count as twins.
+    pub fn insert(
+        &mut self,
+        level: usize,
+        m: usize,
+        effort: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) {
+        self.insert_with_twins(level, m, effort, between, &|_, _| false);
+    }
+
+    /// Like [`Graph::insert`]. An element that finds a twin stays on level 0.
+    pub(crate) fn insert_with_twins(
+        &mut self,
+        level: usize,
+        m: usize,
+        effort: usize,
+        between: &impl Fn(u32, u32) -> f32,
+        same: &impl Fn(u32, u32) -> bool,
+    ) {
+        let new = self.len() as u32;
+        self.push(Links::default(), Vec::new());
+        self.connect(new, level, m, effort, between, same);
+    }
+
+    /// Gives levels and links to an element that has none.
+    pub(super) fn connect(
+        &mut self,
+        new: u32,
+        level: usize,
+        m: usize,
+        effort: usize,
+        between: &impl Fn(u32, u32) -> f32,
+        same: &impl Fn(u32, u32) -> bool,
+    ) {
+        if self.entry() == new {
+            return self.raise(new, level);
+        }
+        // Not always 0: quantisation rounds, and a vector of zeros is equally far from all.
+        let own_distance = between(new, new);
+        let twin = Cell::new(None);
+        let to = |other| {
+            let distance = between(new, other);
+            if distance == own_distance && twin.get().is_none() && same(new, other) {
+                twin.set(Some(Found::new(distance, other)));
+            }
+            distance
+        };
+        let entry: Vec<Found> = self.approach(level, &to).into_iter().collect();
+        let mut levels: Vec<(usize, Vec<Found>)> = Vec::new();
+        for level in (0..=level.min(self.top_level())).rev() {
+            if twin.get().is_some() {
+                break;
+            }
+            let starts = levels.last().map_or(&entry, |(_, near)| near);
+            let (mut best, mut exploration) = (
+                Best::new(effort),
+                Exploration::new(self, level, usize::MAX, m),
+            );
+            exploration.start_at(starts, &mut best, &|_| true);
+            while (exploration.advance(&mut best, &to, same, &|_| true)).is_some() {}
+            levels.push((level, best.into_sorted()));
+        }
+        if let Some(twin) = twin.get() {
+            return self.join_twin(new, twin, m, between, same);
+        }
+        self.raise(new, level);
+        for (level, near) in levels {
+            for found in choose(&near, m, between) {
+                self.offer(new, found, level, m, between);
+            }
+            if self.links(new, level).is_empty() {
+                let with_room = (near.iter()).find(|near| self.has_room(near.element(), level, m));
+                if let Some(found) = with_room.or(near.first()) {
+                    self.attach(new, *found, level, m, between);
+                }
+            }
+        }
+    }
+
+    fn has_room(&self, element: u32, level: usize, m: usize) -> bool {
+        self.links(element, level).len() < capacity(level, m)
+    }
+
+    /// A twin that an element is linked to.
+    fn linked_twin(&self, element: u32, same: &impl Fn(u32, u32) -> bool) -> Option<u32> {
+        let mut links = self.links(element, 0).iter().copied();
+        links.find(|other| same(element, *other))
+    }
+
+    /// Puts a new element into the chain of its twin.
+    fn join_twin(
+        &mut self,
+        new: u32,
+        twin: Found,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+        same: &impl Fn(u32, u32) -> bool,
+    ) {
+        if let Some(next) = self.linked_twin(twin.element(), same) {
+            return self.splice(new, twin, Found::new(twin.distance(), next), 0);
+        }
+        self.offer(new, twin, 0, m, between);
+        if self.links(new, 0).is_empty() {
+            self.attach(new, twin, 0, m, between);
+        }
+    }
+
+    /// Links a new element to another, unless that has enough links to nearer ones.
+    fn offer(
+        &mut self,
+        new: u32,
+        found: Found,
+        level: usize,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) {
+        let (other, distance) = (found.element(), found.distance());
+        if !self.has_room(other, level, m) {
+            let farthest = self.farthest(other, level, between);
+            self.edit(other, level, |links| links.farthest = farthest);
+            let given_up = self.links(other, level)[farthest.0 as usize];
+            // Whoever has few links keeps them, or searches would not find it.
+            if farthest.1 <= distance || self.links(given_up, level).len() <= m / 2 {
+                return;
+            }
+            self.unlink(other, given_up, level);
+        }
+        self.link(new, other, distance, level);
+    }
+
+    /// Links an element that has no links to another in any case: if that has no room, in the middle of one of its
+    /// links. That is the link whose other end is nearest, for which the detour is shortest.
+    fn attach(
+        &mut self,
+        alone: u32,
+        found: Found,
+        level: usize,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) {
+        let ends = self.links(found.element(), level).iter();
+        match ends.map(|end| Found::new(between(alone, *end), *end)).min() {
+            Some(end) if !self.has_room(found.element(), level, m) => {
+                self.splice(alone, found, end, level);
+            }
+            _ => self.link(alone, found.element(), found.distance(), level),
+        }
+    }
+
+    /// Puts an element between two that are linked.
+    fn splice(&mut self, middle: u32, a: Found, b: Found, level: usize) {
+        self.unlink(a.element(), b.element(), level);
+        for end in [a, b] {
+            self.link(middle, end.element(), end.distance(), level);
+        }
+    }
+
+    /// Removes an element, links those around it with each other, and gives its number to the last element. No elements
+    /// count as twins.
+    pub fn remove(&mut self, element: u32, m: usize, between: &impl Fn(u32, u32) -> f32) {
+        self.remove_with_twins(element, m, between, &|_, _| false);
+    }
+
+    /// Like [`Graph::remove`]. A twin takes over the element's levels and links.
+    pub(crate) fn remove_with_twins(
+        &mut self,
+        element: u32,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+        same: &impl Fn(u32, u32) -> bool,
+    ) {
+        let (top, was_entry) = (self.level(element), self.entry() == element);
+        let heir = self.linked_twin(element, same);
+        let neighbour = heir.or(self.links(element, 0).first().copied());
+        if let Some(heir) = heir {
+            self.raise(heir, top);
+        }
+        for level in 0..=top {
+            let mut around = self.links(element, level).to_vec();
+            for other in &around {
+                self.unlink(element, *other, level);
+            }
+            if let Some(heir) = heir {
+                around.retain(|other| !self.inherit(heir, *other, level, m, between));
+            }
+            self.reconnect(&around, level, m, between);
+        }
+        self.tops.remove(&top_key(top, element));
+        // Without tops, searches begin at number 0. From the middle of a chain of twins they would not get out.
+        let first = if element == 0 {
+            self.len() as u32 - 1
+        } else {
+            0
+        };
+        if let Some(neighbour) = neighbour
+            && was_entry
+            && self.top_level() == 0
+            && self.linked_twin(first, same).is_some()
+        {
+            self.raise(neighbour, 1);
+        }
+        self.swap_remove(element);
+    }
+
+    /// Links the twin of a removed element to one of its neighbours, if it can; returns whether they are linked.
+    fn inherit(
+        &mut self,
+        heir: u32,
+        other: u32,
+        level: usize,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) -> bool {
+        if self.links(heir, level).contains(&other) {
+            return true;
+        }
+        let possible = other != heir && self.has_room(heir, level, m);
+        if possible {
+            self.link(heir, other, between(heir, other), level);
+        }
+        possible
+    }
+
+    /// Divides some elements into parts whose members are linked with each other or have neighbours in common.
+    fn parts(&self, elements: &[u32], level: usize) -> Vec<Vec<u32>> {
+        let mut touched = Vec::new();
+        for (index, element) in elements.iter().enumerate() {
+            let reached = self.links(*element, level).iter().chain([element]);
+            touched.extend(reached.map(|other| (*other, index as u32)));
+        }
+        touched.sort_unstable();
+        let mut part_of: Vec<usize> = (0..elements.len()).collect();
+        for pair in touched.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
+            let (kept, merged) = (part_of[pair[0].1 as usize], part_of[pair[1].1 as usize]);
+            if kept != merged {
+                (part_of.iter_mut().filter(|part| **part == merged)).for_each(|part| *part = kept);
+            }
+        }
+        let mut parts = vec![Vec::new(); elements.len()];
+        for (element, part) in elements.iter().zip(part_of) {
+            parts[part].push(*element);
+        }
+        parts.retain(|part| !part.is_empty());
+        parts
+    }
+
+    /// Links the parts of a removed element's neighbours, which it may have been the only way between. Returns the
+    /// elements that got a link.
+    fn bridge(
+        &mut self,
+        around: &[u32],
+        level: usize,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) -> Vec<u32> {
+        let mut parts = self.parts(around, level);
+        // Those with most room come first, since the others are linked to them.
+        let room = |it: &u32| capacity(level, m).saturating_sub(self.links(*it, level).len());
+        parts.sort_by_cached_key(|part| Reverse(part.iter().map(room).sum::<usize>()));
+        let (mut joined, mut served) = (Vec::new(), Vec::new());
+        for mut part in parts {
+            joined.retain(|it| self.has_room(*it, level, m));
+            part.retain(|it| self.has_room(*it, level, m));
+            let pairs = part
+                .iter()
+                .flat_map(|a| joined.iter().map(move |b| (*a, *b)));
+            if let Some((b, a)) = pairs.map(|(a, b)| (Found::new(between(a, b), b), a)).min() {
+                self.link(a, b.element(), b.distance(), level);
+                served.extend([a, b.element()]);
+            }
+            joined.append(&mut part);
+        }
+        served
+    }
+
+    /// Gives each of some elements that have lost a link another one among them.
+    fn reconnect(
+        &mut self,
+        around: &[u32],
+        level: usize,
+        m: usize,
+        between: &impl Fn(u32, u32) -> f32,
+    ) {
+        let (mut served, mut linked) = (self.bridge(around, level, m, between), Vec::new());
+        for a in around {
+            if served.contains(a) || !self.has_room(*a, level, m) {
+                continue;
+            }
+            self.links(*a, level).clone_into(&mut linked);
+            linked.sort_unstable();
+            let alone = linked.is_empty();
+            let others = around.iter().filter(|b| {
+                *b != a
+                    && (alone || self.has_room(**b, level, m))
+                    && linked.binary_search(b).is_err()
+            });
+            let Some(nearest) = others.map(|b| Found::new(between(*a, *b), *b)).min() else {
+                continue;
+            };
+            match alone {
+                true => self.attach(*a, nearest, level, m, between),
+                false => self.link(*a, nearest.element(), nearest.distance(), level),
+            }
+            served.push(nearest.element());
+        }
+    }
+}
+
+/// Chooses up to `count` of near elements: first those that are nearer to the new one than to each other, so that the
+/// links lead into all directions, then the nearest of the rest.
+fn choose(near: &[Found], count: usize, between: &impl Fn(u32, u32) -> f32) -> Vec<Found> {
+    let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
+    for found in near {
+        if chosen.len() == count {
+            return chosen;
+        }
+        let apart = |other: &Found| between(found.element(), other.element()) > found.distance();
+        if chosen.iter().all(apart) {
+            chosen.push(*found);
+        } else {
+            rest.push(*found);
+        }
+    }
+    rest.truncate(count - chosen.len());
+    chosen.extend(rest);
+    chosen
+}
