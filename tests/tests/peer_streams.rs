@@ -5,7 +5,7 @@
 use reprise_tests::cluster::Cluster;
 use reprise_tests::content::{content, content_of_node};
 use reprise_tests::files::copy;
-use reprise_tests::sentinel::{Setup, role};
+use reprise_tests::sentinel::{Setup, entries, role};
 use reprise_tests::server::{Launch, link};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, peers, subject};
@@ -232,7 +232,13 @@ fn sentinels_promote_an_incomplete_replica_last() {
         let servers = [primary, preferred, whole].map(at_once).into();
         let mut group = Setup::of(vec![sentinel], servers).start();
         group.servers[0].ok("ARSET array 0 v");
-        catch_up(&group.servers[0], &group.servers[1]);
+        group.sentinels[0].ok("SENTINEL DEBUG INFO-PERIOD 200");
+        until(SOON, "the Sentinel has seen it", || {
+            let replicas = entries(&group.sentinels[0].ok("SENTINEL REPLICAS mymaster"));
+            replicas
+                .iter()
+                .any(|replica| replica["slave-priority"] == "2147483647")
+        });
         group.servers[0].kill();
         assert_eq!(group.replaced(0), 2);
         group.follows(1, 2);
