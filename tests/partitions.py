@@ -190,7 +190,7 @@ def run(hosts, options):
         writer.join()
     lists = [[int(element) for element in one] for one in wait_for_agreement(hosts)]
     acknowledged = sum(len(host.acknowledged) for host in hosts)
-    lost = sum(len(set(host.acknowledged) - set(one)) for host, one in zip(hosts, lists))
+    lost = sum(len(set(host.acknowledged) - set(one)) for host, one in zip(hosts, lists, strict=False))
     doubled = sum(len(one) - len(set(one)) for one in lists)
     epoch = connect(hosts[0].address, SENTINEL_PORT).sentinel_master(GROUP, True)["config-epoch"]
     print(f"{faults} faults, epoch {epoch}: {acknowledged} writes acknowledged, {lost} lost, {doubled} doubled")

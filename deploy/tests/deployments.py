@@ -8,7 +8,6 @@ import signal
 import unittest
 
 import yaml
-
 from containers import Container, Host, certificates, directory, volume
 from image import DEPLOY, run
 
@@ -33,7 +32,7 @@ class Member:
         self.host.remove()
 
     def ready(self):
-        for container, probe in zip(self.containers, self.probes):
+        for container, probe in zip(self.containers, self.probes, strict=False):
             container.healthy(probe)
 
     def client(self, port=6379):

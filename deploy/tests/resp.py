@@ -38,7 +38,7 @@ class Client:
 
     def pairs(self, *command):
         reply = self(*command)
-        return dict(zip(reply[::2], reply[1::2]))
+        return dict(zip(reply[::2], reply[1::2], strict=False))
 
 
 def read(replies):

@@ -8,7 +8,6 @@ import re
 import threading
 
 import yaml
-
 from containers import Case, Container, Host, bridge, directory, eventually
 from deployments import CHART, needs, parse, template
 from image import DEPLOY, run

@@ -15,7 +15,14 @@ Lines of the file:
 Unix times in milliseconds (13 digits, the first a 1) are shown as T, names of cluster nodes as NAME.
 A file with cluster in its name is recorded in cluster mode.
 """
-import codecs, os, re, socket, subprocess, sys, tempfile, time
+import codecs
+import os
+import re
+import socket
+import subprocess
+import sys
+import tempfile
+import time
 
 PORT = 21790
 
@@ -39,7 +46,8 @@ def without_unused_fields(text):
     idempotency = (" $13 idmp-duration :100 $12 idmp-maxsize :100 $12 pids-tracked :0 $12 iids-tracked :0"
                    " $10 iids-added :0 $15 iids-duplicates :0")
     for first, fields, count in (("length", idempotency, 6), ("name", " $12 nacked-count :0", 1)):
-        shorter = lambda m: m[1] + str(int(m[2]) - count * (2 if m[1] == "*" else 1)) + m[3]
+        def shorter(m):
+            return m[1] + str(int(m[2]) - count * (2 if m[1] == "*" else 1)) + m[3]
         text = re.sub(r"([*%])(\d+)( \$\d " + first + r" [^*%]*?)" + re.escape(fields), shorter, text)
     return text
 
@@ -120,7 +128,7 @@ def record(lines, work):
 
 
 def main(path):
-    lines = [l for l in open(path).read().split("\n") if not l.startswith(("<", "!"))]
+    lines = [line for line in open(path).read().split("\n") if not line.startswith(("<", "!"))]
     with tempfile.TemporaryDirectory() as work:
         server = subprocess.Popen(
             ["redis-server", "--port", str(PORT), "--dir", work, "--save", "", "--appendonly", "yes",

@@ -35,7 +35,8 @@ def ask(*args):
 def globs(out):
     chance = random.Random(1)
     alphabet = [b"a", b"b", b"c", b"-", b"]", b"[", b"^", b"\\", b"*", b"?", b"\xff", b"\x80", b"A"]
-    word = lambda n: b"".join(chance.choice(alphabet) for _ in range(n))
+    def word(n):
+        return b"".join(chance.choice(alphabet) for _ in range(n))
     texts = sorted({word(chance.randrange(1, 5)) for _ in range(70)})
     ask("FLUSHALL")
     for text in texts:
@@ -55,7 +56,8 @@ def globs(out):
 def number(chance):
     kind = chance.randrange(14)
     sign = chance.choice(["", "", "-", "+"])
-    digits = lambda n: "".join(chance.choice("0123456789") for _ in range(n))
+    def digits(n):
+        return "".join(chance.choice("0123456789") for _ in range(n))
     if kind < 3:
         return sign + digits(chance.randrange(1, 8)) + "." + digits(chance.randrange(0, 8))
     if kind < 5:

@@ -1,0 +1,4 @@
+const globals = require("globals");
+const { configs } = require("@eslint/js");
+
+module.exports = [configs.recommended, { languageOptions: { sourceType: "commonjs", globals: globals.node } }];
