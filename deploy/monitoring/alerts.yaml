@@ -94,3 +94,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no replica, although other primaries have one"}
+      - alert: RepriseCertificateExpiring
+        expr: (redis_tls_cert_expires_in_seconds{job!=""} > 0) < 14 * 24 * 3600
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has a {{ $labels.cert }} certificate that expires within two weeks"}
+      # A file of authorities may keep one that has expired.
+      - alert: RepriseCertificateExpired
+        expr: redis_tls_cert_expires_in_seconds{job!="",cert!="ca"} == 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has a {{ $labels.cert }} certificate that has expired"}

@@ -35,6 +35,10 @@ tests:
       - {series: 'redis_cluster_slots_pfail{job="r",instance="sick"}', values: "5x30"}
       - {series: 'redis_connected_slaves{job="r",instance="sick"}', values: "0x30"}
       - {series: 'redis_connected_slaves{job="r",instance="well"}', values: "1x30"}
+      - {series: 'redis_tls_cert_expires_in_seconds{job="r",instance="sick",cert="ca"}', values: "86400x30"}
+      - {series: 'redis_tls_cert_expires_in_seconds{job="r",instance="sick",cert="server"}', values: "0x30"}
+      - {series: 'redis_tls_cert_expires_in_seconds{job="r",instance="well",cert="ca"}', values: "0x30"}
+      - {series: 'redis_tls_cert_expires_in_seconds{job="r",instance="well",cert="server"}', values: "1300000x30"}
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 20m
@@ -57,3 +61,5 @@ tests:
           - {labels: '{alertname="RepriseClusterDown",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseClusterSlotsUnreachable",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseClusterPrimaryAlone",instance="sick"}', value: 1}
+          - {labels: '{alertname="RepriseCertificateExpiring",instance="sick"}', value: 1}
+          - {labels: '{alertname="RepriseCertificateExpired",instance="sick"}', value: 1}

@@ -31,6 +31,7 @@ extern crate alloc;
 use reprise_lua as _;
 
 pub mod acl;
+mod certificates;
 pub mod changes;
 pub mod client;
 pub mod cluster;
@@ -69,6 +70,7 @@ pub const REDIS_VERSION: &str = "8.0.6";
 /// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
 pub const VALKEY_VERSION: &str = "9.0.0";
 
+pub use certificates::{CertificateReport, CertificatesReport};
 pub use engine::{Engine, Timer};
 pub use face::*;
 pub use turn::{Precision, StepClock, Turn};

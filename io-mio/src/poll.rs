@@ -191,6 +191,9 @@ impl Server {
             exit: None,
         };
         server.watch_listeners(opened)?;
+        if let Some(tls) = &server.tls {
+            server.engine.show_certificates(tls.report.clone());
+        }
         let _ = server.oom.apply(server.engine.config(), &server.log);
         server.environment.title.show(server.engine.config());
         Ok(server)

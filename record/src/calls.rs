@@ -16,7 +16,9 @@
 //! Numbers, differences and bytes are those of [`reprise_engine::changes::wire`].
 
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference, put_number};
-use reprise_engine::{ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport};
+use reprise_engine::{
+    CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport,
+};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -61,6 +63,7 @@ pub(crate) enum Rare {
     Allocator(String),
     /// No call: the [`add_output`] of all that was sent since the last of these.
     OutputSum(u64),
+    ShowCertificates(CertificatesReport),
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.

@@ -5,8 +5,8 @@ use crate::file::Noted;
 use crate::recorder::Recorder;
 use reprise_engine::config::Config;
 use reprise_engine::{
-    Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now, Precision,
-    ProgramRequest, RecordingReport, Turn, TurnReport,
+    CertificatesReport, Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now,
+    Precision, ProgramRequest, RecordingReport, Turn, TurnReport,
 };
 use std::ops::Deref;
 use std::path::Path;
@@ -159,6 +159,11 @@ impl Recorded {
     /// See [`Engine::count_turns`].
     pub fn count_turns(&mut self, turns: TurnReport) {
         (self.tapped.call(|calls| calls.count_turns(turns))).count_turns(turns);
+    }
+
+    /// See [`Engine::show_certificates`].
+    pub fn show_certificates(&mut self, report: CertificatesReport) {
+        (self.tapped.rare(Rare::ShowCertificates(report.clone()))).show_certificates(report);
     }
 
     /// See [`Engine::poll_program`].

@@ -386,3 +386,62 @@ fn one_self_signed_certificate_serves_a_sentinel() {
         format!("{:?}", sentinel.run("SENTINEL MASTER main")).contains(&id)
     });
 }
+
+#[test]
+fn info_and_metrics_say_when_certificates_expire() {
+    const DAY: u64 = 24 * 3600;
+    let files = Files::make(
+        "self ca -days 50; sign my ca $HOST -days 10 -set_serial 0x8A; sign new ca $HOST -days 20 -set_serial 11
+         sign old ca $HOST -days -1; self other -days 40 -set_serial 12; cat other.crt >>ca.crt",
+    );
+    let metrics_port = free_port();
+    let launch = (subject().set("metrics-port", &metrics_port.to_string()))
+        .set("tls-auto-reload-interval", "1");
+    let (server, _) = files.serve(launch, "my");
+    let days = |seconds: &str| seconds.parse::<u64>().unwrap().div_ceil(DAY);
+    let info = |role: &str| {
+        let field = |name| {
+            server
+                .conn()
+                .info("tls", &format!("tls_{role}_cert_{name}"))
+        };
+        (field("serial"), days(&field("expires_in_seconds")))
+    };
+    let metric = |role: &str| {
+        let mut socket = TcpStream::connect(("127.0.0.1", metrics_port)).unwrap();
+        socket.write_all(b"GET /metrics HTTP/1.0\r\n\r\n").unwrap();
+        let text = std::io::read_to_string(socket).unwrap();
+        let series = format!("redis_tls_cert_expires_in_seconds{{cert=\"{role}\"}} ");
+        text.lines()
+            .find_map(|line| line.strip_prefix(&series))
+            .map(days)
+    };
+    assert_eq!(
+        (info("server"), metric("server")),
+        (("8A".into(), 10), Some(10))
+    );
+    assert_eq!((info("ca"), metric("ca")), (("0C".into(), 40), Some(40)));
+    assert_eq!(
+        (info("client"), metric("client")),
+        (("none".into(), 0), None)
+    );
+    assert!(server.run("INFO").text().contains("# TLS\r\n"));
+
+    let (cert, key) = (files.path("old.crt"), files.path("old.key"));
+    server.ok(&format!(
+        "CONFIG SET tls-client-cert-file {cert} tls-client-key-file {key}"
+    ));
+    assert_eq!(metric("client"), Some(0));
+    for end in ["crt", "key"] {
+        std::fs::rename(
+            files.path(&format!("new.{end}")),
+            files.path(&format!("my.{end}")),
+        )
+        .unwrap();
+    }
+    until(SOON, "the files are read again", || {
+        info("server") == ("0B".into(), 20)
+    });
+    server.ok("CONFIG SET tls-port 0 tls-replication no");
+    assert_eq!(metric("server"), None);
+}

@@ -38,6 +38,9 @@ enum Shown {
 /// The sections in order: name in the request, title, when it is shown, function.
 const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("server", "Server", Shown::Always, server),
+    ("tls", "TLS", Shown::Always, |s, out| {
+        s.parts.logs.certificates.info(s.now, out)
+    }),
     ("clients", "Clients", Shown::Always, clients),
     ("memory", "Memory", Shown::Always, |s, out| {
         memory::info(s.parts, s.asking, s.now, out)?;
@@ -66,7 +69,15 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
 ];
 
 /// The sections of a sentinel; a data server has all others.
-const OF_SENTINELS: &[&str] = &["server", "clients", "stats", "cpu", "recording", "sentinel"];
+const OF_SENTINELS: &[&str] = &[
+    "server",
+    "tls",
+    "clients",
+    "stats",
+    "cpu",
+    "recording",
+    "sentinel",
+];
 
 /// `INFO [section …]`.
 pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
@@ -117,6 +128,7 @@ pub(super) fn marked_report(parts: &Parts, now: Now) -> String {
 fn sections(report: &Report<'_>, wanted: impl Fn(&str, Shown) -> bool) -> String {
     let mut text = String::new();
     let exists = |name: &str| match report.parts.sentinel {
+        _ if name == "tls" && report.parts.logs.certificates.server.is_none() => false,
         Some(_) => OF_SENTINELS.contains(&name),
         None => name != "sentinel",
     };

@@ -297,6 +297,13 @@ fn from_info(lines: &str, started_s: u64) -> String {
     metrics.text()
 }
 
+/// `server` of `tls_server_cert_expires_in_seconds`.
+fn certificate_role(field: &str) -> Option<&str> {
+    field
+        .strip_prefix("tls_")?
+        .strip_suffix("_cert_expires_in_seconds")
+}
+
 /// A value as a number; words such as `ok` and `up` become 0 or 1.
 fn number(value: &str) -> Option<String> {
     match value {
@@ -433,6 +440,17 @@ impl Metrics {
                 error,
                 count,
             );
+        } else if let Some(role) = certificate_role(name) {
+            if field(&format!("tls_{role}_cert_serial")) != Some("none") {
+                let help = "seconds until a certificate expires";
+                self.add(
+                    "tls_cert_expires_in_seconds",
+                    Gauge,
+                    help,
+                    labels(&[("cert", role)]),
+                    value,
+                );
+            }
         } else if is_numbered(name, "db") {
             self.database(name, value);
         } else if is_numbered(name, "slave") {

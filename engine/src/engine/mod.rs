@@ -223,6 +223,7 @@ impl Engine {
                 counts_keys: false,
                 acl_log: Default::default(),
                 recording: Default::default(),
+                certificates: Default::default(),
             },
             process: Process {
                 started: now,
@@ -372,6 +373,11 @@ impl Engine {
     /// Counts turns of the event loop for INFO. Unlike an [`Input`] this causes nothing, so it can be done in each turn.
     pub fn count_turns(&mut self, turns: TurnReport) {
         self.parts.stats.turns.add(turns);
+    }
+
+    /// Tells INFO when the certificates expire. Like [`Engine::count_turns`], this causes nothing.
+    pub fn show_certificates(&mut self, report: crate::CertificatesReport) {
+        self.parts.logs.certificates = report;
     }
 
     /// The time of the last input.

@@ -31,6 +31,8 @@ pub struct Logs {
     pub acl_log: acl::Log,
     /// How recording goes.
     pub(crate) recording: crate::face::RecordingReport,
+    /// When the certificates expire.
+    pub(crate) certificates: crate::CertificatesReport,
 }
 
 /// A command that has ended, or was suspended.

@@ -102,11 +102,13 @@ impl Server {
     fn load_tls(&mut self) -> bool {
         let config = self.engine.config();
         if !tls::wanted(config) {
+            self.engine.show_certificates(Default::default());
             return true;
         }
         let Some(loaded) = Tls::load(config, &self.log) else {
             return false;
         };
+        self.engine.show_certificates(loaded.report.clone());
         self.tls = Some(loaded);
         true
     }

@@ -22,8 +22,9 @@ pub use watch::FileWatch;
 
 use crate::log::Logger;
 use reprise_engine::config::{Config, TlsAuthClients};
+use reprise_engine::{CertificateReport, CertificatesReport};
 use reprise_tls::verify::{ClientVerifier, ServerVerifier};
-use reprise_tls::{Authorities, files};
+use reprise_tls::{Authorities, Certificate, files};
 use rustls::client::Resumption;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::ServerName;
@@ -45,6 +46,8 @@ pub struct Tls {
     /// `None` without CA certificates, which the bus needs to authenticate its peers.
     bus: Option<Arc<ServerConfig>>,
     outgoing: Arc<ClientConfig>,
+    /// When their certificates expire.
+    pub report: CertificatesReport,
 }
 
 /// Whether any directive enables TLS.
@@ -124,6 +127,7 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
             )?
         };
     check_dh_params(config, log)?;
+    let report = report(&ours, &as_client, &authorities);
 
     let maker = ServerContexts {
         config,
@@ -151,7 +155,28 @@ fn load(config: &Config, log: &Logger) -> Result<Tls, String> {
         clients: maker.make(config.tls_auth_clients)?,
         bus,
         outgoing: Arc::new(outgoing),
+        report,
     })
+}
+
+fn report(
+    ours: &Arc<CertifiedKey>,
+    as_client: &Arc<CertifiedKey>,
+    authorities: &Authorities,
+) -> CertificatesReport {
+    let describe = |certificate: Certificate<'_>| CertificateReport {
+        serial: certificate.serial(),
+        until_unix_s: certificate.until_unix_s(),
+    };
+    let own = |identity: &CertifiedKey| Certificate::read(identity.cert.first()?).map(describe);
+    CertificatesReport {
+        server: own(ours),
+        client: own(as_client).filter(|_| !Arc::ptr_eq(ours, as_client)),
+        authority: (authorities
+            .certificates()
+            .min_by_key(Certificate::until_unix_s))
+        .map(describe),
+    }
 }
 
 /// The common part of the server contexts.

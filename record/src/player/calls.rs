@@ -228,6 +228,7 @@ impl<'a> Run<'a> {
             Rare::BeginCheckpoint(now) => engine.begin_checkpoint(now),
             Rare::CheckpointStep(now) => drop(engine.checkpoint_step(now)),
             Rare::AbortCheckpoint => engine.abort_checkpoint(),
+            Rare::ShowCertificates(report) => engine.show_certificates(report),
             Rare::ShowRecording(report) => engine.show_recording(report),
             // (A file has it once.)
             Rare::Allocator(name) => self.allocator = name.leak(),
