@@ -20,7 +20,7 @@ use crate::{Engine, resp};
 enum Disk {
     /// Every request succeeds, but nothing is stored.
     Works,
-    /// No request is answered.
+    /// No request is answered but appends, which the runtime makes itself.
     Hangs,
     /// Writes fail.
     Full,
@@ -86,10 +86,12 @@ impl Server {
                     self.asked.push((op, request));
                 }
             }
-            if self.asked.is_empty() || self.disk == Disk::Hangs {
+            let is_answered =
+                |request: &DiskRequest| self.disk != Disk::Hangs || request.is_append();
+            let Some(at) = self.asked.iter().position(|asked| is_answered(&asked.1)) else {
                 return;
-            }
-            let (op, request) = self.asked.remove(0);
+            };
+            let (op, request) = self.asked.remove(at);
             let result = self.answer(&request);
             self.engine.handle(self.now, Input::Disk { op, result });
         }
