@@ -12,6 +12,9 @@ enter_directories() {
     if [ "$data_dir" != "$PWD" ]; then
         mkdir -p "$data_dir" 2>/dev/null || true
         [ -w "$data_dir" ] || fail "user $(id -u) cannot write to $data_dir: change its owner, or run as that user"
+    elif [ ! -w "$data_dir" ]; then
+        # Docker makes a missing directory of the host for root.
+        log "user $(id -u) cannot write to $data_dir, so nothing can be saved: change its owner, or run as that user"
     fi
     choices=$(config_directories)
     while read -r config_dir; do

@@ -129,6 +129,7 @@ class Arguments(Case):
         server = serve("--save", "", mounts={"/data": directory()}, read_only=True, REDIS_PASSWORD="a")
         self.assertEqual(server.client("a")("SET", "key", 1), "OK")
         self.assertIn("may be lost", server.log())
+        self.assertIn("nothing can be saved: change its owner", server.log())
 
     def test_two_servers_in_one_network(self):
         first = serve()
