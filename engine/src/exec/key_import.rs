@@ -141,9 +141,10 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
                 import.caller.acknowledge_writes(parts, count);
             }
             Err(why) => {
-                let text = format!("The import has stopped after {count} keys: {why}");
-                import.caller.answer(parts, Err(&text));
-                parts.log(LogLevel::Warning, text);
+                let text = format!("The import has stopped after {count} keys");
+                import.caller.answer(parts, Err(&format!("{text}: {why}")));
+                let why = crate::resp::user_data(why);
+                parts.log(LogLevel::Warning, format!("{text}: {why}"));
             }
         }
     }

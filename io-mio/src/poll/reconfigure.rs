@@ -65,7 +65,9 @@ impl Server {
                         return refusal("io-threads", reason);
                     }
                 }
-                "crash-log-enabled" | "use-exit-on-panic" => crash::configure(self.engine.config()),
+                "crash-log-enabled" | "use-exit-on-panic" | "hide-user-data-from-log" => {
+                    crash::configure(self.engine.config())
+                }
                 "watchdog-period" => crash::set_timer(0),
                 "loglevel" | "log-format" | "log-timestamp-format" => {
                     self.log.configure(self.engine.config());
