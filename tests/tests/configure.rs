@@ -361,3 +361,27 @@ fn what_cannot_be_loaded_can_be_hidden_from_the_log() {
         server.restart_fails()
     });
 }
+
+#[test]
+fn replaced_append_only_files_can_be_kept() {
+    let mut server = (subject()
+        .set("appendonly", "yes")
+        .set("aof-disable-auto-gc", "yes"))
+    .start();
+    let first = server.path("appendonlydir/appendonly.aof.1.incr.aof");
+    let rewrite = |server: &Server| {
+        server.ok("INCR n");
+        server.ok("BGREWRITEAOF");
+        reprise_tests::files::settle(&mut server.conn());
+    };
+    for _ in 0..2 {
+        rewrite(&server);
+        server.terminate();
+        server.restart();
+        assert!(first.exists());
+    }
+    assert_eq!(server.ok("GET n").text(), "2");
+    server.ok("CONFIG SET aof-disable-auto-gc no");
+    rewrite(&server);
+    until(SOON, "it is deleted", || !first.exists());
+}

@@ -9,7 +9,7 @@ const NO_ARRAYS: &str = "the data type array is not supported";
 const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
 const READ_AHEAD: &str = "up to 32 requests are read ahead, and their keys prefetched";
-const FREED_IN_STEPS: &str = "memory is always freed in small steps";
+const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
 pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
@@ -24,10 +24,6 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     (
         "activerehashing",
         "tables grow by segments, never as a whole",
-    ),
-    (
-        "aof-disable-auto-gc",
-        "old files are deleted as soon as the manifest no longer names them",
     ),
     ("aof-rewrite-cpulist", NO_FORK),
     ("array-slice-size", NO_ARRAYS),
@@ -61,22 +57,14 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("lookahead", READ_AHEAD),
     (
         "lua-enable-deprecated-api",
-        "scripts can never replace their environment",
+        "scripts never get getfenv, setfenv and newproxy",
     ),
     ("prefetch-batch-max-size", READ_AHEAD),
     ("rdma-bind", NO_RDMA),
     ("rdma-completion-vector", NO_RDMA),
     ("rdma-port", NO_RDMA),
     ("rdma-rx-size", NO_RDMA),
-    (
-        "repl-diskless-load",
-        "a primary's data is always loaded as it comes",
-    ),
     ("replica-lazy-flush", FREED_IN_STEPS),
-    (
-        "replica-ignore-disk-write-errors",
-        "a replica carries out its primary's commands whatever its disk does",
-    ),
     (
         "sanitize-dump-payload",
         "what comes from outside is always checked in full",

@@ -6,6 +6,7 @@ mod clustering;
 mod connections;
 mod defrag;
 mod disk;
+mod flush_before_load;
 mod housekeeping;
 mod incoming;
 mod key_delay;
@@ -244,6 +245,7 @@ impl Engine {
         };
         parts.process.startup_bytes =
             crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
+        (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
         if let Some((host, port)) = parts.config.replicaof.0.clone() {
             parts.replication.start_following(now, &host, port);
         }
@@ -448,7 +450,9 @@ impl Engine {
                 // replace our data.
                 self.run_replication_actions(now);
             }
-            self.load_incoming(now);
+            if !self.make_room() {
+                self.load_incoming(now);
+            }
             if self.stream_can_continue() {
                 let parts = &mut self.parts;
                 (parts.replication).continue_stream(now, &mut parts.keyspace.journal);
@@ -541,6 +545,7 @@ impl Engine {
             .configure(replicate::settings(config));
         let persistence = &mut self.parts.persistence;
         persistence.configure(persist::settings(config, &self.parts.process.run_id));
+        persistence.keep_replaced_files(config.aof_disable_auto_gc);
         self.apply_append_only();
         self.parts.update_conditions();
         self.with_cluster(now, |c| c.set_settings(now, cluster));

@@ -8,6 +8,7 @@ use super::snapshot::Reader;
 use super::{DiskOwner, Engine, LinkKind};
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
+use crate::exec::parts::condition;
 use crate::face::{ConnId, Effect, Now};
 use crate::planted::{self, Bug};
 use crate::rdb::Origin;
@@ -110,6 +111,10 @@ impl Engine {
             any = true;
             self.replication_action(now, action);
         }
+        // A transfer can end in many ways.
+        if any && self.parts.is(condition::FETCHING) {
+            self.parts.update_conditions();
+        }
         any
     }
 
@@ -170,6 +175,7 @@ impl Engine {
                 }
             }
             Action::PayloadBegin { size } => {
+                self.flush_before_load(now);
                 let parts = &self.parts;
                 let databases = parts.keyspace.store.databases().len();
                 let store = Store::new(databases, *parts.keyspace.store.hasher());

@@ -4,6 +4,7 @@ mod acknowledge;
 mod cluster_orders;
 mod files;
 mod first_base;
+mod flush_before_load;
 mod forward;
 mod group;
 mod half_closed;

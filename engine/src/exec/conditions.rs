@@ -115,7 +115,10 @@ impl Parts {
             (condition::APPEND_ONLY, config.appendonly),
             (condition::STRICT, strict),
             (condition::REPLICA, follows),
-            (condition::FETCHING, replication.is_fetching()),
+            (
+                condition::FETCHING,
+                replication.is_fetching() || replication.loads_without_data(),
+            ),
             (condition::STALE, follows && !replication.link_up()),
             (condition::DISK_ERROR, disk_fails),
             (

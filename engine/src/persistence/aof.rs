@@ -147,6 +147,8 @@ pub(super) struct Aof {
     pub manifest: Manifest,
     /// Names of increments that an interrupted or failed switch has left, and the manifest did not list.
     pub strays: BTreeSet<String>,
+    /// Files that a rewrite has replaced are not deleted.
+    pub keeps_history: bool,
     pub figures: Figures,
     pub scheduled: bool,
     /// The database in which the loaded replication history goes on. A primary that continues it sends no SELECT, so an
@@ -205,6 +207,7 @@ impl Aof {
             state: if enabled { State::Starting } else { State::Off },
             manifest: Manifest::default(),
             strays: BTreeSet::new(),
+            keeps_history: false,
             figures: Figures::default(),
             scheduled: false,
             inherited_db: None,

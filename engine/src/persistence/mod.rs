@@ -339,6 +339,11 @@ impl Persistence {
         }
     }
 
+    /// `aof-disable-auto-gc`: keeps the files that a rewrite has replaced. The next rewrite or start without it deletes them.
+    pub(crate) fn keep_replaced_files(&mut self, keeps: bool) {
+        self.aof.keeps_history = keeps;
+    }
+
     /// Whether a CONFIG SET is waiting for the lock on its append-only file.
     pub fn locking(&self) -> bool {
         self.aof.locking()

@@ -661,11 +661,21 @@ impl Replication {
     pub fn data_dropped(&mut self, now: Now, journal: &mut Journal) {
         let (serving, following, mut cx) = self.split(now, journal);
         if let Some(following) = following {
-            following.discard_history(&mut cx);
+            following.drop_data(&mut cx);
         }
         serving.disconnect_all(&mut cx);
         serving.drop_backlog();
         cx.ids.renew();
+    }
+
+    /// Whether a replication group may count on this server's data.
+    pub(crate) fn counts_for_group(&self) -> bool {
+        self.group.me.has_stamp() || self.settings.min_replicas_to_ack > 0
+    }
+
+    /// Whether a snapshot is arriving for which the old data was deleted.
+    pub(crate) fn loads_without_data(&self) -> bool {
+        (self.following.as_ref()).is_some_and(Following::loads_without_data)
     }
 
     /// `bytes` bytes of the stream, complete commands, were executed; the link has database `db` selected now. Never

@@ -89,6 +89,8 @@ pub(super) struct Following {
     resume: Option<u32>,
     /// We have synchronised with this primary, so our offset belongs to its history.
     synced: bool,
+    /// Our data was deleted for a snapshot, and none has been loaded since.
+    has_dropped_data: bool,
     /// During a FAILOVER: ask our future primary to take over, before we follow it; and its answer.
     handover: Option<Handover>,
     pub(super) taken_over: Option<bool>,
@@ -187,6 +189,7 @@ impl Following {
             down_since_us: None,
             resume: None,
             synced: false,
+            has_dropped_data: false,
             owes_ack_of: None,
             handover: None,
             taken_over: None,
@@ -338,6 +341,17 @@ impl Following {
         if self.resume.take().is_some() {
             cx.out.notice("Discarding previously cached master state.");
         }
+    }
+
+    /// Our data was deleted: nothing can be continued, and we must not be elected.
+    pub fn drop_data(&mut self, cx: &mut Context<'_>) {
+        self.discard_history(cx);
+        self.synced = false;
+        self.has_dropped_data = true;
+    }
+
+    pub fn loads_without_data(&self) -> bool {
+        self.has_dropped_data && self.incoming_history().is_some()
     }
 
     fn leave(&mut self, cx: &mut Context<'_>) {
@@ -774,6 +788,7 @@ impl Following {
             return;
         };
         self.discard_history(cx);
+        self.has_dropped_data = false;
         // Our history was replaced, so our replicas cannot continue theirs.
         serving.disconnect_all(cx);
         serving.drop_backlog();

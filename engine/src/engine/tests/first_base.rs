@@ -122,3 +122,23 @@ fn the_first_base_follows_an_earlier_rewrite_that_fails_late() {
         assert!(persistence.synced_offset().is_some(), "{failing}");
     }
 }
+
+#[test]
+fn a_replica_that_must_not_ignore_disk_errors_exits_at_the_next_write() {
+    for (ignores, exit_code) in [("yes", None), ("no", Some(1))] {
+        let settings = format!("appendonly yes\nreplica-ignore-disk-write-errors {ignores}");
+        let mut node = Node::start(config(&settings), Disk::default());
+        let payload = &payloads(&snapshot(&["SET k 1"]))[0];
+        let conn = super::replica::synchronised(&mut node, 7, payload);
+        node.advance(1000);
+        let next = node.disk.operations;
+        node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+        let write = b"*2\r\n$4\r\nINCR\r\n$1\r\nk\r\n";
+        node.receive(conn, write);
+        node.advance(1000);
+        node.receive(conn, b"*1\r\n$4\r\nPING\r\n");
+        assert_eq!(node.exited, None);
+        node.receive(conn, write);
+        assert_eq!(node.exited, exit_code);
+    }
+}

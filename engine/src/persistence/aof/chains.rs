@@ -305,7 +305,7 @@ impl Aof {
     /// Deletes the files that the current base replaced, once the manifest that lists them as history is durable.
     /// They must stay listed until their removal is durable: an unlisted increment counts as damage.
     pub(super) fn clean_up(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        if self.manifest.history.is_empty() || self.chain.is_some() {
+        if self.keeps_history || self.manifest.history.is_empty() || self.chain.is_some() {
             return;
         }
         let mut target = self.manifest.clone();
