@@ -142,7 +142,8 @@ bugs! {
     GivesWayToo,
     /// A replica of a cluster takes the data of whichever node has the address of its primary.
     GoesByAddress,
-    /// A replica takes `NOAUTH` or `NOPERM` to mean that its primary knows no options, and has no replication group.
+    /// A replica takes `NOAUTH` or `NOPERM` to mean that its primary knows no options, and has no replication group. It leaves
+    /// its own at once.
     GoesOnWhenRefused,
     /// `CLUSTER FAILOVER` does not wait until the replica has all of the primary's writes.
     HandsOverEarly,

@@ -126,6 +126,11 @@ impl IncomingSnapshot {
         self.done || self.failed.is_some()
     }
 
+    /// Whether it has been loaded to its end without an error.
+    fn is_whole(&self) -> bool {
+        self.done && self.failed.is_none()
+    }
+
     /// Whether there are bytes or events left to process.
     fn has_input(&self) -> bool {
         self.more || !self.pending.is_empty()
@@ -243,15 +248,22 @@ impl Engine {
                 self.parts.log(level, text);
             }
         }
-        if incoming.is_over() && self.may_replace_data() {
+        let (is_over, is_whole) = (incoming.is_over(), incoming.is_whole());
+        if is_over && is_whole && self.may_replace_data() {
+            (self.parts.replication).on_snapshot_arrived(now, &mut self.parts.keyspace.journal);
+        }
+        if is_over && self.may_replace_data() {
             self.finish_incoming(now);
         }
     }
 
     /// Whether a primary's data may take the place of ours now. A suspended script keeps the data with which it began,
-    /// and so do a reload, which would put it back, and a shutdown, whose files would be void.
+    /// and so do a reload, which would put it back, and a shutdown, whose files would be void. A member of a replication
+    /// group keeps it until it has left that on its disk.
     pub(super) fn may_replace_data(&self) -> bool {
-        !self.data_is_frozen() && self.shutdown.is_none()
+        !self.data_is_frozen()
+            && self.shutdown.is_none()
+            && !self.parts.replication.is_leaving_group()
     }
 
     /// How many bytes may be read from this connection now; the caller has `room` for so many. Reading from our
@@ -292,7 +304,7 @@ impl Engine {
         let Some(mut incoming) = self.incoming.take() else {
             return;
         };
-        if !incoming.done || incoming.failed.is_some() {
+        if !incoming.is_whole() {
             let reason = (incoming.failed.take())
                 .unwrap_or_else(|| format!("{}", incoming.decoder.cut_short()));
             incoming.discard(&mut parts.keyspace.store);

@@ -1,9 +1,11 @@
 //! The primary of a replication group, whose members the test plays.
 
 use alloc::format;
+use alloc::string::String;
 
 use super::node::{Node, client, config};
 use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
+use crate::face::ConnId;
 use crate::persistence::tests::disk::{Disk, Fault, Loss};
 
 /// A new primary. The clients 1 and 2 have begun a replica's handshake.
@@ -186,13 +188,8 @@ fn a_member_without_data_leaves_its_group_before_it_has_read_its_file() {
 /// A primary gets its password before its replicas do. Without their stamps, nobody could tell which of them has all writes.
 #[test]
 fn a_member_stays_in_its_group_when_its_primary_refuses_it() {
-    for (code, stays) in [
-        ("NOAUTH", true),
-        ("NOPERM", true),
-        // A Sentinel, named by mistake.
-        ("ERR unknown command", true),
-        ("ERR", false),
-    ] {
+    // (The last is a Sentinel, named by mistake.)
+    for code in ["NOAUTH", "NOPERM", "ERR", "ERR unknown command"] {
         let mut node = primary("");
         become_members(&mut node);
         let members = node.info("group_members");
@@ -202,8 +199,112 @@ fn a_member_stays_in_its_group_when_its_primary_refuses_it() {
         let asked = node.sent(conn);
         let options = asked.windows(8).filter(|word| word == b"REPLCONF").count();
         node.receive(conn, format!("-{code} no\r\n").repeat(options).as_bytes());
-        let info = node.run("INFO replication");
-        assert_eq!(info.contains(&members), stays, "{code}: {:?}", node.log);
+        assert_eq!(node.info("group_members"), members, "{code}");
+    }
+}
+
+/// The leader of another group answers a report.
+const FOREIGN: &[u8] =
+    b"+000000000000000b 3.000000000000000c.7 3.000000000000000c 3.000000000000000c.0\r\n";
+
+/// A member with the key `old`, which has been told to follow another server; and its name.
+fn redirected_member() -> (Node, String) {
+    let mut node = primary("appendonly yes\nappendfsync always");
+    become_members(&mut node);
+    node.run("SET old 1");
+    let end = node.engine.parts.keyspace.journal.end();
+    acknowledge(&mut node, 1, &format!("{end}"));
+    assert_eq!(node.heard(0), "+OK");
+    let name = node.info("group_myid");
+    assert_eq!(node.run("REPLICAOF 10.0.0.9 7000"), "+OK");
+    (node, name)
+}
+
+/// Plays a primary without a group, or of another one, until the node has sent PSYNC.
+fn let_it_ask(node: &mut Node, has_group: bool) -> ConnId {
+    let conn = node.connected();
+    node.receive(conn, b"+PONG\r\n");
+    let mut sent = String::from_utf8_lossy(&node.sent(conn)).into_owned();
+    for option in sent.split("REPLCONF").skip(1) {
+        let offers = has_group && option.contains("version");
+        node.receive(conn, if offers { b"+OK group\r\n" } else { b"+OK\r\n" });
+    }
+    loop {
+        sent = String::from_utf8_lossy(&node.sent(conn)).into_owned();
+        if sent.contains("PSYNC") {
+            return conn;
+        }
+        assert!(sent.contains("group"), "{sent}: {:?}", node.log);
+        node.receive(conn, FOREIGN);
+    }
+}
+
+fn is_named_on_disk(node: &Node, name: &str) -> bool {
+    let file = node.disk.content("replication-6379.conf").unwrap();
+    String::from_utf8_lossy(file).contains(&format!("\n{name} "))
+}
+
+const FULL: &[u8] = b"+FULLRESYNC aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 7\r\n";
+
+/// Its address was mistyped, it dies, or its snapshot is damaged.
+#[test]
+fn a_member_stays_in_its_group_while_another_primarys_data_has_not_arrived() {
+    let [payload, _] = payloads(&snapshot(&["SET new 1"]));
+    let mut damaged = payload.clone();
+    *damaged.last_mut().unwrap() ^= 1;
+    for has_group in [false, true] {
+        for bytes in [&[][..], &payload[..payload.len() - 1], &damaged] {
+            let (mut node, name) = redirected_member();
+            let members = node.info("group_members");
+            let conn = let_it_ask(&mut node, has_group);
+            node.receive(conn, &[FULL, bytes].concat());
+            node.advance(100);
+            node.lose(conn);
+            assert_eq!(node.info("group_members"), members, "{has_group}");
+            let mut node = node.restart(Loss::All, 0);
+            assert_eq!(node.info("group_myid"), name);
+            assert_eq!(node.info("group_members"), members);
+        }
+    }
+}
+
+/// After a crash it would otherwise count as a member, with data that is not the group's.
+#[test]
+fn a_member_takes_another_primarys_snapshot_when_it_has_left_on_its_disk() {
+    let [payload, _] = payloads(&snapshot(&["MSET new 1 newer 2"]));
+    for has_group in [false, true] {
+        let (mut node, name) = redirected_member();
+        let conn = let_it_ask(&mut node, has_group);
+        node.hold = true;
+        node.receive(conn, &[FULL, &payload].concat());
+        for _ in 0..20 {
+            node.turn();
+            node.settle();
+        }
+        let keys = |node: &Node| node.engine.parts.keyspace.store.databases()[0].len();
+        assert!(keys(&node) == 1 && is_named_on_disk(&node, &name));
+        node.hold = false;
+        node.advance(100);
+        assert!(keys(&node) == 2 && !is_named_on_disk(&node, &name));
+        assert_eq!(node.info("master_link_status"), "up");
+        // The other group's primary hears its new name.
+        let sent = String::from_utf8_lossy(&node.sent(conn)).into_owned();
+        assert_eq!(sent.contains("000000000000000b"), has_group, "{sent}");
+    }
+}
+
+/// That primary was an outsider, or has begun a new group.
+#[test]
+fn a_member_leaves_before_it_continues_with_another_primarys_stream() {
+    let stream = b"+CONTINUE\r\n*3\r\n$3\r\nSET\r\n$3\r\nnew\r\n$1\r\n1\r\n";
+    for has_group in [false, true] {
+        let (mut node, name) = redirected_member();
+        for reply in ["$-1", "$1 1"] {
+            let conn = let_it_ask(&mut node, has_group);
+            assert_eq!(is_named_on_disk(&node, &name), reply == "$-1");
+            node.receive(conn, stream);
+            assert_eq!(node.run("GET new"), reply, "{:?}", node.log);
+        }
     }
 }
 

@@ -38,8 +38,19 @@ pub enum Next {
     Retry(&'static str),
     /// Send PSYNC.
     Synchronise,
+    /// Send PSYNC to a server that is not of our group. We stay in that until its data is here.
+    SynchroniseOutside(Departure),
     /// Ask again with this offer when the disk has answered.
     Wait(Offer),
+}
+
+/// What becomes of our membership when we take the data of a server that is not of our group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Departure {
+    /// That server has no group.
+    Leave,
+    /// We join its group, and promise this term.
+    Join(Id, Term),
 }
 
 impl Membership {
@@ -188,6 +199,22 @@ impl Membership {
         }
     }
 
+    /// The other server's data is here. It may replace or continue ours when this [is settled](Membership::is_settled).
+    pub fn depart(&mut self, departure: Departure, out: &mut Outbox) {
+        match departure {
+            Departure::Leave => self.leave(),
+            Departure::Join(group, term) => {
+                self.join(group, term, out);
+                self.file.add_leader(term.leader);
+            }
+        }
+    }
+
+    /// Whether the promise is known, and a crash would bring back no earlier one.
+    pub fn is_settled(&self) -> bool {
+        !self.is_involved() || self.is_ready() && !self.file.is_outdated()
+    }
+
     /// Our report as a replica.
     pub fn report(&self) -> Report {
         self.file.durable().map_or(Report::Outsider, |promise| {
@@ -204,16 +231,17 @@ impl Membership {
     pub(super) fn on_offer(&mut self, offer: Offer) -> Next {
         match offer {
             Offer::Group => self.invited = true,
-            Offer::None => self.leave(),
+            Offer::None if planted::is(Bug::GoesOnWhenRefused) => self.leave(),
             Offer::Unknown if self.has_stamp() => return Next::Retry("it has no data yet"),
-            Offer::Unknown => {}
+            Offer::None | Offer::Unknown => {}
         }
-        if self.is_involved() && (self.file.is_outdated() || !self.is_ready()) {
+        if !self.is_settled() {
             return Next::Wait(offer);
         }
         match offer {
             Offer::Group => Next::Report(self.report()),
-            Offer::None | Offer::Unknown => Next::Synchronise,
+            Offer::None => Next::SynchroniseOutside(Departure::Leave),
+            Offer::Unknown => Next::Synchronise,
         }
     }
 
@@ -228,6 +256,14 @@ impl Membership {
                     && !planted::is(Bug::JoinsForeignCandidate) =>
             {
                 return Next::Retry("it has the data of another replication group, and no quorum");
+            }
+            // With our name in another group it would not give us its data.
+            (None, _) if self.has_stamp() && *sent != Report::Outsider => {
+                return Next::Report(Report::Outsider);
+            }
+            (None, term) if self.has_stamp() => {
+                let term = term.unwrap_or(answer.position.term);
+                return Next::SynchroniseOutside(Departure::Join(answer.group, term));
             }
             (None, term) => self.join(answer.group, term.unwrap_or(answer.position.term), out),
             (Some(promise), Some(term)) if term < promise.term => {

@@ -20,7 +20,7 @@ mod message;
 mod promise;
 mod stamp;
 
-pub(super) use member::Next;
+pub(super) use member::{Departure, Next};
 pub use message::GROUP_QUESTION;
 pub(super) use message::{GROUP, Offer, Report};
 pub(super) use stamp::parse;
@@ -527,6 +527,18 @@ impl Replication {
             Mark::End
         });
         self.group.me.apply(mark, restored);
+    }
+
+    /// The primary's snapshot has arrived whole. If that server is not of our group, we leave it now.
+    pub(crate) fn on_snapshot_arrived(&mut self, now: Now, journal: &mut Journal) {
+        if let (_, Some(following), mut cx) = self.split(now, journal) {
+            following.depart(&mut cx);
+        }
+    }
+
+    /// Whether our disk may still name us as a member of the group that we have left for that snapshot.
+    pub(crate) fn is_leaving_group(&self) -> bool {
+        (self.following.as_ref()).is_some_and(|following| following.is_leaving(&self.group))
     }
 
     /// The data was replaced by the primary's snapshot, which has this stamp.

@@ -67,11 +67,6 @@ impl Following {
                 let line = format!("Error reply to REPLCONF from master: '{}'", text());
                 return self.retry_later(cx, line);
             }
-            // It may be a Sentinel, whose silence about groups would make us leave ours, and get nothing for it.
-            Step::Port if line.starts_with(b"-ERR unknown command") && cx.group.me.has_stamp() => {
-                let line = format!("The master does not know REPLCONF: '{}'", text());
-                return self.retry_later(cx, line);
-            }
             Step::Port | Step::Ip | Step::Capa if error => {
                 let option = match step {
                     Step::Port => "listening-port",
@@ -281,6 +276,12 @@ impl Following {
             let line = format!("Unexpected reply to PSYNC from master: {line}");
             return self.retry_later(cx, line);
         };
+        self.depart(cx);
+        if self.is_leaving(cx.group) {
+            // The next handshake waits for the disk.
+            self.cut(cx);
+            return self.connect(cx);
+        }
         cx.out
             .notice("Successful partial resynchronization with master.");
         let mut words = line.split(|byte| *byte == b' ').skip(1);

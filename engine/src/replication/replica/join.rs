@@ -1,7 +1,7 @@
 //! The part of the handshake in which a replica joins its primary's [group](crate::replication::group).
 
 use super::{Following, State, Step};
-use crate::replication::group::{GROUP, Next, Offer, Report};
+use crate::replication::group::{Departure, GROUP, Group, Next, Offer, Report};
 use crate::replication::{Context, RdbInfo};
 use alloc::format;
 use alloc::string::ToString;
@@ -15,6 +15,9 @@ pub(super) struct Joining {
     waits: bool,
     /// The last report that was sent.
     reported: Option<Report>,
+    /// What we do when the primary's data is here, if that is not of our group; and whether we have done it.
+    departure: Option<Departure>,
+    has_departed: bool,
 }
 
 impl Following {
@@ -65,8 +68,25 @@ impl Following {
                 self.cut(cx);
             }
             Next::Synchronise => self.ask_for_synchronization(cx),
+            Next::SynchroniseOutside(departure) => {
+                self.joining.departure = Some(departure);
+                self.ask_for_synchronization(cx);
+            }
             Next::Wait(offer) => (self.joining.offer, self.joining.waits) = (offer, true),
         }
+    }
+
+    /// The primary's snapshot is here, or it continues our history.
+    pub fn depart(&mut self, cx: &mut Context<'_>) {
+        if let Some(departure) = self.joining.departure.take() {
+            cx.group.me.depart(departure, cx.out);
+            self.joining.has_departed = true;
+        }
+    }
+
+    /// Whether the primary's data has to wait: after a crash we would pass for a member that has the group's writes.
+    pub fn is_leaving(&self, group: &Group) -> bool {
+        self.joining.has_departed && !group.me.is_settled()
     }
 
     /// Our report, if the link is up and the primary does not know our name.
