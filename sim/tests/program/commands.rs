@@ -36,6 +36,22 @@ fn a_swarm_counts_its_worlds_by_kind_and_names_the_marks_that_they_missed() {
 }
 
 #[test]
+fn a_number_of_worlds_has_a_time_limit_only_if_one_is_given() {
+    for (options, limit, is_whole) in [
+        ("--worlds 40", "no time limit", true),
+        ("--worlds 1000000 --seconds 0", "at most 0ns", false),
+    ] {
+        let (code, text) = run(
+            &format!("swarm --kind toy --jobs 1 {options} --seed 1"),
+            &[],
+        );
+        assert!(code == 0 && text.contains(limit), "{text}");
+        let has_all = |line: &str| line.split_whitespace().take(2).eq(["toy", "40"]);
+        assert!(!is_whole || text.lines().any(has_all), "{text}");
+    }
+}
+
+#[test]
 fn marks_that_are_never_reached_are_named() {
     let (code, text) = run("marks --kind toy --worlds 1 --seed 1", &[]);
     let missing = text

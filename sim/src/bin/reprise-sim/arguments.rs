@@ -11,6 +11,7 @@ use reprise_sim::switches::Switches;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// Runs seeded worlds of Reprise servers: network, disks, clocks, crashes, clients, checkers.
 #[derive(Parser)]
@@ -97,9 +98,9 @@ pub struct StoryArguments {
 
 #[derive(Args)]
 pub struct SwarmArguments {
-    /// Begin no world after so many seconds.
-    #[arg(long, default_value_t = 60)]
-    pub seconds: u64,
+    /// Begin no world after so many seconds [default: 60, or no limit with --worlds].
+    #[arg(long)]
+    seconds: Option<u64>,
     /// Stop after so many worlds.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..))]
     pub worlds: Option<u64>,
@@ -117,6 +118,14 @@ pub struct SwarmArguments {
     pub plant: Option<Bug>,
     #[command(flatten)]
     pub switches: SwitchArguments,
+}
+
+impl SwarmArguments {
+    /// After how long no world begins any more.
+    pub fn time_limit(&self) -> Option<Duration> {
+        let seconds = self.seconds.or(self.worlds.is_none().then_some(60));
+        seconds.map(Duration::from_secs)
+    }
 }
 
 #[derive(Args)]

@@ -79,8 +79,11 @@ fn run_swarm(
         planted: arguments.plant,
         switches: arguments.switches.chosen(),
     };
-    writeln!(out, "seeds from {}, jobs {}", swarm.first_seed, swarm.jobs)?;
-    let (start, limit) = (Instant::now(), Duration::from_secs(arguments.seconds));
+    let limit = arguments.time_limit();
+    let time = limit.map_or("no time limit".into(), |limit| format!("at most {limit:?}"));
+    let (seed, jobs) = (swarm.first_seed, swarm.jobs);
+    writeln!(out, "seeds from {seed}, jobs {jobs}, {time}")?;
+    let (start, limit) = (Instant::now(), limit.unwrap_or(Duration::MAX));
     let (mut next_line, mut written) = (PROGRESS_INTERVAL, Ok(()));
     let mut shown = std::collections::BTreeMap::new();
     let tally = swarm.run(|tally| {
