@@ -61,7 +61,7 @@ pub const ANY: &[&str] = &[
     "REPLICAOF (NO ONE|NO ONE|$address)",
     "SAVE",
     "(SCRIPT|FUNCTION) KILL",
-    "SHUTDOWN (ABORT|(SAVE|NOSAVE|) (NOW|) (FORCE|))",
+    "SHUTDOWN (ABORT|(SAVE|NOSAVE|) (NOW|) (FORCE|) (SAFE|FAILOVER||))",
     "SWAPDB <0..1> <0..3>",
     "(WAIT <0..2>|WAITAOF <0..1> <0..2>) $ms",
 ];
@@ -108,7 +108,7 @@ pub const CLUSTER: &[&str] = &[
     "CLUSTER RESET (HARD|SOFT)",
     "CLUSTER SAVECONFIG",
     "CLUSTER SET-CONFIG-EPOCH $number",
-    "CLUSTER SETSLOT $slot ((IMPORTING|MIGRATING|NODE) $node|STABLE)",
+    "CLUSTER SETSLOT $slot ((IMPORTING|MIGRATING|NODE) $node|STABLE) (TIMEOUT 50||)",
     "CONFIG SET cluster-announce-(ip|client-ipv4) ($host|'')",
     "CONFIG SET cluster-(allow-cross-slot|shard-failover) (yes|no)",
     "CONFIG SET cluster-forward (yes|no)",
