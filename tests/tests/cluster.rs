@@ -288,6 +288,27 @@ fn manual_failover_loses_no_write() {
 }
 
 #[test]
+fn a_primary_hands_its_slots_over_before_it_shuts_down() {
+    if oracle().is_none() || subject_is_oracle() {
+        return;
+    }
+    let launch = || subject().set("shutdown-on-sigterm", "failover safe");
+    let mut cluster = Cluster::create(nodes(6, launch), 1);
+    let replica = replica_of(&cluster, 0);
+    write_all(&mut cluster.client(), "a");
+    caught_up(&cluster, 0, replica);
+    assert!(cluster.nodes[0].terminate().success());
+    assert_eq!(role(&cluster.nodes[replica]), "master");
+    read_all(&mut cluster.client(), "a");
+    // Its successor has no replica that could take over.
+    let refusal = Value::error("ERR Errors trying to SHUTDOWN. Check logs.");
+    assert_eq!(
+        cluster.nodes[replica].run("SHUTDOWN SAFE FAILOVER"),
+        refusal
+    );
+}
+
+#[test]
 fn replicas_serve_reads_after_readonly() {
     if oracle().is_none() {
         return;
