@@ -68,11 +68,10 @@ pub const ALLOWED: &[Allowed] = &[
         is: |args, subject, oracle| {
             let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
             let name = String::from_utf8_lossy(&args[0]).to_lowercase();
-            let is_reply = !matches!(subject.items().first(), Some(Value::Simple(_)));
             (name.starts_with("hexpire") || name.starts_with("hpexpire"))
                 && has(b"XX")
                 && (has(b"GT") || has(b"LT"))
-                && (oracle.is_error() || !is_reply)
+                && (oracle.is_error() || is_witnessed(subject))
         },
     },
     Allowed {
@@ -90,6 +89,54 @@ pub const ALLOWED: &[Allowed] = &[
         why: "Redis shares one object for each of the numbers below 10,000 and counts its references; here every entry owns its value",
         is: |_, subject, oracle| {
             *subject == Value::Int(1) && matches!(oracle, Value::Int(n) if *n > 1)
+        },
+    },
+    Allowed {
+        command: "object|refcount",
+        why: "a number below 10,000 counts as shared, as in Redis 8.0; newer servers keep it with its key",
+        is: |_, subject, oracle| {
+            *subject == Value::Int(i32::MAX.into()) && *oracle == Value::Int(1)
+        },
+    },
+    Allowed {
+        command: "set",
+        why: "with a time that is past the key is written and then expires, as in Redis 8.0; newer servers do not write it",
+        is: |args, subject, _| is_witnessed(subject) && has_past_time(args),
+    },
+    Allowed {
+        command: "xclaim",
+        why: "replicas are told of a new consumer also if it has claimed nothing, so that they have the same consumers",
+        is: |_, subject, oracle| only_creates_consumer(subject) && oracle.items().len() == 1,
+    },
+    Allowed {
+        command: "xautoclaim",
+        why: "as XCLAIM",
+        is: |_, subject, oracle| only_creates_consumer(subject) && oracle.items().len() == 1,
+    },
+    Allowed {
+        command: "*",
+        why: "replicas need no reply and no condition, so GET, NX and XX are not in the effect of SET",
+        is: |_, subject, oracle| {
+            let words = |effect: &Value| -> Vec<Vec<u8>> {
+                let mut words: Vec<_> = effect
+                    .items()
+                    .iter()
+                    .map(|word| word.bytes().to_vec())
+                    .collect();
+                if words.len() > 4 && words[1] == b"SET" {
+                    let options = words
+                        .split_off(4)
+                        .into_iter()
+                        .map(|word| word.to_ascii_uppercase());
+                    words.extend(
+                        options.filter(|word| !matches!(&word[..], b"GET" | b"NX" | b"XX")),
+                    );
+                }
+                words
+            };
+            let (ours, theirs) = (subject.items(), oracle.items());
+            ours.first() == Some(&Value::simple("effects"))
+                && ours.iter().map(words).eq(theirs.iter().map(words))
         },
     },
     Allowed {
@@ -159,6 +206,27 @@ pub const ALLOWED: &[Allowed] = &[
         is: |_, _, oracle| is_field_list_error(oracle) || effect(oracle) == b"HSETEX",
     },
 ];
+
+/// Whether the arguments give a Unix time that is long past.
+pub(super) fn has_past_time(args: &[Vec<u8>]) -> bool {
+    args.windows(2).any(|option| {
+        let time = String::from_utf8_lossy(&option[1]).parse::<u32>();
+        matches!(&option[0].to_ascii_uppercase()[..], b"EXAT" | b"PXAT")
+            && time.is_ok_and(|time| time < 1_000_000_000)
+    })
+}
+
+/// Whether a value is no reply, but the list of a command's events or effects.
+fn is_witnessed(value: &Value) -> bool {
+    let lists = ["events", "effects"].map(Value::simple);
+    (value.items().first()).is_some_and(|name| lists.contains(name))
+}
+
+/// Whether a list of effects has nothing but XGROUP CREATECONSUMER.
+fn only_creates_consumer(effects: &Value) -> bool {
+    let created = Value::bulk("CREATECONSUMER");
+    matches!(&effects.items()[..], [_, only] if only.items().contains(&created))
+}
 
 fn has_nx_or_xx(args: &[Vec<u8>]) -> bool {
     let has = |word: &[u8]| args.iter().any(|arg| arg.eq_ignore_ascii_case(word));
@@ -274,37 +342,7 @@ const TO_OLDER_REDIS: &[Allowed] = &[
     Allowed {
         command: "*",
         why: "older versions tell their replicas of a new consumer only when it has messages",
-        is: |_, subject, oracle| {
-            let effects = subject.items();
-            let created = Value::bulk("CREATECONSUMER");
-            effects.len() == 2 && effects[1].items().contains(&created) && oracle.items().len() == 1
-        },
-    },
-    Allowed {
-        command: "*",
-        why: "replicas need no reply and no condition, so GET, NX and XX are not in the effect of SET",
-        is: |_, subject, oracle| {
-            let words = |effect: &Value| -> Vec<Vec<u8>> {
-                let mut words: Vec<_> = effect
-                    .items()
-                    .iter()
-                    .map(|word| word.bytes().to_vec())
-                    .collect();
-                if words.len() > 4 && words[1] == b"SET" {
-                    let options = words
-                        .split_off(4)
-                        .into_iter()
-                        .map(|word| word.to_ascii_uppercase());
-                    words.extend(
-                        options.filter(|word| !matches!(&word[..], b"GET" | b"NX" | b"XX")),
-                    );
-                }
-                words
-            };
-            let (ours, theirs) = (subject.items(), oracle.items());
-            ours.first() == Some(&Value::simple("effects"))
-                && ours.iter().map(words).eq(theirs.iter().map(words))
-        },
+        is: |_, subject, oracle| only_creates_consumer(subject) && oracle.items().len() == 1,
     },
     Allowed {
         command: "set",

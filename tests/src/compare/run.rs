@@ -267,14 +267,18 @@ impl Pair {
             }
             // The order of these depends on the hash table.
             let unordered = matches!(name.as_str(), "keys" | "scan" | "sort" | "sort_ro" | "exec");
-            if let (Some([subject, oracle]), false) = (self.witness(timed, unordered), meant)
-                && !allowed::is_allowed(self.release, &name, args, &subject, &oracle)
-            {
-                return Some(Difference {
-                    step: at,
-                    subject,
-                    oracle,
-                });
+            if let (Some([subject, oracle]), false) = (self.witness(timed, unordered), meant) {
+                if !allowed::is_allowed(self.release, &name, args, &subject, &oracle) {
+                    return Some(Difference {
+                        step: at,
+                        subject,
+                        oracle,
+                    });
+                }
+                // Only one of the servers has a key that is yet to expire.
+                if name == "set" && allowed::has_past_time(args) {
+                    spoiled.push(args[1].clone());
+                }
             }
             match name.as_str() {
                 // A nested MULTI aborts Valkey's transaction, but not that of Redis.
