@@ -11,7 +11,7 @@ HEAD = """\
 //! Every public path of `{crate}` as of `{version}`: modules, types, enum variants, functions and constants.
 //! A program that names one of them goes on compiling. Written by `paths.py`.
 
-#![allow(unused_imports, deprecated, reason = "the names only have to be there")]
+#![allow(unused_imports, deprecated, clippy::unsafe_removed_from_name, reason = "the names only have to be there")]
 """
 
 

@@ -1,7 +1,12 @@
 //! Every public path of `reprise-engine` as of `5ca9813f`: modules, types, enum variants, functions and constants.
 //! A program that names one of them goes on compiling. Written by `paths.py`.
 
-#![allow(unused_imports, deprecated, reason = "the names only have to be there")]
+#![allow(
+    unused_imports,
+    deprecated,
+    clippy::unsafe_removed_from_name,
+    reason = "the names only have to be there"
+)]
 
 use reprise_engine::Address as _;
 use reprise_engine::Address::Ip as _;

@@ -29,7 +29,12 @@ impl Call<'_> {
             return self.fail_and_close(packet, Status::Denied);
         }
         let replaced = match (packet.operation, packet.compare) {
-            (Operation::Store { mode, .. }, None) if mode == Mode::Set => Some(packet.key),
+            (
+                Operation::Store {
+                    mode: Mode::Set, ..
+                },
+                None,
+            ) => Some(packet.key),
             _ => None,
         };
         if is_oversized && packet.operation != Operation::Unknown {
