@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 
 use crate::client::{Blocked, alert};
-use crate::config::ShutdownFlags;
+use crate::config::{ShutdownFlags, SlotHandover};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
 use crate::exec::moves::retirement;
@@ -150,7 +150,7 @@ pub(crate) fn lastsave(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]`. <https://redis.io/commands/shutdown/>
 pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let mut wish = ShutdownFlags::default();
+    let (mut wish, mut handover) = (ShutdownFlags::default(), SlotHandover::default());
     let mut abort = false;
     for word in &args[1..] {
         let is = |name: &[u8]| word.eq_ignore_ascii_case(name);
@@ -159,8 +159,8 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             () if is(b"save") => wish.save = true,
             () if is(b"now") => wish.now = true,
             () if is(b"force") => wish.force = true,
-            () if is(b"safe") => wish.safe = true,
-            () if is(b"failover") => wish.failover = true,
+            () if is(b"safe") => handover.safe = true,
+            () if is(b"failover") => handover.failover = true,
             () if is(b"abort") => abort = true,
             () => return Err(CommandError::SYNTAX),
         }
@@ -177,7 +177,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.out.ok();
         return Ok(());
     }
-    if wish.failover && s.parts.cluster.is_none() {
+    if handover.failover && s.parts.cluster.is_none() {
         return Err(CommandError::fixed(
             "ERR SHUTDOWN FAILOVER is only supported in cluster mode.",
         ));
@@ -195,7 +195,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if s.parts.is(condition::LOADING) {
         wish.nosave = true;
     }
-    if !retirement::begin(s.parts, s.now, wish, false) {
+    if !retirement::begin(s.parts, s.now, (wish, handover), false) {
         (s.parts.pending.requests).push_back(Wish::Shutdown(wish.into()));
     }
     s.session.blocked = Some(Box::new(Blocked::Shutdown));

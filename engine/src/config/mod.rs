@@ -15,6 +15,7 @@ pub mod rewrite;
 mod seeds;
 pub(crate) mod sentinel_lines;
 mod setting;
+mod shutdown;
 mod slot_stats;
 mod special;
 mod suggestion;
@@ -29,6 +30,7 @@ pub use included::Included;
 pub use networks::Networks;
 pub use seeds::Seeds;
 pub use setting::parse_memory;
+pub use shutdown::{ShutdownFlags, SlotHandover};
 pub use slot_stats::SlotStatsEnabled;
 pub use special::*;
 pub use table::{Config, Directive};
@@ -38,7 +40,7 @@ use crate::resp::error_text;
 use crate::value::glob::glob_match;
 use alloc::borrow::Cow;
 use alloc::vec::Vec;
-use setting::{Origin, Reason};
+use setting::{Origin, Reason, Rewritten};
 use table::{
     APPLIED_BY_RUNTIME, DENY_LOADING, DIRECTIVES, HIDDEN, IMMUTABLE, MULTI, PROTECTED, SENSITIVE,
     UNLISTED, UNLISTED_ALIAS, VOLATILE,
@@ -150,7 +152,15 @@ impl Directive {
     }
 
     fn value(&self, config: &Config) -> Vec<u8> {
-        (self.of)(config).value(&self.rule)
+        shutdown::value(config, self.name).unwrap_or_else(|| (self.of)(config).value(&self.rule))
+    }
+
+    /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
+    fn rewritten(&self, config: &Config, default: &[u8]) -> Rewritten {
+        match shutdown::value(config, self.name) {
+            Some(value) => Rewritten::one(value.clone(), value != default),
+            None => (self.of)(config).rewritten(&self.rule, default),
+        }
     }
 
     /// Sets a value given as in CONFIG SET, which is also the format of CONFIG GET.
@@ -164,7 +174,9 @@ impl Directive {
     }
 
     fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
-        (self.of_mut)(config).set(args, &self.rule, origin)
+        (self.of_mut)(config).set(args, &self.rule, origin)?;
+        shutdown::set_handover(config, self.name, args);
+        Ok(())
     }
 }
 

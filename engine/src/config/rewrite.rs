@@ -58,8 +58,7 @@ pub fn rewrite_with_state(
     rewriter.force_all = force_all;
     let defaults = Config::default();
     for directive in DIRECTIVES {
-        let rewritten =
-            (directive.of)(config).rewritten(&directive.rule, &directive.value(&defaults));
+        let rewritten = directive.rewritten(config, &directive.value(&defaults));
         // In cluster mode, `nodes.conf` stores which primary a replica follows. A sentinel has no data to save.
         let absent = match directive.name {
             "replicaof" => config.cluster_enabled,

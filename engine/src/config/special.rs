@@ -1,6 +1,5 @@
 //! Directives with a type of their own: several words, lists, flags.
 
-use super::choices::must_be_one_of;
 use super::setting::{
     Origin, Reason, Rewritten, RewrittenLine, Rule, Setting, format_memory, lenient_integer,
     parse_memory, single, single_line,
@@ -453,72 +452,6 @@ impl Setting for ReplicaOf {
         match self.0 {
             Some(_) => Rewritten::one(self.value(rule), true),
             None => Rewritten::Absent,
-        }
-    }
-}
-
-/// `shutdown-on-sigint`, `shutdown-on-sigterm`: how a signal shuts down the server.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ShutdownFlags {
-    /// Save even without save points.
-    pub save: bool,
-    /// Do not save even with save points.
-    pub nosave: bool,
-    /// Do not wait for replicas.
-    pub now: bool,
-    /// Exit even if saving fails.
-    pub force: bool,
-    /// In a cluster: do not exit as a primary with slots, unless forced to.
-    pub safe: bool,
-    /// In a cluster: have a replica take over first.
-    pub failover: bool,
-}
-
-impl Setting for ShutdownFlags {
-    fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
-        let must = || must_be_one_of(["default", "save", "nosave", "now", "force"].into_iter());
-        let mut flags = ShutdownFlags::default();
-        if args.is_empty() {
-            return Err(must());
-        }
-        for word in args {
-            match word.to_ascii_lowercase().as_slice() {
-                b"default" => {}
-                b"save" => flags.save = true,
-                b"nosave" => flags.nosave = true,
-                b"now" => flags.now = true,
-                b"force" => flags.force = true,
-                b"safe" => flags.safe = true,
-                b"failover" => flags.failover = true,
-                _ => return Err(must()),
-            }
-        }
-        if flags.save && flags.nosave {
-            return Err("shutdown options SAVE and NOSAVE can't be used simultaneously".into());
-        }
-        *self = flags;
-        Ok(())
-    }
-
-    fn value(&self, _: &Rule) -> Vec<u8> {
-        let words = [
-            (self.save, "save"),
-            (self.nosave, "nosave"),
-            (self.now, "now"),
-            (self.force, "force"),
-            (self.safe, "safe"),
-            (self.failover, "failover"),
-        ];
-        let text = joined(
-            words
-                .iter()
-                .filter(|(on, _)| *on)
-                .map(|(_, word)| (*word).to_string()),
-        );
-        if text.is_empty() {
-            b"default".to_vec()
-        } else {
-            text
         }
     }
 }

@@ -20,10 +20,10 @@ use super::included::Included;
 use super::networks::Networks;
 use super::seeds::Seeds;
 use super::setting::{Rule, Setting, Unit};
+use super::shutdown::{ShutdownFlags, SlotHandover};
 use super::slot_stats::SlotStatsEnabled;
 use super::special::{
     BindList, Dir, NotifyEvents, OomScores, OutputLimits, Percentiles, ReplicaOf, SavePoints,
-    ShutdownFlags,
 };
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
@@ -94,6 +94,10 @@ macro_rules! directives {
             pub renamed_commands: Vec<(Vec<u8>, Vec<u8>)>,
             /// Always empty: configuration files with `loadmodule` are refused.
             pub modules: Vec<Vec<Vec<u8>>>,
+            /// `safe` and `failover` of `shutdown-on-sigint`.
+            pub handover_on_sigint: SlotHandover,
+            /// `safe` and `failover` of `shutdown-on-sigterm`.
+            pub handover_on_sigterm: SlotHandover,
             /// What included files set.
             pub included: Option<Box<Included>>,
             /// Whether the server is a sentinel. To be set before the first line is read.
@@ -114,6 +118,8 @@ macro_rules! directives {
                     users: Vec::new(),
                     renamed_commands: Vec::new(),
                     modules: Vec::new(),
+                    handover_on_sigint: SlotHandover::default(),
+                    handover_on_sigterm: SlotHandover::default(),
                     included: None,
                     sentinel_mode: false,
                     sentinel: Vec::new(),

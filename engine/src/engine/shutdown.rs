@@ -71,11 +71,12 @@ impl Engine {
         let Some(signal) = self.parts.pauses.held_signal.take_if(|_| !must_wait) else {
             return;
         };
-        let flags = match signal {
-            "SIGINT" => self.parts.config.shutdown_on_sigint,
-            _ => self.parts.config.shutdown_on_sigterm,
+        let config = &self.parts.config;
+        let (flags, handover) = match signal {
+            "SIGINT" => (config.shutdown_on_sigint, config.handover_on_sigint),
+            _ => (config.shutdown_on_sigterm, config.handover_on_sigterm),
         };
-        if !retirement::begin(&mut self.parts, now, flags, true) {
+        if !retirement::begin(&mut self.parts, now, (flags, handover), true) {
             self.shut_down(now, flags.into(), Asker::Signal);
         }
     }

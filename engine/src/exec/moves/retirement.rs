@@ -8,7 +8,7 @@ use alloc::string::String;
 
 use crate::cluster::Cluster;
 use crate::cluster::node::{Flags, Node};
-use crate::config::ShutdownFlags;
+use crate::config::{ShutdownFlags, SlotHandover};
 use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
@@ -21,24 +21,31 @@ const GRACE_MS: u64 = 1000;
 pub(crate) struct Retirement {
     pub flags: ShutdownFlags,
     pub is_by_signal: bool,
+    is_safe: bool,
     /// The connection to the replica, and when we stop waiting for it (monotonic microseconds).
     failover: Option<(ConnId, u64)>,
 }
 
 /// Takes over a shutdown if its flags ask for that; whether it has.
-pub(crate) fn begin(parts: &mut Parts, now: Now, flags: ShutdownFlags, is_by_signal: bool) -> bool {
+pub(crate) fn begin(
+    parts: &mut Parts,
+    now: Now,
+    (flags, handover): (ShutdownFlags, SlotHandover),
+    is_by_signal: bool,
+) -> bool {
     let owns_slots = parts.cluster.as_deref().is_some_and(has_slots);
-    if !owns_slots || !(flags.failover || flags.safe) {
+    if !owns_slots || !(handover.failover || handover.safe) {
         return false;
     }
     let running = (parts.moves.retirement.take()).and_then(|earlier| earlier.failover);
     let failover = match running {
-        None if flags.failover => ask_replica(parts, now),
+        None if handover.failover => ask_replica(parts, now),
         running => running,
     };
     parts.moves.retirement = Some(Retirement {
         flags,
         is_by_signal,
+        is_safe: handover.safe,
         failover,
     });
     true
@@ -72,13 +79,14 @@ pub(crate) fn poll(parts: &mut Parts, now: Now) -> Option<Result<Retirement, &'s
         parts.log(LogLevel::Warning, text);
     }
     let retirement = end(parts)?;
-    let ShutdownFlags { safe, force, .. } = retirement.flags;
-    Some(match owns_slots && safe && !force {
-        true => Err(
-            "This is a master with slots, and the cluster could go down without it. Can't exit.",
-        ),
-        false => Ok(retirement),
-    })
+    Some(
+        match owns_slots && retirement.is_safe && !retirement.flags.force {
+            true => Err(
+                "This is a master with slots, and the cluster could go down without it. Can't exit.",
+            ),
+            false => Ok(retirement),
+        },
+    )
 }
 
 fn has_slots(cluster: &Cluster) -> bool {
