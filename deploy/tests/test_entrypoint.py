@@ -199,7 +199,7 @@ class Environment(Case):
             ({"REDIS_ARGS": "--no-such 1"}, "Bad directive"),
             ({"REDIS_DATA_DIR": "/etc"}, "cannot write to /etc"),
             ({"REDIS_SENTINEL_QUORUM": "two"}, "REDIS_SENTINEL_QUORUM must be a number"),
-            ({"REDIS_SENTINEL_HOST": "a;b"}, "REDIS_SENTINEL_HOST must be a list of hosts"),
+            ({"REDIS_SENTINEL_HOST": "a|b"}, "REDIS_SENTINEL_HOST must be a list of hosts"),
             ({"REDIS_NODES": "a b c", "REDIS_CLUSTER_CREATOR": "yes"}, "need 6 hosts"),
         ]:
             with self.subTest(env):
