@@ -12,6 +12,7 @@ const LAYERS: &[&[&str]] = &[
     &["acl"],
     &["config"],
     &["face"],
+    &["certificates"],
     &["saver", "store"],
     &["journal", "changes"],
     &["rdb"],

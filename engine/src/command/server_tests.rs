@@ -372,7 +372,8 @@ fn waitaof_fails_when_appendonly_is_disabled() {
     send(&mut engine, b, NOW, "CONFIG SET appendonly no");
     assert_eq!(
         wait(&mut engine, a, NOW),
-        "-ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
+        // (The reply to SET has waited for the disk, too.)
+        "+OK -ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
     );
     assert_eq!(send(&mut engine, a, NOW, "GET a"), "$1 1");
 }
