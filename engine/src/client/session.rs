@@ -465,7 +465,9 @@ impl Session {
             Some(Blocked::Keys(waiting)) => waiting.request.len() + waiting.keys.len() * 64,
             _ => 0,
         };
-        size_of::<Session>()
+        // About the size of the struct, but a constant: every release is to evict the same keys when it plays a recording.
+        const FIXED_BYTES: usize = 592;
+        FIXED_BYTES
             + self.out.memory()
             + self.request_memory()
             + self.multi.as_ref().map_or(0, |multi| multi.queue_bytes)
