@@ -120,7 +120,7 @@ fn payload_with_a_hub_is_repaired() {
     assert!(
         server
             .conn()
-            .cmd(&[b"RESTORE", &b"v"[..], b"0", &payload])
+            .cmd(&[&b"RESTORE"[..], b"v", b"0", &payload])
             .is_ok()
     );
     assert_usable(&server, TOO_MANY_FOR_REDIS);
