@@ -43,7 +43,7 @@ use sha1::{Digest, Sha1};
 pub const SLICE: u32 = 100_000;
 
 /// Memory limit of one interpreter in bytes: a script that needs more fails. It must stay some megabytes above
-/// `LUAI_MAXMEMORY` in `lua/`.
+/// `LUAI_MAXMEMORY` in `engine/lua/`.
 pub const MEMORY_LIMIT: usize = 1 << 30;
 
 /// The SHA-1 of a script, in hexadecimal digits.

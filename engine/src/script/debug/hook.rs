@@ -21,7 +21,7 @@ use crate::script::vm::{Event, Process};
 use crate::script::{SLICE, TIMEOUT, sandbox};
 
 unsafe extern "C-unwind" {
-    /// Like `lua_topointer`, but the same in each run: see `lua/README.md`.
+    /// Like `lua_topointer`, but the same in each run: see `engine/lua/README.md`.
     fn lua_toserial(state: *mut ffi::lua_State, index: c_int) -> *const core::ffi::c_void;
 }
 

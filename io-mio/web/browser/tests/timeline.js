@@ -1,4 +1,4 @@
-// The pages that timeline/ writes, opened as files. They come from its example, and need no server.
+// The pages that io-mio/timeline/ writes, opened as files. They come from its example, and need no server.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
