@@ -169,7 +169,7 @@ impl<'a> Turn<'a> {
             self.step_exec(now);
             return true;
         }
-        if self.engine.parts.debug.reloading {
+        if self.engine.parts.debug.commands_held {
             return self.serve_only_links(now);
         }
         loop {
@@ -421,14 +421,14 @@ impl<'a> Turn<'a> {
                 let lends = item.len >= ADOPT_MIN_BYTES
                     && item.len == source.origin.bytes(self.reads).len();
                 if let (true, Origin::Kept(kept)) = (lends, &source.origin) {
-                    parts.keyspace.store.lend(kept.clone());
+                    parts.keyspace.store.set_request_buffer(kept.clone());
                 }
                 with_words(ranges, bytes, |words| {
                     let request = shape.request(words, canonical.then_some(bytes), hash);
                     execute::process(parts, &mut session, now, request);
                 });
                 if lends {
-                    parts.keyspace.store.end_loan();
+                    parts.keyspace.store.clear_request_buffer();
                 }
             }
             RequestKind::Inline { line } => match split_words(&bytes[..line]) {
@@ -459,7 +459,7 @@ impl<'a> Turn<'a> {
         self.end_request(now, at, session, (processed, reply_from));
     }
 
-    /// Finds out what has become of a request, before which so many commands were `processed`.
+    /// Finds out what has become of a request. `processed` is the command count before it ran.
     #[inline(never)]
     fn end_request(
         &mut self,
@@ -489,13 +489,13 @@ impl<'a> Turn<'a> {
         let ran = (parts.stats.processed != processed || waits()).then_some(session.last_command);
         let since = (now.mono_us, reply_from);
         self.after_request(now, at, session, ran.flatten(), since);
-        self.wait_for_wishes(at);
+        self.wait_for_deferred_requests(at);
     }
 
-    /// Leaves a client's further requests to the next turn, if the engine has a wish to perform after this one. Else a
+    /// Leaves a client's further requests to the next turn, if the engine has a deferred request to perform after this one. Else a
     /// snapshot would have the writes that follow its BGSAVE, and INFO would not know of it.
     #[inline]
-    fn wait_for_wishes(&mut self, at: usize) {
+    fn wait_for_deferred_requests(&mut self, at: usize) {
         let parts = &mut self.engine.parts;
         if parts.pending.requests.is_empty() {
             return;
@@ -631,7 +631,7 @@ impl<'a> Turn<'a> {
         match at.filter(|_| !interrupted && !is_gone) {
             Some(at) => {
                 self.after_request(now, at, session, ran, since);
-                self.wait_for_wishes(at);
+                self.wait_for_deferred_requests(at);
             }
             None if is_gone => self.engine.release_session(session),
             None => {

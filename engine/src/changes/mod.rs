@@ -97,7 +97,7 @@ pub struct ChangeLog {
     has_gap: bool,
     encoded: Vec<u8>,
     /// The unsigned change of a transaction or script, while other clients are served in its middle.
-    aside: Option<Unsigned>,
+    suspended: Option<Unsigned>,
     /// The next change has ended after this time, although its commands have the time at which it began.
     not_before_us: u64,
 }
@@ -122,7 +122,7 @@ impl ChangeLog {
             now_us,
             has_gap: false,
             encoded: Vec::new(),
-            aside: None,
+            suspended: None,
             not_before_us: 0,
         }
     }
@@ -203,10 +203,10 @@ impl ChangeLog {
         self.whole = self.bytes.len();
     }
 
-    /// Until [`ChangeLog::take_up`], changes come before the commands that wait for their signature.
-    pub(crate) fn set_aside(&mut self) {
+    /// Until [`ChangeLog::resume`], changes come before the commands that wait for their signature.
+    pub(crate) fn suspend(&mut self) {
         if core::mem::take(&mut self.is_unsigned) {
-            self.aside = Some(Unsigned {
+            self.suspended = Some(Unsigned {
                 bytes: self.bytes.split_off(self.whole),
                 scripts: core::mem::take(&mut self.scripts),
             });
@@ -215,10 +215,10 @@ impl ChangeLog {
         }
     }
 
-    /// Goes on with the change that was set aside.
-    pub(crate) fn take_up(&mut self) {
+    /// Goes on with the change that was suspended.
+    pub(crate) fn resume(&mut self) {
         self.not_before_us = self.now_us;
-        if let Some(Unsigned { bytes, scripts }) = self.aside.take() {
+        if let Some(Unsigned { bytes, scripts }) = self.suspended.take() {
             self.bytes.extend(bytes);
             (self.is_unsigned, self.scripts) = (true, scripts);
             self.authors.fill(0);
@@ -227,7 +227,7 @@ impl ChangeLog {
 
     /// Drops the commands that wait for their signature.
     pub(crate) fn discard(&mut self) {
-        self.aside = None;
+        self.suspended = None;
         if core::mem::take(&mut self.is_unsigned) {
             self.bytes.truncate(self.whole);
             self.scripts.clear();

@@ -20,7 +20,10 @@ use crate::face::ConnId;
 pub use census::Census;
 pub use events::{KeyEvent, KeyEvents, Publication};
 pub use invariants::check_indexes;
-pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitWish, alert};
+pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
+// Its released name.
+#[doc(hidden)]
+pub use session::WaitCondition as WaitWish;
 pub use subscriptions::{Channels, Scope, Subscriptions};
 pub use waits::{Null, WaitKind, Waiting, Waits};
 pub use watch::{Watched, Watches};

@@ -9,6 +9,7 @@ use super::waits::Waiting;
 use super::watch::Watched;
 use super::weights::Weight;
 use crate::acl::UserId;
+use crate::config::Config;
 use crate::face::{Address, ConnId, Listener, Now};
 use crate::resp::{Arg, Output, Partial};
 use crate::value::hashtable::prefetch_lines;
@@ -92,13 +93,36 @@ pub struct Multi {
 
 /// The condition of a WAIT or WAITAOF.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct WaitWish {
+pub struct WaitCondition {
     /// Replicated up to this journal offset.
     pub offset: u64,
     /// By at least this many replicas.
     pub replicas: i64,
     /// WAITAOF: durable on the replicas' disks, and if true, on ours, too.
     pub on_disk: Option<bool>,
+}
+
+impl WaitCondition {
+    /// The error if it waits for the local append-only file, and that is disabled.
+    pub(crate) fn error(&self, config: &Config) -> Option<&'static str> {
+        (self.on_disk == Some(true) && !config.appendonly).then_some(
+            "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
+        )
+    }
+
+    /// Whether this state is what the client waits for.
+    pub(crate) fn is_met(&self, (ours, replicas): (bool, i64)) -> bool {
+        replicas >= self.replicas && (ours || self.on_disk != Some(true))
+    }
+
+    /// Replies this state.
+    pub(crate) fn answer(&self, (ours, replicas): (bool, i64), out: &mut Output) {
+        if self.on_disk.is_some() {
+            out.array(2);
+            out.int(ours.into());
+        }
+        out.int(replicas);
+    }
 }
 
 /// What a blocked session waits for.
@@ -109,7 +133,7 @@ pub enum Blocked {
     /// WAIT or WAITAOF.
     Wait {
         /// The condition.
-        wish: WaitWish,
+        wish: WaitCondition,
         /// When it times out and returns the current count, in monotonic microseconds.
         until_us: Option<u64>,
     },
@@ -265,7 +289,7 @@ pub struct Session {
     /// CLIENT IMPORT-SOURCE.
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
-    pub goes_elsewhere: bool,
+    pub follows_redirects: bool,
     /// Its memory, as last tracked.
     pub(super) weight: Weight,
 }
@@ -333,7 +357,7 @@ impl Session {
             is_held_up: false,
             long_write_at: u64::MAX,
             imports: false,
-            goes_elsewhere: false,
+            follows_redirects: false,
             last_command: None,
             last_offset: 0,
             above_soft_limit_since_ms: None,

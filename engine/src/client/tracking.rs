@@ -235,9 +235,15 @@ impl Tracking {
         }
     }
 
+    #[doc(hidden)]
+    #[deprecated = "use `touch_by_server`"]
+    pub fn touch_by_nobody(&mut self, key: &[u8]) {
+        self.touch_by_server(key);
+    }
+
     /// A key was changed by the server itself: it expired or was evicted.
     #[inline]
-    pub fn touch_by_nobody(&mut self, key: &[u8]) {
+    pub fn touch_by_server(&mut self, key: &[u8]) {
         if self.on && !planted::is(Bug::KeepsCachesAtExpiry) {
             self.record_change(key, 0);
         }
@@ -486,7 +492,7 @@ mod tests {
         tracking.set_current(1);
         tracking.touch(b"a");
         tracking.touch(b"b");
-        tracking.touch_by_nobody(b"b");
+        tracking.touch_by_server(b"b");
         let spared = Listener {
             skips_own: true,
             limits: None,

@@ -115,12 +115,18 @@ impl Watches {
         self.tracking.touch(key);
     }
 
+    #[doc(hidden)]
+    #[deprecated = "use `touch_by_server`"]
+    pub fn touch_by_nobody(&mut self, db: usize, key: &[u8]) {
+        self.touch_by_server(db, key);
+    }
+
     /// A key was deleted by the server itself: it expired or was evicted.
     #[inline]
-    pub fn touch_by_nobody(&mut self, db: usize, key: &[u8]) {
+    pub fn touch_by_server(&mut self, db: usize, key: &[u8]) {
         self.touch_in_database(db, key);
         self.waits.touch(db, key);
-        self.tracking.touch_by_nobody(key);
+        self.tracking.touch_by_server(key);
     }
 
     /// A key changed together with its whole database; blocked clients and caches are informed separately.

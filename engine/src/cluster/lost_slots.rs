@@ -2,7 +2,7 @@
 //!
 //! They are deleted, here and on the replicas, if the new owner is of another shard. One of our shard may have been elected
 //! without them: in a replication group it then fetches them before it serves. We may hear of its claim from a third node,
-//! and not know its shard, or only the one that it had before. So in doubt the keys stay until it has spoken itself.
+//! and not know its shard, or only the one that it had before. So in doubt the keys stay until that node names its shard.
 
 use super::bus::{Extension, Header, MessageFlags};
 use super::ledger::Stage;

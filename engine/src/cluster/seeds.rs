@@ -15,7 +15,7 @@ use alloc::vec::Vec;
 
 /// Milliseconds between two searches, and the most that one may take.
 const PERIOD_MS: u64 = 1000;
-const PATIENCE_MS: u64 = 5000;
+const ANSWER_WAIT_MS: u64 = 5000;
 
 /// The most members that one search looks for by name.
 const MOST_MEMBERS: usize = 16;
@@ -47,7 +47,7 @@ impl Cluster {
         self.search.next_ms = now.mono_ms() + PERIOD_MS;
         for (conn, name) in core::mem::take(&mut self.search.links) {
             match self.links.get(&conn) {
-                Some(link) if now.mono_ms() - link.created.mono < PATIENCE_MS => {
+                Some(link) if now.mono_ms() - link.created.mono < ANSWER_WAIT_MS => {
                     self.search.links.push((conn, name))
                 }
                 _ => self.close(conn),

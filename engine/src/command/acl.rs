@@ -10,7 +10,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
-use crate::exec::requests::Wish;
+use crate::exec::requests::DeferredRequest;
 use crate::exec::table::category;
 use crate::exec::{execute, permission, revocation};
 use crate::face::LogLevel;
@@ -291,7 +291,7 @@ fn request_acl_file(s: &mut Server<'_>, save: bool) -> Outcome {
     s.parts
         .pending
         .requests
-        .push_back(Wish::AclFile { conn, save });
+        .push_back(DeferredRequest::AclFile { conn, save });
     if s.session.is(alert::MULTI | alert::TRUSTED) {
         // A transaction cannot wait for the file; failures appear in the log.
         s.session.out.ok();

@@ -219,7 +219,7 @@ pub(crate) fn import_source(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `CLIENT CAPA capability [capability …]`, of Valkey 8.0. Unknown capabilities are ignored.
 /// <https://valkey.io/commands/client-capa/>
 pub(crate) fn capa(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    s.session.goes_elsewhere |= args[2..]
+    s.session.follows_redirects |= args[2..]
         .iter()
         .any(|c| c.eq_ignore_ascii_case(b"redirect"));
     s.session.out.ok();
@@ -260,13 +260,15 @@ pub(crate) fn unblock(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         done = true;
     } else if let Some(conn) = conn
         && let Some(session) = parts.sessions.clients.get_mut(conn)
-        && let Some(Blocked::Wait { wish, .. }) = session.blocked.as_deref()
+        && let Some(Blocked::Wait {
+            wish: condition, ..
+        }) = session.blocked.as_deref()
     {
         if with_error {
             parts.fail(conn, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
         } else {
-            let state = wish.state(&parts.replication, &parts.persistence);
-            wish.answer(state, &mut session.out);
+            let state = super::wait_state(condition, &parts.replication, &parts.persistence);
+            condition.answer(state, &mut session.out);
             parts.unblock(conn);
         }
         done = true;

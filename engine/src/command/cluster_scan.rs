@@ -112,7 +112,7 @@ fn scan(
     }
     for key in &due {
         let key = d.key(key);
-        d.seek(key);
+        d.lookup_no_stats(key);
     }
     (position, found)
 }

@@ -14,7 +14,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::config_confirmation::waits_for_runtime;
 use crate::exec::parts::{Parts, Server, condition};
-use crate::exec::requests::{Told, Wish};
+use crate::exec::requests::{DeferredRequest, PendingConfigChange};
 use crate::exec::{evict, permission};
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
 
@@ -199,7 +199,10 @@ pub(crate) fn apply_changes(
         .push_back(Effect::Reconfigured { names });
     // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
     parts.update_conditions();
-    parts.pending.requests.push_back(Wish::Reconfigure);
+    parts
+        .pending
+        .requests
+        .push_back(DeferredRequest::Reconfigure);
     if changed.contains(&"maxmemory") {
         let (limit, used) = (parts.config.maxmemory, evict::used(parts));
         if limit > 0 && limit < used {
@@ -217,7 +220,7 @@ pub(crate) fn apply_changes(
         parts.acl.set_default_password(&parts.config.requirepass);
         permission::settle_all(parts, current);
     }
-    parts.pending.config_changes.push_back(Told {
+    parts.pending.config_changes.push_back(PendingConfigChange {
         conn,
         names: changed,
         before,
@@ -251,7 +254,7 @@ pub(crate) fn begin_rewrite(s: &mut Server<'_>, all: bool) -> Outcome {
     s.parts
         .pending
         .requests
-        .push_back(Wish::RewriteConfig { conn, all });
+        .push_back(DeferredRequest::RewriteConfig { conn, all });
     if s.session.is(alert::MULTI) || s.session.is(alert::TRUSTED) {
         // A transaction cannot wait for the file; failures appear in the log.
         s.session.out.ok();

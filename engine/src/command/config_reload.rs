@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use super::config::apply_changes;
 use crate::config::{Config, Directive, ReplicaOf};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::requests::Told;
+use crate::exec::requests::PendingConfigChange;
 use crate::face::{Effect, LogLevel};
 
 /// Applies the directives in `names` with their values in `fresh`.
@@ -67,7 +67,7 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
             .pending
             .outbox
             .push_back(Effect::Reconfigured { names });
-        parts.pending.config_changes.push_back(Told {
+        parts.pending.config_changes.push_back(PendingConfigChange {
             conn: None,
             names: Vec::new(),
             before: None,

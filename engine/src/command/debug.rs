@@ -20,7 +20,7 @@ use crate::data::help::write_help;
 use crate::data::object;
 use crate::data::string::integer;
 use crate::exec::parts::{Server, condition};
-use crate::exec::requests::{ReloadSource, Wish};
+use crate::exec::requests::{DeferredRequest, ReloadSource};
 use crate::face::{Crash, Effect, LogLevel};
 use crate::resp::Output;
 use crate::snapshot::digest;
@@ -417,8 +417,8 @@ fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
     s.parts
         .pending
         .requests
-        .push_back(Wish::Reload { conn, source });
-    s.parts.debug.reloading = true;
+        .push_back(DeferredRequest::Reload { conn, source });
+    s.parts.debug.commands_held = true;
     client::block(s, Blocked::Reload);
     Ok(())
 }

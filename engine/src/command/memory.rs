@@ -168,7 +168,7 @@ pub(crate) fn usage(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     }
     let key = d.key(args[2]);
-    match d.seek(key) {
+    match d.lookup_no_stats(key) {
         None => d.out.null(),
         Some(place) => {
             let entry = d.keyspace.store.entry(d.db, place);

@@ -42,6 +42,7 @@ pub(crate) use cluster_trim::slots_to_trim;
 pub(crate) use config::reconfigured;
 pub(crate) use config_reload::reload as reload_config;
 pub(crate) use metrics::render as metrics;
+pub(crate) use replication::wait_state;
 
 // Their paths in the first release.
 pub use crate::data::limits::{hash_limits, list_limits, zset_limits};

@@ -8,7 +8,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
 use crate::exec::moves::retirement;
 use crate::exec::parts::{Parts, Server, condition};
-use crate::exec::requests::Wish;
+use crate::exec::requests::DeferredRequest;
 use crate::face::LogLevel;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
@@ -17,7 +17,8 @@ const SAVING: CommandError = CommandError::fixed("ERR Background save already in
 fn saving(parts: &Parts) -> bool {
     parts.persistence.snapshotting()
         || parts.persistence.has_promised_save()
-        || (parts.pending.requests.iter()).any(|wish| matches!(wish, Wish::Bgsave | Wish::Save))
+        || (parts.pending.requests.iter())
+            .any(|request| matches!(request, DeferredRequest::Bgsave | DeferredRequest::Save))
 }
 
 /// Whether Redis would be suspended by a snapshot now: that of SAVE or FLUSHALL. If so, the client is blocked, and its
@@ -36,7 +37,7 @@ fn block_during_save(s: &mut Server<'_>) -> bool {
 fn rewriting(parts: &Parts) -> bool {
     parts.persistence.rewriting()
         || parts.persistence.rewrite_is_imminent()
-        || parts.pending.requests.contains(&Wish::Rewrite)
+        || parts.pending.requests.contains(&DeferredRequest::Rewrite)
 }
 
 /// `SAVE`. Replies when the file is in place; other clients are served meanwhile.
@@ -48,7 +49,7 @@ pub(crate) fn save(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     if saving(s.parts) {
         return Err(SAVING);
     }
-    s.parts.pending.requests.push_back(Wish::Save);
+    s.parts.pending.requests.push_back(DeferredRequest::Save);
     if s.session.is(alert::MULTI) || s.session.is(alert::TRUSTED) {
         s.session.out.ok();
     } else {
@@ -85,7 +86,7 @@ pub(crate) fn bgsave(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.session.out.simple("Background saving scheduled");
         return Ok(());
     }
-    parts.pending.requests.push_back(Wish::Bgsave);
+    parts.pending.requests.push_back(DeferredRequest::Bgsave);
     s.session.out.simple("Background saving started");
     Ok(())
 }
@@ -93,11 +94,14 @@ pub(crate) fn bgsave(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `BGSAVE CANCEL`
 fn cancel(s: &mut Server<'_>) -> Outcome {
     let parts = &mut *s.parts;
-    let wished = parts.pending.requests.contains(&Wish::Bgsave);
-    parts.pending.requests.retain(|wish| *wish != Wish::Bgsave);
+    let requested = parts.pending.requests.contains(&DeferredRequest::Bgsave);
+    parts
+        .pending
+        .requests
+        .retain(|request| *request != DeferredRequest::Bgsave);
     if parts.persistence.cancel_promised_save() {
         s.session.out.simple("Background saving cancelled");
-    } else if wished || parts.persistence.saving_in_background() {
+    } else if requested || parts.persistence.saving_in_background() {
         parts.persistence.abort_save();
         let text = "Background saving will be aborted due to user request";
         parts.log(LogLevel::Notice, text);
@@ -134,7 +138,7 @@ pub(crate) fn bgrewriteaof(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             .simple("Background append only file rewriting scheduled");
         return Ok(());
     }
-    parts.pending.requests.push_back(Wish::Rewrite);
+    parts.pending.requests.push_back(DeferredRequest::Rewrite);
     s.session
         .out
         .simple("Background append only file rewriting started");
@@ -150,22 +154,22 @@ pub(crate) fn lastsave(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 
 /// `SHUTDOWN [NOSAVE|SAVE] [NOW] [FORCE] [SAFE] [FAILOVER] [ABORT]`. <https://redis.io/commands/shutdown/>
 pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (mut wish, mut handover) = (ShutdownFlags::default(), SlotHandover::default());
+    let (mut options, mut handover) = (ShutdownFlags::default(), SlotHandover::default());
     let mut abort = false;
     for word in &args[1..] {
         let is = |name: &[u8]| word.eq_ignore_ascii_case(name);
         match () {
-            () if is(b"nosave") => wish.nosave = true,
-            () if is(b"save") => wish.save = true,
-            () if is(b"now") => wish.now = true,
-            () if is(b"force") => wish.force = true,
+            () if is(b"nosave") => options.nosave = true,
+            () if is(b"save") => options.save = true,
+            () if is(b"now") => options.now = true,
+            () if is(b"force") => options.force = true,
             () if is(b"safe") => handover.safe = true,
             () if is(b"failover") => handover.failover = true,
             () if is(b"abort") => abort = true,
             () => return Err(CommandError::SYNTAX),
         }
     }
-    if (abort && args.len() > 2) || (wish.nosave && wish.save) {
+    if (abort && args.len() > 2) || (options.nosave && options.save) {
         return Err(CommandError::SYNTAX);
     }
     if abort {
@@ -173,7 +177,10 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         if !s.parts.pauses.shutting_down && !is_due {
             return Err(CommandError::fixed("ERR No shutdown in progress."));
         }
-        s.parts.pending.requests.push_back(Wish::AbortShutdown);
+        s.parts
+            .pending
+            .requests
+            .push_back(DeferredRequest::AbortShutdown);
         s.session.out.ok();
         return Ok(());
     }
@@ -187,16 +194,16 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR Command not allowed inside a transaction",
         ));
     }
-    if !wish.nosave
+    if !options.nosave
         && let Some(busy) = s.parts.suspended.busy()
     {
         return Err(busy);
     }
     if s.parts.is(condition::LOADING) {
-        wish.nosave = true;
+        options.nosave = true;
     }
-    if !retirement::begin(s.parts, s.now, (wish, handover), false) {
-        (s.parts.pending.requests).push_back(Wish::Shutdown(wish.into()));
+    if !retirement::begin(s.parts, s.now, (options, handover), false) {
+        (s.parts.pending.requests).push_back(DeferredRequest::Shutdown(options.into()));
     }
     s.session.blocked = Some(Box::new(Blocked::Shutdown));
     s.parts.sessions.blocked.push(s.session.conn);
@@ -207,6 +214,6 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn flushall(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let databases = 0..s.parts.keyspace.store.databases().len();
     flush(&mut s.parts.data(s.session, s.now, None), args, databases)?;
-    s.parts.pending.requests.push_back(Wish::Emptied);
+    s.parts.pending.requests.push_back(DeferredRequest::Emptied);
     Ok(())
 }

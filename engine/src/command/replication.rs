@@ -4,10 +4,9 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
-use crate::client::{Blocked, WaitWish, alert};
+use crate::client::{Blocked, WaitCondition, alert};
 use crate::cluster::Cluster;
 use crate::cluster::ledger;
-use crate::config::Config;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
@@ -19,7 +18,7 @@ use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
     mark_text, meant_node,
 };
-use crate::resp::{Output, is_host};
+use crate::resp::is_host;
 use crate::store::ItemMeta;
 use crate::value::number::parse_i64;
 
@@ -299,13 +298,13 @@ pub(crate) fn wait(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
              not propagated.",
         ));
     }
-    let wish = WaitWish {
+    let condition = WaitCondition {
         offset: s.session.last_offset,
         replicas: integer(args[1])?,
         on_disk: None,
     };
     let until_us = crate::data::waiting::timeout_milliseconds(args[2], s.now)?;
-    wait_for(s, wish, until_us)
+    wait_for(s, condition, until_us)
 }
 
 /// `WAITAOF numlocal numreplicas timeout`. <https://redis.io/commands/waitaof/>
@@ -330,74 +329,54 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
              local and are not propagated.",
         ));
     }
-    let wish = WaitWish {
+    let condition = WaitCondition {
         offset: s.session.last_offset,
         replicas,
         on_disk: Some(local),
     };
-    if let Some(error) = wish.vain(&s.parts.config) {
+    if let Some(error) = condition.error(&s.parts.config) {
         return Err(CommandError::fixed(error));
     }
-    wait_for(s, wish, until_us)
+    wait_for(s, condition, until_us)
 }
 
-fn wait_for(s: &mut Server<'_>, wish: WaitWish, until_us: Option<u64>) -> Outcome {
+fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>) -> Outcome {
     if core::mem::take(&mut s.session.has_forwarded_writes) {
         return Err(CommandError::fixed(
             "ERR This node cannot wait for writes that it has forwarded: use min-replicas-to-ack",
         ));
     }
-    let state = wish.state(&s.parts.replication, &s.parts.persistence);
+    let state = wait_state(&condition, &s.parts.replication, &s.parts.persistence);
     // Blocking in a transaction or script would block all other clients.
     let may_wait = s.session.alerts & (alert::MULTI | alert::TRUSTED) == 0;
-    if wish.fulfilled(state) || !may_wait {
-        wish.answer(state, &mut s.session.out);
+    if condition.is_met(state) || !may_wait {
+        condition.answer(state, &mut s.session.out);
         return Ok(());
     }
     s.parts.replication.request_acks();
-    s.session.blocked = Some(Box::new(Blocked::Wait { wish, until_us }));
+    s.session.blocked = Some(Box::new(Blocked::Wait {
+        wish: condition,
+        until_us,
+    }));
     s.parts.sessions.blocked.push(s.session.conn);
     Ok(())
 }
 
-impl WaitWish {
-    /// WAIT: false, and how many replicas have acknowledged the offset. WAITAOF: whether our own append-only file is
-    /// synced up to it, and how many replicas have synced theirs.
-    pub(crate) fn state(
-        &self,
-        replication: &Replication,
-        persistence: &Persistence,
-    ) -> (bool, i64) {
-        match self.on_disk {
-            None => (false, replication.acked_replicas(self.offset) as i64),
-            Some(_) => {
-                let synced = persistence.synced_offset();
-                let ours = synced.is_some_and(|synced| {
-                    synced >= self.offset || planted::is(Bug::CountsUnsyncedLog)
-                });
-                (ours, replication.synced_replicas(self.offset) as i64)
-            }
+/// WAIT: false, and how many replicas have acknowledged the offset. WAITAOF: whether our own append-only file is synced
+/// up to it, and how many replicas have synced theirs.
+pub(crate) fn wait_state(
+    condition: &WaitCondition,
+    replication: &Replication,
+    persistence: &Persistence,
+) -> (bool, i64) {
+    let offset = condition.offset;
+    match condition.on_disk {
+        None => (false, replication.acked_replicas(offset) as i64),
+        Some(_) => {
+            let synced = persistence.synced_offset();
+            let ours = synced
+                .is_some_and(|synced| synced >= offset || planted::is(Bug::CountsUnsyncedLog));
+            (ours, replication.synced_replicas(offset) as i64)
         }
-    }
-
-    /// The error if it waits for the local append-only file, and that is disabled.
-    pub(crate) fn vain(&self, config: &Config) -> Option<&'static str> {
-        (self.on_disk == Some(true) && !config.appendonly).then_some(
-            "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
-        )
-    }
-
-    /// Whether this state is what the client waits for.
-    pub(crate) fn fulfilled(&self, (ours, replicas): (bool, i64)) -> bool {
-        replicas >= self.replicas && (ours || self.on_disk != Some(true))
-    }
-
-    /// Replies this state.
-    pub(crate) fn answer(&self, (ours, replicas): (bool, i64), out: &mut Output) {
-        if self.on_disk.is_some() {
-            out.array(2);
-            out.int(ours.into());
-        }
-        out.int(replicas);
     }
 }

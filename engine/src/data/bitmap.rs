@@ -55,7 +55,7 @@ pub(crate) fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     };
     let key = d.first_key(args[1]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let (len, old) = match found {
         Some(place) => {
             let text = d.string(place)?;
@@ -87,7 +87,7 @@ fn with_string<R>(
     look: impl FnOnce(&[u8]) -> R,
 ) -> Result<Option<R>, CommandError> {
     let key = d.first_key(key);
-    match d.look(key) {
+    match d.lookup_read(key) {
         Some(place) => Ok(Some(look(&d.string(place)?))),
         None => Ok(None),
     }
@@ -179,7 +179,7 @@ pub(crate) fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => return Err(CommandError::SYNTAX),
     };
-    let found = d.look(d.first_key(args[1]));
+    let found = d.lookup_read(d.first_key(args[1]));
     let text = found.map(|place| d.string(place)).transpose()?;
     let text = text.filter(|_| start >= 0 || end >= 0 || start <= end);
     let Some((bits, text)) =
@@ -220,7 +220,7 @@ pub(crate) fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         _ => return Err(CommandError::SYNTAX),
     };
-    let Some(place) = d.look(d.first_key(args[1])) else {
+    let Some(place) = d.lookup_read(d.first_key(args[1])) else {
         d.out.int(if one { -1 } else { 0 });
         return Ok(());
     };
@@ -277,7 +277,7 @@ pub(crate) fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut there: SmallVec<[Option<Key<'_>>; 8]> = SmallVec::new();
     for name in names {
         let key = d.key(name);
-        let found = d.look(key);
+        let found = d.lookup_read(key);
         if let Some(place) = found {
             d.string(place)?;
         }
@@ -483,7 +483,7 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
         ));
     }
     let key = d.first_key(args[1]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let len = match found {
         Some(place) => d.string(place)?.len(),
         None => 0,

@@ -40,7 +40,7 @@ pub(crate) fn read<'d, C: Collection>(
     key: &[u8],
 ) -> Result<Reading<'d, C>, CommandError> {
     let key = d.first_key(key);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     let Keyspace { store, random, .. } = &mut *d.keyspace;
     let (out, db) = (&mut *d.out, &d.db);
     let value = match found {
@@ -59,7 +59,7 @@ pub(crate) fn find<C: Collection>(
     d: &mut Data<'_>,
     key: Key<'_>,
 ) -> Result<Option<Place>, CommandError> {
-    match d.look_to_write_with(key, |value, _| of::<C>(value).is_ok()) {
+    match d.lookup_write_with(key, |value, _| of::<C>(value).is_ok()) {
         Some((_, false)) => Err(CommandError::WRONG_TYPE),
         found => Ok(found.map(|(place, _)| place)),
     }

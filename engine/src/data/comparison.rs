@@ -74,7 +74,7 @@ pub(crate) fn digest_text(bytes: &[u8]) -> [u8; DIGEST_LEN] {
 /// `DIGEST key`. <https://redis.io/commands/digest/>
 pub(crate) fn digest(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    match d.look(key) {
+    match d.lookup_read(key) {
         Some(place) => {
             let digest = digest_text(&d.string(place)?);
             d.out.bulk(&digest);
@@ -97,8 +97,8 @@ pub(crate) fn delex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let key = d.first_key(args[1]);
     let found = match condition {
-        Some(_) => d.look(key),
-        None => d.look_to_write(key),
+        Some(_) => d.lookup_read(key),
+        None => d.lookup_write(key),
     };
     let Some(place) = found else {
         d.out.int(0);
@@ -127,7 +127,7 @@ pub(crate) fn delex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `DELIFEQ key value`. <https://valkey.io/commands/delifeq/>
 pub(crate) fn delifeq(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let equal = match d.look_to_write(key) {
+    let equal = match d.lookup_write(key) {
         Some(place) => (*d.string(place)? == *args[2]).then_some(place),
         None => None,
     };

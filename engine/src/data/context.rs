@@ -95,8 +95,8 @@ impl Data<'_> {
 
     /// Looks up a key to read it: counts a hit or miss, and records the use.
     #[inline]
-    pub fn look(&mut self, key: Key<'_>) -> Option<Place> {
-        let found = self.look_to_write(key);
+    pub fn lookup_read(&mut self, key: Key<'_>) -> Option<Place> {
+        let found = self.lookup_write(key);
         match found {
             Some(_) => self.stats.hits += 1,
             None => self.missed(key),
@@ -111,8 +111,8 @@ impl Data<'_> {
 
     /// Looks up a key to inspect it: counts a hit or miss, but records no use.
     #[inline]
-    pub fn peek(&mut self, key: Key<'_>) -> Option<Place> {
-        let found = self.seek(key);
+    pub fn lookup_no_touch(&mut self, key: Key<'_>) -> Option<Place> {
+        let found = self.lookup_no_stats(key);
         match found {
             Some(_) => self.stats.hits += 1,
             None => self.missed(key),
@@ -138,7 +138,7 @@ impl Data<'_> {
 
     #[inline(never)]
     fn notify_unless_found(&mut self, db: usize, key: Key<'_>) {
-        if self.seek_in(db, key).is_none() {
+        if self.lookup_no_stats_in(db, key).is_none() {
             self.notify_new(db, key);
         }
     }
@@ -151,18 +151,18 @@ impl Data<'_> {
 
     /// Looks up a key to change its value: records the use, but counts no hit or miss.
     #[inline]
-    pub fn look_to_write(&mut self, key: Key<'_>) -> Option<Place> {
-        Some(self.look_to_write_with(key, |_, _| ())?.0)
+    pub fn lookup_write(&mut self, key: Key<'_>) -> Option<Place> {
+        Some(self.lookup_write_with(key, |_, _| ())?.0)
     }
 
-    /// Like [`Data::look`], and has `reply` read the value, which need not be found again by its place.
+    /// Like [`Data::lookup_read`], and has `reply` read the value, which need not be found again by its place.
     #[inline(always)]
-    pub(crate) fn look_with<R>(
+    pub(crate) fn lookup_read_with<R>(
         &mut self,
         key: Key<'_>,
         reply: impl FnOnce(ValueRef<'_>, &mut Output) -> R,
     ) -> Option<R> {
-        let found = self.look_to_write_with(key, reply);
+        let found = self.lookup_write_with(key, reply);
         match found {
             Some(_) => self.stats.hits += 1,
             None => self.missed(key),
@@ -170,16 +170,16 @@ impl Data<'_> {
         Some(found?.1)
     }
 
-    /// The same for [`Data::look_to_write`].
+    /// The same for [`Data::lookup_write`].
     #[inline(always)]
-    pub(crate) fn look_to_write_with<R>(
+    pub(crate) fn lookup_write_with<R>(
         &mut self,
         key: Key<'_>,
         read: impl FnOnce(ValueRef<'_>, &mut Output) -> R,
     ) -> Option<(Place, R)> {
         let (db, now) = (self.db, self.now);
         let (place, entry) = if !self.touches || is_lfu(self.config) {
-            let place = self.seek_and_use(key)?;
+            let place = self.lookup_and_touch(key)?;
             (place, self.keyspace.store.entry(db, place))
         } else {
             let (place, entry) = self
@@ -196,8 +196,8 @@ impl Data<'_> {
     }
 
     #[inline(never)]
-    fn seek_and_use(&mut self, key: Key<'_>) -> Option<Place> {
-        let place = self.seek(key)?;
+    fn lookup_and_touch(&mut self, key: Key<'_>) -> Option<Place> {
+        let place = self.lookup_no_stats(key)?;
         self.used(place);
         Some(place)
     }
@@ -243,13 +243,13 @@ impl Data<'_> {
 
     /// Looks up a key without counting a hit or miss, and without recording a use.
     #[inline]
-    pub fn seek(&mut self, key: Key<'_>) -> Option<Place> {
-        self.seek_in(self.db, key)
+    pub fn lookup_no_stats(&mut self, key: Key<'_>) -> Option<Place> {
+        self.lookup_no_stats_in(self.db, key)
     }
 
-    /// Like [`Data::seek`], in another database.
+    /// Like [`Data::lookup_no_stats`], in another database.
     #[inline]
-    pub fn seek_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
+    pub fn lookup_no_stats_in(&mut self, db: usize, key: Key<'_>) -> Option<Place> {
         let (place, entry) = self.keyspace.store.find_entry(db, key)?;
         if self.is_due(entry.deadline()) {
             self.found_expired(db, key, place);

@@ -60,7 +60,7 @@ fn store(
 
 fn increment_by(d: &mut Data<'_>, args: &[&[u8]], by: i64) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let old = old_integer(d, found)?;
     let new = old.checked_add(by).ok_or(CommandError::fixed(
         "ERR increment or decrement would overflow",
@@ -96,7 +96,7 @@ pub(crate) fn decrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `INCRBYFLOAT key increment`. <https://redis.io/commands/incrbyfloat/>
 pub(crate) fn incrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let old = old_float(d, found)?;
     let by = LongDouble::parse(args[2]).ok_or(CommandError::NOT_FLOAT)?;
     let new = old + by;
@@ -306,7 +306,7 @@ fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
     let step = Step::parse((words.by_int, words), default, parse_i64, errors)?;
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let old = old_integer(d, found)?;
     let sum = step.add_to(old, words.saturate)?;
     if let Some((new, _)) = sum {
@@ -340,7 +340,7 @@ fn increx_float(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
     }
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let old = old_float(d, found)?;
     if !old.is_finite() {
         return Err(CommandError::fixed("ERR value cannot be Infinity"));

@@ -40,7 +40,7 @@ pub struct Effects {
     /// Whether a transaction or script is running, whose commands share one MULTI and EXEC.
     nested: bool,
     /// The commands of a transaction or script, while other clients are served in its middle.
-    aside: Option<Vec<(usize, Vec<u8>, Audience)>>,
+    suspended: Option<Vec<(usize, Vec<u8>, Audience)>>,
     /// What `wanted` becomes when the open transaction ends, if it stays as it is until then.
     wanted_after_close: Option<bool>,
 }
@@ -194,7 +194,7 @@ impl Effects {
 
     /// Whether a transaction is open.
     pub fn is_open(&self) -> bool {
-        self.nested || self.aside.is_some()
+        self.nested || self.suspended.is_some()
     }
 
     /// Whether the running command is a part of an open transaction.
@@ -202,27 +202,27 @@ impl Effects {
         self.nested
     }
 
-    /// Until [`Effects::take_up`], commands are no part of the open transaction, and are journalled before it.
-    pub(crate) fn set_aside(&mut self) {
+    /// Until [`Effects::resume`], commands are no part of the open transaction, and are journalled before it.
+    pub(crate) fn suspend(&mut self) {
         debug_assert!(self.nested);
-        (self.nested, self.aside) = (false, Some(core::mem::take(&mut self.commands)));
+        (self.nested, self.suspended) = (false, Some(core::mem::take(&mut self.commands)));
         if let Some(log) = &mut self.log {
-            log.set_aside();
+            log.suspend();
         }
     }
 
-    /// Goes on with the transaction that was set aside.
-    pub(crate) fn take_up(&mut self) {
+    /// Goes on with the transaction that was suspended.
+    pub(crate) fn resume(&mut self) {
         debug_assert!(self.commands.is_empty());
-        (self.nested, self.commands) = (true, self.aside.take().unwrap_or_default());
+        (self.nested, self.commands) = (true, self.suspended.take().unwrap_or_default());
         if let Some(log) = &mut self.log {
-            log.take_up();
+            log.resume();
         }
     }
 
     /// Whether the open transaction has effects that the journal gets when it ends.
     pub(crate) fn has_collected(&self) -> bool {
-        !self.aside.as_ref().unwrap_or(&self.commands).is_empty()
+        !self.suspended.as_ref().unwrap_or(&self.commands).is_empty()
     }
 
     /// Journals the rest of the open transaction like its beginning, whatever [`Effects::want`] says meanwhile.

@@ -82,7 +82,7 @@ fn set_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str)
         CommandError::text(format!("ERR invalid expire time in '{command}' command"))
     })?;
     let key = d.first_key(args[1]);
-    let Some(place) = d.look_to_write(key) else {
+    let Some(place) = d.lookup_write(key) else {
         d.out.int(0);
         return Ok(());
     };
@@ -138,7 +138,7 @@ pub(crate) fn pexpireat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// Replies the remaining time to live, or the deadline: -1 if the key has none, -2 if there is no key.
 fn reply_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit) -> Outcome {
     let key = d.first_key(args[1]);
-    let Some(place) = d.peek(key) else {
+    let Some(place) = d.lookup_no_touch(key) else {
         d.out.int(-2);
         return Ok(());
     };
@@ -184,7 +184,7 @@ pub(crate) fn pexpiretime(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn persist(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let expiring = d
-        .look_to_write(key)
+        .lookup_write(key)
         .filter(|&place| d.keyspace.store.entry(d.db, place).deadline().is_some());
     if let Some(place) = expiring {
         d.keyspace.store.set_deadline(d.db, key, place, None);

@@ -442,7 +442,9 @@ const MAX_UNNAMED: usize = 1000;
 
 /// Deletes expired fields, at most [`MAX_UNNAMED`], before a command picks random ones, and journals that.
 pub(crate) fn delete_all_expired_fields(d: &mut Data<'_>, key: Key<'_>) {
-    let Some(place) = d.seek(key) else { return };
+    let Some(place) = d.lookup_no_stats(key) else {
+        return;
+    };
     let before = d.due_before();
     let due = match collection::of::<Hash>(d.value(place)) {
         Ok(hash) => hash.due(before, MAX_UNNAMED),
@@ -484,7 +486,7 @@ pub(crate) fn delete_expired_fields<'a>(
             .also_because(Cause::Expiry, d.db, &[b"HDEL", key.bytes, field]);
     }
     d.stats.expired_fields += due.len() as u64;
-    d.keyspace.watches.touch_by_nobody(d.db, key.bytes);
+    d.keyspace.watches.touch_by_server(d.db, key.bytes);
     d.notify(NotifyEvents::HASH, "hexpired", key.bytes);
     collection::delete_if_empty::<Hash>(d, key, place);
     d.keyspace.store.find(d.db, key)

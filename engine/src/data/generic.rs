@@ -45,7 +45,7 @@ pub(crate) fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         // DEL also deletes, and counts, an expired key that is hidden.
         let found = match d.overdue == Overdue::Hide || d.config.import_mode {
             true => d.keyspace.store.find(d.db, key),
-            false => d.seek(key),
+            false => d.lookup_no_stats(key),
         };
         if let Some(place) = found {
             d.delete(key, place);
@@ -62,20 +62,20 @@ pub(crate) fn unlink(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `EXISTS key [key …]`. <https://redis.io/commands/exists/>
 pub(crate) fn exists(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    count_keys(d, args, |d, key| d.peek(key).is_some())
+    count_keys(d, args, |d, key| d.lookup_no_touch(key).is_some())
 }
 
 /// `TOUCH key [key …]`. <https://redis.io/commands/touch/>
 pub(crate) fn touch(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     // TOUCH records a use even after CLIENT NO-TOUCH.
     d.touches = true;
-    count_keys(d, args, |d, key| d.look(key).is_some())
+    count_keys(d, args, |d, key| d.lookup_read(key).is_some())
 }
 
 /// `TYPE key`. <https://redis.io/commands/type/>
 pub(crate) fn kind(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let name = match d.peek(key) {
+    let name = match d.lookup_no_touch(key) {
         Some(place) => d.value(place).type_name(),
         None => "none",
     };
@@ -111,7 +111,7 @@ pub(crate) fn randomkey(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
         }
         let key = entry.key().to_vec();
         let key = d.key(&key);
-        d.seek(key);
+        d.lookup_no_stats(key);
     }
 }
 
@@ -148,11 +148,11 @@ fn move_entry(d: &mut Data<'_>, from: Key<'_>, db: usize, to: Key<'_>, events: [
 /// RENAME and RENAMENX; returns whether the key was renamed.
 fn rename_to(d: &mut Data<'_>, args: &[&[u8]], only_new: bool) -> Result<bool, CommandError> {
     let (from, to) = (d.first_key(args[1]), d.key(args[2]));
-    d.seek(from).ok_or(CommandError::NO_SUCH_KEY)?;
+    d.lookup_no_stats(from).ok_or(CommandError::NO_SUCH_KEY)?;
     if from.bytes == to.bytes {
         return Ok(false);
     }
-    if d.seek(to).is_some() && only_new {
+    if d.lookup_no_stats(to).is_some() && only_new {
         return Ok(false);
     }
     move_entry(d, from, d.db, to, ["rename_from", "rename_to"]);
@@ -204,7 +204,7 @@ pub(crate) fn move_key(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(SAME_OBJECT);
     }
     let key = d.first_key(args[1]);
-    let moves = d.seek(key).is_some() && d.seek_in(db, key).is_none();
+    let moves = d.lookup_no_stats(key).is_some() && d.lookup_no_stats_in(db, key).is_none();
     if moves {
         move_entry(d, key, db, key, ["move_from", "move_to"]);
     }
@@ -238,7 +238,8 @@ pub(crate) fn copy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(SAME_OBJECT);
     }
     let (from, to) = (d.first_key(args[1]), d.key(args[2]));
-    let copies = d.look(from).is_some() && (d.seek_in(db, to).is_none() || replace);
+    let copies =
+        d.lookup_read(from).is_some() && (d.lookup_no_stats_in(db, to).is_none() || replace);
     let source: Option<Place> = d.keyspace.store.find(d.db, from).filter(|_| copies);
     if let Some(place) = source {
         // Both keys share large values until one of them changes.

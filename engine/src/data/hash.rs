@@ -38,7 +38,7 @@ fn live_fields<'d>(
 ) -> Result<(Option<Live<'d>>, &'d mut Output), CommandError> {
     if d.has_due_fields() {
         let key = d.first_key(args[1]);
-        let found = d.seek(key);
+        let found = d.lookup_no_stats(key);
         delete_expired_fields(d, key, found, args[2..].iter().copied());
     }
     let (hash, out, _) = live(d, args[1])?;

@@ -49,7 +49,7 @@ fn edit<R>(
 /// `PFADD key [element …]`. <https://redis.io/commands/pfadd/>
 pub(crate) fn pfadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let sparse = match found {
         Some(place) => encoding(d, place)? == Encoding::Sparse,
         None => true,
@@ -92,7 +92,7 @@ pub(crate) fn pfcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     let Some(place) = found else {
         d.out.int(0);
         return Ok(());
@@ -127,7 +127,7 @@ fn merged_registers(
     let (mut registers, mut dense) = (Box::new([0; REGISTERS]), false);
     for name in names {
         let key = d.key(name);
-        if let Some(place) = d.look(key) {
+        if let Some(place) = d.lookup_read(key) {
             dense |= encoding(d, place)? == Encoding::Dense;
             hll::merge_into(&mut registers, &d.string(place)?)?;
         }
@@ -139,7 +139,7 @@ fn merged_registers(
 pub(crate) fn pfmerge(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (registers, dense) = merged_registers(d, &args[1..])?;
     let key = d.first_key(args[1]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let most = d.config.hll_sparse_max_bytes as usize;
     edit(d, key, found, |bytes| {
         if dense {
@@ -167,7 +167,7 @@ pub(crate) fn pfdebug(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let key = d.key(args[2]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let Some(place) = found else {
         return Err(CommandError::fixed("ERR The specified key does not exist"));
     };

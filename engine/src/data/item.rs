@@ -132,8 +132,9 @@ pub(crate) fn deadline_at(d: &Data<'_>, place: Place) -> Option<u64> {
 }
 
 /// Looks up an item to read it, without recording a use. A value of another type is a miss, as for MGET.
-pub(crate) fn peek(d: &mut Data<'_>, key: Key<'_>) -> Option<Place> {
-    d.peek(key).filter(|place| d.string(*place).is_ok())
+pub(crate) fn lookup_no_touch(d: &mut Data<'_>, key: Key<'_>) -> Option<Place> {
+    d.lookup_no_touch(key)
+        .filter(|place| d.string(*place).is_ok())
 }
 
 /// Records that an item was read.
@@ -148,7 +149,7 @@ pub(crate) fn find(
     key: Key<'_>,
     compare: Option<u64>,
 ) -> Result<Place, Unchanged> {
-    let place = d.seek(key).ok_or(Unchanged::NotFound)?;
+    let place = d.lookup_no_stats(key).ok_or(Unchanged::NotFound)?;
     d.string(place).map_err(|_| Unchanged::WrongType)?;
     match compare {
         Some(cas) if cas != meta(d, place).cas => Err(Unchanged::Exists),
@@ -171,9 +172,9 @@ pub(crate) fn store(
     let mut deadline = write.deadline;
     match (write.mode, write.compare) {
         (Mode::Set, None) => {}
-        (Mode::Add, _) if d.look_to_write(key).is_some() => return Err(Unchanged::NotStored),
+        (Mode::Add, _) if d.lookup_write(key).is_some() => return Err(Unchanged::NotStored),
         (Mode::Add, _) => {}
-        (Mode::Replace, None) => _ = d.seek(key).ok_or(Unchanged::NotStored)?,
+        (Mode::Replace, None) => _ = d.lookup_no_stats(key).ok_or(Unchanged::NotStored)?,
         (Mode::Set | Mode::Replace, Some(cas)) => {
             let place = find(d, key, None)?;
             let old = meta(d, place);

@@ -185,7 +185,7 @@ impl Observers<'_> {
         cause: DeletionCause,
     ) {
         let (class, name) = cause.event();
-        self.watches.touch_by_nobody(db, key);
+        self.watches.touch_by_server(db, key);
         (self.events).note(config.notify_keyspace_events, class, db, name, key);
         match cause {
             DeletionCause::Expired => stats.expired += 1,

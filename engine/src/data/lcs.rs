@@ -59,7 +59,7 @@ pub(crate) fn lcs(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     const NOT_STRINGS: CommandError =
         CommandError::fixed("ERR The specified keys must contain string values");
     let keys = [d.first_key(args[1]), d.key(args[2])];
-    let there = keys.map(|key| d.look(key).is_some());
+    let there = keys.map(|key| d.lookup_read(key).is_some());
     let units = d.read_units();
     let (store, out, config, db) = (&d.keyspace.store, &mut *d.out, d.config, &d.db);
     let text = |i: usize| match store.find(*db, keys[i]).filter(|_| there[i]) {

@@ -224,7 +224,7 @@ pub(crate) fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> 
         let keys: SmallVec<[_; 16]> = names.iter().map(|name| d.key(name)).collect();
         d.prefetch(&keys);
         for key in keys {
-            match d.look(key).map(|place| d.value(place)) {
+            match d.lookup_read(key).map(|place| d.value(place)) {
                 None => {}
                 Some(ValueRef::Object(object)) if accepts(object) => {}
                 Some(_) => return Err(CommandError::WRONG_TYPE),

@@ -34,7 +34,7 @@ pub(crate) fn encoding_name(entry: EntryRef<'_>) -> &'static str {
 /// `keymiss` event.
 fn look_up_or_reply_nil(d: &mut Data<'_>, key: &[u8]) -> Option<Place> {
     let key = d.first_key(key);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     match found {
         Some(_) => d.stats.hits += 1,
         None => {

@@ -186,7 +186,7 @@ pub(crate) fn scan_collection<C: Collection + 'static>(
 ) -> Outcome {
     let (mut cursor, units) = (cursor(args[2])?, d.read_units());
     let key = d.first_key(args[1]);
-    let Some(place) = d.look(key) else {
+    let Some(place) = d.lookup_read(key) else {
         Found::new(None).end(d.out, 0);
         return Ok(());
     };
@@ -271,7 +271,7 @@ pub(crate) fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     // Deleted only now: a deletion invalidates the places collected above.
     for key in &due {
         let key = d.key(key);
-        d.seek(key);
+        d.lookup_no_stats(key);
     }
     Ok(())
 }

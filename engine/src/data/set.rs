@@ -162,8 +162,8 @@ pub(crate) fn smembers(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `SMOVE source destination member`. <https://redis.io/commands/smove/>
 pub(crate) fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (source, destination, member) = (d.first_key(args[1]), d.key(args[2]), args[3]);
-    let from = d.look_to_write(source);
-    let to = d.look_to_write(destination);
+    let from = d.lookup_write(source);
+    let to = d.lookup_write(destination);
     // The lookup of the destination may have deleted an expired key, which invalidates places.
     let from = from.and_then(|_| d.keyspace.store.find(d.db, source));
     let Some(from) = from else {

@@ -42,7 +42,7 @@ pub(crate) fn encoded(bytes: &[u8]) -> Value<'_> {
 /// `GET key` → the value, or nil. <https://redis.io/commands/get/>
 pub(crate) fn get(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    d.look_with(key, reply_value)
+    d.lookup_read_with(key, reply_value)
         .unwrap_or_else(|| reply_string(d, None))
 }
 
@@ -81,7 +81,11 @@ pub(crate) fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         None if o.keep => Deadline::Keep,
         None => Deadline::Clear,
     };
-    let found = if o.get { d.look(key) } else { d.seek(key) };
+    let found = if o.get {
+        d.lookup_read(key)
+    } else {
+        d.lookup_no_stats(key)
+    };
     if let (true, Some(place)) = (o.get, found) {
         d.string(place)?;
     }
@@ -151,7 +155,7 @@ fn put(d: &mut Data<'_>, key: Key<'_>, value: &[u8], deadline: Deadline) {
 /// `SETNX key value`. <https://redis.io/commands/setnx/>
 pub(crate) fn setnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let absent = d.seek(key).is_none();
+    let absent = d.lookup_no_stats(key).is_none();
     if absent {
         put(d, key, args[2], Deadline::Clear);
     }
@@ -190,7 +194,7 @@ pub(crate) fn psetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `GETSET key value`. <https://redis.io/commands/getset/>
 pub(crate) fn getset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     reply_string(d, found)?;
     put(d, key, args[2], Deadline::Clear);
     d.keyspace
@@ -202,7 +206,7 @@ pub(crate) fn getset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `GETDEL key`. <https://redis.io/commands/getdel/>
 pub(crate) fn getdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     reply_string(d, found)?;
     if let Some(place) = found {
         d.delete(key, place);
@@ -215,7 +219,7 @@ pub(crate) fn getdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn getex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let o = Options::parse_getex(&args[2..])?;
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     let Some(place) = found else {
         d.out.null();
         return Ok(());
@@ -259,7 +263,7 @@ pub(crate) fn mget(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let keys: smallvec::SmallVec<[Key<'_>; 16]> = run.iter().map(|k| d.key(k)).collect();
         d.prefetch(&keys);
         for key in keys {
-            let found = d.look(key);
+            let found = d.lookup_read(key);
             if reply_string(d, found).is_err() {
                 d.out.null();
             }
@@ -281,7 +285,7 @@ pub(crate) fn msetnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     pairs(args, "msetnx")?;
     for key in args[1..].iter().step_by(2) {
         let key = d.key(key);
-        if d.seek(key).is_some() {
+        if d.lookup_no_stats(key).is_some() {
             d.out.int(0);
             return Ok(());
         }
@@ -331,7 +335,7 @@ pub(crate) fn msetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     for name in pairs.iter().step_by(2) {
         let key = d.key(name);
         if let Some(wanted) = o.present
-            && d.seek(key).is_some() != wanted
+            && d.lookup_no_stats(key).is_some() != wanted
         {
             d.out.int(0);
             return Ok(());
@@ -365,7 +369,7 @@ pub(crate) fn msetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `STRLEN key`. <https://redis.io/commands/strlen/>
 pub(crate) fn strlen(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let len = match d.look(key) {
+    let len = match d.lookup_read(key) {
         Some(place) => d.string(place)?.len(),
         None => 0,
     };
@@ -502,7 +506,7 @@ fn edit_bytes(
 /// `APPEND key value`. <https://redis.io/commands/append/>
 pub(crate) fn append(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let Some(place) = found else {
         write(d, key, args[2], Deadline::Clear);
         d.notify(NotifyEvents::STRING, "append", key.bytes);
@@ -530,7 +534,7 @@ pub(crate) fn setrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR offset is out of range"));
     }
     let key = d.first_key(args[1]);
-    let found = d.seek(key);
+    let found = d.lookup_no_stats(key);
     let len = match found {
         Some(place) => d.string(place)?.len(),
         None => 0,
@@ -558,7 +562,7 @@ pub(crate) fn setrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 pub(crate) fn getrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (start, end) = (integer(args[2])?, integer(args[3])?);
     let (key, units) = (d.first_key(args[1]), d.read_units());
-    let Some(place) = d.look(key) else {
+    let Some(place) = d.lookup_read(key) else {
         d.out.bulk(b"");
         return Ok(());
     };

@@ -20,7 +20,7 @@ const BOOT_FILE: FileId = FileId(0x2_0000);
 const CLUSTER_LOCK: FileId = FileId::NODES_LOCK;
 
 /// How long to wait for another node's lock: a node that is being replaced needs so long to exit.
-const LOCK_PATIENCE_MS: u64 = 1000;
+const LOCK_WAIT_MS: u64 = 1000;
 
 /// Who made a disk request and gets the reply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -178,7 +178,7 @@ impl Engine {
             DiskRequest::Lock {
                 file: CLUSTER_LOCK,
                 path,
-                patience_ms: LOCK_PATIENCE_MS,
+                patience_ms: LOCK_WAIT_MS,
             },
         );
     }

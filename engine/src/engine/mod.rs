@@ -48,7 +48,7 @@ use crate::data::stats::Stats;
 use crate::exec::evict::Pool;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::permission;
-use crate::exec::requests::Wish;
+use crate::exec::requests::DeferredRequest;
 use crate::exec::scripting;
 use crate::exec::table::Index;
 use crate::face::{
@@ -238,7 +238,7 @@ impl Engine {
             debug: Debug {
                 pause_housekeeping: false,
                 active_expire: true,
-                reloading: false,
+                commands_held: false,
                 stall_us: 0,
             },
             config,
@@ -431,11 +431,11 @@ impl Engine {
         {
             self.end_failover_pause();
         }
-        while let Some(wish) = self.parts.pending.requests.pop_front() {
-            self.perform(now, wish);
+        while let Some(request) = self.parts.pending.requests.pop_front() {
+            self.perform(now, request);
         }
         if core::mem::take(&mut self.save_wanted) {
-            self.perform(now, Wish::Save);
+            self.perform(now, DeferredRequest::Save);
         }
         if let Some((filter, diskless)) = self.snapshot_wanted.take() {
             self.snapshot_for_replicas(now, filter, diskless);
@@ -512,27 +512,27 @@ impl Engine {
     }
 
     /// Performs what a command has requested to be done after it.
-    fn perform(&mut self, now: Now, wish: Wish) {
-        match wish {
-            Wish::AclFile { conn, save } => self.acl_file(conn, save),
-            Wish::AbortShutdown => self.abort_shutdown(),
-            Wish::Bgsave => {
+    fn perform(&mut self, now: Now, request: DeferredRequest) {
+        match request {
+            DeferredRequest::AclFile { conn, save } => self.acl_file(conn, save),
+            DeferredRequest::AbortShutdown => self.abort_shutdown(),
+            DeferredRequest::Bgsave => {
                 if !self.begin_save(now, true) {
                     self.parts.persistence.promise_save();
                 }
             }
-            Wish::Emptied => self.emptied(now),
-            Wish::Reconfigure => self.reconfigure(now),
-            Wish::RewriteConfig { conn, all } => self.rewrite_config(conn, all),
-            Wish::Reload { conn, source } => self.begin_reload(conn, source),
-            Wish::Rewrite => self.begin_rewrite(now),
-            Wish::Save => {
+            DeferredRequest::Emptied => self.emptied(now),
+            DeferredRequest::Reconfigure => self.reconfigure(now),
+            DeferredRequest::RewriteConfig { conn, all } => self.rewrite_config(conn, all),
+            DeferredRequest::Reload { conn, source } => self.begin_reload(conn, source),
+            DeferredRequest::Rewrite => self.begin_rewrite(now),
+            DeferredRequest::Save => {
                 if !self.begin_save(now, false) {
                     // Another snapshot is in progress: begin right after it.
                     self.save_wanted = true;
                 }
             }
-            Wish::Shutdown(wish) => self.shut_down(now, wish, Asker::Client),
+            DeferredRequest::Shutdown(options) => self.shut_down(now, options, Asker::Client),
         }
     }
 

@@ -9,7 +9,7 @@ use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::requests::Wish;
+use crate::exec::requests::DeferredRequest;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
 use crate::planted::{self, Bug};
@@ -167,7 +167,7 @@ impl Engine {
             self.run_persistence_actions(now);
         }
         if !self.parts.config.save.0.is_empty() {
-            self.perform(now, Wish::Save);
+            self.perform(now, DeferredRequest::Save);
         }
     }
 

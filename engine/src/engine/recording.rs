@@ -47,7 +47,9 @@ impl Engine {
             && self.may_begin_snapshot(Reader::Checkpoint)
             && !is_wanted
             && parts.pending.requests.is_empty()
-            && !(parts.is(condition::LOADING) || parts.debug.reloading || self.shutdown.is_some())
+            && !(parts.is(condition::LOADING)
+                || parts.debug.commands_held
+                || self.shutdown.is_some())
             && !(parts.persistence.saving() || parts.persistence.rewriting())
     }
 

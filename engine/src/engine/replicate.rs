@@ -282,17 +282,22 @@ impl Engine {
                 parts.sessions.blocked.retain(|c| *c != conn);
                 continue;
             };
-            let Some(Blocked::Wait { wish, until_us }) = session.blocked.as_deref() else {
+            let Some(Blocked::Wait {
+                wish: condition,
+                until_us,
+            }) = session.blocked.as_deref()
+            else {
                 continue;
             };
-            if let Some(error) = wish.vain(&parts.config) {
+            if let Some(error) = condition.error(&parts.config) {
                 // WAITAOF needs the append-only file, which has been turned off.
                 parts.fail(conn, error);
                 continue;
             }
-            let state = wish.state(&parts.replication, &parts.persistence);
-            if wish.fulfilled(state) || until_us.is_some_and(|until| now.mono_us >= until) {
-                wish.answer(state, &mut session.out);
+            let state =
+                crate::command::wait_state(condition, &parts.replication, &parts.persistence);
+            if condition.is_met(state) || until_us.is_some_and(|until| now.mono_us >= until) {
+                condition.answer(state, &mut session.out);
                 parts.unblock(conn);
             }
         }

@@ -7,7 +7,7 @@ use super::Engine;
 use crate::client::Blocked;
 use crate::exec::moves::retirement;
 use crate::exec::parts::condition;
-use crate::exec::requests::ShutdownWish;
+use crate::exec::requests::ShutdownOptions;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::persistence::FlushState;
 use crate::planted::{self, Bug};
@@ -41,7 +41,7 @@ pub(super) enum Asker {
 /// A shutdown in progress.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Shutdown {
-    wish: ShutdownWish,
+    options: ShutdownOptions,
     asker: Asker,
     pub stage: Stage,
     aborted_jobs: AbortedJobs,
@@ -101,31 +101,31 @@ impl Engine {
     }
 
     /// Begins a shutdown.
-    pub(super) fn shut_down(&mut self, now: Now, wish: ShutdownWish, asker: Asker) {
+    pub(super) fn shut_down(&mut self, now: Now, options: ShutdownOptions, asker: Asker) {
         if self.parts.sentinel.is_some() {
             return self.shut_down_sentinel();
         }
         if let Some(shutdown) = &mut self.shutdown {
             // These are the ways out if it waits for a script that never ends, or for the first base.
-            shutdown.wish.nosave |= wish.nosave;
-            shutdown.wish.force |= wish.force;
+            shutdown.options.nosave |= options.nosave;
+            shutdown.options.force |= options.force;
             return;
         }
         self.parts
             .log(LogLevel::Warning, "User requested shutdown...");
         self.report_status(Status::Stopping);
-        if self.parts.suspended.is_half_done() && self.saves_at(wish) {
+        if self.parts.suspended.is_half_done() && self.saves_at(options) {
             let text = "The final snapshot waits for the running script. SHUTDOWN NOSAVE exits without it.";
             self.parts.log(LogLevel::Warning, text);
         }
-        let wait = !wish.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
+        let wait = !options.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
         // Writes wait from here on: replicas and files must contain the last one.
         self.parts.pauses.shutting_down = !planted::is(Bug::WritesDuringShutdown);
         self.update_pause();
         let aborted_jobs = AbortedJobs::default();
         let begin = |stage| {
             Some(Shutdown {
-                wish,
+                options,
                 asker,
                 stage,
                 aborted_jobs,
@@ -161,10 +161,10 @@ impl Engine {
 
     /// The append-only file has no base file yet, so a restart would not find the data in it.
     fn first_base_is_missing(&mut self) {
-        let Some(Shutdown { wish, asker, .. }) = self.shutdown else {
+        let Some(Shutdown { options, asker, .. }) = self.shutdown else {
             return;
         };
-        if wish.force {
+        if options.force {
             let text = "Writing initial AOF. Exit anyway.";
             self.parts.log(LogLevel::Warning, text);
             return self.set_stage(Stage::Save);
@@ -188,9 +188,9 @@ impl Engine {
     }
 
     /// Whether such a shutdown writes a final snapshot.
-    fn saves_at(&self, wish: ShutdownWish) -> bool {
+    fn saves_at(&self, options: ShutdownOptions) -> bool {
         let points = !self.parts.config.save.0.is_empty() && !planted::is(Bug::ExitsWithoutSave);
-        !wish.nosave && (wish.save || points) && !self.parts.is(condition::LOADING)
+        !options.nosave && (options.save || points) && !self.parts.is(condition::LOADING)
     }
 
     fn replicas_lag(&self) -> bool {
@@ -201,7 +201,7 @@ impl Engine {
     /// Advances the shutdown, if there is one.
     pub(super) fn shutdown_step(&mut self, now: Now) {
         self.end_retirement(now);
-        let Some(Shutdown { wish, stage, .. }) = self.shutdown else {
+        let Some(Shutdown { options, stage, .. }) = self.shutdown else {
             return;
         };
         // A transaction that waits for MIGRATE must be saved as a whole or not at all.
@@ -213,15 +213,15 @@ impl Engine {
             Stage::Replicas(until) if self.replicas_lag() && now.mono_us < until => {}
             Stage::Replicas(_) => self.stop_waiting_for_replicas(now),
             Stage::FirstBase if !lacks_base => self.set_stage(Stage::Save),
-            Stage::FirstBase if wish.force => self.first_base_is_missing(),
+            Stage::FirstBase if options.force => self.first_base_is_missing(),
             Stage::FirstBase if self.parts.persistence.rewrite_has_failed() => {
                 self.fail_shutdown(NO_FIRST_BASE)
             }
             Stage::FirstBase => {}
             // While the data is loaded anew it cannot be saved, and its last file may not be complete.
-            Stage::Save if self.reload_uses_files() && !wish.nosave => {}
+            Stage::Save if self.reload_uses_files() && !options.nosave => {}
             Stage::Save => {
-                if !self.saves_at(wish) {
+                if !self.saves_at(options) {
                     self.abort_background_save();
                     return self.flush();
                 }
@@ -246,7 +246,7 @@ impl Engine {
             }
             Stage::Saving => {}
             // The file was turned on, or has begun anew, since the shutdown began.
-            Stage::Flush if lacks_base && !wish.force => self.first_base_is_missing(),
+            Stage::Flush if lacks_base && !options.force => self.first_base_is_missing(),
             Stage::Flush => {
                 let conf = self
                     .parts
@@ -262,7 +262,7 @@ impl Engine {
                     FlushState::Done if !conf => {}
                     // The server itself has written to the log meanwhile, such as a PING for replicas.
                     FlushState::Done if self.flush_rest() => {}
-                    FlushState::Failed if !wish.force => {
+                    FlushState::Failed if !options.force => {
                         self.fail_shutdown("Writing to the append only file failed")
                     }
                     // Temporary files are still being removed.
@@ -343,7 +343,7 @@ impl Engine {
     /// The final snapshot was written, or failed.
     pub(super) fn shutdown_saved(&mut self, ok: bool) {
         let Some(Shutdown {
-            wish,
+            options,
             stage: Stage::Saving,
             aborted_jobs,
             ..
@@ -351,14 +351,14 @@ impl Engine {
         else {
             return;
         };
-        let wish = *wish;
+        let options = *options;
         // The final snapshot is newer than the aborted one, which need not be repeated.
         aborted_jobs.save &= !ok;
-        if !ok && wish.force {
+        if !ok && options.force {
             let text = "Error trying to save the DB. Exit anyway.";
             self.parts.log(LogLevel::Warning, text);
         }
-        if ok || wish.force {
+        if ok || options.force {
             return self.flush();
         }
         self.fail_shutdown("Error trying to save the DB, can't exit.");

@@ -94,7 +94,7 @@ impl Engine {
         }
         if in_file {
             parts.acl.lock();
-            parts.debug.reloading = true;
+            parts.debug.commands_held = true;
             self.queue_acl_job(Job::Boot);
         }
         in_file

@@ -14,7 +14,7 @@ use crate::value::number::write_i64;
 
 /// The letters of a session's capabilities (CLIENT CAPA).
 pub fn capabilities(session: &Session) -> &'static [u8] {
-    match session.goes_elsewhere {
+    match session.follows_redirects {
         true => b"r",
         false => b"",
     }

@@ -26,7 +26,7 @@ pub(crate) fn expire_fields(
         due = hash.take_due(now.unix_ms(), most);
         Some(hash.len())
     });
-    parts.keyspace.watches.touch_by_nobody(db, key.bytes);
+    parts.keyspace.watches.touch_by_server(db, key.bytes);
     parts.keyspace.changes += due.len() as u64;
     parts.notify(NotifyEvents::HASH, db, "hexpired", key.bytes);
     parts.stats.expired_fields += due.len() as u64;

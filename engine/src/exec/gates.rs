@@ -171,7 +171,7 @@ fn check_all(
         {
             return refuse("NOREPLICAS Not enough good replicas to write.");
         }
-        if session.goes_elsewhere
+        if session.follows_redirects
             && parts.is(condition::REPLICA)
             && !parts.is(condition::CLUSTER)
             && (writes || (any(flag::READONLY) && !session.is(alert::READONLY)))

@@ -50,7 +50,10 @@ impl Parts {
             let monitors = self.sessions.monitors.contains(&session.conn);
             assert_eq!(monitors, session.is(alert::MONITORS));
             // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
-            if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !self.debug.reloading {
+            if session.is(alert::REPLICA)
+                && !session.is(alert::CLOSING)
+                && !self.debug.commands_held
+            {
                 assert!(self.replication.is_replica(session.conn));
             }
         }

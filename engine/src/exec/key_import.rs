@@ -12,7 +12,7 @@ use bytes::Bytes;
 use super::calls::{Greeting, Peer};
 use super::evict;
 use super::execute::{self, Request};
-use super::moves::{Caller, must_rest};
+use super::moves::{Caller, is_data_frozen};
 use super::parts::{Parts, Server, condition};
 use crate::client::{Blocked, Session};
 use crate::cluster::slots::SlotSet;
@@ -114,7 +114,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Handles what the servers have sent.
 pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    if must_rest(parts) {
+    if is_data_frozen(parts) {
         return;
     }
     for mut import in core::mem::take(&mut parts.key_imports) {

@@ -205,7 +205,7 @@ pub(crate) fn can_step(parts: &Parts) -> bool {
     !parts.long.is_empty()
         && (!parts.suspended.owns_data() || parts.suspended.interleaving.is_some())
         && !parts.suspended.transfers.suspends_server()
-        && !parts.debug.reloading
+        && !parts.debug.commands_held
 }
 
 /// Takes over what the handler of the command that just ran has left to do. Returns whether the command has taken

@@ -49,7 +49,7 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let mut data = s.parts.data(s.session, s.now, None);
     for &name in &args[keys.clone()] {
         let key = data.key(name);
-        if data.look(key).is_some() {
+        if data.lookup_read(key).is_some() {
             options.keys.push(name.to_vec());
         }
     }
@@ -363,6 +363,6 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
 pub(crate) fn can_complete(parts: &Parts) -> bool {
     let waits = condition::PAUSED | condition::SCRIPT | condition::LOADING;
     parts.suspended.transfers.has_ended()
-        && !parts.debug.reloading
+        && !parts.debug.commands_held
         && (parts.conditions & waits == 0 || parts.is(condition::REPLICA))
 }

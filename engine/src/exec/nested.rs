@@ -1,7 +1,7 @@
 //! Command times for commands that scripts call.
 //!
 //! The engine only learns the time between the steps of a turn, and a script may call many commands in one step. Some
-//! calls get a step of their own (see [`is_apart`]) and are measured like a client's command: the first calls of
+//! calls get a step of their own (see [`needs_own_step`]) and are measured like a client's command: the first calls of
 //! commands without the FAST flag, a sample of all calls, and every call of commands that take long. The other calls
 //! are estimated with the mean of the measured ones. If the whole step took less than the sum of the estimates, they
 //! are scaled down. So the times of the commands never add up to more than the time of the script, and the script's
@@ -41,9 +41,12 @@ pub struct Nested {
     apart: bool,
 }
 
+#[doc(hidden)]
+pub use needs_own_step as is_apart;
+
 /// Whether a command that a script calls gets a step of its own, to be measured.
 #[inline]
-pub fn is_apart(stats: &CommandStats, command: &Command) -> bool {
+pub fn needs_own_step(stats: &CommandStats, command: &Command) -> bool {
     let fast = command.flags & flag::FAST != 0;
     let (timed, micros) = timed(stats);
     micros > timed.saturating_mul(LONG_US)
@@ -99,7 +102,7 @@ impl Nested {
 
     /// Whether this step consists of a single call.
     #[inline]
-    pub fn is_apart(&self) -> bool {
+    pub fn needs_own_step(&self) -> bool {
         self.apart
     }
 

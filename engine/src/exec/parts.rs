@@ -17,7 +17,7 @@ use super::long::LongCommands;
 use super::moves::Moves;
 use super::nested::Nested;
 use super::own_keys::OwnKeys;
-use super::requests::{Pause, Told, Wish};
+use super::requests::{DeferredRequest, Pause, PendingConfigChange};
 use super::scripting::Scripts;
 use super::table::{Index, flag};
 use crate::acl::Acl;
@@ -139,9 +139,9 @@ pub struct PendingWork {
     /// Effects for the runtime.
     pub outbox: VecDeque<Effect>,
     /// Requests of commands that are performed after them.
-    pub requests: VecDeque<Wish>,
+    pub requests: VecDeque<DeferredRequest>,
     /// Configuration changes that the runtime has not confirmed yet, in order.
-    pub config_changes: VecDeque<Told>,
+    pub config_changes: VecDeque<PendingConfigChange>,
 }
 
 /// Facts about this process.
@@ -169,7 +169,7 @@ pub struct Debug {
     /// DEBUG SET-ACTIVE-EXPIRE.
     pub active_expire: bool,
     /// DEBUG RELOAD, or reading the ACL file at start-up: no command is executed.
-    pub reloading: bool,
+    pub commands_held: bool,
     /// DEBUG SLEEP: how long the whole server must stop now, in microseconds.
     pub stall_us: u64,
 }
@@ -350,7 +350,7 @@ impl Parts {
 
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.
     pub fn reloaded(&mut self) {
-        self.debug.reloading = false;
+        self.debug.commands_held = false;
         self.unblock_all(&Blocked::Reload, Output::ok);
         self.resume_all();
     }

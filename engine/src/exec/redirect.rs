@@ -60,14 +60,14 @@ fn check_keys(
     let is_misplaced = session.is(alert::MULTI) && command.name == "watch";
     let forwards = forward::is_on(parts, session);
     let Some(error) = error else {
-        let goes_elsewhere = match command.name {
+        let is_for_other_shards = match command.name {
             "exec" => !is_doomed && parts.forwarding.is_watching(session.conn),
             _ if is_queued && forward::is_for_all_shards(command) => {
                 return Some(Verdict::Refuse(forward::not_in_transaction(command)));
             }
             _ => forward::is_for_all_shards(command),
         };
-        return goes_elsewhere.then_some(Verdict::Forward);
+        return is_for_other_shards.then_some(Verdict::Forward);
     };
     let waits = is_changing_hands(&error);
     Some(

@@ -7,9 +7,13 @@ use core::ops::Range;
 use crate::config::{Config, ShutdownFlags};
 use crate::face::ConnId;
 
+// Their released names.
+#[doc(hidden)]
+pub use {DeferredRequest as Wish, PendingConfigChange as Told, ShutdownOptions as ShutdownWish};
+
 /// The options of SHUTDOWN.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct ShutdownWish {
+pub struct ShutdownOptions {
     /// Save even without save points.
     pub save: bool,
     /// Do not save even with save points.
@@ -20,9 +24,9 @@ pub struct ShutdownWish {
     pub force: bool,
 }
 
-impl From<ShutdownFlags> for ShutdownWish {
-    fn from(flags: ShutdownFlags) -> ShutdownWish {
-        ShutdownWish {
+impl From<ShutdownFlags> for ShutdownOptions {
+    fn from(flags: ShutdownFlags) -> ShutdownOptions {
+        ShutdownOptions {
             save: flags.save,
             nosave: flags.nosave,
             now: flags.now,
@@ -34,7 +38,7 @@ impl From<ShutdownFlags> for ShutdownWish {
 /// A request of a command that is performed at the end of the turn, before its client's next request but after the rest
 /// of a transaction or script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wish {
+pub enum DeferredRequest {
     /// SHUTDOWN ABORT.
     AbortShutdown,
     /// ACL LOAD or ACL SAVE.
@@ -69,11 +73,11 @@ pub enum Wish {
     /// SAVE.
     Save,
     /// SHUTDOWN.
-    Shutdown(ShutdownWish),
+    Shutdown(ShutdownOptions),
 }
 
 /// A configuration change that the runtime has not confirmed yet.
-pub struct Told {
+pub struct PendingConfigChange {
     /// The client of the CONFIG SET; `None` if this undoes a refused change, or if the configuration was reloaded.
     pub conn: Option<ConnId>,
     /// The directives that changed.

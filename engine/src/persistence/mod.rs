@@ -540,7 +540,7 @@ impl Persistence {
         let (settings, outbox) = (&self.settings, &mut self.outbox);
         // Until its first base is written the append-only file restores nothing, and a shutdown may wait for that.
         let needs_base = self.aof.state == State::Waiting;
-        let wish = if needs_base && self.aof.due(now, settings, outbox) {
+        let request = if needs_base && self.aof.due(now, settings, outbox) {
             Action::WantRewrite
         } else if self.save.due(now, changes, settings, outbox) {
             Action::WantSave
@@ -550,7 +550,7 @@ impl Persistence {
             return;
         };
         self.requested_ms = Some(ms);
-        outbox.push(wish);
+        outbox.push(request);
     }
 
     /// Why write commands must be refused, if so.

@@ -162,11 +162,11 @@ impl Serving {
                 .iter()
                 .filter(|link| link.state == LinkState::WaitStart)
         };
-        let wish = |link: &Link| (link.replconf.filter, link.replconf.wants_valkey_format);
-        let Some((filter, valkey_format)) = waiting().map(wish).next() else {
+        let wanted = |link: &Link| (link.replconf.filter, link.replconf.wants_valkey_format);
+        let Some((filter, valkey_format)) = waiting().map(wanted).next() else {
             return;
         };
-        let same = || waiting().filter(|link| wish(link) == (filter, valkey_format));
+        let same = || waiting().filter(|link| wanted(link) == (filter, valkey_format));
         let beside = same().any(Link::is_channel);
         let streams = cx.settings.diskless_sync || filter != Filter::ALL || beside;
         let diskless = streams && same().all(|link| link.replconf.eof);

@@ -63,7 +63,7 @@ pub(crate) fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
 /// `DUMP key`. <https://redis.io/commands/dump/>
 pub(crate) fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let Some(place) = d.look(key) else {
+    let Some(place) = d.lookup_read(key) else {
         d.out.null();
         return Ok(());
     };

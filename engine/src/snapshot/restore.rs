@@ -98,7 +98,7 @@ async fn decode(
 pub(crate) fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let o = Options::parse(&args[4..])?;
     let key = d.first_key(args[1]);
-    if !o.replace && d.seek(key).is_some() {
+    if !o.replace && d.lookup_no_stats(key).is_some() {
         return Err(CommandError::fixed(
             "BUSYKEY Target key name already exists.",
         ));

@@ -50,7 +50,7 @@ pub struct Store {
     function_bytes: usize,
     /// Incremented whenever the function libraries change.
     functions_version: u64,
-    /// The buffer of the current request, see [`Store::lend`].
+    /// The buffer of the current request, see [`Store::set_request_buffer`].
     lent: Option<LongText>,
     /// In tests: the names of all keys looked up, if a test has put a set here.
     #[cfg(any(test, feature = "fuzz"))]
@@ -80,13 +80,25 @@ impl Store {
     }
 
     /// Provides the buffer of the current request, so that a large argument can become a string value without copying.
-    /// Ends with [`Store::end_loan`].
-    pub fn lend(&mut self, request: LongText) {
+    /// Ends with [`Store::clear_request_buffer`].
+    pub fn set_request_buffer(&mut self, request: LongText) {
         self.lent = Some(request);
     }
 
-    /// The request has been executed; its buffer is no longer available.
+    #[doc(hidden)]
+    #[deprecated = "use `set_request_buffer`"]
+    pub fn lend(&mut self, request: LongText) {
+        self.set_request_buffer(request);
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "use `clear_request_buffer`"]
     pub fn end_loan(&mut self) {
+        self.clear_request_buffer();
+    }
+
+    /// The request has been executed; its buffer is no longer available.
+    pub fn clear_request_buffer(&mut self) {
         self.lent = None;
     }
 

@@ -409,7 +409,7 @@ fn search(d: &mut Data<'_>, args: &[&[u8]], command: Command, start: CentreSourc
         1
     };
     let key = d.key(args[source]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     let limits = zset_limits(d.config, &d.keyspace.store);
     let (read_units, write_units) = (d.read_units(), d.write_units());
     let (data, out, db) = (&d.keyspace.store, &mut *d.out, &d.db);

@@ -41,7 +41,7 @@ fn look_up<R>(
         .copied()
         .collect();
     let key = d.key(&name);
-    let Some(place) = d.look(key) else {
+    let Some(place) = d.lookup_read(key) else {
         return emit(d, None);
     };
     let value: Option<smallvec::SmallVec<[u8; 128]>> =
@@ -64,7 +64,7 @@ fn look_up_weights(d: &mut Data<'_>, items: &mut Items, alpha: bool, by: Pattern
 /// Sorts, and replies or stores the result.
 pub(super) fn sort(d: &mut Data<'_>, args: &[&[u8]], mut o: Options<'_>) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     enlarge_sorted_set(d, args[1]);
     let value = match found.map(|place| d.value(place)) {
         None => None,

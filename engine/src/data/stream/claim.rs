@@ -136,7 +136,7 @@ fn lookup<'k>(
     args: &[&'k [u8]],
 ) -> Result<Option<(Key<'k>, Place)>, CommandError> {
     let key = d.first_key(args[1]);
-    let Some(place) = d.look(key) else {
+    let Some(place) = d.lookup_read(key) else {
         return Ok(None);
     };
     let stream = collection::of::<Stream>(d.value(place))?;

@@ -187,7 +187,7 @@ pub(crate) fn xdelex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// `XACKDEL key group [KEEPREF|DELREF|ACKED] IDS numids id [id …]`. <https://redis.io/commands/xackdel/>
 pub(crate) fn xackdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     if let Some(place) = found {
         collection::of::<Stream>(d.value(place))?;
     }

@@ -18,7 +18,7 @@ use crate::value::stream::{Group, Name, Stream, StreamId};
 /// `XACK key group id [id …]`. <https://redis.io/commands/xack/>
 pub(crate) fn xack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look(key);
+    let found = d.lookup_read(key);
     let stream = match found {
         Some(place) => Some(collection::of::<Stream>(d.value(place))?),
         None => None,
@@ -109,7 +109,7 @@ impl<'a> ReleaseOptions<'a> {
 /// <https://redis.io/commands/xnack/>
 pub(crate) fn xnack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     let stream = match found {
         Some(place) => Some(collection::of::<Stream>(d.value(place))?),
         None => None,

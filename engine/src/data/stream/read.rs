@@ -212,7 +212,7 @@ pub(crate) fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut from = Vec::with_capacity(r.ids.len());
     for (key, id) in r.keys.iter().zip(r.ids) {
         let hashed = d.key(key);
-        let entries = match d.look(hashed) {
+        let entries = match d.lookup_read(hashed) {
             Some(place) => Some(&collection::of::<Stream>(d.value(place))?.entries),
             None => None,
         };
@@ -235,7 +235,7 @@ pub(crate) fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (mut has_news, mut may_be_long) = (false, false);
     for (key, after) in r.keys.iter().zip(&from) {
         let hashed = d.key(key);
-        let Some(place) = d.look(hashed) else {
+        let Some(place) = d.lookup_read(hashed) else {
             continue;
         };
         let stream = collection::of::<Stream>(d.value(place))?;

@@ -172,7 +172,7 @@ pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     let key = d.first_key(args[1]);
-    let exists = match d.seek(key) {
+    let exists = match d.lookup_no_stats(key) {
         Some(place) => collection::of::<VectorSet>(d.value(place)).map(|_| true)?,
         None => false,
     };

@@ -39,7 +39,7 @@ pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
         reads_all_keys: parts.running.reads_all_keys,
     });
     parts.set(condition::SCRIPT, true);
-    parts.keyspace.effects.set_aside();
+    parts.keyspace.effects.suspend();
     if let Some(session) = parts.sessions.clients.get_mut(caller) {
         session.blocked = Some(Box::new(Blocked::Script));
         session.is_held_up = true;
@@ -54,7 +54,7 @@ pub(super) fn end(parts: &mut Parts, now: Now, call: &Call) {
         return;
     };
     parts.running.reads_all_keys = interleaving.reads_all_keys;
-    parts.keyspace.effects.take_up();
+    parts.keyspace.effects.resume();
     if let Some(script) = &mut parts.suspended.script {
         script.has_waited(
             now.mono_us.saturating_sub(interleaving.since_us),

@@ -167,7 +167,7 @@ impl Call<'_> {
 
 fn get(d: &mut Data<'_>, packet: &Packet<'_>, with_key: bool, time: Option<u32>) {
     let key = d.first_key(packet.key);
-    let found = item::peek(d, key);
+    let found = item::lookup_no_touch(d, key);
     match time {
         Some(_) => d.stats.items.touch.count(found.is_some()),
         None => d.stats.items.get.count(found.is_some()),
@@ -224,7 +224,7 @@ fn delete(d: &mut Data<'_>, packet: &Packet<'_>) {
     let key = d.first_key(packet.key);
     let found = match packet.compare {
         Some(_) => item::find(d, key, packet.compare),
-        None => d.seek(key).ok_or(Unchanged::NotFound),
+        None => d.lookup_no_stats(key).ok_or(Unchanged::NotFound),
     };
     if matches!(found, Ok(_) | Err(Unchanged::NotFound)) {
         d.stats.items.delete.count(found.is_ok());
@@ -241,7 +241,7 @@ fn count(
     cas: u64,
 ) {
     let key = d.first_key(packet.key);
-    let number = match initial.filter(|_| d.seek(key).is_none()) {
+    let number = match initial.filter(|_| d.lookup_no_stats(key).is_none()) {
         Some((number, time)) => Ok(create_counter(d, key, (number, time), cas)),
         None => text::count(d, key, packet.compare, change, cas)
             .and_then(|place| item::number(d, place)),

@@ -58,8 +58,8 @@ fn create(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, value: &[u8], cas: u6
 
 /// `mg`.
 fn get(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(), Unchanged> {
-    let found = item::peek(d, key);
-    let creates = found.is_none() && meta.has(b'N') && d.seek(key).is_none();
+    let found = item::lookup_no_touch(d, key);
+    let creates = found.is_none() && meta.has(b'N') && d.lookup_no_stats(key).is_none();
     let stats = &mut d.stats.items;
     let touches = meta.has(b'T') && (found.is_some() || creates);
     if touches {
@@ -140,7 +140,7 @@ fn delete(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(
     let keeps_item = meta.has(b'x') || meta.has(b'I');
     let found = match meta.has(b'C') || keeps_item {
         true => item::find(d, key, meta.number(b'C')),
-        false => d.seek(key).ok_or(Unchanged::NotFound),
+        false => d.lookup_no_stats(key).ok_or(Unchanged::NotFound),
     };
     if !meta.has(b'I') || found.is_err() {
         d.stats.items.delete.count(found.is_ok());
@@ -180,7 +180,7 @@ fn delete(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(
 
 /// `ma`.
 fn count(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(), Unchanged> {
-    let creates = meta.has(b'N') && d.seek(key).is_none();
+    let creates = meta.has(b'N') && d.lookup_no_stats(key).is_none();
     let place = if creates {
         let initial: u64 = meta.number(b'J').unwrap_or(0);
         create(d, key, meta, format!("{initial}").as_bytes(), cas)
@@ -208,7 +208,7 @@ fn count(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<()
 
 /// `me`.
 fn describe(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>) -> Result<(), Unchanged> {
-    let place = item::peek(d, key).ok_or(Unchanged::NotFound)?;
+    let place = item::lookup_no_touch(d, key).ok_or(Unchanged::NotFound)?;
     let (kept, left) = (item::meta(d, place), seconds_left(d, place));
     let line = format!(
         " exp={left} la={} cas={} fetch={} cls=1 size={}",

@@ -20,7 +20,7 @@ impl Call<'_> {
         hash: Option<u64>,
     ) -> Result<(), Stop> {
         let read = |d: &mut Data<'_>, key: Key<'_>| {
-            let found = item::peek(d, key);
+            let found = item::lookup_no_touch(d, key);
             d.stats.items.get.count(found.is_some());
             if let Some(place) = found {
                 write_item(d, key, place, with_cas);
@@ -53,7 +53,7 @@ impl Call<'_> {
         for command in admitted.collect::<Result<SmallVec<[_; 4]>, _>>()? {
             self.run_admitted(command, |d| {
                 let key = d.key(command.args[1]);
-                let found = item::peek(d, key);
+                let found = item::lookup_no_touch(d, key);
                 d.stats.items.touch.count(found.is_some());
                 if let Some(place) = found {
                     item::touch(d, key, place, item::deadline(d.now, time));
@@ -92,7 +92,9 @@ impl Call<'_> {
     pub(super) fn delete(&mut self, key: &[u8]) -> Result<(), Stop> {
         self.run(&[b"del", key], None, |d| {
             let key = d.key(key);
-            let found = d.seek(key).map(|place| item::delete(d, key, place));
+            let found = d
+                .lookup_no_stats(key)
+                .map(|place| item::delete(d, key, place));
             d.stats.items.delete.count(found.is_some());
             reply(d.out, found.map_or("NOT_FOUND", |()| "DELETED"));
         })
@@ -130,7 +132,7 @@ pub(super) fn stands_for(mode: Mode) -> &'static [u8] {
 
 /// [`item::touch`] of a key of any type, counted.
 pub(super) fn touch(d: &mut Data<'_>, key: Key<'_>, time: i64) -> Option<Place> {
-    let found = d.look_to_write(key);
+    let found = d.lookup_write(key);
     d.stats.items.touch.count(found.is_some());
     found.inspect(|place| item::touch(d, key, *place, item::deadline(d.now, time)))
 }

@@ -213,7 +213,7 @@ impl Moves {
     pub(crate) fn can_continue(&self, parts: &Parts) -> bool {
         let is_due = self.orders.can_continue();
         (is_due || !self.jobs.is_empty())
-            && !must_rest(parts)
+            && !is_data_frozen(parts)
             && (is_due || self.exports().any(|export| export.can_continue(parts)))
     }
 }
@@ -236,9 +236,9 @@ impl Parts {
 }
 
 /// Whether neither the data nor the journal may be touched now.
-pub(crate) fn must_rest(parts: &Parts) -> bool {
+pub(crate) fn is_data_frozen(parts: &Parts) -> bool {
     parts.is(condition::LOADING | condition::PAUSED | condition::REHEARSAL)
-        || parts.debug.reloading
+        || parts.debug.commands_held
         || parts.suspended.owns_data()
 }
 
@@ -356,7 +356,7 @@ pub(crate) fn journal_ledger(parts: &mut Parts) -> u64 {
 
 /// After `CLUSTER SETSLOT`: replicas get the slot's mark before anything that follows from it.
 pub(crate) fn journal_marks(parts: &mut Parts) {
-    if !parts.in_cluster().is_replica() && leads(parts) && !must_rest(parts) {
+    if !parts.in_cluster().is_replica() && leads(parts) && !is_data_frozen(parts) {
         journal_ledger(parts);
     }
 }
@@ -379,7 +379,7 @@ fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
 pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     takeover::advance(parts, now);
     slot_orders::advance(parts, now);
-    if must_rest(parts) {
+    if is_data_frozen(parts) {
         return;
     }
     let is_period = now.mono_us >= parts.moves.next_period_us;

@@ -29,7 +29,7 @@ use crate::planted::{self, Bug};
 use crate::resp::RawReply;
 
 /// For so long the slots of both sides wait for a replica that does not acknowledge `taken`, in microseconds.
-const REPLICA_PATIENCE_US: u64 = 1_000_000;
+const REPLICA_WAIT_US: u64 = 1_000_000;
 
 /// Microseconds between two questions for the outcome: while commands wait, and while they are redirected.
 const ASK_AGAIN_US: u64 = 50_000;
@@ -98,7 +98,7 @@ impl Watch {
 
     /// Claims the slots of a record `taken` that we do not own. Returns whether it is still needed.
     fn claim(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
-        let by_all = now.mono_us - self.since_us < REPLICA_PATIENCE_US;
+        let by_all = now.mono_us - self.since_us < REPLICA_WAIT_US;
         let is_safe = |offset: &mut u64| {
             is_safe(parts, *offset, by_all) || planted::is(Bug::ClaimsUnsafeSlots)
         };

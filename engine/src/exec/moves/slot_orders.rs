@@ -3,7 +3,7 @@
 
 use alloc::boxed::Box;
 
-use super::{Caller, journal_marks, must_rest};
+use super::{Caller, is_data_frozen, journal_marks};
 use crate::client::Blocked;
 use crate::exec::execute::finish_reply;
 use crate::exec::parts::{Parts, Server};
@@ -52,7 +52,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
 
 impl SlotOrder {
     fn has_reached_replicas(&mut self, parts: &mut Parts) -> bool {
-        if self.offset.is_none() && !must_rest(parts) {
+        if self.offset.is_none() && !is_data_frozen(parts) {
             journal_marks(parts);
             parts.replication.request_acks();
             self.offset = Some(parts.keyspace.journal.data_end());

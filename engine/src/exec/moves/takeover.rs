@@ -12,7 +12,7 @@ use crate::face::{LogLevel, Now};
 use crate::planted::{self, Bug};
 
 /// The longest wait: the order is made for the case that most primaries are gone. Clients often give up after 3 s.
-const PATIENCE_US: u64 = 2_000_000;
+const OWNER_WAIT_US: u64 = 2_000_000;
 
 const UNHEARD: &str =
     "Some owners of slots do not answer: the map of slots for this takeover may be old";
@@ -29,7 +29,7 @@ pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {
     let waits = has_group(parts)
         && parts.in_cluster_mut().ask_unheard_owners(now)
         && !planted::is(Bug::TakesOverUnheard);
-    let until_us = now.mono_us + PATIENCE_US;
+    let until_us = now.mono_us + OWNER_WAIT_US;
     (parts.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
     waits
 }

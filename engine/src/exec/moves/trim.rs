@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{has_group, is_primary, leads, must_rest, slots_of_rivals};
+use super::{has_group, is_data_frozen, is_primary, leads, slots_of_rivals};
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
@@ -101,7 +101,11 @@ pub(super) fn hide(parts: &mut Parts) {
 
 /// Deletes some keys; true if there are more that can be deleted now.
 pub(crate) fn trim_step(parts: &mut Parts) -> bool {
-    if parts.moves.trimming.is_empty() || must_rest(parts) || !is_primary(parts) || !leads(parts) {
+    if parts.moves.trimming.is_empty()
+        || is_data_frozen(parts)
+        || !is_primary(parts)
+        || !leads(parts)
+    {
         return false;
     }
     let mut left = STEP_KEYS;

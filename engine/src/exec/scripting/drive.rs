@@ -111,7 +111,7 @@ fn command(
     };
     // (Debugged scripts are not measured.)
     let timed = running.debug.is_none() && !running.session.is(alert::TRUSTED);
-    let mut step_ends = timed && parts.running.nested.is_apart();
+    let mut step_ends = timed && parts.running.nested.needs_own_step();
     match found {
         Ok((_, command)) if running.rolls_back() && rollback::is_message(command) => {
             debugging::count_listeners(parts, command, &args, &mut reply);
@@ -134,7 +134,7 @@ fn command(
             if timed
                 && !through
                 && !step_ends
-                && nested::is_apart(&parts.stats.commands[number], command) =>
+                && nested::needs_own_step(&parts.stats.commands[number], command) =>
         {
             running.pending = Some((number, command));
             step_ends = true;

@@ -335,8 +335,8 @@ fn an_ignored_save_request_is_repeated() {
     for expected in [1, 0, 1] {
         world.persistence.tick(world.now, 5);
         let actions = core::iter::from_fn(|| world.persistence.poll_action());
-        let wishes = actions.filter(|action| *action == Action::WantSave).count();
-        assert_eq!(wishes, expected);
+        let requests = actions.filter(|action| *action == Action::WantSave).count();
+        assert_eq!(requests, expected);
         world.advance_ms(600);
     }
 }

@@ -15,7 +15,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 /// After so many microseconds without a quorum the log says what an operator can do.
-const PATIENCE_US: u64 = 5_000_000;
+const WARN_AFTER_US: u64 = 5_000_000;
 
 /// A primary that has not been elected yet.
 #[derive(Debug)]
@@ -100,7 +100,7 @@ impl Candidate {
         Candidate {
             votes: BTreeMap::new(),
             newer: None,
-            warn_us: Some(now_us + PATIENCE_US),
+            warn_us: Some(now_us + WARN_AFTER_US),
         }
     }
 

@@ -47,7 +47,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut from = Vec::with_capacity(r.ids.len());
     for (key, id) in r.keys.iter().zip(r.ids) {
         let hashed = d.key(key);
-        let found = d.look(hashed);
+        let found = d.lookup_read(hashed);
         let stream = match found {
             Some(place) => Some(collection::of::<Stream>(d.value(place))?),
             None => None,
@@ -92,7 +92,7 @@ pub(crate) fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     for (key, from) in r.keys.iter().zip(&from) {
         // (Redis counts a second hit.)
         let key = d.key(key);
-        if let (Some(place), None) = (d.look(key), &drafted) {
+        if let (Some(place), None) = (d.lookup_read(key), &drafted) {
             draft::in_place(d, args, (key, place), async |stream, w| {
                 round.deliver(stream, *from, w).await
             });
