@@ -29,6 +29,35 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::net::{Ipv4Addr, SocketAddr};
 
+/// The body of a fuzz target.
+pub type Target = fn(&[u8]);
+
+/// Each has a folder of the same name in `fuzz/seeds/`, by which `fuzz/run` finds it.
+const TARGETS: &[(&str, Target)] = &[
+    ("acl", acl),
+    ("aof", aof),
+    ("bus", bus),
+    ("calls", calls),
+    ("changes", changes),
+    ("config", config),
+    ("glob", glob),
+    ("group", group),
+    ("keys", keys),
+    ("libraries", libraries),
+    ("memcached", memcached),
+    ("patterns", patterns),
+    ("rdb", rdb),
+    ("resp", resp),
+    ("session", session),
+    ("value", value),
+];
+
+/// The target with this name.
+pub fn target(name: &str) -> Option<Target> {
+    let found = TARGETS.iter().find(|(known, _)| *known == name);
+    found.map(|(_, target)| *target)
+}
+
 /// ACL rules, as lines of a file and as arguments: the rules that describe a user must create the same user again,
 /// and an ACL file with them must load.
 pub fn acl(data: &[u8]) {
@@ -494,24 +523,14 @@ mod tests {
         ("value", include_bytes!("../../fuzz/seeds/value/vectors")),
     ];
 
-    fn run(target: &str, data: &[u8]) {
-        match target {
-            "acl" => acl(data),
-            "aof" => aof(data),
-            "bus" => bus(data),
-            "calls" => calls(data),
-            "changes" => changes(data),
-            "config" => config(data),
-            "glob" => glob(data),
-            "group" => group(data),
-            "keys" => keys(data),
-            "libraries" => libraries(data),
-            "memcached" => memcached(data),
-            "patterns" => patterns(data),
-            "rdb" => rdb(data),
-            "resp" => resp(data),
-            "value" => value(data),
-            _ => session(data),
+    fn run(name: &str, data: &[u8]) {
+        target(name).expect("a target")(data);
+    }
+
+    #[test]
+    fn each_target_has_seeds() {
+        for (name, _) in TARGETS {
+            assert!(SEEDS.iter().any(|(seeded, _)| seeded == name), "{name}");
         }
     }
 
@@ -555,12 +574,8 @@ mod tests {
 
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
-            let targets = [
-                "acl", "aof", "bus", "calls", "changes", "config", "glob", "group", "keys", "libraries",
-                "memcached", "patterns", "rdb", "resp", "session", "value",
-            ];
-            for target in targets {
-                run(target, &data);
+            for (_, target) in TARGETS {
+                target(&data);
             }
         }
 

@@ -1,3 +1,0 @@
-//! See `reprise_engine::fuzz::group`.
-#![no_main]
-libfuzzer_sys::fuzz_target!(|data: &[u8]| reprise_engine::fuzz::group(data));

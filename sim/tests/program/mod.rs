@@ -1,0 +1,4 @@
+//! The program `reprise-sim`, as a user runs it.
+
+mod closed_pipe;
+mod commands;
