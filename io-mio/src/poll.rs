@@ -51,9 +51,8 @@ use std::time::{Duration, Instant};
 // Tokens that are no connection's id: the engine gives no ids this large.
 const WAKER: Token = Token(usize::MAX);
 const SIGNALS: Token = Token(usize::MAX - 1);
-const METRICS: Token = Token(usize::MAX - 2);
 /// The token of the first listener, and the maximum number of listeners: the others have the tokens below it.
-const LISTENERS: usize = usize::MAX - 3;
+const LISTENERS: usize = usize::MAX - 2;
 const MOST_LISTENERS: usize = 61;
 
 /// Bytes read in a turn. Such a turn still takes only milliseconds, and the arguments stay in the CPU cache until they
@@ -203,7 +202,8 @@ impl Server {
     pub fn run(mut self) -> Result<i32, String> {
         crash::set_engine(&mut self.engine);
         let served = self
-            .listen_for_metrics()
+            .metrics
+            .listen(self.engine.config())
             .and_then(|()| self.gateways.open(self.engine.config()))
             .and_then(|()| self.serve());
         crash::clear_engine();
@@ -242,7 +242,6 @@ impl Server {
             self.enter(now);
             self.sockets.end_slow_handshakes();
             self.accept(now);
-            self.metrics.accept();
             self.metrics.answer(|| self.engine.metrics(now));
             self.read(now);
             self.execute();
@@ -317,8 +316,7 @@ impl Server {
 
     /// Time until the next timer; zero if there is work already.
     fn time_until_next_timer(&self, now_us: u64) -> Option<Duration> {
-        if self.metrics.ready
-            || (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
+        if (self.sockets).has_work_within(|id, room| self.engine.room(id, room))
             || !self.unsent.is_empty()
             || !self.inputs.is_empty()
             || (self.leaving.iter()).any(|(conn, reason)| !self.owes_replies(*conn, reason))
@@ -362,7 +360,6 @@ impl Server {
                     self.reload();
                 }
             }
-            METRICS => self.metrics.ready = true,
             Token(token) if token > LISTENERS - MOST_LISTENERS => {
                 if let Some(Some(listener)) = self.listeners.get_mut(LISTENERS - token) {
                     listener.ready = true;

@@ -1,6 +1,6 @@
 //! The part of CONFIG SET that concerns the process: ports, certificates, limits of the system.
 
-use super::{METRICS, Server};
+use super::Server;
 use crate::log::words;
 use crate::tls::{self, Tls};
 use crate::{crash, limits, listen};
@@ -51,7 +51,7 @@ impl Server {
                 "metrics-port" | "metrics-bind" | "http-port" | "http-bind" | "http-hosts" => {
                     let listening = match name.starts_with("http") {
                         true => self.gateways.serve_page(self.engine.config()),
-                        false => self.listen_for_metrics(),
+                        false => self.metrics.listen(self.engine.config()),
                     };
                     if let Err(failed) = listening {
                         self.log.warning(&failed);
@@ -93,11 +93,6 @@ impl Server {
         }
         self.environment.title.show(self.engine.config());
         None
-    }
-
-    pub(super) fn listen_for_metrics(&mut self) -> Result<(), String> {
-        let (config, registry) = (self.engine.config(), self.sockets.registry());
-        self.metrics.listen(config, registry, METRICS)
     }
 
     /// Reads certificates and keys again, if TLS is used. False if that fails: then the old ones remain.

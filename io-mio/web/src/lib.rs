@@ -1,19 +1,21 @@
-//! The server's built-in web page.
+//! The server's HTTP: the built-in web page, and the endpoint for metrics.
 //!
 //! This crate serves the files of `page/`, and bridges each WebSocket to one ordinary client connection, byte for
 //! byte. The page speaks RESP3 and logs in as any client does, so nothing here knows of users, commands or sessions.
 //!
 //! One thread accepts (`listener`, `places`), and each connection has a thread of its own (`connection`): it reads one request
-//! (`request`), checks where it comes from (`guards`), and answers with a file (`files`, `response`) or becomes a
-//! `bridge`. All sockets are non-blocking, and every thread sleeps in `wait`, which the end of the server interrupts.
+//! (`request`), which `page` or `metrics` answers (`response`). The page checks where a request comes from (`guards`), and
+//! sends a file (`files`) or becomes a `bridge`.
+//! All sockets are non-blocking, and every thread sleeps in `wait`, which the end of the server interrupts.
 
 mod bridge;
 mod connection;
 mod files;
 mod guards;
 mod listener;
-#[doc(hidden)] // The server's endpoint for metrics uses it, too.
-pub mod places;
+mod metrics;
+mod page;
+mod places;
 mod request;
 mod response;
 mod wait;
@@ -26,6 +28,7 @@ use std::thread::{self, JoinHandle};
 
 use socket2::Socket;
 
+use crate::connection::Site;
 use crate::wait::Waiter;
 
 /// What an operator can set.
@@ -35,9 +38,9 @@ pub struct Settings {
     pub hosts: Vec<String>,
 }
 
-/// The running page. Dropping it closes the listener and all connections, without waiting for any peer.
+/// An open port. Dropping it closes the listener and all connections, without waiting for any peer.
 #[derive(Debug)]
-#[must_use = "the page is served only until this is dropped"]
+#[must_use = "the port is served only until this is dropped"]
 pub struct Server {
     stop: UnixStream,
     acceptor: Option<JoinHandle<()>>,
@@ -52,15 +55,27 @@ pub fn serve(
     settings: Settings,
     connect: impl Fn(SocketAddr, SocketAddr) -> io::Result<Socket> + Send + Sync + 'static,
 ) -> io::Result<Server> {
+    start(listener, page::site(settings, connect))
+}
+
+/// Serves `/metrics` on `listener`, on threads of its own. `text` is called for each request; `None` refuses it.
+#[doc(hidden)]
+pub fn serve_metrics(
+    listener: TcpListener,
+    text: impl Fn() -> Option<String> + Send + Sync + 'static,
+) -> io::Result<Server> {
+    start(listener, metrics::site(text))
+}
+
+fn start(listener: TcpListener, site: Site) -> io::Result<Server> {
     listener.set_nonblocking(true)?;
     let (stop, stopped) = UnixStream::pair()?;
     let shared = Arc::new(Shared {
-        settings,
-        connect: Box::new(connect),
+        site,
         waiter: Waiter::new(stopped),
     });
     let acceptor = thread::Builder::new()
-        .name("web-accept".into())
+        .name(format!("{}-accept", shared.site.name))
         .spawn(move || listener::run(&listener, &shared))?;
     Ok(Server {
         stop,
@@ -81,7 +96,6 @@ impl Drop for Server {
 
 /// What all threads need.
 struct Shared {
-    settings: Settings,
-    connect: Box<dyn Fn(SocketAddr, SocketAddr) -> io::Result<Socket> + Send + Sync>,
+    site: Site,
     waiter: Waiter,
 }

@@ -14,14 +14,12 @@ use crate::response::Refusal;
 use crate::wait::is_transient;
 use crate::{Shared, connection};
 
-/// An open page has up to four WebSockets, and six more connections while it loads.
-const CONNECTIONS_MAX: usize = 128;
 /// Without free descriptors the listener stays readable, and trying again at once would spin.
 const PAUSE_AFTER_ERROR: Duration = Duration::from_millis(100);
 
 /// Returns when the server is dropped.
 pub(crate) fn run(listener: &TcpListener, shared: &Arc<Shared>) {
-    let mut places = Places::new(CONNECTIONS_MAX);
+    let mut places = Places::new(shared.site.connections_max);
     while accept_next(listener, &mut places, shared).is_ok() {}
 }
 
@@ -60,9 +58,11 @@ fn admit(
         }
     };
     let shared = Arc::clone(shared);
-    thread::Builder::new().name("web".into()).spawn(move || {
-        // An error means that the browser has gone or was too slow: there is nobody to tell.
-        let _ = connection::serve(&place, &shared);
-    })?;
+    thread::Builder::new()
+        .name(shared.site.name.into())
+        .spawn(move || {
+            // An error means that the peer has gone or was too slow: there is nobody to tell.
+            let _ = connection::serve(&place, &shared);
+        })?;
     Ok(())
 }

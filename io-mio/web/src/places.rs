@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 
 /// The places of one listener.
 #[derive(Debug)]
-pub struct Places {
+pub(crate) struct Places {
     most: usize,
     /// The oldest is first.
     taken: Vec<Weak<Place>>,
@@ -18,7 +18,7 @@ pub struct Places {
 
 /// A connection that has a place, until this is dropped.
 #[derive(Debug)]
-pub struct Place {
+pub(crate) struct Place {
     stream: TcpStream,
     peer: IpAddr,
     has_logged_in: AtomicBool,
@@ -26,7 +26,7 @@ pub struct Place {
 
 impl Places {
     /// So many places, all free.
-    pub fn new(most: usize) -> Places {
+    pub(crate) fn new(most: usize) -> Places {
         Places {
             most,
             taken: Vec::new(),
@@ -37,7 +37,11 @@ impl Places {
     ///
     /// # Errors
     /// The connection, if all the others have logged in.
-    pub fn take(&mut self, stream: TcpStream, peer: SocketAddr) -> Result<Arc<Place>, TcpStream> {
+    pub(crate) fn take(
+        &mut self,
+        stream: TcpStream,
+        peer: SocketAddr,
+    ) -> Result<Arc<Place>, TcpStream> {
         self.taken.retain(|place| place.strong_count() > 0);
         if self.taken.len() >= self.most && !self.close_one() {
             return Err(stream);
@@ -74,7 +78,7 @@ impl Places {
 
 impl Place {
     /// The connection.
-    pub fn stream(&self) -> &TcpStream {
+    pub(crate) fn stream(&self) -> &TcpStream {
         &self.stream
     }
 

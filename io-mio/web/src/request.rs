@@ -1,8 +1,8 @@
-//! Reads the head of an HTTP request, within limits. No request of the page has a body.
+//! Reads the head of an HTTP request, within limits. No request that is served has a body.
 
 use std::io::{self, ErrorKind, Read};
 
-use tungstenite::http::Version;
+use tungstenite::http::{Method, Version};
 
 use crate::response::Refusal;
 
@@ -26,6 +26,14 @@ pub(crate) fn read(stream: &mut impl Read) -> io::Result<Result<Request, Refusal
         }
     }
     Ok(Err(Refusal::HeadTooLarge))
+}
+
+/// Only these methods are served.
+pub(crate) fn check_method(request: &Request) -> Result<(), Refusal> {
+    match *request.method() {
+        Method::GET | Method::HEAD => Ok(()),
+        _ => Err(Refusal::Method),
+    }
 }
 
 /// `None` while the head is incomplete.

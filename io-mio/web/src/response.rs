@@ -1,6 +1,6 @@
-//! HTTP responses: files and refusals, all with the headers that confine the page.
+//! HTTP responses and refusals, all with the headers that confine the page.
 
-use crate::files::File;
+use std::borrow::Cow;
 
 /// The page may load its own files and open its own socket, and nothing else. No string can become markup or code.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; \
@@ -10,12 +10,14 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 /// Why a request is not served. No response repeats anything of the request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Refusal {
+    Busy,
     ForeignOrigin,
     HeadTooLarge,
     Malformed,
     Method,
     NoServer,
     NotFound,
+    NotMetrics,
     TooManyConnections,
     UnknownHost,
 }
@@ -23,6 +25,7 @@ pub(crate) enum Refusal {
 impl Refusal {
     pub(crate) fn response(self) -> Response {
         let (status, body) = match self {
+            Self::Busy => ("503 Service Unavailable", "The server is busy.\n"),
             Self::ForeignOrigin => (
                 "403 Forbidden",
                 "Only the server's own page may connect. A reverse proxy must pass on the Host header.\n",
@@ -35,6 +38,7 @@ impl Refusal {
             Self::Method => ("405 Method Not Allowed", "Only GET and HEAD are served.\n"),
             Self::NoServer => ("502 Bad Gateway", "The server takes no connection.\n"),
             Self::NotFound => ("404 Not Found", "There is no such file.\n"),
+            Self::NotMetrics => ("404 Not Found", "Metrics are at /metrics.\n"),
             Self::TooManyConnections => (
                 "503 Service Unavailable",
                 "There are too many connections.\n",
@@ -47,7 +51,7 @@ impl Refusal {
         Response {
             status,
             content_type: "text/plain",
-            body,
+            body: body.into(),
         }
     }
 }
@@ -55,15 +59,15 @@ impl Refusal {
 pub(crate) struct Response {
     status: &'static str,
     content_type: &'static str,
-    body: &'static str,
+    body: Cow<'static, str>,
 }
 
 impl Response {
-    pub(crate) fn file(file: File) -> Self {
+    pub(crate) fn ok(content_type: &'static str, body: impl Into<Cow<'static, str>>) -> Self {
         Self {
             status: "200 OK",
-            content_type: file.content_type,
-            body: file.content,
+            content_type,
+            body: body.into(),
         }
     }
 
@@ -86,6 +90,6 @@ impl Response {
     }
 
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        (self.head() + self.body).into_bytes()
+        (self.head() + &self.body).into_bytes()
     }
 }
