@@ -1,7 +1,10 @@
-//! Replies as a client sees them: a small RESP2/RESP3 parser and request encoder. They share no code with the engine's,
-//! so that a bug in one is not hidden by the other.
+//! Replies as a client sees them. Their parser shares no code with the engine's, so that a bug in one is not hidden by
+//! the other.
 
 use crate::model::Argv;
+use reprise_resp::{Aggregate, FromReply, Scalar, encode_bulk, encode_length, encode_line};
+
+pub use reprise_resp::encode_request;
 
 /// A reply. RESP3 maps, sets and numbers are converted to their RESP2 form, so that replies of both protocols can be
 /// compared.
@@ -48,129 +51,36 @@ impl Reply {
     }
 }
 
+impl FromReply for Reply {
+    fn scalar(scalar: Scalar<'_>) -> Reply {
+        match scalar {
+            Scalar::Null | Scalar::NullBulk | Scalar::NullArray => Reply::Nil,
+            Scalar::Integer(number) => Reply::Int(number),
+            Scalar::Boolean(is_true) => Reply::Int(is_true.into()),
+            Scalar::Bulk(bytes)
+            | Scalar::Verbatim(_, bytes)
+            | Scalar::Double(bytes)
+            | Scalar::BigNumber(bytes) => Reply::bulk(bytes),
+            Scalar::Simple(text) => Reply::Simple(text.to_vec()),
+            Scalar::Error(text) => Reply::Error(text.to_vec()),
+        }
+    }
+
+    fn aggregate(kind: Aggregate, items: Vec<Reply>) -> Reply {
+        match kind {
+            Aggregate::Array | Aggregate::Map | Aggregate::Set => Reply::Array(items),
+            Aggregate::Push => Reply::Push(items),
+        }
+    }
+}
+
 /// The bytes are not valid RESP.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Malformed;
 
 /// Parses the reply at the start of `bytes`. Returns it with its length, or `None` if it is incomplete.
 pub fn parse(bytes: &[u8]) -> Result<Option<(Reply, usize)>, Malformed> {
-    parse_at(bytes, 0, 0)
-}
-
-fn parse_at(bytes: &[u8], start: usize, depth: u32) -> Result<Option<(Reply, usize)>, Malformed> {
-    if depth > 8 {
-        return Err(Malformed);
-    }
-    let Some(&kind) = bytes.get(start) else {
-        return Ok(None);
-    };
-    if !b"+-:$*_,#(=%~>!".contains(&kind) {
-        return Err(Malformed);
-    }
-    let Some(len) = bytes[start + 1..]
-        .windows(2)
-        .position(|pair| pair == b"\r\n")
-    else {
-        return if bytes.len() - start > 64 * 1024 {
-            Err(Malformed)
-        } else {
-            Ok(None)
-        };
-    };
-    let line = &bytes[start + 1..start + 1 + len];
-    let after = start + len + 3;
-    let reply = match kind {
-        b'+' => Reply::Simple(line.to_vec()),
-        b'-' => Reply::Error(line.to_vec()),
-        b':' => Reply::Int(number(line)?),
-        b',' | b'(' => Reply::bulk(line),
-        b'_' if line.is_empty() => Reply::Nil,
-        b'#' if line == b"t" => Reply::Int(1),
-        b'#' if line == b"f" => Reply::Int(0),
-        b'$' | b'=' | b'!' => return blob(bytes, after, kind, number(line)?),
-        b'*' | b'~' | b'%' | b'>' => return aggregate(bytes, after, kind, number(line)?, depth),
-        _ => return Err(Malformed),
-    };
-    Ok(Some((reply, after)))
-}
-
-fn blob(bytes: &[u8], at: usize, kind: u8, len: i64) -> Result<Option<(Reply, usize)>, Malformed> {
-    if len == -1 && kind == b'$' {
-        return Ok(Some((Reply::Nil, at)));
-    }
-    let len = usize::try_from(len).map_err(|_| Malformed)?;
-    if len > 1 << 30 {
-        return Err(Malformed);
-    }
-    let Some(body) = bytes.get(at..at + len + 2) else {
-        return Ok(None);
-    };
-    if &body[len..] != b"\r\n" {
-        return Err(Malformed);
-    }
-    let text = body[..len].to_vec();
-    let reply = match kind {
-        b'!' => Reply::Error(text),
-        b'=' => Reply::Bulk(text.get(4..).ok_or(Malformed)?.to_vec()),
-        _ => Reply::Bulk(text),
-    };
-    Ok(Some((reply, at + len + 2)))
-}
-
-fn aggregate(
-    bytes: &[u8],
-    mut at: usize,
-    kind: u8,
-    len: i64,
-    depth: u32,
-) -> Result<Option<(Reply, usize)>, Malformed> {
-    if len == -1 && kind == b'*' {
-        return Ok(Some((Reply::Nil, at)));
-    }
-    let len = usize::try_from(len).map_err(|_| Malformed)?;
-    if len > 1 << 24 {
-        return Err(Malformed);
-    }
-    let count = if kind == b'%' { len * 2 } else { len };
-    let mut items = Vec::new();
-    for _ in 0..count {
-        match parse_at(bytes, at, depth + 1)? {
-            Some((item, next)) => {
-                items.push(item);
-                at = next;
-            }
-            None => return Ok(None),
-        }
-    }
-    let reply = if kind == b'>' {
-        Reply::Push(items)
-    } else {
-        Reply::Array(items)
-    };
-    Ok(Some((reply, at)))
-}
-
-fn number(line: &[u8]) -> Result<i64, Malformed> {
-    std::str::from_utf8(line)
-        .ok()
-        .and_then(|text| text.parse().ok())
-        .ok_or(Malformed)
-}
-
-/// Appends a request in its RESP form.
-pub fn encode_request<A: AsRef<[u8]>>(out: &mut Vec<u8>, argv: &[A]) {
-    let header = |out: &mut Vec<u8>, kind: u8, len: usize| {
-        out.push(kind);
-        out.extend_from_slice(itoa::Buffer::new().format(len).as_bytes());
-        out.extend_from_slice(b"\r\n");
-    };
-    header(out, b'*', argv.len());
-    for arg in argv {
-        let arg = arg.as_ref();
-        header(out, b'$', arg.len());
-        out.extend_from_slice(arg);
-        out.extend_from_slice(b"\r\n");
-    }
+    reprise_resp::parse(bytes).map_err(|_| Malformed)
 }
 
 /// Parses one request (an array of bulk strings): its arguments and length.
@@ -190,23 +100,14 @@ pub fn parse_request(bytes: &[u8]) -> Result<Option<(Argv, usize)>, Malformed> {
 
 /// Appends a reply in its RESP2 form.
 pub fn encode_reply(out: &mut Vec<u8>, reply: &Reply) {
-    let mut line = |kind: char, text: &[u8]| {
-        out.push(kind as u8);
-        out.extend_from_slice(text);
-        out.extend_from_slice(b"\r\n");
-    };
     match reply {
-        Reply::Nil => line('$', b"-1"),
-        Reply::Int(n) => line(':', n.to_string().as_bytes()),
-        Reply::Simple(text) => line('+', text),
-        Reply::Error(text) => line('-', text),
-        Reply::Bulk(bytes) => {
-            line('$', bytes.len().to_string().as_bytes());
-            out.extend_from_slice(bytes);
-            out.extend_from_slice(b"\r\n");
-        }
+        Reply::Nil => encode_line(out, b'$', b"-1"),
+        Reply::Int(n) => encode_line(out, b':', n.to_string().as_bytes()),
+        Reply::Simple(text) => encode_line(out, b'+', text),
+        Reply::Error(text) => encode_line(out, b'-', text),
+        Reply::Bulk(bytes) => encode_bulk(out, bytes),
         Reply::Array(items) | Reply::Push(items) => {
-            line('*', items.len().to_string().as_bytes());
+            encode_length(out, b'*', items.len());
             items.iter().for_each(|item| encode_reply(out, item));
         }
     }

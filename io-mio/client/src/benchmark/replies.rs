@@ -1,6 +1,7 @@
 //! Counts replies, RESP2 and RESP3, without building their values. Only the texts of errors are looked at.
 
-use crate::resp::ProtocolError::{self, Malformed};
+use reprise_resp::ProtocolError::{self, Malformed};
+use reprise_resp::{Aggregate, Blob, Head, Scalar};
 
 /// Of longer lines and errors only the beginning is kept.
 const KEPT_BYTES: usize = 4 << 10;
@@ -64,9 +65,7 @@ impl ReplyCounter {
                 (self.string, *bytes) = (Some(left - part.len()), rest);
                 return Ok(false);
             }
-            (None, first) if self.line.is_empty() && !is_type(first) => {
-                return Err(ProtocolError::Type(first));
-            }
+            (None, first) if self.line.is_empty() => Head::check_type(first)?,
             _ => {}
         }
         // Nearly all lines have a few bytes, for which this is faster than memchr.
@@ -92,58 +91,41 @@ impl ReplyCounter {
         match (self.string.take(), line) {
             (Some(_), b"\r") => Ok(()),
             (Some(_), _) => Err(Malformed("string")),
-            (None, [first, text @ .., b'\r']) => self.element(*first, text),
-            (None, _) => Err(Malformed("end of line")),
+            (None, _) => self.element(Head::parse(line)?),
         }
     }
 
-    fn element(&mut self, first: u8, text: &[u8]) -> Result<(), ProtocolError> {
+    fn element(&mut self, head: Head<'_>) -> Result<(), ProtocolError> {
         self.missing = self.missing.saturating_sub(1);
         if self.kind.is_none() && self.missing == 0 {
-            self.begin_reply(first, text);
+            self.begin_reply(head);
         }
-        let elements = match (first, text) {
-            (b'$' | b'*', b"-1") => 0,
-            (b'$' | b'=' | b'!', _) => {
-                self.string = Some(length(text)?);
+        let elements = match head {
+            Head::Scalar(_) => 0,
+            Head::Blob(_, len) => {
+                self.string = Some(len);
                 0
             }
-            (b'*' | b'~' | b'>', _) => length(text)? as u64,
-            (b'%', _) => 2 * length(text)? as u64,
+            Head::Aggregate(_, len) => len as u64,
             // The element that the attribute describes is still to come.
-            (b'|', _) => 2 * length(text)? as u64 + 1,
-            _ => 0,
+            Head::Attribute(len) => len as u64 + 1,
         };
         self.missing = (self.missing.checked_add(elements)).ok_or(Malformed("length"))?;
         Ok(())
     }
 
-    fn begin_reply(&mut self, first: u8, text: &[u8]) {
+    fn begin_reply(&mut self, head: Head<'_>) {
         self.error.clear();
-        if first == b'-' {
+        if let Head::Scalar(Scalar::Error(text)) = head {
             keep(&mut self.error, text);
         }
-        self.kind = match first {
-            b'|' => None,
-            b'-' | b'!' => Some(Kind::Error),
-            b'>' => Some(Kind::Push),
+        self.kind = match head {
+            Head::Attribute(_) => None,
+            Head::Scalar(Scalar::Error(_)) | Head::Blob(Blob::Error, _) => Some(Kind::Error),
+            Head::Aggregate(Aggregate::Push, _) => Some(Kind::Push),
             _ => Some(Kind::Value),
         };
     }
-}
-
-#[rustfmt::skip]
-fn is_type(byte: u8) -> bool {
-    matches!(byte, b'+' | b'-' | b':' | b'$' | b'_' | b',' | b'#' | b'(' | b'=' | b'!' | b'*' | b'%' | b'~' | b'>' | b'|')
-}
-
-fn length(text: &[u8]) -> Result<usize, ProtocolError> {
-    // So many digits cannot overflow.
-    if !(1..=18).contains(&text.len()) || !text.iter().all(u8::is_ascii_digit) {
-        return Err(Malformed("length"));
-    }
-    let length = (text.iter()).fold(0, |sum, digit| sum * 10 + u64::from(digit - b'0'));
-    usize::try_from(length).map_err(|_| Malformed("length"))
 }
 
 /// Appends as much as there is room for, and always the last byte, which may be the CR of a line.
