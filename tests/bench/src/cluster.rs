@@ -4,11 +4,11 @@ use crate::Result;
 use crate::data::{VALUE, scatter};
 use crate::machine::Setup;
 use crate::replication::wait_until;
-use crate::report::Comparison;
-use crate::schedule::medians;
+use crate::report::{Table, medians};
 use crate::server::{Server, Spec, info, new_dir};
 use redis::cluster::{ClusterClient, cluster_pipe};
 use redis::{Connection, cmd};
+use reprise_client::benchmark::Measurement;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -37,7 +37,7 @@ pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
     let taken = medians(setup, |spec| measure(options, spec))?;
-    let mut table = Comparison::new("", setup.servers.iter().map(|spec| spec.name.as_str()));
+    let mut table = Table::new("", &setup.servers);
     let rows = [
         "time to move the slots",
         "p99 before",
@@ -47,8 +47,7 @@ pub fn run(options: &Options) -> Result<()> {
         "time to replace a dead primary",
     ];
     for (at, name) in rows.into_iter().enumerate() {
-        let values: Vec<_> = taken.iter().map(|one| one.map(|all| all[at])).collect();
-        table.row(name, &values);
+        table.row(name, &taken, at);
     }
     table.print("Three primaries with a replica each, in milliseconds");
     Ok(())
@@ -74,12 +73,13 @@ fn measure(options: &Options, spec: &Spec) -> Result<[f64; 6]> {
         (spans, requests.collect::<Vec<Request>>())
     });
     let (before, during) = spans?;
+    let moving = latencies(&requests, &during)?;
     let errors = requests.iter().filter(|request| !request.is_ok).count();
     Ok([
         (during.end - during.start).as_secs_f64() * 1e3,
-        percentile(&requests, &before, 0.99)?,
-        percentile(&requests, &during, 0.99)?,
-        percentile(&requests, &during, 1.0)?,
+        latencies(&requests, &before)?.percentile_ms(99.0),
+        moving.percentile_ms(99.0),
+        moving.percentile_ms(100.0),
         errors as f64,
         fail_over(&mut nodes)?,
     ])
@@ -191,14 +191,16 @@ fn work(
         .collect()
 }
 
-fn percentile(requests: &[Request], span: &Range<Duration>, part: f64) -> Result<f64> {
-    let within = requests
-        .iter()
-        .filter(|request| span.contains(&request.sent));
-    let mut times: Vec<Duration> = within.map(|request| request.took).collect();
-    times.sort_unstable();
-    let last = times.len().checked_sub(1).ok_or("no request was sent")?;
-    Ok(times[(last as f64 * part) as usize].as_secs_f64() * 1e3)
+/// The latencies of the requests that were sent in this span.
+fn latencies(requests: &[Request], span: &Range<Duration>) -> Result<Measurement> {
+    let mut found = Measurement::default();
+    for request in requests.iter().filter(|one| span.contains(&one.sent)) {
+        found.add_answered(request.took, 1);
+    }
+    match found.answered {
+        0 => Err("no request was sent".into()),
+        _ => Ok(found),
+    }
 }
 
 /// Moves the first slots of the first primary to the second: as a whole if the server can, and otherwise with redis-cli.

@@ -2,7 +2,7 @@
 
 use crate::Result;
 use crate::machine::Setup;
-use crate::report::Comparison;
+use crate::report::Table;
 use crate::workload::{RunOptions, USUAL, WORKLOADS, Workload, compare};
 use clap::builder::PossibleValuesParser;
 
@@ -47,9 +47,8 @@ pub fn run(options: &Options) -> Result<()> {
         setup.take_turns = true;
     }
     setup.move_here()?;
-    let servers = || setup.servers.iter().map(|spec| spec.name.as_str());
-    let mut cpu = Comparison::new("command, pipeline", servers());
-    let mut rate = Comparison::new("command, pipeline", servers());
+    let mut cpu = Table::new("command, pipeline", &setup.servers);
+    let mut rate = Table::new("command, pipeline", &setup.servers);
     for name in &options.commands {
         let workload = Workload::named(name)?;
         for &pipeline in &options.pipelines {
@@ -61,21 +60,10 @@ pub fn run(options: &Options) -> Result<()> {
                 tls: options.tls,
                 options: &[],
             };
-            let samples = compare(&setup, workload, &manner)?;
-            let column = |value: fn(&crate::workload::Sample) -> f64| -> Vec<Option<f64>> {
-                samples
-                    .iter()
-                    .map(|sample| sample.as_ref().map(value))
-                    .collect()
-            };
-            cpu.row(
-                format!("{}, {pipeline}", workload.name),
-                &column(|sample| sample.cpu_us),
-            );
-            rate.row(
-                format!("{}, {pipeline}", workload.name),
-                &column(|sample| sample.rate / 1000.0),
-            );
+            let found = compare(&setup, workload, &manner)?;
+            let name = format!("{}, {pipeline}", workload.name);
+            cpu.row(&name, &found, 0);
+            rate.row(name, &found, 1);
         }
     }
     cpu.print("CPU time of the server for each operation, in microseconds");

@@ -3,10 +3,9 @@
 use crate::Result;
 use crate::data::{VALUE, load, strings};
 use crate::machine::Setup;
-use crate::report::Comparison;
-use crate::schedule::medians;
+use crate::report::{Table, medians};
 use crate::server::Server;
-use crate::workload::{RunOptions, Sample, Workload, compare};
+use crate::workload::{RunOptions, Workload, compare};
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -35,11 +34,10 @@ const POLICIES: [(&str, &[&str]); 3] = [
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
-    let servers = || setup.servers.iter().map(|spec| spec.name.as_str());
-    snapshots(options, Comparison::new("snapshot", servers()))?;
+    snapshots(options, Table::new("snapshot", &setup.servers))?;
 
-    let mut cpu = Comparison::new("append-only file, pipeline", servers());
-    let mut rate = Comparison::new("append-only file, pipeline", servers());
+    let mut cpu = Table::new("append-only file, pipeline", &setup.servers);
+    let mut rate = Table::new("append-only file, pipeline", &setup.servers);
     for (policy, settings) in POLICIES {
         for pipeline in [1, 16] {
             let manner = RunOptions {
@@ -50,21 +48,9 @@ pub fn run(options: &Options) -> Result<()> {
                 tls: false,
                 options: settings,
             };
-            let samples = compare(setup, Workload::named("SET")?, &manner)?;
-            let column = |value: fn(&Sample) -> f64| -> Vec<Option<f64>> {
-                samples
-                    .iter()
-                    .map(|sample| sample.as_ref().map(value))
-                    .collect()
-            };
-            cpu.row(
-                format!("{policy}, {pipeline}"),
-                &column(|sample| sample.cpu_us),
-            );
-            rate.row(
-                format!("{policy}, {pipeline}"),
-                &column(|sample| sample.rate / 1000.0),
-            );
+            let found = compare(setup, Workload::named("SET")?, &manner)?;
+            cpu.row(format!("{policy}, {pipeline}"), &found, 0);
+            rate.row(format!("{policy}, {pipeline}"), &found, 1);
         }
     }
     cpu.print("CPU time of the server for each SET, in microseconds");
@@ -72,7 +58,7 @@ pub fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-fn snapshots(options: &Options, mut table: Comparison) -> Result<()> {
+fn snapshots(options: &Options, mut table: Table) -> Result<()> {
     let setup = &options.setup;
     let taken = medians(setup, |spec| {
         let server = Server::start(setup, spec, &[])?;
@@ -91,8 +77,7 @@ fn snapshots(options: &Options, mut table: Comparison) -> Result<()> {
         Ok([saving, loading])
     })?;
     for (at, name) in ["SAVE", "start and load"].into_iter().enumerate() {
-        let seconds = taken.iter().map(|sample| sample.map(|both| both[at]));
-        table.row(name, &seconds.collect::<Vec<_>>());
+        table.row(name, &taken, at);
     }
     table.print(&format!("CPU time in seconds, {} keys", options.keys));
     Ok(())

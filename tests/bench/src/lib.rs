@@ -1,21 +1,18 @@
 //! `reprise-bench`: compares Redis-compatible servers on one machine, in one run.
 //!
 //! Each result is a ratio to the first server. Servers are measured alternately, each time freshly started with the
-//! same data, and tables show medians. So other work on the machine hardly matters. `redis-benchmark` generates the
-//! load.
+//! same data, and tables show medians. So other work on the machine hardly matters. The load, the rounds and the
+//! tables are those of `reprise benchmark`.
 
-mod client;
 mod cluster;
 mod commands;
-mod crowd;
 mod data;
 mod files;
+mod load;
 mod machine;
 mod memory;
-mod paced;
 mod replication;
 mod report;
-mod schedule;
 mod server;
 mod snapshot;
 mod stalls;
@@ -36,7 +33,7 @@ type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 ///   reprise-bench commands redis-server 'ours=target/release/reprise-server --io-threads 1'
 ///
 /// Port, directory and what a measurement needs are added to the command. Ratios are to the first server. Results are
-/// Markdown tables on standard output. Needs Linux, util-linux and redis-benchmark.
+/// Markdown tables on standard output. Needs Linux and util-linux.
 #[derive(Parser)]
 #[command(version, verbatim_doc_comment)]
 struct Arguments {

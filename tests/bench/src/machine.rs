@@ -2,8 +2,10 @@
 
 use crate::Result;
 use crate::server::Spec;
-use std::fs;
-use std::process::{Command, Stdio};
+use rustix::process::{Resource, getrlimit, setrlimit};
+use std::ffi::OsStr;
+use std::process::{self, Command, Stdio};
+use std::{env, fs};
 
 /// What all measurements have in common.
 #[derive(clap::Args, Clone, Debug)]
@@ -44,7 +46,7 @@ fn positive(text: &str) -> std::result::Result<f64, String> {
 impl Setup {
     /// A command that runs on these cores and is killed with this program. Each of the wrappers replaces itself by the
     /// next program, so the process id remains the same.
-    pub fn command(&self, cores: &str, program: &str) -> Command {
+    pub fn command(&self, cores: &str, program: impl AsRef<OsStr>) -> Command {
         let mut command = Command::new("setpriv");
         command.args(["--pdeathsig", "KILL"]);
         command.args(["taskset", "-c", cores]);
@@ -58,18 +60,19 @@ impl Setup {
         command
     }
 
-    /// Moves this program to the clients' cores.
+    /// Makes this program a client. It starts itself once more by [`Setup::command`], and returns only in that process.
     pub fn move_here(&self) -> Result<()> {
-        let id = std::process::id().to_string();
-        let moved = Command::new("taskset")
-            .args(["-a", "-p", "-c", &self.client_cores, &id])
-            .stdout(Stdio::null())
-            .status()
-            .map_err(|error| format!("cannot run taskset: {error}"))?;
-        if !moved.success() {
-            return Err(format!("cannot run on cores {}", self.client_cores).into());
+        const MOVED: &str = "REPRISE_BENCH_MOVED";
+        if env::var_os(MOVED).is_none() {
+            let mut again = self.command(&self.client_cores, env::current_exe()?);
+            let ended = again.args(env::args_os().skip(1)).env(MOVED, "1").status();
+            let ended = ended.map_err(|error| format!("cannot run setpriv: {error}"))?;
+            process::exit(ended.code().ok_or_else(|| ended.to_string())?);
         }
-        Ok(())
+        self.promote(process::id());
+        let mut files = getrlimit(Resource::Nofile);
+        files.current = files.maximum;
+        Ok(setrlimit(Resource::Nofile, files)?)
     }
 
     /// With `--boost`, also raises the priority of a process's session. `process` was started by [`Setup::command`].

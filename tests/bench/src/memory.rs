@@ -1,11 +1,10 @@
 //! `memory`: memory for each element.
 
 use crate::Result;
-use crate::crowd::Crowd;
 use crate::data::{VALUE, collection, collections, load, scatter, strings};
+use crate::load::with_crowd;
 use crate::machine::Setup;
-use crate::report::Comparison;
-use crate::schedule::{column, medians};
+use crate::report::{Table, medians};
 use crate::server::{Server, Spec, info};
 use redis::{Cmd, Connection};
 use std::thread;
@@ -139,8 +138,7 @@ fn entry(key: &str, n: u64) -> Cmd {
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
-    let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-    let mut table = Comparison::new("one …", servers.clone());
+    let mut table = Table::new("one …", &setup.servers);
     for (name, elements, fill) in KINDS {
         let count = options.elements / elements;
         let taken = medians(setup, |spec| {
@@ -150,26 +148,24 @@ pub fn run(options: &Options) -> Result<()> {
             let full = server.settled_memory()?;
             Ok([full.saturating_sub(empty) as f64 / count as f64])
         })?;
-        table.row(*name, &column(&taken, 0));
+        table.row(*name, &taken, 0);
     }
     let left = medians(setup, |spec| thinned_out(options, spec))?;
-    table.row(
-        "string of 300 bytes, nine in ten deleted",
-        &column(&left, 0),
-    );
+    table.row("string of 300 bytes, nine in ten deleted", &left, 0);
     let connections = (options.elements / 100) as usize;
     let taken = medians(setup, |spec| {
         let most = (connections + 100).to_string();
         let server = Server::start(setup, spec, &["--maxclients", &most])?;
         let empty = server.settled_memory()?;
-        let _idle = Crowd::open(setup.port, connections, "PING")?;
-        let full = server.settled_memory()?;
+        let full = with_crowd(setup.port, connections, &["PING"], || {
+            server.settled_memory()
+        })?;
         Ok([full.saturating_sub(empty) as f64 / connections as f64])
     })?;
-    table.row("idle connection", &column(&taken, 0));
+    table.row("idle connection", &taken, 0);
     table.print("Bytes of memory for one …, as the system counts them");
-    let mut table = Comparison::new("when", servers);
-    table.row("nine in ten strings were deleted", &column(&left, 1));
+    let mut table = Table::new("when", &setup.servers);
+    table.row("nine in ten strings were deleted", &left, 1);
     table.print("Resident memory for each byte of used_memory");
     Ok(())
 }

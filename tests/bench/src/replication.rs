@@ -3,8 +3,7 @@
 use crate::Result;
 use crate::data::{VALUE, load, strings};
 use crate::machine::Setup;
-use crate::report::Comparison;
-use crate::schedule::medians;
+use crate::report::{Table, medians};
 use crate::server::{Server, Spec, connect, info, new_dir};
 use crate::workload::{RunOptions, Workload};
 use redis::cmd;
@@ -29,22 +28,16 @@ const AT_ONCE: &[&str] = &["--repl-diskless-sync-delay", "0"];
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
-    let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-    let row = |measure: &dyn Fn(&Spec) -> Result<f64>| -> Result<Vec<Option<f64>>> {
-        let taken = medians(setup, |spec| Ok([measure(spec)?]))?;
-        Ok(taken.iter().map(|one| one.map(|[value]| value)).collect())
-    };
-
-    let mut times = Comparison::new("time of", servers.clone());
-    times.row(
-        "the first write to a new replica",
-        &row(&|spec| full_sync(setup, spec, 1))?,
-    );
-    times.row(
-        "a full synchronisation",
-        &row(&|spec| full_sync(setup, spec, options.keys))?,
-    );
-    times.row("a failover", &row(&|spec| failover(options, spec))?);
+    let mut times = Table::new("time of", &setup.servers);
+    for (name, keys) in [
+        ("the first write to a new replica", 1),
+        ("a full synchronisation", options.keys),
+    ] {
+        let found = medians(setup, |spec| Ok([full_sync(setup, spec, keys)?]))?;
+        times.row(name, &found, 0);
+    }
+    let found = medians(setup, |spec| Ok([failover(options, spec)?]))?;
+    times.row("a failover", &found, 0);
     times.print("Milliseconds");
 
     let manner = RunOptions {
@@ -55,13 +48,17 @@ pub fn run(options: &Options) -> Result<()> {
         tls: false,
         options: AT_ONCE,
     };
-    let requests = Workload::named("SET")?.requests(setup, &manner)?;
-    let mut cpu = Comparison::new("replies wait for", servers);
+    let workload = Workload::named("SET")?;
+    let requests = workload.requests(setup, &manner)?;
+    let mut cpu = Table::new("replies wait for", &setup.servers);
     for (name, acks) in [("no replica", 0), ("one, if the server can", 1)] {
-        cpu.row(
-            name,
-            &row(&|spec| write(setup, spec, &manner, requests, acks))?,
-        );
+        let found = medians(setup, |spec| {
+            workload.with_server(setup, spec, &manner, requests, |primary| {
+                let measure = || workload.cost(setup, primary, &manner, requests);
+                with_replicas(setup, spec, primary, acks, measure)
+            })
+        })?;
+        cpu.row(name, &found, 0);
     }
     cpu.print(
         "CPU time of a primary with two replicas for each SET at pipeline 16, in microseconds",
@@ -119,19 +116,17 @@ fn failover(options: &Options, spec: &Spec) -> Result<f64> {
     Ok(began.elapsed().as_secs_f64() * 1e3)
 }
 
-/// The primary's CPU time for a SET, in microseconds.
-fn write(
+/// Measures while the primary has two replicas, and waits for `acks` of them if it can.
+fn with_replicas<T>(
     setup: &Setup,
     spec: &Spec,
-    manner: &RunOptions<'_>,
-    requests: u64,
+    primary: &Server,
     acks: u32,
-) -> Result<f64> {
+    measure: impl FnOnce() -> Result<T>,
+) -> Result<T> {
     const DIRECTIVE: &str = "min-replicas-to-ack";
-    let workload = Workload::named("SET")?;
-    let on = workload.prepare(setup, spec, manner, requests)?;
-    let _replicas = two_replicas(setup, spec, &on.server)?;
-    let mut conn = on.server.connect()?;
+    let _replicas = two_replicas(setup, spec, primary)?;
+    let mut conn = primary.connect()?;
     let known: Vec<String> = cmd("CONFIG").arg(&["GET", DIRECTIVE]).query(&mut conn)?;
     if !known.is_empty() {
         cmd("CONFIG")
@@ -140,15 +135,11 @@ fn write(
             .exec(&mut conn)?;
     }
     cmd("CONFIG").arg("RESETSTAT").exec(&mut conn)?;
-    let before = on.server.cpu()?;
-    workload.send(setup, &on, manner, requests)?;
-    let cpu = on.server.cpu()? - before;
-    for counter in ["sync_full", "total_error_replies"] {
-        if info(&mut conn, "stats", counter)? != "0" {
-            return Err(format!("the run was disturbed: {counter} is not 0").into());
-        }
+    let found = measure()?;
+    match info(&mut conn, "stats", "sync_full")?.as_str() {
+        "0" => Ok(found),
+        _ => Err("the run was disturbed by a full synchronisation".into()),
     }
-    Ok(cpu * 1e6 / requests as f64)
 }
 
 fn two_replicas(setup: &Setup, spec: &Spec, primary: &Server) -> Result<[Server; 2]> {

@@ -1,15 +1,35 @@
-//! Formats results: medians, ratios, Markdown tables.
+//! Compares the servers of the command line as `reprise benchmark --compare` compares two, and prints the results.
 
-/// The median; `None` if there are no values.
-pub fn median(values: &[f64]) -> Option<f64> {
-    let mut sorted = values.to_vec();
-    sorted.sort_by(f64::total_cmp);
-    let half = sorted.len() / 2;
-    match sorted.len() {
-        0 => None,
-        n if n % 2 == 0 => Some((sorted[half - 1] + sorted[half]) / 2.0),
-        _ => Some(sorted[half]),
+use crate::Result;
+use crate::machine::Setup;
+use crate::server::Spec;
+use reprise_client::benchmark::comparison::{self, Figures, ratio};
+
+/// Measures each server `--runs` times, in turn, and returns its medians. A figure that is NaN is unknown. If a server
+/// fails, the error is printed and all its figures are unknown.
+pub fn medians<const N: usize>(
+    setup: &Setup,
+    mut measure: impl FnMut(&Spec) -> Result<[f64; N]>,
+) -> Result<Vec<Figures<N>>> {
+    let mut has_failed = vec![false; setup.servers.len()];
+    let mut found = comparison::medians(setup.runs, setup.servers.len(), |_, server| {
+        let spec = &setup.servers[server];
+        if !has_failed[server] {
+            match measure(spec) {
+                Ok(figures) => return Ok(figures.map(|one| (!one.is_nan()).then_some(one))),
+                Err(error) => eprintln!("{}: {error}", spec.name),
+            }
+        }
+        has_failed[server] = true;
+        match has_failed.contains(&false) {
+            true => Ok([None; N]),
+            false => Err("no server could be measured"),
+        }
+    })?;
+    for (figures, _) in found.iter_mut().zip(has_failed).filter(|(_, has)| *has) {
+        *figures = [None; N];
     }
+    Ok(found)
 }
 
 /// A number with three significant digits.
@@ -23,37 +43,37 @@ pub fn figure(value: Option<f64>) -> String {
 }
 
 /// A table with a column for each server, and a column with the ratio to the first for each of the others.
-pub struct Comparison {
+pub struct Table {
     head: Vec<String>,
     rows: Vec<Vec<String>>,
 }
 
-impl Comparison {
+impl Table {
     /// An empty table. `what` is the title of the first column.
-    pub fn new<'a>(what: &str, servers: impl Iterator<Item = &'a str> + Clone) -> Comparison {
+    pub fn new(what: &str, servers: &[Spec]) -> Table {
         let mut head = vec![what.to_owned()];
-        head.extend(servers.clone().map(str::to_owned));
-        head.extend(servers.skip(1).map(|name| format!("{name}, ratio")));
-        Comparison {
+        head.extend(servers.iter().map(|spec| spec.name.clone()));
+        head.extend((servers.iter().skip(1)).map(|spec| format!("{}, ratio", spec.name)));
+        Table {
             head,
             rows: Vec::new(),
         }
     }
 
-    /// Adds a row with a value for each server, in the order of the columns.
-    pub fn row(&mut self, name: impl Into<String>, values: &[Option<f64>]) {
-        let first = values
-            .first()
-            .copied()
-            .flatten()
-            .filter(|value| *value > 0.0);
-        let ratio = |value: &Option<f64>| Some((*value)? / first?);
-        let mut row = vec![name.into()];
-        row.extend(values.iter().map(|value| figure(*value)));
-        row.extend(values.iter().skip(1).map(|value| match ratio(value) {
+    /// Adds a row with the figure at this index of each server's [`medians`].
+    pub fn row<const N: usize>(
+        &mut self,
+        name: impl Into<String>,
+        found: &[Figures<N>],
+        at: usize,
+    ) {
+        let to_first = |figures: &Figures<N>| match ratio(figures[at], found[0][at]) {
             Some(ratio) => format!("{ratio:.2}"),
             None => "-".into(),
-        }));
+        };
+        let mut row = vec![name.into()];
+        row.extend(found.iter().map(|figures| figure(figures[at])));
+        row.extend(found.iter().skip(1).map(to_first));
         eprintln!("{}", row.join("  "));
         self.rows.push(row);
     }
@@ -61,54 +81,48 @@ impl Comparison {
     /// Prints it to standard output.
     pub fn print(&self, title: &str) {
         println!("\n{title}\n");
-        print!("{}", table(&self.head, &self.rows));
+        print!(
+            "{}",
+            comparison::table(&self.head, &self.rows, self.head.len())
+        );
     }
-}
-
-/// A Markdown table with aligned columns.
-pub fn table(head: &[String], rows: &[Vec<String>]) -> String {
-    let lines = || std::iter::once(head).chain(rows.iter().map(Vec::as_slice));
-    let width = |column: usize| {
-        let cells = lines().filter_map(|line| line.get(column));
-        cells.map(|cell| cell.chars().count()).max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..head.len()).map(width).collect();
-    let mut text = String::new();
-    for (number, line) in lines().enumerate() {
-        for (column, width) in widths.iter().enumerate() {
-            let cell = line.get(column).map_or("", String::as_str);
-            text += &format!("| {cell:width$} ");
-        }
-        text += "|\n";
-        if number == 0 {
-            let rule = |width: &usize| format!("|{}", "-".repeat(width + 2));
-            text += &widths.iter().map(rule).collect::<String>();
-            text += "|\n";
-        }
-    }
-    text
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use clap::{Args, FromArgMatches};
 
-    #[test]
-    fn median_is_correct() {
-        assert_eq!(median(&[]), None);
-        assert_eq!(median(&[3.0, 1.0, 2.0]), Some(2.0));
-        assert_eq!(median(&[4.0, 1.0, 2.0, 3.0]), Some(2.5));
+    fn setup() -> Setup {
+        let command = Setup::augment_args(clap::Command::new("bench"));
+        Setup::from_arg_matches(&command.get_matches_from(["bench", "redis", "ours"])).unwrap()
     }
 
     #[test]
     fn ratios_compare_with_the_first_server() {
-        let mut table = Comparison::new("command", ["redis", "ours"].into_iter());
-        table.row("GET", &[Some(2.0), Some(1.0)]);
-        table.row("NEW", &[None, Some(1.0)]);
+        let mut table = Table::new("command", &setup().servers);
+        let found = [[Some(2.0), None], [Some(1.0), Some(1.0)]];
+        table.row("GET", &found, 0);
+        table.row("NEW", &found, 1);
         assert_eq!(table.head, ["command", "redis", "ours", "ours, ratio"]);
         assert_eq!(
             table.rows,
             [["GET", "2.00", "1.00", "0.50"], ["NEW", "-", "1.00", "-"]]
         );
+    }
+
+    #[test]
+    fn a_server_that_fails_has_no_figures_and_is_not_tried_again() {
+        let mut tries = 0;
+        let found = medians(&setup(), |spec| {
+            tries += u32::from(spec.name == "redis");
+            match (spec.name.as_str(), tries) {
+                ("redis", 2) => Err("it broke".into()),
+                _ => Ok([1.0, f64::NAN]),
+            }
+        });
+        assert_eq!(found.unwrap(), [[None, None], [Some(1.0), None]]);
+        assert_eq!(tries, 2);
+        assert!(medians::<1>(&setup(), |_| Err("it broke".into())).is_err());
     }
 }

@@ -1,14 +1,13 @@
 //! `snapshot`: what clients notice of a snapshot, and what memory it takes.
 
 use crate::Result;
-use crate::client::{Load, RANDOM};
 use crate::data::{VALUE, load, strings};
+use crate::load::{RANDOM, generator};
 use crate::machine::Setup;
-use crate::paced::Paced;
-use crate::report::Comparison;
-use crate::schedule::{column, medians};
+use crate::report::{Table, medians};
 use crate::server::{Server, Spec, info, longest_turn, new_dir};
 use redis::{Connection, cmd};
+use reprise_client::benchmark::{Batch, Measurement};
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::thread::{self, JoinHandle};
@@ -61,10 +60,10 @@ impl Work {
 }
 
 const PERCENTILES: [(&str, f64); 4] = [
-    ("p50", 0.5),
-    ("p99", 0.99),
-    ("p99.9", 0.999),
-    ("longest", 1.0),
+    ("p50", 50.0),
+    ("p99", 99.0),
+    ("p99.9", 99.9),
+    ("longest", 100.0),
 ];
 
 /// Timeout for a snapshot.
@@ -73,20 +72,16 @@ const TIMEOUT: Duration = Duration::from_secs(300);
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
-    let servers = || setup.servers.iter().map(|spec| spec.name.as_str());
 
-    let mut latency = Comparison::new("during", servers());
+    let mut latency = Table::new("during", &setup.servers);
     for work in [Work::Nothing, Work::Bgsave, Work::Rewrite, Work::FullSync] {
         let times = medians(setup, |spec| latencies(options, spec, work))?;
         for (at, (percentile, _)) in PERCENTILES.iter().enumerate() {
-            latency.row(
-                format!("{}, {percentile}", work.name()),
-                &column(&times, at),
-            );
+            latency.row(format!("{}, {percentile}", work.name()), &times, at);
         }
     }
-    let mut turn = Comparison::new("during", servers());
-    let mut memory = Comparison::new("during", servers());
+    let mut turn = Table::new("during", &setup.servers);
+    let mut memory = Table::new("during", &setup.servers);
     for work in [
         Work::Nothing,
         Work::Bgsave,
@@ -96,9 +91,9 @@ pub fn run(options: &Options) -> Result<()> {
         Work::Replica,
     ] {
         let found = medians(setup, |spec| under_load(options, spec, work))?;
-        turn.row(work.name(), &column(&found, 0));
+        turn.row(work.name(), &found, 0);
         if work != Work::Replica {
-            memory.row(work.name(), &column(&found, 1));
+            memory.row(work.name(), &found, 1);
         }
     }
     latency.print(&format!(
@@ -127,32 +122,36 @@ fn filled(options: &Options, spec: &Spec) -> Result<(Server, Connection)> {
     Ok((server, conn))
 }
 
+/// A SET of one of the keys.
+fn writes() -> [Batch; 1] {
+    [Batch::default().with(&["SET", &format!("key:{RANDOM}"), &VALUE[..16]])]
+}
+
 /// Latency percentiles at a fixed rate, in microseconds.
 fn latencies(options: &Options, spec: &Spec, work: Work) -> Result<[f64; PERCENTILES.len()]> {
     let (server, mut conn) = filled(options, spec)?;
     make_ready(&mut conn, work, options)?;
-    let load = Paced::begin(
+    let Options {
+        rate,
+        clients,
+        keys,
+        ..
+    } = options;
+    let paced = generator(
         server.port,
-        options.rate,
-        options.clients as usize,
-        options.keys,
+        &format!("--rate {rate} -c {clients} -r {keys}"),
     )?;
-    thread::sleep(Duration::from_secs_f64(options.setup.seconds / 5.0));
-    let (mut spans, mut whole) = (Vec::new(), Duration::ZERO);
+    let seconds = Duration::from_secs_f64(options.setup.seconds);
+    paced.run_during(&writes(), || thread::sleep(seconds / 5))?;
+    let (mut all, began) = (Measurement::default(), Instant::now());
     // Each server is measured for about the same time: a faster one repeats the work.
-    while whole.as_secs_f64() < options.setup.seconds / 2.0 {
-        let from = load.elapsed();
-        perform(&server, &mut conn, work, options, || Ok(()))?;
-        let until = load.elapsed();
-        whole += until - from;
-        spans.push(from..until);
+    while began.elapsed() < seconds / 2 || all.answered == 0 {
+        let once = || perform(&server, &mut conn, work, options, || Ok(()));
+        let (part, done) = paced.run_during(&writes(), once)?;
+        done?;
+        all.merge(&part);
     }
-    let times = load.end(&spans)?;
-    if times.is_empty() {
-        return Err("no request was due meanwhile: raise --rate or --keys".into());
-    }
-    let at = |part: f64| times[((times.len() as f64 * part) as usize).min(times.len() - 1)];
-    Ok(PERCENTILES.map(|(_, part)| at(part).as_secs_f64() * 1e6))
+    Ok(PERCENTILES.map(|(_, percent)| all.percentile_ms(percent) * 1e3))
 }
 
 /// The longest turn in milliseconds, and peak memory relative to that before, while clients write as fast as they can.
@@ -163,29 +162,20 @@ fn under_load(options: &Options, spec: &Spec, work: Work) -> Result<[f64; 2]> {
         return Ok([turn_of_replica(options, spec, &server)?, f64::NAN]);
     }
     make_ready(&mut conn, work, options)?;
-    let key = format!("key:{RANDOM}");
-    let writes = Load {
-        port: server.port,
-        tls: false,
-        clients: options.clients,
-        threads: 1,
-        pipeline: 16,
-        range: options.keys,
-        words: &["SET", &key, &VALUE[..16]],
+    let Options { clients, keys, .. } = options;
+    let full_load = generator(server.port, &format!("-P 16 -c {clients} -r {keys}"))?;
+    let measure = || {
+        thread::sleep(Duration::from_secs_f64(setup.seconds / 5.0));
+        let before = server.memory()?;
+        cmd("CONFIG").arg("RESETSTAT").exec(&mut conn)?;
+        let mut peak = before;
+        perform(&server, &mut conn, work, options, || {
+            peak = peak.max(server.memory()?);
+            Ok(())
+        })?;
+        Ok([longest_turn(setup, &mut conn)?, peak as f64 / before as f64])
     };
-    let _writes = writes.begin(setup)?;
-    thread::sleep(Duration::from_secs_f64(setup.seconds / 5.0));
-    let before = server.memory()?;
-    cmd("CONFIG").arg("RESETSTAT").exec(&mut conn)?;
-    let mut peak = before;
-    perform(&server, &mut conn, work, options, || {
-        peak = peak.max(server.memory()?);
-        Ok(())
-    })?;
-    Ok([
-        longest_turn(&options.setup, &mut conn)?,
-        peak as f64 / before as f64,
-    ])
+    full_load.run_during(&writes(), measure)?.1
 }
 
 fn turn_of_replica(options: &Options, spec: &Spec, primary: &Server) -> Result<f64> {

@@ -3,8 +3,7 @@
 use crate::Result;
 use crate::data::{collection, load, strings};
 use crate::machine::Setup;
-use crate::report::Comparison;
-use crate::schedule::{column, medians};
+use crate::report::{Table, medians};
 use crate::server::{Server, connect, longest_turn};
 use redis::Connection;
 use std::io::{Read, Write};
@@ -183,10 +182,9 @@ pub fn run(options: &Options) -> Result<()> {
         "Longest turn of the event loop, in milliseconds of CPU time (where INFO tells it)",
     ];
     for (figure, title) in titles.into_iter().enumerate() {
-        let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-        let mut table = Comparison::new("while one client runs", servers);
+        let mut table = Table::new("while one client runs", &setup.servers);
         for (at, &command) in COMMANDS.iter().enumerate() {
-            table.row(command, &column(&found, 2 * at + figure));
+            table.row(command, &found, 2 * at + figure);
         }
         table.print(title);
     }

@@ -4,11 +4,13 @@
 //! memory remains constant, and no write is refused for lack of it.
 
 use crate::Result;
+use crate::load::{RANDOM, generator};
 use crate::machine::Setup;
-use crate::report::{figure, table};
+use crate::report::figure;
 use crate::server::{Server, Spec};
-use redis::{Cmd, Connection, ConnectionLike, Pipeline, Value, cmd};
-use std::time::{Duration, Instant};
+use redis::cmd;
+use reprise_client::benchmark::comparison::table;
+use reprise_client::benchmark::{Batch, Measurement};
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -20,9 +22,8 @@ pub struct Options {
 struct Case {
     name: &'static str,
     options: &'static [&'static str],
-    /// Number of requests that are sent at once.
-    batch: u64,
-    request: fn(u64) -> Cmd,
+    /// What one connection sends, in turn. [`RANDOM`] counts up.
+    batches: fn() -> Vec<Batch>,
     judge: Judge,
 }
 
@@ -41,112 +42,95 @@ const CASES: [Case; 5] = [
     Case {
         name: "keys that live for a second",
         options: &[],
-        batch: 1000,
-        request: |n| set(n, 24).arg("PX").arg(1000).to_owned(),
+        batches: || batches(1, 1000, |_| set(24, &["PX", "1000"])),
         judge: Judge::Keys { seconds: 2.5 },
     },
     Case {
         name: "a full cache",
         options: FULL,
-        batch: 1000,
-        request: |n| set(n, 48),
+        batches: || batches(1, 1000, |_| set(48, &[])),
         judge: Judge::Refusals,
     },
     Case {
         name: "a full cache, some values of 4 MB",
         options: FULL,
-        batch: 1000,
-        request: |n| set(n, if n % 5000 == 0 { 4_000_000 } else { 40 }),
+        batches: || batches(5, 1000, |n| set(if n == 0 { 4_000_000 } else { 40 }, &[])),
         judge: Judge::Refusals,
     },
     Case {
         name: "large sets made and deleted",
         options: &[],
-        batch: 20,
-        request: |n| match n % 2 {
-            0 => cmd("SADD")
-                .arg("set")
-                .arg((0..50_000).collect::<Vec<u32>>())
-                .to_owned(),
-            _ => cmd("DEL").arg("set").to_owned(),
-        },
+        batches: || batches(1, 20, make_or_delete),
         judge: Judge::Memory { most: 60.0 },
     },
     Case {
         name: "a new script for each EVAL",
         options: &[],
-        batch: 1000,
-        request: |n| cmd("EVAL").arg(format!("return {n}")).arg(0).to_owned(),
+        batches: || {
+            batches(1, 1000, |_| {
+                words(&["EVAL", &format!("return {RANDOM}"), "0"])
+            })
+        },
         judge: Judge::Memory { most: 80.0 },
     },
 ];
 
-fn set(n: u64, len: usize) -> Cmd {
-    cmd("SET")
-        .arg(format!("key:{n}"))
-        .arg(vec![b'v'; len])
-        .to_owned()
+/// So many batches of `size` commands, which are numbered through.
+fn batches(count: usize, size: usize, command: fn(usize) -> Vec<String>) -> Vec<Batch> {
+    let add = |batch: Batch, n| batch.with(&command(n));
+    let batch = |n| (n * size..(n + 1) * size).fold(Batch::default(), add);
+    (0..count).map(batch).collect()
 }
 
-/// Number of replies, and of errors among them.
-struct Answered {
-    requests: u64,
-    errors: u64,
+fn words(words: &[&str]) -> Vec<String> {
+    words.iter().map(|&word| word.into()).collect()
 }
 
-fn send(conn: &mut Connection, case: &Case, seconds: f64) -> Result<Answered> {
-    let end = Instant::now() + Duration::from_secs_f64(seconds);
-    let mut answered = Answered {
-        requests: 0,
-        errors: 0,
-    };
-    while Instant::now() < end {
-        let mut batch = Pipeline::with_capacity(case.batch as usize);
-        for n in answered.requests..answered.requests + case.batch {
-            batch.add_command((case.request)(n));
-        }
-        let packed = batch.get_packed_pipeline();
-        let replies = conn.req_packed_commands(&packed, 0, case.batch as usize)?;
-        let refused = |reply: &&Value| matches!(reply, Value::ServerError(_));
-        answered.errors += replies.iter().filter(refused).count() as u64;
-        answered.requests += case.batch;
+fn set(len: usize, options: &[&str]) -> Vec<String> {
+    words(
+        &[
+            &["SET", &format!("key:{RANDOM}"), &"v".repeat(len)],
+            options,
+        ]
+        .concat(),
+    )
+}
+
+fn make_or_delete(n: usize) -> Vec<String> {
+    let members = (0..50_000).map(|member| member.to_string());
+    match n % 2 {
+        0 => words(&["SADD", "set"]).into_iter().chain(members).collect(),
+        _ => words(&["DEL", "set"]),
     }
-    Ok(answered)
 }
 
 /// The measured value, its limit, and the unit.
-fn judge(
-    case: &Case,
-    server: &Server,
-    answered: &Answered,
-    seconds: f64,
-) -> Result<(f64, f64, &'static str)> {
+fn judge(case: &Case, server: &Server, sent: &Measurement) -> Result<(f64, f64, &'static str)> {
     Ok(match case.judge {
         Judge::Keys { seconds: most } => {
             let keys: u64 = cmd("DBSIZE").query(&mut server.connect()?)?;
-            (
-                keys as f64,
-                answered.requests as f64 / seconds * most,
-                "keys left",
-            )
+            (keys as f64, sent.throughput() * most, "keys left")
         }
         Judge::Memory { most } => (server.memory()? as f64 / 1e6, most, "MB"),
-        Judge::Refusals => (answered.errors as f64, 0.0, "writes refused"),
+        Judge::Refusals => (sent.errors as f64, 0.0, "writes refused"),
     })
 }
 
 /// Whether the server keeps up. Adds a line with the result.
 fn keeps_up(setup: &Setup, spec: &Spec, case: &Case, lines: &mut Vec<Vec<String>>) -> Result<bool> {
     let server = Server::start(setup, spec, case.options)?;
-    let answered = send(&mut server.connect()?, case, setup.seconds)?;
-    let (found, most, unit) = judge(case, &server, &answered, setup.seconds)?;
+    let seconds = setup.seconds.max(0.001);
+    let options = format!("--fast -c 1 -r 1000000000000 --sequential --duration {seconds}");
+    let load = generator(server.port, &options)?.counting_errors();
+    let sent = load.run(&(case.batches)())?;
+    let (found, most, unit) = judge(case, &server, &sent)?;
     let keeps_up = found <= most;
     lines.push(vec![
         case.name.to_owned(),
         spec.name.clone(),
         format!("{} {unit}", figure(Some(found))),
         figure(Some(most)),
-        figure(Some(answered.requests as f64 / setup.seconds / 1000.0)),
+        figure(Some(sent.throughput() / 1000.0)),
         if keeps_up { "yes" } else { "no" }.to_owned(),
     ]);
     Ok(keeps_up)
@@ -173,7 +157,7 @@ pub fn run(options: &Options) -> Result<()> {
         "thousands a second",
         "keeps up",
     ];
-    print!("{}", table(&head.map(str::to_owned), &lines));
+    print!("{}", table(&head, &lines, head.len()));
     match behind[..] {
         [] => Ok(()),
         _ => Err(format!(

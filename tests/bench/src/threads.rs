@@ -6,8 +6,8 @@
 use crate::Result;
 use crate::commands::names;
 use crate::machine::Setup;
-use crate::report::Comparison;
-use crate::schedule::medians;
+use crate::report::{Table, medians};
+use crate::server::{Server, ThreadTime};
 use crate::workload::{RunOptions, Workload};
 
 #[derive(clap::Args)]
@@ -39,9 +39,8 @@ pub fn run(options: &Options) -> Result<()> {
     let cores = format!("{},{}", setup.server_cores, setup.client_cores);
     (setup.server_cores, setup.client_cores) = (cores.clone(), cores);
     setup.move_here()?;
-    let servers = setup.servers.iter().map(|spec| spec.name.as_str());
-    let mut cpu = Comparison::new("command, CPU time of", servers.clone());
-    let mut rate = Comparison::new("command", servers);
+    let mut cpu = Table::new("command, CPU time of", &setup.servers);
+    let mut rate = Table::new("command", &setup.servers);
     let manner = RunOptions {
         keys: options.keys,
         pipeline: options.pipeline,
@@ -54,32 +53,36 @@ pub fn run(options: &Options) -> Result<()> {
         let workload = Workload::named(name)?;
         let requests = workload.requests(&setup, &manner)?;
         let taken = medians(&setup, |spec| {
-            let on = workload.prepare(&setup, spec, &manner, requests)?;
-            let before = on.server.threads()?;
-            let rate = workload.send(&setup, &on, &manner, requests)?;
-            let after = on.server.threads()?;
-            let used = after.iter().map(|thread| {
-                let earlier = before.iter().find(|earlier| earlier.id == thread.id);
-                let seconds = thread.seconds - earlier.map_or(0.0, |earlier| earlier.seconds);
-                (thread.id, seconds * 1e6 / requests as f64)
-            });
-            let main = used.clone().find(|(id, _)| *id == on.server.id());
-            let busiest = used.clone().map(|(_, us)| us).fold(0.0, f64::max);
-            let all = used.map(|(_, us)| us).sum();
-            Ok([main.map_or(0.0, |(_, us)| us), busiest, all, rate / 1000.0])
+            workload.with_server(&setup, spec, &manner, requests, |server| {
+                let before = server.threads()?;
+                let sent = workload.send(&setup, &manner, requests)?;
+                let seconds = used_since(&before, server)?;
+                let [main, busiest, all] = seconds.map(|all| all * 1e6 / sent.answered as f64);
+                Ok([main, busiest, all, sent.throughput() / 1000.0])
+            })
         })?;
-        let column = |at: usize| -> Vec<Option<f64>> {
-            taken
-                .iter()
-                .map(|sample| sample.map(|figures| figures[at]))
-                .collect()
-        };
         for (at, threads) in COLUMNS.into_iter().enumerate() {
-            cpu.row(format!("{}, {threads}", workload.name), &column(at));
+            cpu.row(format!("{}, {threads}", workload.name), &taken, at);
         }
-        rate.row(workload.name, &column(COLUMNS.len()));
+        rate.row(workload.name, &taken, COLUMNS.len());
     }
     cpu.print("CPU time for each request, in microseconds");
     rate.print("Thousands of requests in a second");
     Ok(())
+}
+
+/// Seconds of CPU time, in the order of [`COLUMNS`].
+fn used_since(before: &[ThreadTime], server: &Server) -> Result<[f64; 3]> {
+    let after = server.threads()?;
+    let used = |thread: &ThreadTime| {
+        let earlier = before.iter().find(|earlier| earlier.id == thread.id);
+        thread.seconds - earlier.map_or(0.0, |earlier| earlier.seconds)
+    };
+    let main = after.iter().find(|thread| thread.id == server.id());
+    let all = after.iter().map(used);
+    Ok([
+        main.map_or(0.0, used),
+        all.clone().fold(0.0, f64::max),
+        all.sum(),
+    ])
 }

@@ -1,12 +1,14 @@
 //! The measured commands, and their data.
 
 use crate::Result;
-use crate::client::{Load, RANDOM};
-use crate::crowd::Crowd;
 use crate::data::{VALUE, collection, load, scatter, strings};
+use crate::load::{RANDOM, generator, with_crowd};
 use crate::machine::Setup;
+use crate::report::medians;
 use crate::server::{Server, Spec, connect, info, new_dir};
 use redis::{Connection, cmd};
+use reprise_client::benchmark::comparison::Figures;
+use reprise_client::benchmark::{Batch, Measurement};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -20,8 +22,8 @@ pub struct Workload {
     fill: fn(&mut Connection, u64, u64) -> Result<()>,
     /// Maximum number of requests, because of memory or time.
     pub most: u64,
-    /// Additional connections, and the line that each of them sends.
-    crowd: Option<(usize, &'static str)>,
+    /// Additional connections, and the command that each of them sends.
+    crowd: Option<(usize, &'static [&'static str])>,
 }
 
 const KEY: &str = "key:__rand_int__";
@@ -179,19 +181,19 @@ pub static WORKLOADS: &[Workload] = &[
     Workload {
         name: "PUBLISH_1000",
         words: &["PUBLISH", "news", VALUE],
-        crowd: Some((1000, "SUBSCRIBE news")),
+        crowd: Some((1000, &["SUBSCRIBE", "news"])),
         ..PLAIN
     },
     Workload {
         name: "INFO_10000",
         words: &["INFO"],
-        crowd: Some((10_000, "PING")),
+        crowd: Some((10_000, &["PING"])),
         ..PLAIN
     },
     Workload {
         name: "CLIENT_LIST_10000",
         words: &["CLIENT", "LIST"],
-        crowd: Some((10_000, "PING")),
+        crowd: Some((10_000, &["PING"])),
         ..PLAIN
     },
 ];
@@ -256,18 +258,15 @@ pub struct RunOptions<'a> {
     pub keys: u64,
     pub pipeline: u32,
     pub clients: u32,
-    /// Threads of redis-benchmark.
+    /// Threads of the generator.
     pub threads: u32,
     pub tls: bool,
     /// Options for the server.
     pub options: &'a [&'a str],
 }
 
-/// A server with the data for a workload.
-pub struct Prepared {
-    pub server: Server,
-    port: u16,
-    _crowd: Option<Crowd>,
+fn tls_port(setup: &Setup) -> u16 {
+    setup.port + 2
 }
 
 impl Workload {
@@ -279,14 +278,15 @@ impl Workload {
         found.ok_or_else(|| format!("there is no workload {name}").into())
     }
 
-    /// Starts a server with the data for `requests` requests.
-    pub fn prepare(
+    /// Measures a fresh server with the data for `requests` requests.
+    pub fn with_server<T>(
         &self,
         setup: &Setup,
         spec: &Spec,
         manner: &RunOptions<'_>,
         requests: u64,
-    ) -> Result<Prepared> {
+        measure: impl FnOnce(&Server) -> Result<T>,
+    ) -> Result<T> {
         let mut options = manner.options.to_vec();
         if self.crowd.is_some() {
             options.extend(["--maxclients", "12000"]);
@@ -296,7 +296,7 @@ impl Workload {
         let [certificate, key] = tls
             .each_ref()
             .map(|path| path.to_string_lossy().into_owned());
-        let secure_port = (setup.port + 2).to_string();
+        let secure_port = tls_port(setup).to_string();
         if manner.tls {
             let made = rcgen::generate_simple_self_signed(["localhost".to_owned()])?;
             fs::write(&certificate, made.cert.pem())?;
@@ -309,132 +309,82 @@ impl Workload {
         let mut conn = connect(setup.port)?;
         (self.fill)(&mut conn, manner.keys, requests)?;
         await_rewrites(&mut conn)?;
-        let crowd = self
-            .crowd
-            .map(|(count, line)| Crowd::open(setup.port, count, line));
-        // Detects unknown commands, which redis-benchmark does not.
-        let mut once = redis::Cmd::new();
-        for word in self.words {
-            once.arg(word.replace(RANDOM, "000000000000"));
+        match self.crowd {
+            Some((count, command)) => with_crowd(setup.port, count, command, || measure(&server)),
+            None => measure(&server),
         }
-        once.exec(&mut conn)?;
-        Ok(Prepared {
-            server,
-            port: if manner.tls {
-                setup.port + 2
-            } else {
-                setup.port
-            },
-            _crowd: crowd.transpose()?,
-        })
     }
 
-    /// Sends requests to a prepared server. Returns the requests per second.
+    /// Sends so many requests to the server.
     pub fn send(
         &self,
         setup: &Setup,
-        on: &Prepared,
         manner: &RunOptions<'_>,
         requests: u64,
-    ) -> Result<f64> {
-        let load = Load {
-            port: on.port,
-            tls: manner.tls,
-            clients: manner.clients,
-            threads: manner.threads,
-            pipeline: manner.pipeline,
-            range: if self.range == 0 {
-                manner.keys
-            } else {
-                self.range
-            },
-            words: self.words,
-        };
-        load.run(setup, requests)
+    ) -> Result<Measurement> {
+        self.run(setup, manner, &format!("-n {requests}"))
     }
 
-    /// The number of requests for a run of the wanted length, measured on the first server that has the command.
-    pub fn requests(&self, setup: &Setup, manner: &RunOptions<'_>) -> Result<u64> {
-        let in_flight = u64::from(manner.clients * manner.pipeline);
-        let mut problem = None;
-        for spec in &setup.servers {
-            match self.rate(setup, spec, manner, in_flight) {
-                Ok(rate) => {
-                    let requests = (rate * setup.seconds) as u64;
-                    return Ok(requests.clamp(in_flight, self.most.max(in_flight)));
-                }
-                Err(error) => problem = Some(error),
-            }
-        }
-        Err(problem.unwrap_or_else(|| "no server".into()))
-    }
-
-    /// The approximate number of requests per second. The start of redis-benchmark dominates short runs, so the runs
-    /// grow until the rate no longer rises.
-    fn rate(
+    /// The server's CPU time for each of so many requests in microseconds, and thousands of them in a second.
+    pub fn cost(
         &self,
         setup: &Setup,
-        spec: &Spec,
+        server: &Server,
         manner: &RunOptions<'_>,
-        in_flight: u64,
-    ) -> Result<f64> {
-        const HIGHEST: f64 = 10_000_000.0;
-        let most = self.most.min((setup.seconds * 1_000_000.0) as u64);
-        let on = self.prepare(setup, spec, manner, most)?;
-        let (mut requests, mut sent, mut last) = (in_flight, 0, 0.0);
-        loop {
-            // A run of less than a millisecond has an infinite rate.
-            let rate = self.send(setup, &on, manner, requests)?.min(HIGHEST);
-            sent += requests;
-            let long = requests as f64 / rate >= setup.seconds / 4.0;
-            if long && rate < 1.5 * last || sent + 5 * requests > most {
-                return Ok(rate);
-            }
-            (requests, last) = (requests * 5, rate);
+        requests: u64,
+    ) -> Result<[f64; 2]> {
+        let before = server.cpu()?;
+        let sent = self.send(setup, manner, requests)?;
+        let cpu_us = (server.cpu()? - before) * 1e6;
+        Ok([cpu_us / sent.answered as f64, sent.throughput() / 1000.0])
+    }
+
+    /// `length` is the option that ends the run.
+    fn run(&self, setup: &Setup, manner: &RunOptions<'_>, length: &str) -> Result<Measurement> {
+        let RunOptions {
+            clients,
+            pipeline,
+            threads,
+            ..
+        } = manner;
+        let range = if self.range == 0 {
+            manner.keys
+        } else {
+            self.range
+        };
+        let (port, tls) = match manner.tls {
+            true => (tls_port(setup), "--tls --insecure"),
+            false => (setup.port, ""),
+        };
+        let options =
+            format!("-c {clients} -P {pipeline} --threads {threads} -r {range} {tls} {length}");
+        Ok(generator(port, &options)?.run(&[Batch::default().with(self.words)])?)
+    }
+
+    /// The number of requests for a run of the wanted length, from a short run on the first server that has the command.
+    pub fn requests(&self, setup: &Setup, manner: &RunOptions<'_>) -> Result<u64> {
+        let in_flight = u64::from(manner.clients * manner.pipeline);
+        let seconds = (setup.seconds / 4.0).clamp(0.001, 1.0);
+        let most = self.most.min((seconds * 4_000_000.0) as u64);
+        let short_run = |_: &Server| self.run(setup, manner, &format!("--duration {seconds}"));
+        let mut found = Err("no server".into());
+        for spec in &setup.servers {
+            found = found.or_else(|_| self.with_server(setup, spec, manner, most, short_run));
         }
+        let requests = (found?.throughput() * setup.seconds) as u64;
+        Ok(requests.clamp(in_flight, self.most.max(in_flight)))
     }
 }
 
-/// The result of a run.
-#[derive(Clone, Copy, Debug)]
-pub struct Sample {
-    /// CPU time of the server for each request, in microseconds.
-    pub cpu_us: f64,
-    /// Requests per second.
-    pub rate: f64,
-}
-
-/// A run with a fresh server.
-pub fn measure(
-    setup: &Setup,
-    spec: &Spec,
-    workload: &Workload,
-    manner: &RunOptions<'_>,
-    requests: u64,
-) -> Result<Sample> {
-    let on = workload.prepare(setup, spec, manner, requests)?;
-    let before = on.server.cpu()?;
-    let rate = workload.send(setup, &on, manner, requests)?;
-    let cpu = on.server.cpu()? - before;
-    Ok(Sample {
-        cpu_us: cpu * 1e6 / requests as f64,
-        rate,
-    })
-}
-
-/// Runs on all servers, alternately. Returns the medians; `None` for a server that fails.
+/// Each server's medians of [`Workload::cost`].
 pub fn compare(
     setup: &Setup,
     workload: &Workload,
     manner: &RunOptions<'_>,
-) -> Result<Vec<Option<Sample>>> {
+) -> Result<Vec<Figures<2>>> {
     let requests = workload.requests(setup, manner)?;
-    crate::schedule::medians(setup, |spec| {
-        let sample = measure(setup, spec, workload, manner, requests)?;
-        Ok([sample.cpu_us, sample.rate])
-    })
-    .map(|all| {
-        let sample = |[cpu_us, rate]: [f64; 2]| Sample { cpu_us, rate };
-        all.into_iter().map(|medians| medians.map(sample)).collect()
+    let cost = |server: &Server| workload.cost(setup, server, manner, requests);
+    medians(setup, |spec| {
+        workload.with_server(setup, spec, manner, requests, cost)
     })
 }

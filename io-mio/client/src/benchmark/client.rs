@@ -3,7 +3,7 @@
 use super::error::Error;
 use super::link::{Link, lost, not_connected};
 use super::nodes::{Node, Tag};
-use super::pipeline::{Pipeline, Variant};
+use super::pipeline::{Pipeline, Pipelines, Variant};
 use super::replies::ReplyCounter;
 use super::server::Server;
 use crate::resp::Decoder;
@@ -32,12 +32,30 @@ pub struct Client<'a> {
 /// What a read has brought.
 #[derive(Default)]
 pub struct Received {
-    /// The replies to requests of the test, with the redirections.
+    /// The replies to requests of the test, with the errors.
     pub replies: u64,
-    /// MOVED, ASK and TRYAGAIN.
-    pub redirections: u64,
+    /// The error replies that were tolerated.
+    pub errors: u64,
     /// Whether one was MOVED.
     pub moved: bool,
+}
+
+/// Which error replies count as answers. Any other ends the run.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Tolerance {
+    None,
+    /// MOVED, ASK and TRYAGAIN.
+    Redirections,
+    All,
+}
+
+impl Tolerance {
+    fn allows(self, code: &[u8]) -> bool {
+        match code {
+            b"MOVED" | b"ASK" | b"TRYAGAIN" => self >= Tolerance::Redirections,
+            _ => self == Tolerance::All,
+        }
+    }
 }
 
 impl<'a> Client<'a> {
@@ -123,9 +141,9 @@ impl<'a> Client<'a> {
     }
 
     /// Writes as much as the socket takes; makes no system call if there is nothing to write.
-    pub fn write(&mut self, pipeline: &mut Pipeline) -> Result<(), Error> {
+    pub fn write(&mut self, pipelines: &mut Pipelines) -> Result<(), Error> {
         while let Some((variant, sent)) = &mut self.writing {
-            let greeting = &mut self.greeting.0;
+            let (pipeline, greeting) = (pipelines.get(variant.number), &mut self.greeting.0);
             let bytes = match greeting.is_empty() {
                 true => pipeline.unsent(*variant, *sent),
                 false => greeting,
@@ -143,22 +161,21 @@ impl<'a> Client<'a> {
         self.link.flush().map_err(lost)
     }
 
-    /// Reads what has arrived, and adds it to `received` even if the connection ends then. An error reply is a
-    /// failure, unless it is a redirection and those are `expected`.
+    /// Reads what has arrived, and adds it to `received` even if the connection ends then.
     pub fn read(
         &mut self,
         buffer: &mut [u8],
         closing: bool,
-        expected: bool,
+        tolerance: Tolerance,
         received: &mut Received,
     ) -> Result<(), Error> {
         self.link.read(buffer, closing, |bytes| {
             let replies = self.replies.count(bytes, |error| {
                 let code = error.split(|&byte| byte == b' ').next().unwrap_or(error);
-                if !(expected && matches!(code, b"MOVED" | b"ASK" | b"TRYAGAIN")) {
+                if !tolerance.allows(code) {
                     return Err(error_reply(self.server, &self.node, error));
                 }
-                received.redirections += 1;
+                received.errors += 1;
                 received.moved |= code == b"MOVED";
                 Ok(())
             })?;

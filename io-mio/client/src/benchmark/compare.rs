@@ -1,13 +1,12 @@
-//! `--compare`: each test on two servers, A and B, in rounds. They take turns to go first, so that what else happens on
-//! the machines, and what one run leaves behind for the next, falls on both.
+//! `--compare`: each test on two servers, A and B.
 
+use super::comparison::{self, medians, ratio};
 use super::error::Error;
 use super::options::{Format, Options};
 use super::output::{print, warn};
 use super::server::Server;
 use super::suite::{Suite, Test};
 use super::{cpu, measure, report};
-use comfy_table::{CellAlignment, Table, presets};
 
 /// What is compared: the name in the table, the name in CSV, and the decimal places.
 const FIGURES: [(&str, &str, usize); 4] = [
@@ -17,8 +16,8 @@ const FIGURES: [(&str, &str, usize); 4] = [
     ("CPU us/request", "cpu_us_per_request", 3),
 ];
 
-/// In the order of [`FIGURES`]; `None` for what a server does not tell.
-type Figures = [Option<f64>; 4];
+/// In the order of [`FIGURES`].
+type Figures = comparison::Figures<4>;
 
 /// A test's medians on both servers.
 struct Row {
@@ -60,19 +59,16 @@ fn compare(
     test: &Test,
     seeds: &mut fastrand::Rng,
 ) -> Result<Row, Error> {
-    let mut rounds = [Vec::new(), Vec::new()];
-    for round in 0..options.comparison.rounds as usize {
-        let seed = seeds.u64(..);
-        for side in [round % 2, 1 - round % 2] {
-            let address = &servers[side].target.address;
-            let figures = run_round(options, servers[side], test, seed);
-            let named = |error| Error::Compared(address.clone(), Box::new(error));
-            rounds[side].push(figures.map_err(named)?);
-        }
-    }
+    let rounds = options.comparison.rounds;
+    let mut round_seeds = Vec::new();
+    let sides = medians(rounds, servers.len(), |round, side| {
+        round_seeds.resize_with(round + 1, || seeds.u64(..));
+        let named = |error| Error::Compared(servers[side].target.address.clone(), Box::new(error));
+        run_round(options, servers[side], test, round_seeds[round]).map_err(named)
+    })?;
     Ok(Row {
         title: String::from_utf8_lossy(&test.title).into_owned(),
-        sides: rounds.map(|rounds| medians(&rounds)),
+        sides: [sides[0], sides[1]],
     })
 }
 
@@ -94,15 +90,6 @@ fn run_round(options: &Options, server: &Server, test: &Test, seed: u64) -> Resu
     ])
 }
 
-fn medians(rounds: &[Figures]) -> Figures {
-    std::array::from_fn(|figure| {
-        let mut values: Vec<f64> = rounds.iter().filter_map(|round| round[figure]).collect();
-        values.sort_by(f64::total_cmp);
-        let upper = values.get(values.len() / 2)?;
-        Some((values[(values.len() - 1) / 2] + upper) / 2.0)
-    })
-}
-
 impl Row {
     /// For each figure: A, B, and A divided by B.
     fn cells(&self, unknown: &str) -> [[String; 3]; 4] {
@@ -111,11 +98,7 @@ impl Row {
         };
         std::array::from_fn(|figure| {
             let ([a, b], places) = (self.sides.map(|side| side[figure]), FIGURES[figure].2);
-            let ratio = a
-                .zip(b)
-                .map(|(a, b)| a / b)
-                .filter(|ratio| ratio.is_finite());
-            [show(a, places), show(b, places), show(ratio, 3)]
+            [show(a, places), show(b, places), show(ratio(a, b), 3)]
         })
     }
 
@@ -132,19 +115,15 @@ fn csv_header() -> String {
 }
 
 fn table(rows: &[Row]) -> String {
-    let mut table = Table::new();
-    table.load_style(presets::ASCII_MARKDOWN);
-    table.set_header(["test", "figure", "A", "B", "A/B"]);
+    let mut lines = Vec::new();
     for row in rows {
-        let mut title = row.title.as_str();
-        for ([a, b, ratio], (name, ..)) in row.cells("-").iter().zip(FIGURES) {
-            table.add_row([std::mem::take(&mut title), name, a, b, ratio]);
+        let mut title = row.title.clone();
+        for ([a, b, ratio], (name, ..)) in row.cells("-").into_iter().zip(FIGURES) {
+            lines.push(vec![std::mem::take(&mut title), name.into(), a, b, ratio]);
         }
     }
-    for column in table.column_iter_mut().skip(2) {
-        column.set_cell_alignment(CellAlignment::Right);
-    }
-    format!("\n{table}\n")
+    let head = ["test", "figure", "A", "B", "A/B"];
+    format!("\n{}", comparison::table(&head, &lines, 2))
 }
 
 #[cfg(test)]
@@ -158,16 +137,6 @@ mod tests {
             title: "echo \"a\"".into(),
             sides: [a, b],
         }
-    }
-
-    #[test]
-    fn each_figure_has_its_own_median() {
-        let rounds = [
-            [Some(9.0), Some(1.0), Some(1.0), None],
-            [Some(1.0), Some(2.0), None, None],
-            [Some(2.0), Some(7.0), Some(2.0), None],
-        ];
-        assert_eq!(medians(&rounds), [Some(2.0), Some(2.0), Some(1.5), None]);
     }
 
     #[test]

@@ -1,16 +1,19 @@
-//! `-I`: connections that send nothing, held until the server ends one or the tool is interrupted.
+//! Connections that send nothing: `-I`, and the idle clients and subscribers of `reprise-bench`.
 
-use super::client::Received;
+use super::client::{Client, Received, Tolerance};
 use super::error::Error;
 use super::link::READ_BYTES;
 use super::measure;
 use super::options::Options;
 use super::output::print;
 use super::server::Server;
-use mio::{Events, Poll, Token};
+use mio::{Events, Poll, Token, Waker};
 use std::io::ErrorKind;
+use std::{panic, thread};
 
-/// Returns only with an error.
+const STOP: Token = Token(usize::MAX);
+
+/// Returns only with an error, as when the server ends a connection.
 pub fn run(options: &Options, server: &Server) -> Result<(), Error> {
     let count = options.load.clients;
     print(format!(
@@ -18,19 +21,42 @@ pub fn run(options: &Options, server: &Server) -> Result<(), Error> {
     ))?;
     let mut poll = Poll::new().map_err(Error::System)?;
     let mut clients = measure::connect(options, server)?;
-    for client in &mut clients {
+    print(format!("clients: {count}\r"))?;
+    read(&mut poll, &mut clients)
+}
+
+/// Reads from the connections for as long as `work` takes.
+pub fn hold_during<T>(mut clients: Vec<Client<'_>>, work: impl FnOnce() -> T) -> Result<T, Error> {
+    let mut poll = Poll::new().map_err(Error::System)?;
+    let stop = Waker::new(poll.registry(), STOP).map_err(Error::System)?;
+    thread::scope(|scope| {
+        let reader = scope.spawn(|| read(&mut poll, &mut clients));
+        let done = work();
+        stop.wake().map_err(Error::System)?;
+        let read = reader
+            .join()
+            .unwrap_or_else(|why| panic::resume_unwind(why));
+        read.map(|()| done)
+    })
+}
+
+/// Discards what arrives, until the poll is woken.
+fn read(poll: &mut Poll, clients: &mut [Client<'_>]) -> Result<(), Error> {
+    for client in clients.iter_mut() {
         client.watch(poll.registry(), Token(client.number))?;
     }
-    print(format!("clients: {count}\r"))?;
-    let (mut events, mut buffer) = (Events::with_capacity(64), vec![0; READ_BYTES]);
+    let (mut events, mut buffer) = (Events::with_capacity(1024), vec![0; READ_BYTES]);
     loop {
         match poll.poll(&mut events, None) {
             Err(error) if error.kind() == ErrorKind::Interrupted => continue,
             other => other.map_err(Error::System)?,
         }
         for event in &events {
+            if event.token() == STOP {
+                return Ok(());
+            }
             let client = &mut clients[event.token().0];
-            client.read(&mut buffer, true, false, &mut Received::default())?;
+            client.read(&mut buffer, true, Tolerance::None, &mut Received::default())?;
         }
     }
 }

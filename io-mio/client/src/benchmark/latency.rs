@@ -15,8 +15,8 @@ pub struct Measurement {
     pub answered: u64,
     /// The requests that were due, but had no reply at the deadline.
     pub unanswered: u64,
-    /// The replies that were redirections.
-    pub redirections: u64,
+    /// The replies that were errors, such as redirections, and did not end the test.
+    pub errors: u64,
     /// The sum of the latencies of the answered requests.
     pub total_us: u64,
     /// From the beginning of the test to its end.
@@ -35,14 +35,25 @@ pub struct Step {
     pub count: u64,
 }
 
+/// An empty one, for latencies in steps of a microsecond or a thousandth of them.
+impl Default for Measurement {
+    fn default() -> Measurement {
+        Measurement::with_resolution(1, 3)
+    }
+}
+
 impl Measurement {
     /// An empty one, for latencies with so many significant digits (at most 5).
     pub fn new(digits: u8) -> Measurement {
-        let latencies_us = Histogram::new_with_bounds(LOWEST_US, HIGHEST_US, digits);
+        Measurement::with_resolution(LOWEST_US, digits)
+    }
+
+    fn with_resolution(lowest_us: u64, digits: u8) -> Measurement {
+        let latencies_us = Histogram::new_with_bounds(lowest_us, HIGHEST_US, digits);
         Measurement {
             answered: 0,
             unanswered: 0,
-            redirections: 0,
+            errors: 0,
             total_us: 0,
             elapsed: Duration::ZERO,
             latencies_us: latencies_us.expect("the bounds and the digits are valid"),
@@ -75,7 +86,7 @@ impl Measurement {
     pub fn merge(&mut self, other: &Measurement) {
         self.answered += other.answered;
         self.unanswered += other.unanswered;
-        self.redirections += other.redirections;
+        self.errors += other.errors;
         self.total_us = self.total_us.saturating_add(other.total_us);
         self.elapsed = self.elapsed.max(other.elapsed);
         let added = self.latencies_us.add(&other.latencies_us);

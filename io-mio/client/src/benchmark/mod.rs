@@ -4,11 +4,16 @@
 //! [`worker`] threads poll. A connection has one [`pipeline`] of requests under way at a time, and the [`schedule`] says
 //! when the next is due, the [`rhythm`] with which system calls it is sent. Its [`replies`] are counted.
 //! The result is a [`report`], or a line of a [`compare`] table.
+//!
+//! `reprise-bench` has the same load from a `Generator`, and the same `comparison`.
 
 mod client;
 mod compare;
+#[doc(hidden)]
+pub mod comparison;
 mod cpu;
 mod error;
+mod generator;
 mod idle;
 mod latency;
 mod link;
@@ -37,6 +42,9 @@ use std::ffi::OsString;
 use std::io::ErrorKind;
 use std::process::ExitCode;
 use suite::Suite;
+
+#[doc(hidden)]
+pub use {generator::Generator, latency::Measurement, pipeline::Batch};
 
 /// The options, for help, manual pages and completions.
 pub fn command() -> clap::Command {

@@ -5,6 +5,7 @@
 //! was cut short gets the same digits again when it goes on.
 
 use super::nodes::Tag;
+use crate::resp;
 use memchr::memmem;
 
 const NUMBER: &[u8] = b"__rand_int__";
@@ -12,6 +13,40 @@ const TAG: &[u8] = b"{tag}";
 
 /// At most so many placeholders are filled for one write, because the socket may take only a part.
 const PLACES_PER_WRITE: usize = 2_048;
+
+/// Requests that are sent together, with their placeholders.
+#[derive(Clone, Default)]
+pub struct Batch {
+    pub(super) bytes: Vec<u8>,
+    requests: u64,
+}
+
+impl Batch {
+    /// One request that is encoded already.
+    pub(super) fn single(bytes: Vec<u8>) -> Batch {
+        Batch { bytes, requests: 1 }
+    }
+
+    /// Appends a command.
+    #[must_use]
+    pub fn with(mut self, command: &[impl AsRef<[u8]>]) -> Batch {
+        resp::encode(&mut self.bytes, command);
+        self.requests += 1;
+        self
+    }
+}
+
+/// The pipelines of a test, which are sent in turn. There is at least one.
+#[derive(Clone)]
+pub struct Pipelines(pub Vec<Pipeline>);
+
+impl Pipelines {
+    /// The one that is sent when the test counts this number.
+    pub fn get(&mut self, number: u64) -> &mut Pipeline {
+        let index = number % self.0.len() as u64;
+        &mut self.0[index as usize]
+    }
+}
 
 /// The bytes of a pipeline, and where its placeholders are.
 #[derive(Clone)]
@@ -23,6 +58,8 @@ pub struct Pipeline {
     numbers: u64,
     keyspace: u64,
     seed: u64,
+    /// How many replies it gets.
+    pub requests: u64,
     /// Whether the numbers count up, from pipeline to pipeline.
     pub is_sequential: bool,
 }
@@ -46,15 +83,15 @@ struct Place {
 }
 
 impl Pipeline {
-    /// A request, so many times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
+    /// A batch, so many times. Without a `keyspace` and outside a `cluster`, the placeholders are ordinary text.
     pub fn new(
-        request: &[u8],
+        batch: &Batch,
         times: usize,
         keyspace: Option<u64>,
         cluster: bool,
         seed: u64,
     ) -> Pipeline {
-        let bytes = request.repeat(times);
+        let bytes = batch.bytes.repeat(times);
         let place = |start, len, rank| Place {
             start,
             end: start + len,
@@ -83,6 +120,7 @@ impl Pipeline {
             keyspace: keyspace.unwrap_or(0).max(1),
             seed,
             numbers,
+            requests: batch.requests * times as u64,
             is_sequential: false,
         }
     }
@@ -160,7 +198,8 @@ mod tests {
     #[test]
     fn placeholders_are_replaced_only_if_asked_for() {
         let sent = |keyspace, cluster| {
-            let mut pipeline = Pipeline::new(REQUEST, 1, keyspace, cluster, 1);
+            let mut pipeline =
+                Pipeline::new(&Batch::single(REQUEST.into()), 1, keyspace, cluster, 1);
             pipeline.unsent(variant(0), 0).to_vec()
         };
         assert_eq!(sent(None, false), REQUEST);
@@ -170,7 +209,7 @@ mod tests {
 
     #[test]
     fn numbers_cover_the_keyspace() {
-        let mut pipeline = Pipeline::new(NUMBER, 2, Some(50), false, 7);
+        let mut pipeline = Pipeline::new(&Batch::single(NUMBER.into()), 2, Some(50), false, 7);
         let mut seen = BTreeSet::new();
         for number in 0..500 {
             let numbers = pipeline.unsent(variant(number), 0).chunks(NUMBER.len());
@@ -182,7 +221,13 @@ mod tests {
     #[test]
     fn a_short_write_goes_on_with_the_same_bytes_after_other_connections() {
         let send = |piece: usize| {
-            let mut pipeline = Pipeline::new(REQUEST, 1_500, Some(1 << 39), true, 7);
+            let mut pipeline = Pipeline::new(
+                &Batch::single(REQUEST.into()),
+                1_500,
+                Some(1 << 39),
+                true,
+                7,
+            );
             let mut sent = Vec::new();
             while sent.len() < pipeline.len() {
                 sent.extend(pipeline.unsent(variant(1), sent.len()).iter().take(piece));

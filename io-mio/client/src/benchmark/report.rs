@@ -75,8 +75,8 @@ pub fn warnings(
         (unanswered > 0).then(|| {
             format!("{unanswered} requests had no reply by the end, and count with the time that they had waited")
         }),
-        (result.redirections > 0).then(|| {
-            format!("{} requests were answered with a redirection", result.redirections)
+        (result.errors > 0).then(|| {
+            format!("{} requests were answered with a redirection", result.errors)
         }),
     ];
     let title = String::from_utf8_lossy(&test.title);
@@ -148,7 +148,7 @@ mod tests {
         result.elapsed = Duration::from_millis(4);
         let test = Test {
             title: b"GET".to_vec(),
-            request: Vec::new(),
+            batch: Default::default(),
             payload_bytes: 3,
         };
         (test, result)

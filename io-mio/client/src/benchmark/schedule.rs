@@ -5,6 +5,7 @@
 //! next pipeline says how far behind it is.
 
 use super::options::Load;
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -19,6 +20,8 @@ pub struct Schedule {
     pipelines: u64,
     duration: Option<Duration>,
     pace: Pace,
+    /// When [`Schedule::stop`] has ended the test.
+    stopped: OnceLock<Duration>,
 }
 
 enum Pace {
@@ -55,7 +58,27 @@ impl Schedule {
             pipelines: requests.max(1).div_ceil(size),
             duration: load.duration,
             pace,
+            stopped: OnceLock::new(),
         }
+    }
+
+    /// The same pace, until [`Schedule::stop`].
+    pub fn endless(self) -> Schedule {
+        Schedule {
+            pipelines: u64::MAX,
+            duration: None,
+            ..self
+        }
+    }
+
+    /// No pipeline becomes due after this time.
+    pub fn stop(&self, now: Duration) {
+        self.stopped.get_or_init(|| now);
+    }
+
+    /// Whether the test was stopped before this turn was due.
+    pub fn is_cancelled(&self, turn: &Turn) -> bool {
+        (self.stopped.get()).is_some_and(|&end| turn.due.is_none_or(|due| due > end))
     }
 
     /// What a client sends after the pipeline `previous`, or first. `None` if it has finished.
@@ -67,10 +90,9 @@ impl Schedule {
             (Pace::Open { clients, .. }, Some(previous)) => previous + clients,
             (Pace::Open { .. }, None) => client as u64,
         };
-        (number < self.pipelines).then(|| Turn {
-            number,
-            due: self.due(number),
-        })
+        let due = self.due(number);
+        Some(Turn { number, due })
+            .filter(|turn| number < self.pipelines && !self.is_cancelled(turn))
     }
 
     /// When the test ends even if replies are missing.
@@ -166,6 +188,17 @@ mod tests {
             assert!(due(1).eq([ms(100), ms(300)]));
         }
         assert_eq!(schedule.span(), ms(500));
+    }
+
+    #[test]
+    fn what_was_due_before_a_stop_is_still_sent() {
+        let paced = Schedule::new(&parse("-c 1 -n 1 --rate 10").load).endless();
+        let closed = Schedule::new(&parse("-n 1").load).endless();
+        assert!(closed.next(0, None, ms(0)).is_some() && closed.next(0, Some(0), ms(0)).is_some());
+        paced.stop(ms(250));
+        closed.stop(ms(250));
+        assert_eq!(turns(&paced, 0, ms(900)).len(), 3);
+        assert_eq!(turns(&closed, 0, ms(900)), []);
     }
 
     #[test]

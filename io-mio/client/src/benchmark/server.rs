@@ -150,7 +150,8 @@ impl Greeting {
         greeting
     }
 
-    fn add(&mut self, command: &[&[u8]]) {
+    /// Appends a command.
+    pub fn add(&mut self, command: &[&[u8]]) {
         resp::encode(&mut self.bytes, command);
         let words = command.iter().map(|word| word.to_vec());
         self.commands.push(words.collect());

@@ -2,6 +2,7 @@
 
 use super::error::Error;
 use super::options::{Options, PIPELINE_MAX_BYTES};
+use super::pipeline::Batch;
 use crate::resp;
 use reprise_tls::words;
 use std::io::{self, Read};
@@ -13,7 +14,7 @@ pub struct Test {
     /// Its name in the results.
     pub title: Vec<u8>,
     /// The request as it is sent, with its placeholders.
-    pub request: Vec<u8>,
+    pub batch: Batch,
     /// What the report calls its payload.
     pub payload_bytes: usize,
 }
@@ -76,7 +77,7 @@ impl Suite {
                 let value = arguments.next_value();
                 Box::new(tests.iter().map(move |test| Test {
                     title: test.title.into(),
-                    request: test.command.encode(arguments, &value),
+                    batch: Batch::single(test.command.encode(arguments, &value)),
                     payload_bytes: value.len(),
                 }))
             }
@@ -86,7 +87,7 @@ impl Suite {
     /// But for the digits of the values' lengths.
     fn longest_request(&self) -> usize {
         match self {
-            Suite::Command(test) => test.request.len(),
+            Suite::Command(test) => test.batch.bytes.len(),
             Suite::BuiltIn(tests, arguments) => {
                 let len = |command: &Command| {
                     let values = command.line().matches("VALUE").count();
@@ -186,7 +187,7 @@ fn own_command(options: &Options) -> Result<Test, Error> {
     Ok(Test {
         title,
         payload_bytes: request.len(),
-        request,
+        batch: Batch::single(request),
     })
 }
 
@@ -246,7 +247,7 @@ mod tests {
 
     #[test]
     fn keys_have_a_tag_only_in_a_cluster() {
-        let request = |line| String::from_utf8(tests(line).remove(0).request).unwrap();
+        let request = |line| String::from_utf8(tests(line).remove(0).batch.bytes).unwrap();
         assert!(request("-t set").ends_with("\nkey:__rand_int__\r\n$3\r\nVXK\r\n"));
         assert!(request("-t set --cluster").contains("\nkey:{tag}:__rand_int__\r"));
     }

@@ -1,10 +1,10 @@
 //! The loop of a thread: it polls its connections, sends what is due, and times the replies.
 
-use super::client::{Client, Received};
+use super::client::{Client, Received, Tolerance};
 use super::error::Error;
 use super::latency::Measurement;
 use super::link::READ_BYTES;
-use super::pipeline::Pipeline;
+use super::pipeline::Pipelines;
 use super::progress::Counters;
 use super::rhythm::Rhythm;
 use super::schedule::{Schedule, Turn};
@@ -25,12 +25,10 @@ pub struct Job {
     pub schedule: Schedule,
     /// How they are sent.
     pub rhythm: Rhythm,
-    /// The requests in a pipeline.
-    pub pipeline_size: u64,
     /// Whether a connection sends more than one pipeline.
     pub keep_alive: bool,
-    /// Whether a redirection is an answer: the next pipeline can do better only if its keys have `{tag}`.
-    pub allows_redirections: bool,
+    /// Which error replies are answers.
+    pub tolerance: Tolerance,
 }
 
 /// The connections of one thread.
@@ -43,7 +41,7 @@ pub struct Worker<'a> {
     /// The clients that need a new turn: their indexes, their last pipelines, and when those were answered.
     answered: Vec<(usize, Option<u64>, Duration)>,
     unfinished: usize,
-    pipeline: Pipeline,
+    pipelines: Pipelines,
     buffer: Vec<u8>,
     poll: Poll,
     timer: Timer,
@@ -78,7 +76,7 @@ impl<'a> Worker<'a> {
     pub fn new(
         job: &'a Job,
         clients: Vec<Client<'a>>,
-        pipeline: Pipeline,
+        pipelines: Pipelines,
         measurement: Measurement,
     ) -> io::Result<(Worker<'a>, Waker)> {
         let poll = Poll::new()?;
@@ -91,7 +89,7 @@ impl<'a> Worker<'a> {
             waiting: BinaryHeap::with_capacity(count),
             answered: (0..count).map(|at| (at, None, Duration::ZERO)).collect(),
             unfinished: count,
-            pipeline,
+            pipelines,
             buffer: vec![0; READ_BYTES],
             timer: Timer::new(poll.registry(), TIMER)?,
             poll,
@@ -196,6 +194,11 @@ impl<'a> Worker<'a> {
             let State::Waiting(turn, free) = self.clients[index].1 else {
                 unreachable!("only this function ends the waiting");
             };
+            if self.job.schedule.is_cancelled(&turn) {
+                self.clients[index].1 = State::Resting;
+                self.unfinished -= 1;
+                continue;
+            }
             self.send(index, turn, turn.latency_start(free, now))?;
         }
     }
@@ -203,13 +206,14 @@ impl<'a> Worker<'a> {
     /// Begins a pipeline, whose latency counts from `start`.
     fn send(&mut self, index: usize, turn: Turn, start: Duration) -> Result<(), Error> {
         let (client, state) = &mut self.clients[index];
+        let pipeline = self.pipelines.get(turn.number);
         *state = State::Busy(Flight {
             turn,
             start,
             first_read: None,
-            missing: self.job.pipeline_size,
+            missing: pipeline.requests,
         });
-        client.begin(&self.pipeline, turn.number);
+        client.begin(pipeline, turn.number);
         self.write(index)
     }
 
@@ -235,7 +239,7 @@ impl<'a> Worker<'a> {
 
     fn write(&mut self, index: usize) -> Result<(), Error> {
         let client = &mut self.clients[index].0;
-        match client.write(&mut self.pipeline) {
+        match client.write(&mut self.pipelines) {
             Ok(()) => client.watch(self.poll.registry(), Token(index)),
             // A server that closes the connection may have said why.
             Err(error) => self.read(index, true).and(Err(error)),
@@ -245,12 +249,11 @@ impl<'a> Worker<'a> {
     fn read(&mut self, index: usize, closing: bool) -> Result<(), Error> {
         let now = self.began.elapsed();
         let (client, mut received) = (&mut self.clients[index].0, Received::default());
-        let expected = self.job.allows_redirections;
-        let result = client.read(&mut self.buffer, closing, expected, &mut received);
+        let result = client.read(&mut self.buffer, closing, self.job.tolerance, &mut received);
         if received.moved {
             client.refresh_slots()?;
         }
-        self.measurement.redirections += received.redirections;
+        self.measurement.errors += received.errors;
         let booked = self.book(index, received.replies, now);
         match (result, &booked) {
             // The connection was to be closed now anyway.
@@ -290,7 +293,8 @@ impl<'a> Worker<'a> {
 
     /// Ends the test at its deadline. Leaving out the requests that have no reply would hide the worst latencies.
     fn give_up(&mut self, now: Duration) {
-        let (schedule, size) = (&self.job.schedule, self.job.pipeline_size);
+        // (Pipelines that were not sent count as if all were like the first.)
+        let (schedule, size) = (&self.job.schedule, self.pipelines.get(0).requests);
         for (client, state) in &self.clients {
             let unsent = match *state {
                 State::Resting => None,
