@@ -27,50 +27,30 @@
 
 extern crate alloc;
 
-// Only linked.
-use reprise_lua as _;
-
-pub mod acl;
-mod certificates;
-pub mod changes;
-pub mod client;
-pub mod cluster;
 pub mod command;
-pub mod config;
-pub mod data;
+#[cfg(test)]
+mod data_tests;
 mod engine;
 pub mod exec;
-mod face;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
-pub mod journal;
-pub mod memcached;
-pub mod persistence;
-pub mod planted;
 #[cfg(feature = "verify")]
 pub mod probe;
-mod random;
-pub mod rdb;
-pub mod replication;
-pub mod resp;
-mod saver;
-pub mod script;
-pub mod sentinel;
-mod siphash;
-pub mod snapshot;
-pub mod store;
 #[cfg(test)]
 mod testing;
 mod turn;
-pub mod value;
 
-/// The version of Redis whose behaviour, protocol and file formats Reprise follows.
-pub const REDIS_VERSION: &str = "8.0.6";
-
-/// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
-pub const VALKEY_VERSION: &str = "9.0.0";
+pub use reprise_base::{acl, changes, config, journal, memcached, planted, rdb, resp, value};
+use reprise_base::{certificates, face, random, saver};
+pub use reprise_cluster as cluster;
+pub use reprise_keyspace::{client, data, snapshot, store};
+pub use reprise_persistence as persistence;
+pub use reprise_replication as replication;
+pub use reprise_script as script;
+pub use reprise_sentinel as sentinel;
 
 pub use certificates::{CertificateReport, CertificatesReport};
 pub use engine::{Engine, Timer};
 pub use face::*;
+pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
 pub use turn::{Precision, StepClock, Turn};

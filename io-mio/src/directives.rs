@@ -21,7 +21,7 @@ fn sources(dir: &Path, text: &mut String) {
 fn directives_have_an_effect_or_a_reason() {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut text = String::new();
-    for dir in ["src", "../engine/src", "record/src"] {
+    for dir in ["src", "../engine", "record/src"] {
         sources(&here.join(dir), &mut text);
     }
     let idle: Vec<&str> = Config::names()

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use super::client::block;
 use crate::client::{Blocked, Session, alert};
 use crate::cluster::ledger::Stage;
-use crate::cluster::{Cluster, EndpointType, NodeInfo, Refused, SLOTS, slot_of};
+use crate::cluster::{Cluster, EndpointType, NodeInfo, SLOTS, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
@@ -32,12 +32,6 @@ const DISABLED: CommandError =
 const KEYS_PER_DEL: usize = 1000;
 
 const INVALID_SLOT: CommandError = CommandError::fixed("ERR Invalid or out of range slot");
-
-impl From<Refused> for CommandError {
-    fn from(refused: Refused) -> CommandError {
-        CommandError::text(refused.0)
-    }
-}
 
 /// The cluster, after updating it with the server's present state.
 pub(super) fn cluster<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Cluster, CommandError> {

@@ -18,17 +18,11 @@ use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
 use crate::face::Now;
 use crate::resp::{Output, one_line};
-use crate::sentinel::{Field, Refused, Sentinel, Simulated};
+use crate::sentinel::{Field, Sentinel, Simulated};
 use crate::value::number::parse_i64;
 
 const NOT_A_SENTINEL: CommandError = CommandError::fixed("ERR This instance is not a sentinel");
 const NOT_SAVED: &[u8] = b"-ERR Failed to save config file. Check server logs.\r\n";
-
-impl From<Refused> for CommandError {
-    fn from(refused: Refused) -> CommandError {
-        CommandError::showing(&[refused.0.as_bytes()])
-    }
-}
 
 fn sentinel<'a>(s: &'a mut Server<'_>) -> Result<&'a mut Sentinel, CommandError> {
     s.parts.sentinel.as_deref_mut().ok_or(NOT_A_SENTINEL)

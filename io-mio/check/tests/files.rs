@@ -4,8 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-const VALUES: &[u8] = include_bytes!("../../../engine/src/rdb/testdata/values.rdb");
-const VALKEY: &[u8] = include_bytes!("../../../engine/src/rdb/testdata/valkey-9.1-hash-times.rdb");
+const VALUES: &[u8] = include_bytes!("../../../engine/base/src/rdb/testdata/values.rdb");
+const VALKEY: &[u8] =
+    include_bytes!("../../../engine/base/src/rdb/testdata/valkey-9.1-hash-times.rdb");
 
 fn check_rdb(args: &[&str]) -> (bool, String) {
     let args: Vec<String> = args.iter().map(|arg| (*arg).into()).collect();

@@ -5,7 +5,7 @@ use alloc::string::String;
 
 use super::node::{Node, client, config};
 use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
-use crate::persistence::tests::disk::Disk;
+use reprise_test_disk::Disk;
 
 /// A primary that waits for `wanted` of its two replicas, the clients 1 and 2.
 fn primary(wanted: u32) -> Node {

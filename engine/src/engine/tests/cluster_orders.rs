@@ -7,7 +7,7 @@ use super::node::{Node, config};
 use super::pair::{ME, OTHER, Pair, REPLICA, claim};
 use super::replica::{acknowledge, asked, payloads, replica_of, snapshot};
 use crate::face::Input;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 const REFUSED: &str = "-ERR Errors trying to SHUTDOWN. Check logs.";
 

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::node::{Node, config, later};
-use crate::persistence::tests::disk::{Disk, Fault, Loss};
+use reprise_test_disk::{Disk, Fault, Loss};
 
 const ALWAYS: &str = "appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 0";
 

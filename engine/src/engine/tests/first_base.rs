@@ -4,7 +4,7 @@ use alloc::format;
 
 use super::node::{Node, config, later};
 use super::replica::{asked, payloads, snapshot};
-use crate::persistence::tests::disk::{Disk, Fault, Loss};
+use reprise_test_disk::{Disk, Fault, Loss};
 
 /// Lets the disk answer so many requests, with a turn before each.
 pub(super) fn work(node: &mut Node, answers: usize) {

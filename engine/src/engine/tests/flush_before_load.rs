@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::node::{Node, config};
 use super::replica::{asked, payloads, snapshot};
 use crate::face::ConnId;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 /// A server with the key `old` that has got the first half of a snapshot with the key `new`; and the other half.
 fn halfway(settings: &str) -> (Node, ConnId, Vec<u8>) {

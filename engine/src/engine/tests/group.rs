@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::node::{Node, client, config};
 use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
 use crate::face::ConnId;
-use crate::persistence::tests::disk::{Disk, Fault, Loss};
+use reprise_test_disk::{Disk, Fault, Loss};
 
 /// A new primary. The clients 1 and 2 have begun a replica's handshake.
 fn primary(lines: &str) -> Node {

@@ -4,8 +4,8 @@ use alloc::format;
 use alloc::string::String;
 
 use super::node::{Node, client, config, later};
-use crate::persistence::tests::disk::Disk;
 use crate::testing::shown;
+use reprise_test_disk::Disk;
 
 /// What a client receives for its requests, if its connection is closed as soon as the engine allows it.
 fn replies(settings: &str, requests: &str) -> String {

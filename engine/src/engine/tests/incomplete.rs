@@ -8,8 +8,8 @@ use super::node::{Node, config};
 use super::pair::{ME, OTHER};
 use super::replica::{asked, payloads, snapshot, synchronised};
 use crate::face::ConnId;
-use crate::persistence::tests::disk::{Disk, Loss};
 use crate::resp::write_command;
+use reprise_test_disk::{Disk, Loss};
 
 const FOLLOWS: &str = "replicaof 10.0.0.9 7000";
 const GAP: &str = "MULTI; SET before 1; JSON.SET doc $ secret; SET after 1; EXEC";

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::node::{Node, config};
 use super::replica::replica_of;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 /// A snapshot of two strings with another value between them, of type `kind`.
 fn snapshot(kind: u8, value: &[u8]) -> Vec<u8> {

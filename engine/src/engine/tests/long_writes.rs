@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use super::node::{Node, config, later};
 use super::replica::{payloads, snapshot, synchronised};
 use crate::face::ConnId;
-use crate::persistence::tests::disk::Disk;
 use crate::resp::write_command;
+use reprise_test_disk::Disk;
 
 const STORE: &str = "SUNIONSTORE d s t";
 

@@ -11,7 +11,7 @@ use crate::cluster::bus::{self, Body, Header, Kind, MessageFlags, Packet};
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, ConnId, Input, Listener};
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 const OTHER: &str = "1111111111111111111111111111111111111111";
 const ME: &str = "2222222222222222222222222222222222222222";
@@ -59,7 +59,7 @@ fn bus_link_is_closed_at_its_buffer_limit() {
             },
         );
         node.deaf = Some(conn);
-        let ping = include_bytes!("../../cluster/bus/golden/ping.bin");
+        let ping = include_bytes!("../../../cluster/src/bus/golden/ping.bin");
         node.receive(conn, ping);
         let waits = node.engine.output(conn).flatten().count();
         assert!(waits > 2000);

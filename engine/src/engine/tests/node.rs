@@ -9,10 +9,10 @@ use crate::Engine;
 use crate::config::Config;
 use crate::config::file::Loader;
 use crate::face::{Address, ConnId, DiskRequest, Effect, Input, Listener, Now, OpId};
-use crate::persistence::tests::disk::{Disk, Loss};
 use crate::resp;
 use crate::resp::write_command;
 use crate::testing::{NOW, shown};
+use reprise_test_disk::{Disk, Loss};
 
 /// After so many rounds without rest there must be an endless loop.
 const ROUNDS: usize = 100_000;

@@ -9,7 +9,7 @@ use crate::cluster::bus::{self, Body, Extension, Header, Kind, MessageFlags, Pac
 use crate::cluster::node::{Flags, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, ConnId, Input, Listener};
-use crate::persistence::tests::disk::Disk;
+use reprise_test_disk::Disk;
 
 pub const OTHER: &str = "1111111111111111111111111111111111111111";
 pub const ME: &str = "2222222222222222222222222222222222222222";

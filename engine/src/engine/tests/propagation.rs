@@ -10,7 +10,7 @@ use super::node::{Node, client, config};
 use crate::client::alert;
 use crate::exec::parts::condition;
 use crate::face::Now;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 pub const AOF: &str = "appendonly yes\nappendfsync always\nauto-aof-rewrite-percentage 0";
 const HOUR_MS: u64 = 3_600_000;

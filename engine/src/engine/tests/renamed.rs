@@ -9,7 +9,7 @@ use super::node::{Node, config};
 use super::propagation::{AOF, INCREMENT, LIVES, live, told};
 use super::replica::{asked, payloads, snapshot, synchronised};
 use crate::exec::table::Index;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 /// A configuration in which every command name gets the prefix `z`.
 fn all_renamed() -> String {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::node::{Node, client, config, later};
 use crate::face::{ConnId, Input};
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 const ID: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 

@@ -7,7 +7,7 @@ use super::node::{Node, client, config, later};
 use super::pair::{ME, OTHER};
 use super::replica::{acknowledge, payloads, replica_of, snapshot, synchronised};
 use crate::face::Input;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 const STRICT: &str = "appendonly yes\nappendfsync always";
 

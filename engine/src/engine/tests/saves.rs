@@ -6,7 +6,7 @@ use alloc::string::String;
 use super::node::{Node, client, config, later};
 use super::replica::{asked, hello};
 use crate::face::Input;
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 /// A replica that asks during an earlier save gets a snapshot that matches its offset, however far that save is.
 #[test]

@@ -6,7 +6,7 @@ use super::first_base::{without_base, work};
 use super::node::{Node, client, config, later};
 use super::replica::{asked, payloads, snapshot};
 use crate::face::Input;
-use crate::persistence::tests::disk::{Disk, Fault, Loss};
+use reprise_test_disk::{Disk, Fault, Loss};
 
 fn terminate(node: &mut Node) {
     node.engine

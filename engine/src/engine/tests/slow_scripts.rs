@@ -8,8 +8,8 @@ use super::node::{Node, client, config};
 use super::replica::{asked, payloads, snapshot};
 use crate::cluster::slots::SlotSet;
 use crate::face::{Address, Input, Listener};
-use crate::persistence::tests::disk::{Disk, Fault, Loss};
 use crate::resp::write_command;
+use reprise_test_disk::{Disk, Fault, Loss};
 
 const SETTINGS: &str = "appendonly yes\nbusy-reply-threshold 1";
 const REFUSED: &str = "-ERR Script attempted to access a non local key";

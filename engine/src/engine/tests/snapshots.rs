@@ -7,8 +7,8 @@ use bytes::Bytes;
 use super::super::incoming::IncomingSnapshot;
 use super::node::{Node, config};
 use crate::config::Config;
-use crate::persistence::tests::disk::Disk;
 use crate::store::Store;
+use reprise_test_disk::Disk;
 
 /// A snapshot of these items, without a checksum.
 fn snapshot(items: &[&[u8]]) -> Vec<u8> {

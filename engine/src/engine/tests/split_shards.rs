@@ -7,7 +7,7 @@ use super::node::{Node, client, config};
 use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
 use crate::cluster::bus::{self, Body, Packet};
-use crate::persistence::tests::disk::{Disk, Loss};
+use reprise_test_disk::{Disk, Loss};
 
 #[test]
 fn taken_keys_outlast_the_late_claim_of_a_replica_that_was_elected_unseen() {

@@ -1,0 +1,29 @@
+//! What all parts of Reprise's engine build on: data structures, protocols, directives, inputs and effects, file formats.
+//!
+//! Programs use `reprise-engine`, which re-exports what they may rely on.
+#![no_std]
+
+extern crate alloc;
+
+pub mod acl;
+pub mod certificates;
+pub mod changes;
+pub mod config;
+pub mod face;
+pub mod journal;
+pub mod memcached;
+pub mod planted;
+pub mod random;
+pub mod rdb;
+pub mod resp;
+pub mod saver;
+pub mod siphash;
+pub mod value;
+
+/// The version of Redis whose behaviour, protocol and file formats Reprise follows.
+pub const REDIS_VERSION: &str = "8.0.6";
+
+/// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
+pub const VALKEY_VERSION: &str = "9.0.0";
+
+pub use face::*;

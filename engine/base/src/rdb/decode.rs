@@ -1,0 +1,847 @@
+//! Incremental RDB decoder, for input that arrives in pieces from a file or a replication link.
+//!
+//! The decoder buffers at most one incomplete string: large collections are returned element by element, and large
+//! strings are copied or decompressed to their final place as they arrive. For an announced length
+//! alone, it allocates at most `PREALLOCATED_MAX` bytes. Any input gives events, a request for more bytes, or an error
+//! with its file offset; never a panic.
+
+mod plain;
+
+pub(super) use super::foreign::foreign_type;
+pub use plain::{PLAIN_KEYS, Plain, PlainValue};
+
+use super::collection::PartialCollection;
+use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
+use super::foreign::{self, describe_module_type};
+use super::lzf::{self, Unpacking};
+use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
+use super::steps::InSteps;
+use super::stream::{self, ACTIVE_TIMES};
+use super::vector;
+use super::{CRC, Origin, kind, legacy, list, op};
+use crate::value::hash::MAX_TIME_MS;
+use crate::value::listpack::{Entry, Listpack};
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::mem;
+
+/// Minimum size of a key in a snapshot: its type, an empty name and an empty value.
+const SMALLEST_KEY: u64 = 3;
+
+/// How much is preallocated for a large string before its bytes have arrived.
+const PREALLOCATED_MAX: usize = 128 << 20;
+
+/// Strings of at least this length are copied out of the buffer, or decompressed, as they arrive.
+const LARGE_MIN_BYTES: u64 = 64 << 10;
+
+/// An error shows at most so many bytes of a key.
+const SHOWN_KEY_BYTES: usize = 256;
+
+/// Decodes one snapshot: call [`feed`](Decoder::feed), then [`next`](Decoder::next_event) until it needs more bytes.
+pub struct Decoder {
+    buffer: Vec<u8>,
+    /// Index in `buffer` of the first unconsumed byte.
+    at: usize,
+    /// File offset of `buffer[at]`.
+    offset: u64,
+    /// Decoding cannot continue before this many unconsumed bytes are there.
+    wanted: usize,
+    total: Option<u64>,
+    verify: bool,
+    any_version: bool,
+    /// Checksum of all bytes before `buffer[summed]`; updated for many items at once.
+    digest: crc::Digest<'static, u64, crc::Table<16>>,
+    summed: usize,
+    version: u32,
+    origin: Origin,
+    state: State,
+    db: u32,
+    meta: Meta,
+    failed: Option<RdbError>,
+    /// Whether large collections are returned in parts.
+    in_parts: bool,
+    /// The value of [`ACTIVE_TIMES`], if the next stream has one.
+    active_times: Vec<u8>,
+    /// The module type at which decoding has failed.
+    module_type: Option<[u8; 9]>,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Meta {
+    expire_ms: Option<u64>,
+    idle_s: Option<u64>,
+    frequency: Option<u8>,
+}
+
+enum State {
+    Header,
+    Item,
+    Value {
+        kind: u8,
+        key: Vec<u8>,
+    },
+    /// A plain string value; `left` bytes are missing.
+    Large {
+        key: Vec<u8>,
+        text: Vec<u8>,
+        left: u64,
+    },
+    /// A compressed string value; `left` compressed bytes are missing.
+    Packed {
+        key: Vec<u8>,
+        unpacking: Unpacking,
+        left: u64,
+    },
+    /// A collection; `left` elements are missing.
+    Collection {
+        key: Vec<u8>,
+        gathered: PartialCollection,
+        left: u64,
+    },
+    /// A stream or a vector set.
+    InSteps {
+        key: Vec<u8>,
+        builder: Box<dyn InSteps>,
+    },
+    Checksum,
+    Done,
+}
+
+impl core::fmt::Debug for Decoder {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("Decoder")
+            .field("offset", &self.offset)
+            .field("waiting_for", &self.expected())
+            .finish_non_exhaustive()
+    }
+}
+
+/// Name of the [`Event::Aux`] that reports the slots being imported when a Valkey snapshot was made.
+pub(super) const SLOT_IMPORT: &[u8] = b"slot-import";
+
+impl Decoder {
+    /// A decoder for a snapshot. `total` is the size of the file or transfer, if known: reads
+    /// beyond it fail instead of waiting for more bytes. `verify`: check the checksum (`rdbchecksum`).
+    pub fn new(total: Option<u64>, verify: bool) -> Decoder {
+        Decoder {
+            buffer: Vec::new(),
+            at: 0,
+            offset: 0,
+            wanted: 0,
+            total,
+            verify,
+            any_version: false,
+            digest: CRC.digest(),
+            summed: 0,
+            version: 0,
+            origin: Origin::Redis,
+            state: State::Header,
+            db: 0,
+            meta: Meta::default(),
+            failed: None,
+            in_parts: false,
+            active_times: Vec::new(),
+            module_type: None,
+        }
+    }
+
+    /// Whether to decode snapshots of unknown versions, too (`rdb-version-check relaxed`). Unknown types of values remain
+    /// errors.
+    pub fn any_version(self, allowed: bool) -> Decoder {
+        Decoder {
+            any_version: allowed,
+            ..self
+        }
+    }
+
+    /// Returns large collections in parts ([`Event::Part`]), as they arrive.
+    pub fn in_parts(self) -> Decoder {
+        Decoder {
+            in_parts: true,
+            ..self
+        }
+    }
+
+    /// A decoder for items without a file header and end.
+    pub(super) fn items(payload: &[u8]) -> Decoder {
+        let mut decoder = Decoder::new(Some(payload.len() as u64), false);
+        decoder.feed(payload);
+        decoder.state = State::Item;
+        decoder
+    }
+
+    /// A decoder for a single value without a key, as in a DUMP payload from a server of type `origin`.
+    pub(super) fn object(payload: &[u8], origin: Origin) -> Decoder {
+        Decoder::object_of(payload.len() as u64, payload, origin)
+    }
+
+    /// Like [`Decoder::object`], for a value of `len` bytes, of which `payload` has the first.
+    pub(super) fn object_of(len: u64, payload: &[u8], origin: Origin) -> Decoder {
+        let mut decoder = Decoder::new(Some(len), false);
+        decoder.origin = origin;
+        decoder.feed(payload);
+        decoder.state = match payload.first() {
+            Some(&kind) => {
+                decoder.consume(1);
+                State::Value {
+                    kind,
+                    key: Vec::new(),
+                }
+            }
+            None => State::Item,
+        };
+        decoder
+    }
+
+    /// Adds the next bytes of the file.
+    pub fn feed(&mut self, bytes: &[u8]) {
+        if self.at > 0 {
+            self.update_checksum();
+            self.buffer.drain(..self.at);
+            (self.at, self.summed) = (0, 0);
+        }
+        self.buffer.extend_from_slice(bytes);
+    }
+
+    /// File offset of the first unconsumed byte.
+    pub fn offset(&self) -> u64 {
+        self.offset
+    }
+
+    /// Whether [`Event::End`] was returned.
+    pub fn is_done(&self) -> bool {
+        matches!(self.state, State::Done)
+    }
+
+    /// Bytes after the end of the snapshot that were passed to [`feed`](Decoder::feed).
+    pub fn take_rest(&mut self) -> Vec<u8> {
+        self.summed = 0;
+        let mut rest = mem::take(&mut self.buffer);
+        rest.drain(..mem::take(&mut self.at));
+        rest
+    }
+
+    /// The error for a file that ends here.
+    pub fn cut_short(&self) -> RdbError {
+        RdbError {
+            offset: self.offset + self.available() as u64,
+            kind: RdbErrorKind::ShortRead(self.expected()),
+        }
+    }
+
+    /// The next event. Repeats an error; returns [`Event::NeedMore`] after the end.
+    pub fn next_event(&mut self) -> Result<Event, RdbError> {
+        if let Some(error) = &self.failed {
+            return Err(error.clone());
+        }
+        let answer = self.advance();
+        if let Err(error) = &answer {
+            self.failed = Some(error.clone());
+        }
+        answer
+    }
+
+    fn advance(&mut self) -> Result<Event, RdbError> {
+        while !self.is_done() {
+            if self.available() < self.wanted {
+                return Ok(Event::NeedMore);
+            }
+            self.wanted = 0;
+            match self.step() {
+                Ok(Some(event)) => return Ok(event),
+                Ok(None) => {}
+                Err(ReadError::Incomplete(wanted)) => {
+                    if self
+                        .total
+                        .is_some_and(|total| self.offset.saturating_add(wanted) > total)
+                    {
+                        let kind = RdbErrorKind::ShortRead(self.expected());
+                        return Err(RdbError {
+                            offset: self.offset,
+                            kind,
+                        });
+                    }
+                    self.wanted = usize::try_from(wanted).unwrap_or(usize::MAX);
+                }
+                Err(ReadError::Invalid(kind)) => {
+                    return Err(RdbError {
+                        offset: self.offset,
+                        kind,
+                    });
+                }
+            }
+        }
+        Ok(Event::NeedMore)
+    }
+
+    fn step(&mut self) -> ReadResult<Option<Event>> {
+        match mem::replace(&mut self.state, State::Item) {
+            State::Header => {
+                self.state = State::Header;
+                self.header()?;
+                self.state = State::Item;
+                Ok(None)
+            }
+            State::Item => self.item(),
+            State::Value { kind, key } => match self.value(kind) {
+                Ok(ValueStart::Value(value)) => Ok(Some(self.found(key, value))),
+                Ok(ValueStart::Large(left)) => {
+                    self.state = State::Large {
+                        key,
+                        text: Vec::new(),
+                        left,
+                    };
+                    Ok(None)
+                }
+                Ok(ValueStart::Packed(unpacking, left)) => {
+                    self.state = State::Packed {
+                        key,
+                        unpacking,
+                        left,
+                    };
+                    Ok(None)
+                }
+                Ok(ValueStart::Collection(gathered, left)) => {
+                    self.state = State::Collection {
+                        key,
+                        gathered,
+                        left,
+                    };
+                    Ok(None)
+                }
+                Ok(ValueStart::InSteps(builder)) => {
+                    self.state = State::InSteps { key, builder };
+                    Ok(None)
+                }
+                Ok(ValueStart::Stream) => {
+                    let active_times = mem::take(&mut self.active_times);
+                    let builder = Box::new(stream::Builder::new(kind, active_times));
+                    self.state = State::InSteps { key, builder };
+                    Ok(None)
+                }
+                Err(stop) => {
+                    self.state = State::Value { kind, key };
+                    Err(stop)
+                }
+            },
+            State::Large {
+                key,
+                mut text,
+                mut left,
+            } => {
+                let here = self
+                    .available()
+                    .min(usize::try_from(left).unwrap_or(usize::MAX));
+                left -= here as u64;
+                // Doubles the capacity, but never beyond the string's end, so that the last growth fits exactly. Moving
+                // data is expensive, so strings of usual length are allocated at once; untouched memory costs nothing.
+                if text.capacity() - text.len() < here {
+                    let all = left.saturating_add(here as u64);
+                    let end = (self.total).map_or(u64::MAX, |total| total - self.offset.min(total));
+                    let most = usize::try_from(all.min(end.max(here as u64))).unwrap_or(usize::MAX);
+                    text.reserve_exact(most.min(here.max(text.len()).max(PREALLOCATED_MAX)));
+                }
+                text.extend_from_slice(&self.buffer[self.at..self.at + here]);
+                self.consume(here);
+                if left == 0 {
+                    return Ok(Some(self.key_event(key, Value::Str(text))));
+                }
+                self.state = State::Large { key, text, left };
+                Err(ReadError::Incomplete(1))
+            }
+            State::Packed {
+                key,
+                mut unpacking,
+                left,
+            } => {
+                let damaged = || corrupt("Invalid LZF compressed string");
+                let here = self
+                    .available()
+                    .min(usize::try_from(left).unwrap_or(usize::MAX));
+                if unpacking.is_empty() {
+                    let end = (self.total).map_or(u64::MAX, |total| total - self.offset.min(total));
+                    let most = left.min(end).saturating_mul(lzf::MAX_RATIO as u64);
+                    unpacking.reserve(most.min(PREALLOCATED_MAX as u64) as usize);
+                }
+                let used = unpacking
+                    .step(&self.buffer[self.at..self.at + here])
+                    .ok_or_else(damaged)?;
+                self.consume(used);
+                let left = left - used as u64;
+                if left == 0 {
+                    let text = unpacking.into_plain().ok_or_else(damaged)?;
+                    return Ok(Some(self.key_event(key, Value::Str(text))));
+                }
+                let unused = here as u64 - used as u64;
+                if unused == left {
+                    return Err(damaged());
+                }
+                self.state = State::Packed {
+                    key,
+                    unpacking,
+                    left,
+                };
+                Err(ReadError::Incomplete(unused + 1))
+            }
+            State::Collection {
+                key,
+                mut gathered,
+                mut left,
+            } => {
+                // Reads all elements that have arrived: moving a large collection out of and into `state` for each
+                // would be slow.
+                let mut reader = self.reader();
+                let mut read = 0;
+                let stop = loop {
+                    if left == 0 {
+                        break None;
+                    }
+                    if self.in_parts && gathered.is_part() {
+                        let value = gathered.take_part();
+                        self.consume(read);
+                        self.state = State::Collection {
+                            key,
+                            gathered,
+                            left,
+                        };
+                        return Ok(Some(Event::Part { value, left }));
+                    }
+                    match gathered.push_element(&mut reader) {
+                        Ok(()) => read = reader.at,
+                        Err(stop) => break Some(stop),
+                    }
+                    left -= 1;
+                };
+                self.consume(read);
+                let Some(stop) = stop else {
+                    return Ok(Some(self.found(key, gathered.value())));
+                };
+                let stop = stop.after(read);
+                self.state = State::Collection {
+                    key,
+                    gathered,
+                    left,
+                };
+                Err(stop)
+            }
+            State::InSteps { key, mut builder } => {
+                let stop = loop {
+                    let mut reader = self.reader();
+                    match builder.step(&mut reader) {
+                        Ok(complete) => {
+                            let read = reader.at;
+                            self.consume(read);
+                            if complete {
+                                return Ok(Some(self.key_event(key, builder.value())));
+                            }
+                        }
+                        Err(stop) => break stop,
+                    }
+                };
+                self.state = State::InSteps { key, builder };
+                Err(stop)
+            }
+            State::Checksum => {
+                self.state = State::Checksum;
+                let checked = self.checksum()?;
+                self.state = State::Done;
+                Ok(Some(Event::End { checked }))
+            }
+            State::Done => {
+                self.state = State::Done;
+                Ok(Some(Event::NeedMore))
+            }
+        }
+    }
+
+    fn header(&mut self) -> ReadResult<()> {
+        let mut reader = self.reader();
+        // Even a very short file is rejected if its first bytes are wrong.
+        let starts = |magic: &[u8]| {
+            let common = reader.bytes.len().min(magic.len());
+            reader.bytes[..common] == magic[..common]
+        };
+        let (origin, magic) = match () {
+            () if starts(Origin::Redis.magic()) => (Origin::Redis, Origin::Redis.magic()),
+            () if starts(Origin::Valkey.magic()) => (Origin::Valkey, Origin::Valkey.magic()),
+            () => return Err(ReadError::Invalid(RdbErrorKind::Signature)),
+        };
+        if reader.bytes.len() < 9 {
+            return Err(ReadError::Incomplete(reader.bytes.len() as u64 + 1));
+        }
+        let head = reader.take(9)?;
+        let mut version = 0;
+        for digit in &head[magic.len()..] {
+            if !digit.is_ascii_digit() {
+                return Err(ReadError::Invalid(RdbErrorKind::Version(version)));
+            }
+            version = version * 10 + u32::from(digit - b'0');
+        }
+        if Origin::of_version(version) != Some(origin) && !self.any_version {
+            return Err(ReadError::Invalid(RdbErrorKind::Version(version)));
+        }
+        (self.version, self.origin) = (version, origin);
+        self.consume(9);
+        Ok(())
+    }
+
+    /// Decodes one item, for a key up to its value. `self.state` is `Item`, and remains so unless a value or the end
+    /// follows.
+    fn item(&mut self) -> ReadResult<Option<Event>> {
+        let mut reader = self.reader();
+        let code = reader.byte()?;
+        let (mut event, mut active_times) = (None, None);
+        let (mut state, mut meta, mut db) = (State::Item, self.meta, self.db);
+        match code {
+            op::EXPIRE_S => {
+                let seconds = i32::from_le_bytes(reader.array()?);
+                meta.expire_ms = expiry(i64::from(seconds) * 1000);
+            }
+            op::EXPIRE_MS => meta.expire_ms = expiry(i64::from_le_bytes(reader.array()?)),
+            op::FREQUENCY => meta.frequency = Some(reader.byte()?),
+            op::IDLE => meta.idle_s = Some(reader.length()?),
+            op::EOF if self.version < 5 => {
+                state = State::Done;
+                event = Some(Event::End { checked: false });
+            }
+            op::EOF => state = State::Checksum,
+            op::SELECT_DB => {
+                db = u32::try_from(reader.length()?)
+                    .map_err(|_| corrupt("Invalid database number"))?;
+                event = Some(Event::SelectDb(db));
+            }
+            op::RESIZE_DB => {
+                let left = self
+                    .total
+                    .map_or(u64::MAX, |total| total - self.offset.min(total));
+                let most = left / SMALLEST_KEY;
+                event = Some(Event::ResizeDb {
+                    db,
+                    keys: reader.length()?.min(most),
+                    expires: reader.length()?.min(most),
+                })
+            }
+            op::AUX => {
+                let (name, value) = (reader.string()?, reader.string()?);
+                if name == ACTIVE_TIMES {
+                    active_times = Some(value);
+                } else {
+                    event = Some(Event::Aux { name, value });
+                }
+            }
+            op::FUNCTION => event = Some(Event::Function(reader.string()?)),
+            op::SLOT_IMPORT if self.origin == Origin::Valkey => {
+                reader.string()?;
+                let mut slots = Vec::new();
+                for _ in 0..reader.length()? {
+                    let (first, last) = (reader.length()?, reader.length()?);
+                    slots.extend_from_slice(format!(" {first}-{last}").as_bytes());
+                }
+                event = Some(Event::Aux {
+                    name: SLOT_IMPORT.into(),
+                    value: slots,
+                });
+            }
+            op::KEY_META => {
+                for _ in 0..reader.length()? {
+                    reader.array::<4>()?;
+                    reader.module_data()?;
+                }
+                // As in a Redis without the module, this is an error; it names the key.
+                reader.byte()?;
+                let key = reader.string()?;
+                state = State::Value { kind: code, key };
+            }
+            op::SLOT_INFO => {
+                // Hints about the slot of the next keys, their number, and how many expire.
+                for _ in 0..3 {
+                    reader.length()?;
+                }
+            }
+            op::FUNCTION_PRE_GA => {
+                let (number, name) = (code, "pre-release function");
+                return Err(ReadError::Invalid(RdbErrorKind::Unsupported {
+                    number,
+                    name,
+                }));
+            }
+            op::MODULE_AUX => {
+                let module = reader.length()?;
+                // When the module wants to load the data, as an opcode and a number: irrelevant without the module.
+                reader.length()?;
+                reader.length()?;
+                reader.module_data()?;
+                event = Some(Event::ModuleAux {
+                    module: super::module_name(module),
+                });
+            }
+            code if code < foreign::TYPES_END => {
+                state = State::Value {
+                    kind: code,
+                    key: reader.string()?,
+                };
+            }
+            _ => return Err(foreign_type(code)),
+        }
+        let read = reader.at;
+        (self.state, self.meta, self.db) = (state, meta, db);
+        if let Some(active_times) = active_times {
+            self.active_times = active_times;
+        }
+        self.consume(read);
+        Ok(event)
+    }
+
+    fn value(&mut self, kind: u8) -> ReadResult<ValueStart> {
+        let mut reader = self.reader();
+        let found = match kind {
+            kind::STRING => match reader.text()? {
+                StringHeader::Int(number) => ValueStart::Value(Some(Value::Int(i64::from(number)))),
+                StringHeader::Plain(length) if length >= LARGE_MIN_BYTES => {
+                    ValueStart::Large(length)
+                }
+                StringHeader::Lzf { packed, plain } if plain >= LARGE_MIN_BYTES => {
+                    let unpacking = Unpacking::new(packed, plain)
+                        .ok_or_else(|| corrupt("Invalid LZF compressed string"))?;
+                    ValueStart::Packed(unpacking, packed)
+                }
+                text => ValueStart::Value(Some(Value::Str(reader.resolve(text)?))),
+            },
+            kind::HASH_LISTPACK => {
+                let value = listpack(reader.string()?, 2, Value::HashListpack);
+                require_valid(value, "Hash listpack integrity check failed.")?
+            }
+            kind::HASH_ZIPLIST => {
+                let pairs = legacy::ziplist_pairs(&reader.string()?);
+                let value = pairs.map(|pairs| PartialCollection::Pairs(pairs).value());
+                require_valid(value, "Hash ziplist integrity check failed.")?
+            }
+            kind::HASH_ZIPMAP => {
+                let pairs = legacy::zipmap_pairs(&reader.string()?);
+                let value = pairs.map(|pairs| PartialCollection::Pairs(pairs).value());
+                require_valid(value, "Zipmap integrity check failed.")?
+            }
+            kind::HASH_LISTPACK_TIMED | kind::HASH_LISTPACK_TIMED_PRE_GA => {
+                if kind == kind::HASH_LISTPACK_TIMED {
+                    reader.array::<8>()?;
+                }
+                let pairs = timed_pairs(reader.string()?);
+                let value =
+                    pairs.map(|pairs| (!pairs.is_empty()).then_some(Value::HashTimed(pairs)));
+                require_valid(value, "Hash listpack integrity check failed.")?
+            }
+            kind::LIST_ZIPLIST => {
+                let parts = list::of_ziplist(&reader.string()?).map_err(corrupt)?;
+                ValueStart::Value((!parts.is_empty()).then_some(Value::List(parts)))
+            }
+            kind::SET_INTSET => ValueStart::Value(Some(Value::SetIntset(reader.string()?))),
+            kind::SET_LISTPACK => {
+                let value = listpack(reader.string()?, 1, Value::SetListpack);
+                require_valid(value, "Set listpack integrity check failed.")?
+            }
+            kind::STREAM | kind::STREAM_2 | kind::STREAM_3 | kind::STREAM_4 | kind::STREAM_5 => {
+                ValueStart::Stream
+            }
+            kind::MODULE_PRE_GA | kind::MODULE_2 => {
+                let name = super::module_name(self.reader().length()?);
+                if (kind, name) != (kind::MODULE_2, foreign::VECTOR_SET) {
+                    self.module_type = Some(name);
+                    return Err(foreign_type(kind));
+                }
+                ValueStart::InSteps(Box::<vector::Builder>::default())
+            }
+            kind::ZSET_LISTPACK => {
+                let value = listpack(reader.string()?, 2, Value::ZSetListpack);
+                require_valid(value, "Zset listpack integrity check failed.")?
+            }
+            kind::ZSET_ZIPLIST => {
+                let members = legacy::ziplist_members(&reader.string()?);
+                let value =
+                    members.map(|members| (!members.is_empty()).then_some(Value::ZSet(members)));
+                require_valid(value, "Zset ziplist integrity check failed.")?
+            }
+            kind => {
+                let gathered = PartialCollection::begin(kind, self.origin, &mut reader)?
+                    .ok_or_else(|| foreign_type(kind))?;
+                match reader.length()? {
+                    0 => ValueStart::Value(None),
+                    left => ValueStart::Collection(gathered, left),
+                }
+            }
+        };
+        let read = reader.at;
+        self.consume(read);
+        Ok(found)
+    }
+
+    fn checksum(&mut self) -> ReadResult<bool> {
+        let found = u64::from_le_bytes(self.reader().array()?);
+        self.update_checksum();
+        let expected = self.digest.clone().finalize();
+        let checked = self.verify && found != 0;
+        if checked && found != expected {
+            return Err(ReadError::Invalid(RdbErrorKind::Checksum {
+                expected,
+                found,
+            }));
+        }
+        self.consume(8);
+        Ok(checked)
+    }
+
+    /// The event for a key with `value`; `None` is an empty collection.
+    fn found(&mut self, key: Vec<u8>, value: Option<Value>) -> Event {
+        match value {
+            Some(value) => self.key_event(key, value),
+            None => {
+                self.meta = Meta::default();
+                Event::EmptyKey { key }
+            }
+        }
+    }
+
+    fn key_event(&mut self, key: Vec<u8>, value: Value) -> Event {
+        let Meta {
+            expire_ms,
+            idle_s,
+            frequency,
+        } = mem::take(&mut self.meta);
+        Event::Key {
+            db: self.db,
+            key,
+            expire_ms,
+            idle_s,
+            frequency,
+            value,
+        }
+    }
+
+    fn available(&self) -> usize {
+        self.buffer.len() - self.at
+    }
+
+    fn reader(&self) -> Reader<'_> {
+        Reader {
+            bytes: &self.buffer[self.at..],
+            at: 0,
+        }
+    }
+
+    fn consume(&mut self, count: usize) {
+        self.at += count;
+        self.offset += count as u64;
+    }
+
+    /// Adds the consumed bytes to the checksum.
+    fn update_checksum(&mut self) {
+        if self.verify {
+            self.digest.update(&self.buffer[self.summed..self.at]);
+        }
+        self.summed = self.at;
+    }
+
+    /// The key whose value is being decoded.
+    pub fn key_under_way(&self) -> Option<&[u8]> {
+        match &self.state {
+            State::Value { key, .. }
+            | State::Large { key, .. }
+            | State::Packed { key, .. }
+            | State::Collection { key, .. }
+            | State::InSteps { key, .. } => Some(key),
+            State::Header | State::Item | State::Checksum | State::Done => None,
+        }
+    }
+
+    /// The text of an error of this decoder, with the name of a module type that has caused it.
+    pub fn explain(&self, kind: &RdbErrorKind) -> String {
+        match &self.module_type {
+            Some(name) => format!("{kind}: {}", describe_module_type(name)),
+            None => kind.to_string(),
+        }
+    }
+
+    /// The same, with the key at which it has failed, if any, marked as users' data.
+    pub fn explain_with_key(&self, kind: &RdbErrorKind) -> String {
+        let (text, db) = (self.explain(kind), self.db);
+        match self.key_under_way() {
+            None => text,
+            Some(key) => {
+                let shown = key[..key.len().min(SHOWN_KEY_BYTES)].escape_ascii();
+                let shown = crate::resp::user_data(shown.to_string());
+                format!("{text}; in the key '{shown}' of DB {db}")
+            }
+        }
+    }
+
+    /// Describes what should follow the decoded bytes, for error messages.
+    pub fn expected(&self) -> &'static str {
+        match self.state {
+            State::Header => "the signature and version",
+            State::Item => "a key, an opcode or the end mark",
+            State::Value { .. } | State::Large { .. } | State::Packed { .. } => "a value",
+            State::Collection { ref gathered, .. } => gathered.expected(),
+            State::InSteps { ref builder, .. } => builder.expected(),
+            State::Checksum => "the checksum",
+            State::Done => "nothing",
+        }
+    }
+}
+
+/// The start of a value.
+enum ValueStart {
+    /// The complete value; `None` for an empty collection.
+    Value(Option<Value>),
+    /// A plain string with this many bytes.
+    Large(u64),
+    /// A compressed string with this many compressed bytes.
+    Packed(Unpacking, u64),
+    /// A collection with this many elements.
+    Collection(PartialCollection, u64),
+    /// A value that is decoded part by part.
+    Stream,
+    InSteps(Box<dyn InSteps>),
+}
+
+/// Wraps a collection stored as one blob. If it was invalid, returns the error `damage`.
+fn require_valid(value: Option<Option<Value>>, damage: &'static str) -> ReadResult<ValueStart> {
+    value.map(ValueStart::Value).ok_or_else(|| corrupt(damage))
+}
+
+/// Decodes a listpack of field, value and expiry triples.
+fn timed_pairs(blob: Vec<u8>) -> Option<Vec<TimedPair>> {
+    let list = Listpack::from_bytes(blob).ok()?;
+    let mut entries = list.iter();
+    let mut pairs = Vec::new();
+    while let Some(field) = entries.next() {
+        let (value, time) = (entries.next()?, entries.next()?);
+        let Entry::Int(time) = time else { return None };
+        let time = u64::try_from(time)
+            .ok()
+            .filter(|time| *time <= MAX_TIME_MS)?;
+        let time = (time > 0).then_some(time);
+        pairs.push((field.text().to_vec(), value.text().to_vec(), time));
+    }
+    Some(pairs)
+}
+
+/// -1 means no expiry. Other negative times are before 1970, so the key has expired.
+fn expiry(ms: i64) -> Option<u64> {
+    (ms != -1).then(|| u64::try_from(ms).unwrap_or(0))
+}
+
+/// Checks the frame of a listpack whose entries form groups of `each`. Returns `None` if it is invalid, `Some(None)` if
+/// it is empty. Format: `total:u32 LE count:u16 LE entries 0xFF`
+fn listpack(blob: Vec<u8>, each: usize, value: fn(Vec<u8>) -> Value) -> Option<Option<Value>> {
+    let mut head = &blob[..];
+    let total = u32::from_le_bytes(head.split_off(..4)?.try_into().ok()?);
+    let count = u16::from_le_bytes(head.split_off(..2)?.try_into().ok()?);
+    // The header cannot store larger counts; the caller counts such entries when it parses them.
+    let many = count == u16::MAX;
+    let sound = total as usize == blob.len()
+        && head.last() == Some(&0xFF)
+        && (many || usize::from(count).is_multiple_of(each));
+    let holds_some = count > 0 && head.len() > 1;
+    sound.then(|| holds_some.then(|| value(blob)))
+}

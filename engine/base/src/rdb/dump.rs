@@ -1,0 +1,354 @@
+//! DUMP payloads, which RESTORE and MIGRATE accept: one value with version and checksum.
+//!
+//! ```text
+//! payload  type:u8 value (as in a snapshot), version:u16 LE, CRC-64 (Jones):u64 LE of all before it
+//! ```
+//!
+//! As in RDB files, eight zero bytes mean "no checksum". Redis 8.8 sends such payloads when it moves slots, and accepts
+//! them from any client.
+
+use super::stream::kind_of;
+use super::{
+    CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
+};
+use crate::value::listpack::Entry;
+use crate::value::stream::Stream;
+use crate::value::vector::VectorSet;
+use alloc::vec::Vec;
+use bytes::Bytes;
+use core::mem;
+
+const NO_CHECKSUM: u64 = 0;
+
+/// Why a payload is rejected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum DumpError {
+    /// Too short, from a newer server, or with a wrong checksum.
+    #[error("DUMP payload version or checksum are wrong")]
+    Footer,
+    /// The checksum is correct, but the value is invalid.
+    #[error("Bad data format")]
+    Format,
+}
+
+/// Encodes a value as a DUMP payload.
+pub fn dump(value: ValueView<'_>, compress: bool) -> Vec<u8> {
+    dump_for(Origin::Redis, value, compress)
+}
+
+/// Like [`dump`], in the format that the reading server understands.
+pub fn dump_for(reader: Origin, value: ValueView<'_>, compress: bool) -> Vec<u8> {
+    let mut encoder = Encoder::new(Options {
+        compress,
+        checksum: false,
+    });
+    let version = match (value, reader) {
+        (ValueView::HashTimed(_), Origin::Redis) => super::VERSION_WITH_TIMES,
+        (ValueView::HashTimed(_), Origin::Valkey) => {
+            encoder.with_times_for_valkey();
+            super::VALKEY_VERSION
+        }
+        (ValueView::Stream(stream), _) => version_of_stream(kind_of(stream)),
+        _ => super::VERSION,
+    };
+    encoder.object(value);
+    with_footer(encoder, version)
+}
+
+/// The first version that has this kind of stream.
+fn version_of_stream(kind: u8) -> u32 {
+    match kind {
+        kind::STREAM_5 => super::VERSION_OF_STREAMS,
+        kind::STREAM_4 => super::VERSION_WITH_MESSAGES,
+        _ => super::VERSION,
+    }
+}
+
+/// The payload of a hash with `count` pairs, which must be the length of the iterator.
+pub fn dump_hash<'a>(
+    count: u64,
+    pairs: impl Iterator<Item = (&'a [u8], &'a [u8])>,
+    compress: bool,
+) -> Vec<u8> {
+    let mut encoder = Encoder::new(Options {
+        compress,
+        checksum: false,
+    });
+    encoder.hash_object(count);
+    for (field, value) in pairs {
+        encoder.pair(field, value);
+    }
+    with_footer(encoder, super::VERSION)
+}
+
+/// The payload of a sorted set with `count` members, which must be the length of the iterator; highest score first.
+pub fn dump_zset<'a>(
+    count: u64,
+    members: impl Iterator<Item = (Entry<'a>, f64)>,
+    compress: bool,
+) -> Vec<u8> {
+    let mut encoder = Encoder::new(Options {
+        compress,
+        checksum: false,
+    });
+    encoder.zset_object(count);
+    for (member, score) in members {
+        encoder.member(&member.text(), score);
+    }
+    with_footer(encoder, super::VERSION)
+}
+
+/// The payload of a large value, in pieces that are checksummed as they are written.
+pub struct Pieces {
+    /// For the elements, as in a snapshot.
+    pub encoder: Encoder,
+    pieces: Vec<Bytes>,
+    version: u32,
+}
+
+/// What [`Pieces`] hold, with the number of pairs, nodes or members.
+#[derive(Clone, Copy, Debug)]
+pub enum Shape<'a> {
+    Text,
+    Hash(usize),
+    /// With the earliest time of its fields, and who reads it.
+    TimedHash(usize, u64, Origin),
+    List(usize),
+    Set(usize),
+    ZSet(usize),
+    Stream(&'a Stream),
+    Vectors,
+}
+
+impl Pieces {
+    const PIECE_BYTES: usize = 32 << 10;
+
+    /// Begins a payload.
+    pub fn new(shape: Shape<'_>, compress: bool) -> Pieces {
+        let checksum = true;
+        let mut encoder = Encoder::new(Options { compress, checksum });
+        let (kind, len) = match shape {
+            Shape::Text => (kind::STRING, None),
+            Shape::Hash(pairs) => (kind::HASH, Some(pairs)),
+            Shape::TimedHash(pairs, _, Origin::Redis) => (kind::HASH_TIMED, Some(pairs)),
+            Shape::TimedHash(pairs, _, Origin::Valkey) => (kind::HASH_TIMED_VALKEY, Some(pairs)),
+            Shape::List(nodes) => (kind::LIST_QUICKLIST_2, Some(nodes)),
+            Shape::Set(members) => (kind::SET, Some(members)),
+            Shape::ZSet(members) => (kind::ZSET_2, Some(members)),
+            Shape::Stream(stream) => (kind_of(stream), None),
+            Shape::Vectors => (kind::MODULE_2, None),
+        };
+        encoder.raw(&[kind]);
+        let version = match shape {
+            Shape::TimedHash(_, first_ms, Origin::Redis) => {
+                encoder.raw(&first_ms.to_le_bytes());
+                super::VERSION_WITH_TIMES
+            }
+            Shape::TimedHash(_, _, Origin::Valkey) => {
+                encoder.with_times_for_valkey();
+                super::VALKEY_VERSION
+            }
+            Shape::Stream(_) => version_of_stream(kind),
+            _ => super::VERSION,
+        };
+        len.into_iter().for_each(|len| encoder.length(len as u64));
+        Pieces {
+            encoder,
+            pieces: Vec::new(),
+            version,
+        }
+    }
+
+    /// To be called between elements.
+    pub fn cut(&mut self) {
+        if self.encoder.pending() >= Pieces::PIECE_BYTES {
+            self.pieces.push(self.encoder.take());
+        }
+    }
+
+    /// The whole payload, after the last element.
+    pub fn end(mut self) -> Vec<Bytes> {
+        self.encoder.raw(&(self.version as u16).to_le_bytes());
+        self.encoder.checksum();
+        self.pieces.push(self.encoder.take());
+        self.pieces
+    }
+}
+
+/// The payload of a vector set, written in steps.
+pub struct VectorDump {
+    encoder: Encoder,
+    at: VectorPosition,
+}
+
+impl VectorDump {
+    /// Nothing is written yet.
+    pub fn new(compress: bool) -> VectorDump {
+        let mut encoder = Encoder::new(Options {
+            compress,
+            checksum: false,
+        });
+        encoder.raw(&[kind::MODULE_2]);
+        VectorDump {
+            encoder,
+            at: VectorPosition::default(),
+        }
+    }
+
+    /// Writes about `bytes` more bytes; returns the payload when it is complete. The set must not change between the
+    /// steps.
+    pub fn step(&mut self, set: &VectorSet, bytes: usize) -> Option<Vec<u8>> {
+        let complete = self.at.step(set, &mut self.encoder, bytes);
+        complete.then(|| {
+            let encoder = mem::replace(&mut self.encoder, Encoder::new(Options::default()));
+            with_footer(encoder, super::VERSION)
+        })
+    }
+}
+
+/// The payload of FUNCTION DUMP.
+pub fn dump_functions<'a>(libraries: impl Iterator<Item = &'a [u8]>) -> Vec<u8> {
+    let mut encoder = Encoder::new(Options::default());
+    libraries.for_each(|code| encoder.function(code));
+    with_footer(encoder, super::VERSION)
+}
+
+/// Decodes the payload of FUNCTION DUMP.
+///
+/// # Errors
+/// The payload is invalid or contains something else.
+pub fn restore_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, DumpError> {
+    let (body, _) = without_footer(payload)?;
+    let mut decoder = Decoder::items(body);
+    let mut libraries = Vec::new();
+    while decoder.offset() < body.len() as u64 {
+        match decoder.next_event() {
+            Ok(Event::Function(code)) => libraries.push(code),
+            _ => return Err(DumpError::Format),
+        }
+    }
+    Ok(libraries)
+}
+
+/// Decodes a DUMP payload. Empty collections are rejected, as in Redis.
+pub fn restore(payload: &[u8]) -> Result<Value, DumpError> {
+    let (body, origin) = verified(payload)?;
+    let mut decoder = Decoder::object(body, origin);
+    match decoder.next_event() {
+        Ok(Event::Key { value, .. }) if decoder.offset() == body.len() as u64 => Ok(value),
+        _ => Err(DumpError::Format),
+    }
+}
+
+/// A payload that is verified and decoded piece by piece, with the same outcome as by [`restore`].
+pub struct Unpacking<'a> {
+    /// The bytes that `digest` has not got yet, and the sum that it must come to.
+    unsummed: &'a [u8],
+    digest: crc::Digest<'static, u64, crc::Table<16>>,
+    sum: u64,
+    /// The bytes that the decoder has not got yet, and the length of all.
+    unread: &'a [u8],
+    decoder: Decoder,
+    len: u64,
+}
+
+/// What [`Unpacking::next`] has come to.
+pub enum Part {
+    /// It has taken more bytes.
+    Nothing,
+    /// Some elements of a collection, and how many will follow.
+    Elements(Value, u64),
+    /// The whole value, or the rest of a collection; `None` if that is empty.
+    Last(Option<Value>),
+}
+
+impl<'a> Unpacking<'a> {
+    /// Checks the length and the version.
+    pub fn new(payload: &'a [u8]) -> Result<Unpacking<'a>, DumpError> {
+        let (body, origin, sum) = split_footer(payload)?;
+        let (&kind, unread) = body.split_first().ok_or(DumpError::Footer)?;
+        let len = body.len() as u64;
+        Ok(Unpacking {
+            unsummed: &payload[..payload.len() - size_of_val(&sum)],
+            digest: CRC.digest(),
+            sum,
+            unread,
+            decoder: Decoder::object_of(len, &[kind], origin).in_parts(),
+            len,
+        })
+    }
+
+    /// Adds up to so many bytes to the checksum; returns whether it is complete, and right.
+    pub fn verify(&mut self, bytes: usize) -> Result<bool, DumpError> {
+        if self.sum == NO_CHECKSUM {
+            return Ok(true);
+        }
+        self.digest.update(take_up_to(&mut self.unsummed, bytes));
+        match self.unsummed {
+            [] if self.digest.clone().finalize() != self.sum => Err(DumpError::Footer),
+            rest => Ok(rest.is_empty()),
+        }
+    }
+
+    /// Goes on decoding; takes up to so many more bytes, if it needs any.
+    pub fn next(&mut self, bytes: usize) -> Result<Part, DumpError> {
+        let event = self.decoder.next_event();
+        let is_at_end = self.decoder.offset() == self.len;
+        match event {
+            Ok(Event::NeedMore) if !self.unread.is_empty() => {
+                self.decoder.feed(take_up_to(&mut self.unread, bytes));
+                Ok(Part::Nothing)
+            }
+            Ok(Event::Part { value, left }) => Ok(Part::Elements(value, left)),
+            Ok(Event::Key { value, .. }) if is_at_end => Ok(Part::Last(Some(value))),
+            Ok(Event::EmptyKey { .. }) if is_at_end => Ok(Part::Last(None)),
+            _ => Err(DumpError::Format),
+        }
+    }
+}
+
+fn take_up_to<'a>(rest: &mut &'a [u8], bytes: usize) -> &'a [u8] {
+    let taken;
+    (taken, *rest) = rest.split_at(bytes.min(rest.len()));
+    taken
+}
+
+/// Checks the footer and returns the payload without it.
+pub fn verify(payload: &[u8]) -> Result<&[u8], DumpError> {
+    verified(payload).map(|(body, _)| body)
+}
+
+fn verified(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
+    without_footer(payload).and_then(|found| match found.0 {
+        [] => Err(DumpError::Footer),
+        _ => Ok(found),
+    })
+}
+
+/// Like [`verified`], but accepts a payload that consists only of the footer.
+fn without_footer(payload: &[u8]) -> Result<(&[u8], Origin), DumpError> {
+    let (body, origin, sum) = split_footer(payload)?;
+    if sum == NO_CHECKSUM || sum == checksum(&payload[..payload.len() - size_of_val(&sum)]) {
+        Ok((body, origin))
+    } else {
+        Err(DumpError::Footer)
+    }
+}
+
+/// The value's bytes, who wrote them, and the checksum that the payload claims.
+fn split_footer(payload: &[u8]) -> Result<(&[u8], Origin, u64), DumpError> {
+    let (checked, sum) = payload.split_last_chunk().ok_or(DumpError::Footer)?;
+    let (body, version) = checked.split_last_chunk().ok_or(DumpError::Footer)?;
+    let (sum, version) = (u64::from_le_bytes(*sum), u16::from_le_bytes(*version));
+    // No server writes version 0, but Redis accepts it.
+    let origin = Origin::of_version(u32::from(version).max(1)).ok_or(DumpError::Footer)?;
+    Ok((body, origin, sum))
+}
+
+fn with_footer(mut encoder: Encoder, version: u32) -> Vec<u8> {
+    let mut payload = Vec::from(encoder.take());
+    payload.extend_from_slice(&(version as u16).to_le_bytes());
+    let sum = checksum(&payload);
+    payload.extend_from_slice(&sum.to_le_bytes());
+    payload
+}

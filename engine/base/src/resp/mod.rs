@@ -1,0 +1,28 @@
+//! Decoding requests and encoding replies (RESP2 and RESP3); no knowledge of commands.
+
+#[doc(hidden)]
+pub mod command_error;
+mod decode;
+mod error;
+mod line;
+mod lines;
+mod output;
+mod push;
+mod reply;
+mod request;
+mod user_data;
+mod words;
+
+pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
+pub use decode::{FILE_NOTES, decode_after_name};
+pub use error::{c_string, error_text, shown};
+pub use line::{field_name_byte, list_value};
+pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};
+pub use lines::{lines, wide_encoding};
+pub use output::Output;
+pub use push::Push;
+pub use reply::{InvalidReply, RawReply, ReplyFramer};
+pub use request::{write_command, write_header, write_word};
+pub use user_data::{unmarked, user_data, user_error};
+pub(crate) use words::split_words_until;
+pub use words::{quote, split_words, word};

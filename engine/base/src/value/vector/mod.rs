@@ -1,0 +1,416 @@
+//! The vector set: named vectors, of which the nearest to a query are found quickly.
+//!
+//! [`code`] stores and compares vectors, [`graph`] finds near ones, [`filter`] chooses by attributes, [`projection`]
+//! reduces dimensions. Elements are numbered without gaps; `vectors`, `elements` and `graph` all have them in this order.
+//! All data is in shared pieces, so clones are cheap, and writes copy only what they change.
+
+pub mod code;
+pub mod filter;
+pub mod graph;
+mod paged;
+pub mod projection;
+mod search;
+#[cfg(test)]
+mod tests;
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use crate::value::stream::tree::Tree;
+pub use code::{Code, Quantisation};
+pub use filter::Filter;
+pub use graph::{Found, Links};
+pub use projection::Projection;
+pub use search::Search;
+pub use search::Searching;
+
+use graph::{Graph, MAX_LEVEL};
+use paged::Paged;
+
+/// The most dimensions of a vector.
+pub const MAX_DIM: usize = 65_536;
+
+/// The fewest and the most links of a new element on each level of the graph.
+pub const M: core::ops::RangeInclusive<usize> = 4..=4096;
+
+/// A name in a vector set.
+pub type Name = Rc<[u8]>;
+
+/// What is the same for all elements of a set.
+#[derive(Clone, Debug, Default)]
+pub struct Shape {
+    /// Dimensions of the stored vectors.
+    pub dim: usize,
+    /// How vectors are stored.
+    pub quantisation: Quantisation,
+    /// Links of a new element on each level of the graph.
+    pub m: usize,
+    /// How vectors of clients are reduced to `dim` dimensions.
+    pub projection: Option<Projection>,
+}
+
+/// What a set stores of an element beside its vector and its links.
+#[derive(Clone, Debug)]
+pub struct Element {
+    /// Its name.
+    pub name: Name,
+    /// Its attributes, usually a JSON object.
+    pub attributes: Option<Rc<[u8]>>,
+    /// The length that its vector had.
+    pub norm: f32,
+}
+
+/// A vector set.
+#[derive(Clone, Debug, Default)]
+pub struct VectorSet {
+    shape: Shape,
+    vectors: Paged<Code>,
+    elements: Paged<Element>,
+    graph: Graph,
+    names: Tree<Name, u32>,
+    /// How many elements have attributes.
+    described: usize,
+    /// Bytes of all names and attributes.
+    text_bytes: usize,
+    /// How many elements were ever added.
+    added: u64,
+    /// See [`VectorSet::uid`].
+    uid: u64,
+}
+
+/// What adding an element did.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    /// The element is new.
+    Added,
+    /// It got another vector or other attributes.
+    Changed,
+    /// It was as it is.
+    None,
+}
+
+impl VectorSet {
+    /// An empty set.
+    pub fn new(shape: Shape) -> VectorSet {
+        VectorSet {
+            shape,
+            ..VectorSet::default()
+        }
+    }
+
+    /// What its elements have in common.
+    pub fn shape(&self) -> &Shape {
+        &self.shape
+    }
+
+    /// Number of elements.
+    pub fn len(&self) -> usize {
+        self.elements.len()
+    }
+
+    /// Whether there are no elements.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// How many elements have attributes.
+    pub fn described(&self) -> usize {
+        self.described
+    }
+
+    /// How many elements were ever added.
+    pub fn added(&self) -> u64 {
+        self.added
+    }
+
+    /// A number that tells sets apart: a hash of the first element that was added. So it is the same on replicas.
+    pub fn uid(&self) -> u64 {
+        self.uid
+    }
+
+    /// The number of the element with this name.
+    pub fn find(&self, name: &[u8]) -> Option<u32> {
+        self.names.get(name).copied()
+    }
+
+    /// The element with this number, which must be below [`VectorSet::len`].
+    pub fn element(&self, number: u32) -> &Element {
+        self.elements.at(number)
+    }
+
+    /// Its vector.
+    pub fn code(&self, number: u32) -> &Code {
+        self.vectors.at(number)
+    }
+
+    /// The names from `first` on, in order.
+    pub fn names_from(&self, first: &[u8]) -> impl Iterator<Item = &Name> {
+        self.names
+            .iter_from(&Name::from(first))
+            .map(|(name, _)| name)
+    }
+
+    /// The graph.
+    pub fn graph(&self) -> &Graph {
+        &self.graph
+    }
+
+    /// Index and distance of an element's farthest link on a level.
+    pub fn farthest_link(&self, number: u32, level: usize) -> (u32, f32) {
+        self.graph.farthest(number, level, &between(&self.vectors))
+    }
+
+    /// Adds an element, or changes its vector. `effort` is that of the search for elements to link it to. An existing
+    /// element keeps its attributes, unless there are new ones.
+    pub fn add(
+        &mut self,
+        name: &[u8],
+        vector: &[f32],
+        effort: usize,
+        attributes: Option<&[u8]>,
+    ) -> Change {
+        let (code, norm) = Code::new(vector, self.shape.quantisation);
+        let old = self.find(name);
+        if let Some(old) = old
+            && *self.code(old) == code
+            && self.element(old).norm == norm
+        {
+            return match attributes {
+                Some(attributes) if self.describe(old, attributes) => Change::Changed,
+                _ => Change::None,
+            };
+        }
+        let kept = old.and_then(|old| self.element(old).attributes.clone());
+        self.remove(name);
+        self.put(name, code, norm, attributes.map(Rc::from).or(kept));
+        let m = self.shape.m;
+        let (between, same) = (between(&self.vectors), same(&self.vectors));
+        self.graph
+            .insert_with_twins(level_of(name), m, effort.max(m), &between, &same);
+        match old {
+            None => Change::Added,
+            Some(_) => Change::Changed,
+        }
+    }
+
+    /// Adds an element without links.
+    fn put(&mut self, name: &[u8], code: Code, norm: f32, attributes: Option<Rc<[u8]>>) {
+        let attributes = attributes.filter(|attributes| !attributes.is_empty());
+        self.described += usize::from(attributes.is_some());
+        self.text_bytes +=
+            name.len() + attributes.as_ref().map_or(0, |attributes| attributes.len());
+        if self.added == 0 {
+            self.uid = hash(&[name, &code.to_bytes()].concat()) >> 16;
+        }
+        self.added += 1;
+        let name = Name::from(name);
+        self.names.insert(name.clone(), self.len() as u32);
+        self.vectors.push(code);
+        self.elements.push(Element {
+            name,
+            attributes,
+            norm,
+        });
+    }
+
+    /// Adds an element as it is in a snapshot, with its links on level 0 and above. Returns false if the name exists.
+    pub fn restore(
+        &mut self,
+        name: &[u8],
+        (code, norm): (Code, f32),
+        attributes: &[u8],
+        ground: Links,
+        above: Vec<Links>,
+    ) -> bool {
+        if self.find(name).is_some() {
+            return false;
+        }
+        self.put(name, code, norm, Some(attributes.into()));
+        self.graph.push(ground, above);
+        true
+    }
+
+    /// Replaces the numbers in all links; returns false if one has no new number.
+    pub fn renumber_links(&mut self, renumber: &impl Fn(u32) -> Option<u32>) -> bool {
+        self.graph.renumber(renumber)
+    }
+
+    /// Mends a graph from a snapshot in which some elements have far too many links.
+    pub(crate) fn repair(&mut self) {
+        let (between, same) = (between(&self.vectors), same(&self.vectors));
+        self.graph.repair(self.shape.m, &between, &same);
+    }
+
+    /// Removes an element; returns whether it existed.
+    pub fn remove(&mut self, name: &[u8]) -> bool {
+        let Some(number) = self.names.remove(name) else {
+            return false;
+        };
+        self.graph.remove_with_twins(
+            number,
+            self.shape.m,
+            &between(&self.vectors),
+            &same(&self.vectors),
+        );
+        self.vectors.swap_remove(number);
+        if let Some(element) = self.elements.swap_remove(number) {
+            self.forget_text(&element.attributes);
+            self.text_bytes -= name.len();
+        }
+        if (number as usize) < self.len() {
+            let moved = self.element(number).name.clone();
+            self.names.insert(moved, number);
+        }
+        true
+    }
+
+    fn forget_text(&mut self, attributes: &Option<Rc<[u8]>>) {
+        self.described -= usize::from(attributes.is_some());
+        self.text_bytes -= attributes.as_ref().map_or(0, |attributes| attributes.len());
+    }
+
+    /// Sets an element's attributes; empty ones are removed. Returns whether they have changed.
+    pub fn describe(&mut self, number: u32, attributes: &[u8]) -> bool {
+        if self
+            .element(number)
+            .attributes
+            .as_deref()
+            .unwrap_or_default()
+            == attributes
+        {
+            return false;
+        }
+        let new = (!attributes.is_empty()).then(|| Rc::from(attributes));
+        self.described += usize::from(new.is_some());
+        self.text_bytes += attributes.len();
+        let old = core::mem::replace(&mut self.elements.at_mut(number).attributes, new);
+        self.forget_text(&old);
+        true
+    }
+
+    /// The vector of an element, as far as it was preserved.
+    pub fn vector(&self, number: u32) -> Vec<f32> {
+        self.code(number).decode(self.element(number).norm)
+    }
+
+    /// The elements nearest to a vector of `dim` dimensions, nearest first.
+    pub fn search(&self, vector: &[f32], search: &Search<'_>) -> Vec<Found> {
+        let mut searching = Searching::new(self, vector, *search);
+        while searching.advance().is_some() {}
+        let mut found = searching.into_found();
+        found.sort_unstable();
+        found.truncate(search.count);
+        found
+    }
+
+    /// The size of all names and attributes.
+    pub fn text_bytes(&self) -> usize {
+        self.text_bytes
+    }
+
+    /// The size of an element's vector.
+    pub fn vector_bytes(&self) -> usize {
+        match self.shape.quantisation {
+            Quantisation::None => self.shape.dim * 4,
+            Quantisation::Q8 => self.shape.dim,
+            Quantisation::Binary => self.shape.dim.div_ceil(64) * 8,
+        }
+    }
+
+    /// Approximate heap memory.
+    pub fn memory_bytes(&self) -> usize {
+        const COUNTS: usize = 16;
+        let texts = self.text_bytes + COUNTS * (self.len() + self.described);
+        self.vectors.memory_bytes()
+            + self.len() * (self.vector_bytes() + COUNTS).next_multiple_of(8)
+            + self.elements.memory_bytes()
+            + self.graph.memory_bytes()
+            + self.names.memory_bytes()
+            + texts
+            + self
+                .shape
+                .projection
+                .as_ref()
+                .map_or(0, Projection::memory_bytes)
+    }
+
+    /// Removes all elements and frees about `budget` allocations; returns whether everything is freed.
+    pub fn free_step(&mut self, budget: usize) -> bool {
+        // Each element has some.
+        let count = budget / 4 + 1;
+        self.names.free_step(count)
+            && self.vectors.free_step(count)
+            && self.graph.free_step(count)
+            && self.elements.free_step(count)
+    }
+
+    /// Checks the consistency; O(n).
+    pub fn invariants(&self) {
+        self.graph.invariants();
+        self.names.invariants();
+        assert_eq!(
+            (self.names.len(), self.vectors.len()),
+            (self.len(), self.len())
+        );
+        let (mut described, mut bytes) = (0, 0);
+        for (number, element) in (0..).zip(self.elements.iter()) {
+            assert_eq!(self.find(&element.name), Some(number));
+            described += usize::from(element.attributes.is_some());
+            bytes += element.name.len() + element.attributes.as_ref().map_or(0, |text| text.len());
+        }
+        assert_eq!((described, bytes), (self.described, self.text_bytes));
+    }
+}
+
+/// Numbers are compared by their bits, so that every set equals itself.
+impl PartialEq for VectorSet {
+    fn eq(&self, other: &Self) -> bool {
+        let shape = |set: &VectorSet| {
+            let Shape {
+                dim,
+                quantisation,
+                m,
+                projection,
+            } = &set.shape;
+            let input = projection.as_ref().map(|projection| projection.input);
+            (*dim, *quantisation, *m, input, set.len())
+        };
+        let element = |set: &VectorSet, number: u32| {
+            let Element {
+                name,
+                attributes,
+                norm,
+            } = set.element(number).clone();
+            let links = 0..=set.graph.level(number);
+            let links = links.map(|level| set.graph.links(number, level).to_vec());
+            let links: Vec<Vec<u32>> = links.collect();
+            (
+                name,
+                attributes,
+                norm.to_bits(),
+                set.code(number).to_bytes(),
+                links,
+            )
+        };
+        shape(self) == shape(other)
+            && (0..self.len() as u32).all(|number| element(self, number) == element(other, number))
+    }
+}
+
+fn between(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> f32 {
+    move |a, b| vectors.at(a).distance(vectors.at(b))
+}
+
+fn same(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> bool {
+    move |a, b| vectors.at(a).is_same(vectors.at(b))
+}
+
+/// The level of an element in the graph: each is one in sixteen of the one below. It depends on the name alone, so that
+/// replicas build the same graph.
+fn level_of(name: &[u8]) -> usize {
+    (hash(name).leading_zeros() as usize / 4).min(MAX_LEVEL)
+}
+
+fn hash(bytes: &[u8]) -> u64 {
+    crate::siphash::siphash((0, 0), bytes)
+}

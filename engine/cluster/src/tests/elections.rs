@@ -1,0 +1,222 @@
+//! How soon elections end, trials before them, and elections by a shard's own nodes.
+
+use super::world::{TIMEOUT, World};
+use super::*;
+use crate::bus::Body;
+use crate::deferred::Deferred;
+use alloc::vec::Vec;
+
+#[test]
+fn a_primary_is_replaced_within_a_second_of_the_timeout() {
+    for is_silent in [false, true] {
+        let time = |seed| {
+            let mut world = World::formed(3, seed);
+            world.until(10_000, "the cluster is up", World::settled);
+            world.run(TIMEOUT + seed * 70);
+            match is_silent {
+                true => world.partition(&[0]),
+                false => world.crash(0),
+            }
+            world.until(3 * TIMEOUT, "it is replaced", |w| {
+                assert!(!(w.writable(0, 0) && w.writable(3, 0)), "two primaries");
+                w.writable(3, 0)
+            })
+        };
+        let mut times: Vec<u64> = (0..5).map(time).collect();
+        times.sort_unstable();
+        assert!(times[2] <= TIMEOUT + 1000, "{times:?}");
+    }
+}
+
+#[test]
+fn several_primaries_are_replaced_at_once() {
+    let mut world = World::formed(9, 7);
+    world.until(10_000, "the cluster is up", World::settled);
+    (0..4).for_each(|host| world.crash(host));
+    world.until(TIMEOUT + 1500, "all four are replaced", |w| {
+        (0..4).all(|lost| w.writable(9 + lost, (lost * 16384 / 9) as u16))
+    });
+}
+
+#[test]
+fn a_replica_that_cannot_win_takes_no_epoch() {
+    let mut world = World::new(6, 52);
+    world.create(3);
+    let epochs = world.c(1).epochs();
+    world.cut_one_way(2, 3);
+    world.crash(0);
+    world.run(5 * TIMEOUT);
+    assert!(world.logged(3, "Start of election delayed"));
+    assert_eq!(world.c(1).epochs(), epochs);
+    world.heal();
+    world.until(TIMEOUT, "it wins at once", |w| w.is_primary(3));
+}
+
+#[test]
+fn a_vote_is_not_sent_to_whoever_has_the_candidates_address() {
+    let mut world = World::with_two_replicas(1);
+    let id = world.id(3);
+    world.order(1, |c, now| {
+        let candidate = c.nodes.find(&id).unwrap();
+        let node = c.nodes.node(candidate);
+        let (ours, theirs) = (node.link.unwrap(), node.inbound.unwrap());
+        for (has_answered, expected) in [(true, ours), (false, theirs)] {
+            c.links.get_mut(&ours).unwrap().has_answered = has_answered;
+            let packet = c.durable_packet(Body::AuthAck).unwrap();
+            c.defer(0, Deferred::Vote { candidate, packet });
+            c.run_deferred(now);
+            let sent = c.poll_action();
+            assert!(matches!(sent, Some(Action::Send { conn, .. }) if conn == expected));
+        }
+    });
+}
+
+/// The node that has taken over the address would count the vote as its own.
+#[test]
+fn only_a_valid_packet_of_the_node_itself_shows_where_a_link_ends() {
+    for (sender, is_damaged, is_proof) in [(3, false, true), (3, true, false), (4, false, false)] {
+        let mut world = World::with_two_replicas(1);
+        let packet = world.order(sender, |c, _| c.durable_packet(Body::MfStart).unwrap());
+        let mut packet = packet.to_vec();
+        // (The version of the protocol.)
+        packet[8] |= u8::from(is_damaged) << 7;
+        let id = world.id(3);
+        world.order(1, |c, now| {
+            let candidate = c.nodes.find(&id).unwrap();
+            let ours = c.nodes.node(candidate).link.unwrap();
+            c.links.get_mut(&ours).unwrap().has_answered = false;
+            c.on_bytes(now, ours, &packet);
+            assert_eq!(c.link_for_vote(candidate) == Some(ours), is_proof);
+        });
+    }
+}
+
+#[test]
+fn a_trial_is_not_sent_to_whoever_has_a_voters_address() {
+    for (has_answered, voters) in [(true, 2), (false, 0)] {
+        let mut world = World::new(6, 53);
+        world.create(3);
+        world.run(TIMEOUT);
+        world.order(3, |c, now| {
+            c.mark_failed(now, c.nodes.me().primary.unwrap());
+            (c.links.values_mut()).for_each(|link| link.has_answered = has_answered);
+            c.advance_election(now);
+            c.advance_election(now);
+            let kind = (bus::Kind::AuthRequest as u16).to_be_bytes();
+            let requests = core::iter::from_fn(|| c.poll_action()).filter(
+                |action| matches!(action, Action::Send { bytes, .. } if bytes[12..14] == kind),
+            );
+            assert_eq!(requests.count(), voters);
+        });
+    }
+}
+
+#[test]
+fn the_wait_begins_anew_however_briefly_the_primary_was_back() {
+    let mut world = World::new(6, 52);
+    world.create(3);
+    world.cut_one_way(2, 3);
+    world.crash(0);
+    world.run(5 * TIMEOUT);
+    let waits = |w: &World| w.log_text().matches("Start of election delayed").count();
+    let (before, primary) = (waits(&world), world.c(3).nodes.me().primary.unwrap());
+    world.order(3, |cluster, now| {
+        cluster.on_node_alive(now, primary);
+        cluster.settle(now);
+        cluster.mark_failed(now, primary);
+        cluster.settle(now);
+    });
+    assert!(world.logged(3, "Clear FAIL state"));
+    assert_eq!(waits(&world), before + 1);
+}
+
+/// Three primaries with two replicas each, which do not migrate.
+fn three_by_three(shard_failover: bool) -> World {
+    let mut world = World::new(9, 8);
+    for host in 0..9 {
+        world.configure(host, |settings| {
+            (settings.shard_failover, settings.migration_barrier) = (shard_failover, 9);
+        });
+    }
+    world.create(3);
+    world
+}
+
+#[test]
+fn shards_replace_their_primaries_when_no_majority_of_them_is_left() {
+    for shard_failover in [false, true] {
+        let mut world = three_by_three(shard_failover);
+        (0..3).for_each(|host| world.crash(host));
+        // (Time for a second attempt: with equal data both replicas may stand at once.)
+        world.run(6 * TIMEOUT);
+        let primaries: Vec<usize> = (3..9)
+            .filter(|host| world.is_primary(*host))
+            .map(|host| host % 3)
+            .collect();
+        assert_eq!(primaries.len(), if shard_failover { 3 } else { 0 });
+        assert_eq!(world.settled(), shard_failover, "{}", world.log_text());
+    }
+}
+
+/// The primary still reaches the other primaries, so only the lease from its shard stops it.
+#[test]
+fn a_primary_stops_before_its_replicas_replace_it() {
+    let mut world = three_by_three(true);
+    world.partition(&[3, 6]);
+    // (Time for a second attempt: with equal data both may stand at once.)
+    world.until(6 * TIMEOUT, "one of them is promoted", |w| {
+        let is_replaced = w.is_primary(3) || w.is_primary(6);
+        assert!(!(is_replaced && w.writable(0, 0)), "writes would be lost");
+        is_replaced
+    });
+    world.heal();
+    world.until(6 * TIMEOUT, "all agree", World::settled);
+    assert!(!world.is_primary(0), "{}", world.log_text());
+}
+
+#[test]
+fn one_replica_of_two_is_no_majority() {
+    let mut world = three_by_three(true);
+    world.partition(&[3]);
+    world.run(5 * TIMEOUT);
+    assert!(!world.is_primary(3) && world.writable(0, 0));
+}
+
+#[test]
+fn a_failover_is_published_with_its_causes() {
+    let mut world = World::new(6, 9);
+    world.create(3);
+    let [old, new] = [0, 3].map(|host| world.id(host));
+    let mut events = Vec::new();
+    world.run(200);
+    world.order(1, |c, _| drop(c.take_events()));
+    world.crash(0);
+    for _ in 0..2 * TIMEOUT / 50 {
+        world.run(50);
+        world.order(1, |c, _| events.extend(c.take_events()));
+    }
+    let events: Vec<String> = (events.iter())
+        .map(|(channel, message)| alloc::format!("{channel} {message}"))
+        .collect();
+    let expected = [
+        alloc::format!("__cluster__:nodes failed {old} 10.0.0.0:6379"),
+        alloc::format!("__cluster__:failover {old} {new} 7"),
+        alloc::format!("__cluster__:slots {old} {new} 0-5460"),
+    ];
+    assert_eq!(events, expected);
+}
+
+#[test]
+fn an_incomplete_replica_stands_only_when_no_complete_one_is_left() {
+    let mut world = World::with_two_replicas(3);
+    world.configure(3, |settings| settings.replica_validity_factor = 0);
+    world.hosts[3].blocked = true;
+    world.hosts[3].offset = crate::View::INCOMPLETE_OFFSET;
+    // The other one takes long to win.
+    world.hosts[4].loses_votes = true;
+    world.crash(0);
+    world.run(8 * TIMEOUT);
+    assert!(!world.logged(3, "Start of election delayed"));
+    world.crash(4);
+    world.until(8 * TIMEOUT, "it takes over", |w| w.writable(3, 0));
+}

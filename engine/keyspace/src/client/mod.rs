@@ -1,0 +1,339 @@
+//! Clients: the state of each connection, and its output.
+
+mod census;
+mod events;
+mod invariants;
+pub mod limits;
+mod session;
+mod subscriptions;
+pub mod tracking;
+mod waits;
+mod watch;
+mod weights;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::vec::Vec;
+
+use crate::face::ConnId;
+
+pub use census::Census;
+pub use events::{KeyEvent, KeyEvents, Publication};
+pub use invariants::check_indexes;
+pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
+// Its released name.
+#[doc(hidden)]
+pub use session::WaitCondition as WaitWish;
+pub use subscriptions::{Channels, Scope, Subscriptions};
+pub use waits::{Null, WaitKind, Waiting, Waits};
+pub use watch::{Watched, Watches};
+use weights::Weights;
+
+/// All client sessions. A session is taken out while one of its commands runs, and put back afterwards.
+#[derive(Debug, Default)]
+pub struct Clients {
+    slots: Vec<Option<Box<Session>>>,
+    by_id: BTreeMap<u64, ConnId>,
+    next_id: u64,
+    ready: VecDeque<ConnId>,
+    /// Sessions whose replies wait until the journal is durable up to an offset.
+    awaiting_journal: VecDeque<(u64, ConnId)>,
+    /// Sessions that have more requests to execute without new input.
+    resume: VecDeque<ConnId>,
+    /// Connections to close after the running command.
+    closing: Vec<ConnId>,
+    weights: Weights,
+    counting: census::PartialCount,
+}
+
+impl Clients {
+    /// A new client id.
+    pub fn take_id(&mut self) -> u64 {
+        self.next_id += 1;
+        self.next_id
+    }
+
+    /// Adds a session.
+    pub fn add(&mut self, session: Session) {
+        let index = session.conn.index();
+        if self.slots.len() <= index {
+            self.slots.resize_with(index + 1, || None);
+        }
+        self.by_id.insert(session.id, session.conn);
+        self.slots[index] = Some(Box::new(session));
+    }
+
+    /// Removes a session.
+    pub fn remove(&mut self, conn: ConnId) -> Option<Box<Session>> {
+        let mut session = self.take(conn)?;
+        self.unweigh(&mut session);
+        self.by_id.remove(&session.id);
+        Some(session)
+    }
+
+    /// Number of sessions.
+    pub fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    /// Whether there are none.
+    pub fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
+    }
+
+    /// The session of a connection.
+    #[inline]
+    pub fn get(&self, conn: ConnId) -> Option<&Session> {
+        self.slots
+            .get(conn.index())?
+            .as_deref()
+            .filter(|s| s.conn == conn)
+    }
+
+    /// Prefetches the parts of a session that a request reads first into the CPU's cache.
+    #[inline]
+    pub fn prefetch(&self, conn: ConnId) {
+        if let Some(Some(session)) = self.slots.get(conn.index()) {
+            session.prefetch();
+        }
+    }
+
+    /// The mutable session of a connection.
+    #[inline]
+    pub fn get_mut(&mut self, conn: ConnId) -> Option<&mut Session> {
+        self.slots
+            .get_mut(conn.index())?
+            .as_deref_mut()
+            .filter(|s| s.conn == conn)
+    }
+
+    /// Takes a session out to execute a command for it. Call [`Clients::put`] afterwards.
+    #[inline]
+    pub fn take(&mut self, conn: ConnId) -> Option<Box<Session>> {
+        self.slots
+            .get_mut(conn.index())?
+            .take_if(|s| s.conn == conn)
+    }
+
+    /// Like [`Clients::take`], if the session [is plain](Session::is_plain).
+    #[inline(always)]
+    pub fn take_plain(&mut self, conn: ConnId) -> Option<Box<Session>> {
+        (self.slots.get_mut(conn.index())?).take_if(|s| s.conn == conn && s.is_plain())
+    }
+
+    /// Puts a session back.
+    #[inline]
+    pub fn put(&mut self, session: Box<Session>) {
+        let index = session.conn.index();
+        self.slots[index] = Some(session);
+    }
+
+    /// All sessions that are not taken out, ordered by client id.
+    pub fn iter(&self) -> impl Iterator<Item = &Session> {
+        self.by_id.values().filter_map(|&conn| self.get(conn))
+    }
+
+    /// The connections of all sessions, ordered by client id.
+    pub fn conns(&self) -> Vec<ConnId> {
+        self.by_id.values().copied().collect()
+    }
+
+    /// The connections of up to `most` sessions with client ids from `from` on, and the id to continue with (0 after
+    /// the last).
+    pub fn some_from(&self, from: u64, most: usize) -> (Vec<ConnId>, u64) {
+        let mut rest = self.by_id.range(from..);
+        let some = rest.by_ref().take(most).map(|(_, &conn)| conn).collect();
+        (some, rest.next().map_or(0, |(&id, _)| id))
+    }
+
+    /// The connection of the client with this id.
+    pub fn by_id(&self, id: u64) -> Option<ConnId> {
+        self.by_id.get(&id).copied()
+    }
+
+    /// Whether the memory of sessions is tracked, for `maxmemory-clients` or `maxmemory`.
+    #[inline]
+    pub fn weighs(&self) -> bool {
+        self.weights.on
+    }
+
+    /// Switches the tracking of the sessions' memory on or off.
+    pub fn set_weighing(&mut self, on: bool) {
+        if core::mem::replace(&mut self.weights.on, on) == on {
+            return;
+        }
+        self.weights = Weights::default();
+        self.weights.on = on;
+        for conn in self.conns() {
+            if let Some(session) = self.get_mut(conn) {
+                session.weight = Default::default();
+                self.weigh(conn);
+            }
+        }
+    }
+
+    /// Says whether only [`Clients::weight`] is needed, and not [`Clients::heaviest`].
+    pub fn set_total_only(&mut self, on: bool) {
+        if core::mem::replace(&mut self.weights.is_total_only, on) != on {
+            self.conns().into_iter().for_each(|conn| self.weigh(conn));
+        }
+    }
+
+    /// Updates the tracked memory of a session that is not taken out.
+    #[inline]
+    pub fn weigh(&mut self, conn: ConnId) {
+        if self.weights.on
+            && let Some(mut session) = self.take(conn)
+        {
+            self.weigh_session(&mut session);
+            self.put(session);
+        }
+    }
+
+    /// Updates the tracked memory of a session that is taken out.
+    pub fn weigh_session(&mut self, session: &mut Session) {
+        if !self.weights.on {
+            return;
+        }
+        if session.is(alert::REPLICA | alert::TRUSTED | alert::CLOSING) {
+            return self.unweigh(session);
+        }
+        let (bytes, evictable) = (session.memory(), !session.no_evict);
+        (self.weights).set(session.id, &mut session.weight, bytes, evictable);
+    }
+
+    /// Stops tracking a session that is taken out.
+    pub fn unweigh(&mut self, session: &mut Session) {
+        self.weights.remove(session.id, &mut session.weight);
+    }
+
+    /// Stops tracking a session that is not taken out.
+    pub fn unweigh_at(&mut self, conn: ConnId) {
+        if let Some(mut session) = self.take(conn) {
+            self.unweigh(&mut session);
+            self.put(session);
+        }
+    }
+
+    /// The total memory of all tracked sessions in bytes.
+    pub fn weight(&self) -> u64 {
+        self.weights.total()
+    }
+
+    /// The id of the client that uses the most memory, among those that can be evicted.
+    pub fn heaviest(&self) -> Option<u64> {
+        self.weights.heaviest()
+    }
+
+    /// Queues a connection for sending, if it has output that may be sent.
+    #[inline]
+    pub fn queue_output(&mut self, conn: ConnId) {
+        self.weigh(conn);
+        let Some(session) = self
+            .slots
+            .get_mut(conn.index())
+            .and_then(|s| s.as_deref_mut())
+        else {
+            return;
+        };
+        if !session.queued && session.conn == conn && session.out.sendable() > 0 {
+            session.queued = true;
+            self.ready.push_back(conn);
+        }
+    }
+
+    /// [`Clients::put`] and [`Clients::queue_output`] in one.
+    #[inline(always)]
+    pub fn put_with_output(&mut self, mut session: Box<Session>) {
+        self.note_output(&mut session);
+        self.put(session);
+    }
+
+    /// [`Clients::queue_output`] for a session that is taken.
+    #[inline(always)]
+    pub fn note_output(&mut self, session: &mut Session) {
+        if self.weights.on {
+            self.weigh_session(session);
+        }
+        if !session.queued && session.out.sendable() > 0 {
+            session.queued = true;
+            self.ready.push_back(session.conn);
+        }
+    }
+
+    /// Allows replies to be sent that wait for the journal up to `offset`.
+    pub fn release(&mut self, offset: u64) {
+        while self
+            .awaiting_journal
+            .front()
+            .is_some_and(|&(need, _)| need <= offset)
+        {
+            let Some((_, conn)) = self.awaiting_journal.pop_front() else {
+                return;
+            };
+            let Some(session) = self.get_mut(conn) else {
+                continue;
+            };
+            session.out.release(offset);
+            self.queue_output(conn);
+        }
+    }
+
+    /// Closes all clients with replies that wait for the journal.
+    pub fn doom_waiting(&mut self) {
+        for (_, conn) in core::mem::take(&mut self.awaiting_journal) {
+            let session = self.get(conn);
+            if session.is_some_and(|session| session.out.waits_for().is_some()) {
+                self.doom(conn);
+            }
+        }
+    }
+
+    /// Holds a session's replies until the journal is durable up to `offset`; offsets must not decrease.
+    pub fn hold(&mut self, conn: ConnId, offset: u64) {
+        if self.awaiting_journal.back() != Some(&(offset, conn)) {
+            self.awaiting_journal.push_back((offset, conn));
+        }
+    }
+
+    /// The next connection with output to send.
+    pub fn next_ready(&mut self) -> Option<ConnId> {
+        while let Some(conn) = self.ready.pop_front() {
+            if let Some(session) = self.get_mut(conn) {
+                session.queued = false;
+                if session.out.sendable() > 0 {
+                    return Some(conn);
+                }
+            }
+        }
+        None
+    }
+
+    /// Closes a connection after the running command, without sending its remaining output.
+    pub fn doom(&mut self, conn: ConnId) {
+        if let Some(session) = self.get_mut(conn) {
+            session.set(alert::CLOSING, true);
+        }
+        self.closing.push(conn);
+    }
+
+    /// The next connection to close.
+    pub fn next_doomed(&mut self) -> Option<ConnId> {
+        self.closing.pop()
+    }
+
+    /// Executes a session's pending requests in the next turn.
+    pub fn resume(&mut self, conn: ConnId) {
+        self.resume.push_back(conn);
+    }
+
+    /// Whether any session is queued by [`Clients::resume`].
+    pub fn resuming(&self) -> bool {
+        !self.resume.is_empty()
+    }
+
+    /// The next session with pending requests.
+    pub fn next_resumed(&mut self) -> Option<ConnId> {
+        self.resume.pop_front()
+    }
+}

@@ -1,0 +1,504 @@
+//! The state of one client connection.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::subscriptions::Subscriptions;
+use super::tracking;
+use super::waits::Waiting;
+use super::watch::Watched;
+use super::weights::Weight;
+use crate::acl::UserId;
+use crate::config::Config;
+use crate::face::{Address, ConnId, Listener, Now};
+use crate::resp::{Arg, Output, Partial};
+use crate::value::hashtable::prefetch_lines;
+
+/// Conditions of a session that change how commands are executed. Usually none is set.
+pub mod alert {
+    /// It has not authenticated yet.
+    pub const UNAUTHENTICATED: u32 = 1;
+    /// It is between MULTI and EXEC.
+    pub const MULTI: u32 = 1 << 1;
+    /// Its last command was ASKING.
+    pub const ASKING: u32 = 1 << 2;
+    /// READONLY: it reads from replicas in cluster mode.
+    pub const READONLY: u32 = 1 << 3;
+    /// Its replies are discarded (CLIENT REPLY OFF or SKIP).
+    pub const MUTED: u32 = 1 << 4;
+    /// It is a replica of this server.
+    pub const REPLICA: u32 = 1 << 5;
+    /// Its commands come from our primary or from a file: they are executed even where a client's would be refused,
+    /// redirected or paused.
+    pub const TRUSTED: u32 = 1 << 6;
+    /// It is closed once its output has been sent.
+    pub const CLOSING: u32 = 1 << 7;
+    /// It has subscriptions.
+    pub const SUBSCRIBED: u32 = 1 << 8;
+    /// SCRIPT DEBUG YES or SYNC: its scripts are debugged.
+    pub const DEBUGS: u32 = 1 << 9;
+    /// SCRIPT DEBUG SYNC: debugged scripts block other clients, and their changes are kept.
+    pub const DEBUGS_SYNC: u32 = 1 << 10;
+    /// One of its scripts is being debugged: its requests are debugger commands.
+    pub const DEBUGGING: u32 = 1 << 11;
+    /// It receives all commands (MONITOR), and may not access keys.
+    pub const MONITORS: u32 = 1 << 12;
+    /// It speaks memcached's protocol.
+    pub const MEMCACHED: u32 = 1 << 13;
+    /// Its user is restricted by ACL rules.
+    pub const LIMITED: u32 = 1 << 16;
+    /// Those that concern only the gates.
+    pub const ORDINARY: u32 = LIMITED | READONLY;
+}
+
+/// CLIENT REPLY.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
+pub enum ReplyMode {
+    /// All commands are answered.
+    #[default]
+    On,
+    /// No command is answered.
+    Off,
+    /// The running command is not answered.
+    Skip,
+}
+
+/// A command that was queued after MULTI.
+#[derive(Clone, Debug)]
+pub struct Queued {
+    /// The command's index in the command table.
+    pub number: u16,
+    /// The request as RESP.
+    pub request: Box<[u8]>,
+    /// The arguments' positions in it.
+    pub args: Box<[Arg]>,
+}
+
+/// The state between MULTI and EXEC.
+#[derive(Clone, Debug, Default)]
+pub struct Multi {
+    /// The queued commands.
+    pub queue: Vec<Queued>,
+    /// Memory of their arguments in bytes, with overhead.
+    pub word_bytes: usize,
+    /// Memory of the queue in bytes.
+    pub queue_bytes: usize,
+    /// The union of the queued commands' flags.
+    pub flags: u32,
+    /// Flags that at least one queued command does not have.
+    pub lacking: u32,
+    /// A command could not be queued, so EXEC will fail.
+    pub aborted: bool,
+}
+
+/// The condition of a WAIT or WAITAOF.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct WaitCondition {
+    /// Replicated up to this journal offset.
+    pub offset: u64,
+    /// By at least this many replicas.
+    pub replicas: i64,
+    /// WAITAOF: durable on the replicas' disks, and if true, on ours, too.
+    pub on_disk: Option<bool>,
+}
+
+impl WaitCondition {
+    /// The error if it waits for the local append-only file, and that is disabled.
+    pub fn error(&self, config: &Config) -> Option<&'static str> {
+        (self.on_disk == Some(true) && !config.appendonly).then_some(
+            "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.",
+        )
+    }
+
+    /// Whether this state is what the client waits for.
+    pub fn is_met(&self, (ours, replicas): (bool, i64)) -> bool {
+        replicas >= self.replicas && (ours || self.on_disk != Some(true))
+    }
+
+    /// Replies this state.
+    pub fn answer(&self, (ours, replicas): (bool, i64), out: &mut Output) {
+        if self.on_disk.is_some() {
+            out.array(2);
+            out.int(ours.into());
+        }
+        out.int(replicas);
+    }
+}
+
+/// What a blocked session waits for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Blocked {
+    /// A blocking command waits for keys.
+    Keys(Waiting),
+    /// WAIT or WAITAOF.
+    Wait {
+        /// The condition.
+        wish: WaitCondition,
+        /// When it times out and returns the current count, in monotonic microseconds.
+        until_us: Option<u64>,
+    },
+    /// A CLUSTER subcommand waits until nodes.conf contains its changes.
+    Config {
+        /// The reply, a simple string.
+        reply: alloc::string::String,
+        /// A failed save is an error, as it is for CLUSTER SAVECONFIG and SETSLOT.
+        saving: bool,
+    },
+    /// ACL LOAD waits until the ACL file is read, ACL SAVE until it is in place.
+    AclFile,
+    /// A migration of slots, an import of keys, or a takeover has to get further.
+    Cluster,
+    /// Its command was forwarded to other nodes.
+    Forwarded,
+    /// CONFIG REWRITE waits until the new configuration file is in place.
+    ConfigRewrite,
+    /// CONFIG SET waits until the runtime has accepted the new values.
+    ConfigSet,
+    /// MIGRATE waits for the target's replies.
+    Migrate,
+    /// Its next request waits for the end of a pause (CLIENT PAUSE, a failover, SHUTDOWN), of a SAVE, or of a
+    /// MIGRATE or a long write that needs its keys.
+    Paused,
+    /// DEBUG RELOAD waits until the data is loaded.
+    Reload,
+    /// SAVE waits for the snapshot.
+    Save,
+    /// Waits for the end of its script.
+    Script,
+    /// A command in Sentinel mode waits until the configuration file contains its changes.
+    Sentinel {
+        /// The reply, encoded.
+        reply: Box<[u8]>,
+        /// The reply if the file cannot be written.
+        if_failed: Box<[u8]>,
+    },
+    /// SHUTDOWN waits for the end of the process, or for an error.
+    Shutdown,
+    /// Its command is long, and goes on in steps.
+    Steps,
+}
+
+/// A client connection. Replicas of this server have sessions, too.
+///
+/// What every request touches comes first, in as few cache lines as possible.
+#[derive(Debug)]
+#[repr(C)]
+pub struct Session {
+    /// The connection.
+    pub conn: ConnId,
+    /// The client id, as shown by CLIENT ID.
+    pub id: u64,
+    /// See [`alert`].
+    pub alerts: u32,
+    /// Its last command's index in the command table.
+    pub last_command: Option<u16>,
+    /// The selected database.
+    pub db: usize,
+    /// What it is waiting for, if it is blocked.
+    pub blocked: Option<Box<Blocked>>,
+    /// When it last sent something, in monotonic milliseconds.
+    pub active_ms: u64,
+    /// Journal offset after its last command, for WAIT.
+    pub last_offset: u64,
+    /// Commands that were executed for it, also by its transactions and scripts.
+    pub commands: u64,
+    /// Output to be sent.
+    pub out: Output,
+    /// The query buffer: an incomplete request, or requests received while blocked.
+    pub query: Vec<u8>,
+    /// The parser's state for the incomplete request at the start of `query`.
+    pub partial: Partial,
+    /// The complete arguments of that request.
+    pub partial_args: Vec<Arg>,
+    /// Bytes received in this turn that were not executed yet.
+    pub request_bytes: usize,
+    /// The least size of the incomplete request in bytes, from the announced length of its next argument.
+    pub awaited_bytes: usize,
+    /// Bytes received.
+    pub bytes_in: u64,
+    /// How often it has sent something.
+    pub reads: u64,
+    /// Requests that were decoded.
+    pub pipelined: u64,
+    /// In how many batches they came.
+    pub pipelines: u64,
+    /// Since when its output has exceeded the soft limit, in monotonic milliseconds.
+    pub above_soft_limit_since_ms: Option<u64>,
+    /// CLIENT NO-TOUCH.
+    pub no_touch: bool,
+    /// Whether it is in the queue of connections with output.
+    pub(super) queued: bool,
+
+    // What most requests do not touch.
+    /// The listener that accepted it.
+    pub listener: Listener,
+    /// The peer's address.
+    pub peer: Address,
+    /// Our address.
+    pub local: Address,
+    /// When it connected, in monotonic milliseconds.
+    pub since_ms: u64,
+    /// The authenticated user.
+    pub user: UserId,
+    /// Whether it has authenticated, or did not have to.
+    pub authenticated: bool,
+    /// The transaction state between MULTI and EXEC.
+    pub multi: Option<Box<Multi>>,
+    /// Memory of its arguments in bytes; set only while CLIENT LIST or INFO is computed.
+    pub word_bytes: usize,
+    /// The keys watched by WATCH.
+    pub watched: Vec<Watched>,
+    /// Memory of these keys in bytes.
+    pub watched_bytes: usize,
+    /// Its subscriptions.
+    pub subscriptions: Option<Box<Subscriptions>>,
+    /// Its client-side caching mode.
+    pub tracking: Option<Box<tracking::Mode>>,
+    /// CLIENT REPLY.
+    pub reply_mode: ReplyMode,
+    /// CLIENT REPLY SKIP: the next command is not answered.
+    pub skip_next: bool,
+    /// While replies are discarded: the output position from which on they are.
+    pub muted_from: u64,
+    /// CLIENT SETNAME.
+    pub name: Box<[u8]>,
+    /// CLIENT SETINFO LIB-NAME.
+    pub lib_name: Box<[u8]>,
+    /// CLIENT SETINFO LIB-VER.
+    pub lib_ver: Box<[u8]>,
+    /// The user who sent MONITOR.
+    pub monitor_user: UserId,
+    /// CLIENT NO-EVICT.
+    pub no_evict: bool,
+    /// CLIENT DIRTY-READS: its reads do not wait for replicas.
+    pub dirty_reads: bool,
+    /// CLIENT FORWARD; `None`: as `cluster-forward` says.
+    pub forwards: Option<bool>,
+    /// It has sent writes that were forwarded, since its last WAIT.
+    pub has_forwarded_writes: bool,
+    /// All flags of the commands in the last transaction; for a script's session, of its commands so far.
+    pub transaction_flags: u32,
+    /// So many bytes of a value that is too large for memcached's protocol are still to come, and are skipped.
+    pub skip_bytes: u32,
+    /// What else memcached's protocols keep.
+    pub memcached: crate::memcached::Connection,
+    /// It waits for a long command, its own or another's, or for the next turn, in which it goes on.
+    pub is_held_up: bool,
+    /// While [`Session::commands`] has this value, the next request is known to be a long write.
+    pub long_write_at: u64,
+    /// CLIENT IMPORT-SOURCE.
+    pub imports: bool,
+    /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
+    pub follows_redirects: bool,
+    /// Its memory, as last tracked.
+    pub(super) weight: Weight,
+}
+
+/// The size of a memory page.
+const PAGE: usize = 4096;
+
+/// Buffers up to this size count completely; arguments up to this size count only as they arrive.
+const SMALL: usize = 16 * PAGE;
+
+impl Session {
+    /// A new connection's session.
+    pub fn new(
+        id: u64,
+        conn: ConnId,
+        listener: Listener,
+        peer: Address,
+        local: Address,
+        now: Now,
+    ) -> Session {
+        Session {
+            id,
+            conn,
+            listener,
+            peer,
+            local,
+            since_ms: now.mono_ms(),
+            active_ms: now.mono_ms(),
+            alerts: if listener == Listener::Memcached {
+                alert::MEMCACHED
+            } else {
+                0
+            },
+            skip_bytes: 0,
+            memcached: Default::default(),
+            user: UserId::DEFAULT,
+            authenticated: false,
+            db: 0,
+            out: Output::default(),
+            query: Vec::new(),
+            partial: Partial::default(),
+            partial_args: Vec::new(),
+            multi: None,
+            request_bytes: 0,
+            awaited_bytes: 0,
+            word_bytes: 0,
+            watched: Vec::new(),
+            watched_bytes: 0,
+            subscriptions: None,
+            tracking: None,
+            blocked: None,
+            reply_mode: ReplyMode::On,
+            skip_next: false,
+            muted_from: 0,
+            name: Box::default(),
+            lib_name: Box::default(),
+            lib_ver: Box::default(),
+            monitor_user: UserId::DEFAULT,
+            no_evict: false,
+            no_touch: false,
+            dirty_reads: false,
+            forwards: None,
+            has_forwarded_writes: false,
+            transaction_flags: 0,
+            is_held_up: false,
+            long_write_at: u64::MAX,
+            imports: false,
+            follows_redirects: false,
+            last_command: None,
+            last_offset: 0,
+            above_soft_limit_since_ms: None,
+            bytes_in: 0,
+            reads: 0,
+            commands: 0,
+            pipelined: 0,
+            pipelines: 0,
+            queued: false,
+            weight: Weight::default(),
+        }
+    }
+
+    /// A session without a connection, for commands from a file or another server.
+    pub fn trusted(now: Now) -> Box<Session> {
+        let nowhere = || Address::Unix(alloc::string::String::new());
+        // (Neither connections nor scripts use this ID.)
+        let conn = ConnId::outgoing(u64::MAX);
+        let mut session = Session::new(0, conn, Listener::Tcp, nowhere(), nowhere(), now);
+        session.set(alert::TRUSTED, true);
+        Box::new(session)
+    }
+
+    /// Prefetches the cache lines that every request needs.
+    #[inline]
+    pub(super) fn prefetch(&self) {
+        prefetch_lines(self, core::mem::offset_of!(Session, listener));
+    }
+
+    /// Whether a condition of [`alert`] is set.
+    #[inline]
+    pub fn is(&self, alert: u32) -> bool {
+        self.alerts & alert != 0
+    }
+
+    /// Sets or clears a condition of [`alert`].
+    pub fn set(&mut self, alert: u32, on: bool) {
+        self.alerts = if on {
+            self.alerts | alert
+        } else {
+            self.alerts & !alert
+        };
+    }
+
+    /// Whether it belongs to no connection but to a running script.
+    #[inline]
+    pub fn is_script(&self) -> bool {
+        self.conn == ConnId::outgoing(0)
+    }
+
+    /// Whether it is the link to our primary.
+    #[inline]
+    pub fn is_primary(&self) -> bool {
+        self.conn.is_outgoing() && !self.is_script()
+    }
+
+    /// Whether it is not blocked, and has only [ordinary](alert::ORDINARY) alerts.
+    #[inline(always)]
+    pub fn is_plain(&self) -> bool {
+        self.alerts & !alert::ORDINARY == 0 && self.blocked.is_none()
+    }
+
+    /// Whether commands can be executed for it, because it is neither blocked nor closing.
+    #[inline]
+    pub fn runs(&self) -> bool {
+        self.blocked.is_none() && !self.is(alert::CLOSING)
+    }
+
+    /// A request of so many bytes has left its query buffer.
+    #[inline]
+    pub fn note_executed(&mut self, bytes: usize) {
+        self.request_bytes = self.request_bytes.saturating_sub(bytes);
+        self.awaited_bytes = 0;
+    }
+
+    /// Whether it counts as blocked in INFO and CLIENT LIST: not while its own command is being executed.
+    pub fn shows_as_blocked(&self) -> bool {
+        (self.blocked.as_deref()).is_some_and(|why| *why != Blocked::Steps)
+    }
+
+    /// When its blocking command times out, in monotonic microseconds.
+    pub fn blocked_until_us(&self) -> Option<u64> {
+        match self.blocked.as_deref() {
+            Some(Blocked::Wait { until_us, .. }) => *until_us,
+            Some(Blocked::Keys(waiting)) => waiting.until_us,
+            _ => None,
+        }
+    }
+
+    /// Whether the socket has not accepted all offered output yet.
+    pub fn is_slow(&self) -> bool {
+        !self.queued && self.out.sendable() > 0
+    }
+
+    /// Used and free bytes of the query buffer (`qbuf` and `qbuf-free` in CLIENT LIST). Bytes before an incomplete
+    /// large argument do not count: Redis has removed them from its buffer by then.
+    pub fn query_bytes(&self) -> (usize, usize) {
+        const LARGE: usize = 32 * 1024;
+        let before = self.partial.large_element(LARGE).unwrap_or(0);
+        let waiting = self.query.len().saturating_sub(before);
+        (
+            waiting + self.request_bytes,
+            self.query.capacity() - self.query.len(),
+        )
+    }
+
+    /// Memory of the incomplete request in bytes. (The unused end of a large buffer was never written, so the system
+    /// has allocated no memory for it.)
+    fn query_memory(&self) -> usize {
+        match self.query.capacity() {
+            small if small <= SMALL => small,
+            large => large.min(self.query.len().next_multiple_of(PAGE)),
+        }
+    }
+
+    /// Memory of requests in bytes. A large argument counts as soon as its length is known, so that a client over the
+    /// limit is disconnected before it sends it.
+    fn request_memory(&self) -> usize {
+        let held = self.query_memory() + self.request_bytes;
+        match self.awaited_bytes {
+            small if small <= SMALL => held,
+            large => held.max(large.next_multiple_of(PAGE)),
+        }
+    }
+
+    /// Memory of the session in bytes. Takes constant time.
+    pub fn memory(&self) -> usize {
+        let blocked = match self.blocked.as_deref() {
+            Some(Blocked::Keys(waiting)) => waiting.request.len() + waiting.keys.len() * 64,
+            _ => 0,
+        };
+        // About the size of the struct, but a constant: every release is to evict the same keys when it plays a recording.
+        const FIXED_BYTES: usize = 592;
+        FIXED_BYTES
+            + self.out.memory()
+            + self.request_memory()
+            + self.multi.as_ref().map_or(0, |multi| multi.queue_bytes)
+            + self.watched_bytes
+            + blocked
+            + self.name.len()
+            + (self.subscriptions.as_ref()).map_or(0, |mine| mine.memory())
+            + self.tracking.as_ref().map_or(0, |mode| mode.memory())
+    }
+}

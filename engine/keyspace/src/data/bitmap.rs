@@ -1,0 +1,520 @@
+//! Commands on strings as bitmaps.
+
+use alloc::vec::Vec;
+
+use smallvec::SmallVec;
+
+use super::blocks::Blocks;
+use super::context::{Data, Text};
+use super::error::{CommandError, Outcome};
+use super::long;
+use super::pace::{BYTES_PER_UNIT, Pace, TO_FRESH_MEMORY};
+use super::string::{edit_without_notifying, integer};
+use crate::config::NotifyEvents;
+use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
+use crate::value::bitmap::{self, Field, Operation, Overflow};
+use crate::value::number::parse_i64;
+
+/// Parses a bit offset; in BITFIELD also `#n`: the n-th field of `bits` bits.
+fn parse_offset(d: &Data<'_>, arg: &[u8], bits: Option<u32>) -> Result<u64, CommandError> {
+    const INVALID: CommandError =
+        CommandError::fixed("ERR bit offset is not an integer or out of range");
+    let (digits, factor) = match (arg, bits) {
+        ([b'#', digits @ ..], Some(bits)) => (digits, i64::from(bits)),
+        _ => (arg, 1),
+    };
+    let offset = parse_i64(digits)
+        .and_then(|n| n.checked_mul(factor))
+        .and_then(|n| u64::try_from(n).ok())
+        .ok_or(INVALID)?;
+    if offset / 8 >= d.max_string_len() {
+        return Err(INVALID);
+    }
+    Ok(offset)
+}
+
+/// Whether the entry is already a string with the `raw` encoding, to which Redis converts a string on SETBIT even if no
+/// bit changes.
+fn is_raw(d: &Data<'_>, place: Place) -> bool {
+    match d.value(place) {
+        ValueRef::Inline(_) => d.keyspace.store.entry(d.db, place).is_raw(),
+        ValueRef::Int(_) => false,
+        ValueRef::Object(_) => true,
+    }
+}
+
+/// `SETBIT key offset value`. <https://redis.io/commands/setbit/>
+pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let offset = parse_offset(d, args[2], None)?;
+    let on = match parse_i64(args[3]) {
+        Some(bit @ (0 | 1)) => bit == 1,
+        _ => {
+            return Err(CommandError::fixed(
+                "ERR bit is not an integer or out of range",
+            ));
+        }
+    };
+    let key = d.first_key(args[1]);
+    let found = d.lookup_write(key);
+    let (len, old) = match found {
+        Some(place) => {
+            let text = d.string(place)?;
+            (text.len(), bitmap::bit(&text, offset))
+        }
+        None => (0, false),
+    };
+    let byte = (offset / 8) as usize;
+    if byte >= len || old != on {
+        if !long::own_string(d, key, found) {
+            return Ok(());
+        }
+        edit_without_notifying(d, key, found, byte + 1, byte..byte + 1, |bytes| {
+            bitmap::set_bit(bytes, offset, on);
+        });
+        d.changed(key.bytes);
+        d.notify(NotifyEvents::STRING, "setbit", key.bytes);
+    } else if found.is_some_and(|place| !is_raw(d, place)) {
+        edit_without_notifying(d, key, found, 0, 0..0, |_| {});
+    }
+    d.out.int(i64::from(old));
+    Ok(())
+}
+
+/// Calls `look` with the string at a key, if the key exists.
+fn with_string<R>(
+    d: &mut Data<'_>,
+    key: &[u8],
+    look: impl FnOnce(&[u8]) -> R,
+) -> Result<Option<R>, CommandError> {
+    let key = d.first_key(key);
+    match d.lookup_read(key) {
+        Some(place) => Ok(Some(look(&d.string(place)?))),
+        None => Ok(None),
+    }
+}
+
+/// `GETBIT key offset`. <https://redis.io/commands/getbit/>
+pub fn getbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let offset = parse_offset(d, args[2], None)?;
+    let bit = with_string(d, args[1], |bytes| bitmap::bit(bytes, offset))?;
+    d.out.int(i64::from(bit == Some(true)));
+    Ok(())
+}
+
+/// Parses `BYTE` or `BIT`; true for `BIT`, false if absent.
+fn counts_bits(arg: Option<&&[u8]>) -> Result<bool, CommandError> {
+    match arg {
+        None => Ok(false),
+        Some(word) if word.eq_ignore_ascii_case(b"bit") => Ok(true),
+        Some(word) if word.eq_ignore_ascii_case(b"byte") => Ok(false),
+        Some(_) => Err(CommandError::SYNTAX),
+    }
+}
+
+/// The first and last bit of a range whose ends are given in bits or bytes, negative ones from the end; `None` if it is
+/// empty.
+fn range(len: usize, start: i64, end: i64, bits: bool) -> Option<Bits> {
+    let total = len as i64 * if bits { 8 } else { 1 };
+    let from_end = |i: i64| {
+        if i < 0 {
+            total.saturating_add(i).max(0)
+        } else {
+            i
+        }
+    };
+    let (start, end) = (from_end(start), from_end(end).min(total - 1));
+    if start > end {
+        return None;
+    }
+    let (start, end) = (start as u64, end as u64);
+    Some(if bits {
+        Bits(start, end)
+    } else {
+        Bits(start * 8, end * 8 + 7)
+    })
+}
+
+/// So many bytes are counted or searched in a unit of work.
+const SCANNED_BYTES: usize = 128;
+
+/// The first and the last bit that BITCOUNT or BITPOS looks at.
+#[derive(Clone, Copy)]
+struct Bits(u64, u64);
+
+impl Bits {
+    /// Their bytes, if those take more than a step.
+    fn blocks(self, d: &Data<'_>, text: &Text<'_>) -> Option<Blocks> {
+        let bytes = (self.0 / 8) as usize..(self.1 / 8) as usize + 1;
+        Blocks::of(text, bytes, SCANNED_BYTES, d.read_units())
+    }
+
+    /// The same within `bytes`, which begin at the index `at` of the string.
+    fn within(self, at: usize, bytes: &[u8]) -> (u64, u64) {
+        let start = at as u64 * 8;
+        (
+            self.0.saturating_sub(start),
+            (self.1 - start).min(bytes.len() as u64 * 8 - 1),
+        )
+    }
+
+    fn count(self, at: usize, bytes: &[u8]) -> u64 {
+        let (first, last) = self.within(at, bytes);
+        bitmap::count_range(bytes, first, last)
+    }
+
+    fn find(self, one: bool, at: usize, bytes: &[u8]) -> Option<i64> {
+        let (first, last) = self.within(at, bytes);
+        bitmap::find(bytes, one, first, last).map(|bit| (at as u64 * 8 + bit) as i64)
+    }
+}
+
+/// `BITCOUNT key [start [end [BYTE|BIT]]]`. <https://redis.io/commands/bitcount/>
+pub fn bitcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let (start, end, bits) = match &args[2..] {
+        [] => (0, -1, false),
+        // As in Valkey.
+        [start] => (integer(start)?, -1, false),
+        [start, end, rest @ ..] if rest.len() <= 1 => {
+            (integer(start)?, integer(end)?, counts_bits(rest.first())?)
+        }
+        _ => return Err(CommandError::SYNTAX),
+    };
+    let found = d.lookup_read(d.first_key(args[1]));
+    let text = found.map(|place| d.string(place)).transpose()?;
+    let text = text.filter(|_| start >= 0 || end >= 0 || start <= end);
+    let Some((bits, text)) =
+        text.and_then(|text| Some((range(text.len(), start, end, bits)?, text)))
+    else {
+        d.out.int(0);
+        return Ok(());
+    };
+    let Some(mut blocks) = bits.blocks(d, &text) else {
+        let count = bits.count(0, &text);
+        d.out.int(count as i64);
+        return Ok(());
+    };
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        pace.announce(blocks.units()).await;
+        let mut count = 0;
+        while let Some(ones) = blocks.next(pace, |at, bytes| bits.count(at, bytes)).await {
+            count += ones;
+        }
+        out.int(count as i64);
+    })
+}
+
+/// `BITPOS key bit [start [end [BYTE|BIT]]]`. <https://redis.io/commands/bitpos/>
+pub fn bitpos(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let one = match integer(args[2])? {
+        bit @ (0 | 1) => bit == 1,
+        _ => {
+            return Err(CommandError::fixed("ERR The bit argument must be 1 or 0."));
+        }
+    };
+    let (start, end, bits) = match &args[3..] {
+        [] => (0, None, false),
+        [start, rest @ ..] if rest.len() <= 2 => {
+            let (start, bits) = (integer(start)?, counts_bits(rest.get(1))?);
+            let end = rest.first().map(|end| integer(end)).transpose()?;
+            (start, end, bits)
+        }
+        _ => return Err(CommandError::SYNTAX),
+    };
+    let Some(place) = d.lookup_read(d.first_key(args[1])) else {
+        d.out.int(if one { -1 } else { 0 });
+        return Ok(());
+    };
+    let text = d.string(place)?;
+    let Some(bits) = range(text.len(), start, end.unwrap_or(-1), bits) else {
+        d.out.int(-1);
+        return Ok(());
+    };
+    // Past the end, a string counts as zeros, unless the range has an explicit end.
+    let otherwise = match one || end.is_some() {
+        true => -1,
+        false => bits.1 as i64 + 1,
+    };
+    let Some(mut blocks) = bits.blocks(d, &text) else {
+        let position = bits.find(one, 0, &text);
+        d.out.int(position.unwrap_or(otherwise));
+        return Ok(());
+    };
+    long::reply_from_held(d, args[1], async move |out, pace| {
+        while let Some(found) = blocks
+            .next(pace, |at, bytes| bits.find(one, at, bytes))
+            .await
+        {
+            if let Some(position) = found {
+                return out.int(position);
+            }
+        }
+        out.int(otherwise);
+    })
+}
+
+/// `BITOP operation destination key [key …]`. <https://redis.io/commands/bitop/>
+pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    use Operation::{AndOr, Diff, Diff1, Not};
+    let operation = Operation::named(args[1]).ok_or(CommandError::SYNTAX)?;
+    let names = &args[3..];
+    let refused = match operation {
+        Not if names.len() != 1 => "ERR BITOP NOT must be called with a single source key.",
+        Diff if names.len() < 2 => "ERR BITOP DIFF must be called with at least two source keys.",
+        Diff1 if names.len() < 2 => "ERR BITOP DIFF1 must be called with at least two source keys.",
+        AndOr if names.len() < 2 => "ERR BITOP ANDOR must be called with at least two source keys.",
+        _ => "",
+    };
+    if !refused.is_empty() {
+        return Err(CommandError::fixed(refused));
+    }
+    let combine = async move |sources: &[&[u8]], pace: &mut Pace| {
+        combine_in_steps(operation, sources, pace).await
+    };
+    if long::prepare_string(d, names, TO_FRESH_MEMORY, combine) {
+        return Ok(());
+    }
+    let prepared = long::prepared_string(d, names);
+    let mut there: SmallVec<[Option<Key<'_>>; 8]> = SmallVec::new();
+    for name in names {
+        let key = d.key(name);
+        let found = d.lookup_read(key);
+        if let Some(place) = found {
+            d.string(place)?;
+        }
+        there.push(found.map(|_| key));
+    }
+    let texts: SmallVec<[Option<Text<'_>>; 8]> = there
+        .into_iter()
+        .map(|key| Text::of(d.value(d.keyspace.store.find(d.db, key?)?)))
+        .collect();
+    let sources: SmallVec<[&[u8]; 8]> = texts
+        .iter()
+        .map(|text| text.as_ref().map_or(&b""[..], |text| text))
+        .collect();
+    let result = prepared.unwrap_or_else(|| bitmap::combine(operation, &sources));
+    drop(sources);
+    drop(texts);
+    let len = result.len();
+    let key = d.key(args[2]);
+    if len > 0 {
+        put_raw(d, key, result);
+        d.changed(key.bytes);
+        d.notify(NotifyEvents::STRING, "set", key.bytes);
+    } else {
+        d.clear_destination(key);
+    }
+    d.out.int(len as i64);
+    Ok(())
+}
+
+async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pace) -> Vec<u8> {
+    let len = sources.iter().map(|source| source.len()).max().unwrap_or(0);
+    let mut result = Vec::with_capacity(len);
+    let (mut sources, step_units) = (bitmap::Sources::from_slice(sources), pace.left());
+    while result.len() < len {
+        let start = result.len();
+        bitmap::drop_ended(&mut sources, start);
+        let units = (step_units / (TO_FRESH_MEMORY + sources.len())).clamp(1, 256);
+        let end = start + units * BYTES_PER_UNIT;
+        let parts = sources
+            .iter()
+            .map(|s| &s[start.min(s.len())..end.min(s.len())]);
+        let parts: SmallVec<[&[u8]; 8]> = parts.collect();
+        result.extend_from_slice(&bitmap::combine(operation, &parts));
+        pace.spend(units * (TO_FRESH_MEMORY + sources.len())).await;
+    }
+    result
+}
+
+/// Overwrites a key with a string whose encoding is reported as `raw`.
+fn put_raw(d: &mut Data<'_>, key: Key<'_>, bytes: Vec<u8>) {
+    d.notify_if_new(d.db, key);
+    let access = d.access();
+    let place = if bytes.len() <= INLINE_MAX {
+        let value = Value::Bytes(&bytes);
+        d.keyspace
+            .store
+            .set(d.db, key, value, Deadline::Clear, access)
+    } else {
+        let value = Value::Object(Object::Str(bytes.into()));
+        d.keyspace
+            .store
+            .set(d.db, key, value, Deadline::Clear, access)
+    };
+    d.keyspace.store.set_raw(d.db, place);
+}
+
+/// One subcommand of BITFIELD.
+#[derive(Clone, Copy)]
+struct Subcommand {
+    field: Field,
+    offset: u64,
+    action: Action,
+    overflow: Overflow,
+}
+
+#[derive(Clone, Copy)]
+enum Action {
+    Get,
+    IncrBy(i64),
+    Set(i64),
+}
+
+fn parse_field(arg: &[u8]) -> Result<Field, CommandError> {
+    // Redis parses the width as a C string, up to the first NUL byte.
+    let text = arg.split(|byte| *byte == 0).next().unwrap_or(arg);
+    let (signed, digits) = match text {
+        [b'i', digits @ ..] => (true, digits),
+        [b'u', digits @ ..] => (false, digits),
+        _ => (false, &b""[..]),
+    };
+    let most = if signed { 64 } else { 63 };
+    match parse_i64(digits) {
+        Some(bits) if (1..=most).contains(&bits) => Ok(Field {
+            signed,
+            bits: bits as u32,
+        }),
+        _ => Err(CommandError::fixed(
+            "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.",
+        )),
+    }
+}
+
+fn parse_subcommands(d: &Data<'_>, args: &[&[u8]]) -> Result<Vec<Subcommand>, CommandError> {
+    let mut steps = Vec::new();
+    let mut overflow = Overflow::Wrap;
+    let mut rest = args;
+    while let [word, tail @ ..] = rest {
+        let is = |name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+        if let (true, [how, tail @ ..]) = (is("overflow"), tail) {
+            let ways = [
+                ("wrap", Overflow::Wrap),
+                ("sat", Overflow::Saturate),
+                ("fail", Overflow::Fail),
+            ];
+            overflow = ways
+                .into_iter()
+                .find(|(name, _)| how.eq_ignore_ascii_case(name.as_bytes()))
+                .ok_or(CommandError::fixed("ERR Invalid OVERFLOW type specified"))?
+                .1;
+            rest = tail;
+            continue;
+        }
+        let words = if is("get") {
+            2
+        } else if is("set") || is("incrby") {
+            3
+        } else {
+            return Err(CommandError::SYNTAX);
+        };
+        let (now, tail) = tail.split_at_checked(words).ok_or(CommandError::SYNTAX)?;
+        let field = parse_field(now[0])?;
+        let offset = parse_offset(d, now[1], Some(field.bits))?;
+        let action = match now.get(2) {
+            None => Action::Get,
+            Some(value) if is("set") => Action::Set(integer(value)?),
+            Some(by) => Action::IncrBy(integer(by)?),
+        };
+        steps.push(Subcommand {
+            field,
+            offset,
+            action,
+            overflow,
+        });
+        rest = tail;
+    }
+    Ok(steps)
+}
+
+impl Subcommand {
+    /// Executes the subcommand; returns its reply, and whether it changed the string.
+    fn write(self, bytes: &mut [u8]) -> (Option<i64>, bool) {
+        let old = self.field.load(bytes, self.offset);
+        let (new, reply) = match self.action {
+            Action::Get => return (Some(old), false),
+            Action::Set(value) => {
+                let new = self.field.sum(value, 0, self.overflow);
+                (new, new.map(|_| old))
+            }
+            Action::IncrBy(by) => {
+                let new = self.field.sum(old, by, self.overflow);
+                (new, new)
+            }
+        };
+        if let Some(new) = new {
+            self.field.store(bytes, self.offset, new);
+        }
+        (reply, new.is_some_and(|new| new != old))
+    }
+}
+
+/// `BITFIELD key [GET type offset | [OVERFLOW how] SET type offset value | INCRBY type offset by …]`.
+/// <https://redis.io/commands/bitfield/>
+pub fn bitfield(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    execute_subcommands(d, args, false)
+}
+
+/// `BITFIELD_RO key [GET type offset …]`. <https://redis.io/commands/bitfield_ro/>
+pub fn bitfield_ro(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    execute_subcommands(d, args, true)
+}
+
+fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
+    let steps = parse_subcommands(d, &args[2..])?;
+    let writes = (steps.iter()).filter(|s| !matches!(s.action, Action::Get));
+    let first = writes.clone().map(|step| step.offset).min();
+    let last = writes
+        .map(|step| step.offset + u64::from(step.field.bits) - 1)
+        .max();
+    let (Some(first), Some(last)) = (first, last) else {
+        let replies = with_string(d, args[1], |bytes| -> Vec<i64> {
+            let get = |step: &Subcommand| step.field.load(bytes, step.offset);
+            steps.iter().map(get).collect()
+        })?;
+        d.out.array(steps.len());
+        for i in 0..steps.len() {
+            d.out.int(replies.as_ref().map_or(0, |replies| replies[i]));
+        }
+        return Ok(());
+    };
+    if read_only {
+        return Err(CommandError::fixed(
+            "ERR BITFIELD_RO only supports the GET subcommand",
+        ));
+    }
+    let key = d.first_key(args[1]);
+    let found = d.lookup_write(key);
+    let len = match found {
+        Some(place) => d.string(place)?.len(),
+        None => 0,
+    };
+    if !long::own_string(d, key, found) {
+        return Ok(());
+    }
+    let needed = (last / 8) as usize + 1;
+    let (grown, fields) = (needed > len, (first / 8) as usize..needed);
+    let (mut replies, mut changes) = (Vec::with_capacity(steps.len()), 0);
+    edit_without_notifying(d, key, found, needed, fields, |bytes| {
+        for step in &steps {
+            let (reply, changed) = step.write(bytes);
+            let stored = reply.is_some() && !matches!(step.action, Action::Get);
+            changes += u64::from(changed || (grown && stored));
+            replies.push(reply);
+        }
+    });
+    if changes > 0 || grown {
+        d.changed(key.bytes);
+        d.keyspace.effects.dirty += changes.saturating_sub(1);
+    }
+    if changes > 0 {
+        d.notify(NotifyEvents::STRING, "setbit", key.bytes);
+    }
+    d.out.array(replies.len());
+    for reply in replies {
+        match reply {
+            Some(n) => d.out.int(n),
+            None => d.out.null(),
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,395 @@
+//! What a command writes to the journal, from which replicas and the append-only file get it.
+//!
+//! By default that is the command itself, if it changed anything. A handler whose result depends on time, randomness or
+//! state replaces it by commands with a fixed result ([`Effects::instead`]). The DEL of each expired key that it found
+//! comes first. Several effects of one command are wrapped in MULTI and EXEC.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use crate::changes::{Cause, ChangeLog};
+use crate::journal::{Audience, Journal};
+use crate::planted::{self, Bug};
+use crate::resp::{RawReply, write_command};
+// Its path in the first release.
+pub use crate::resp::write_command as encode;
+
+/// The size of a run of commands. One that is long and fills most of its memory becomes a chunk of the journal as it is.
+const RUN_BYTES: usize = 64 << 10;
+
+/// The effects of the running command.
+#[derive(Debug, Default)]
+pub struct Effects {
+    /// Changes so far, as `rdb_changes_since_last_save` counts them.
+    pub dirty: u64,
+    /// Whether the journal has a reader; without one, nothing is encoded.
+    pub wanted: bool,
+    /// Who reads the effects of a script's commands: replicas, the append-only file, or both.
+    pub audience: Audience,
+    /// The change log, if there is one: it gets all effects, whether the journal does or not.
+    pub log: Option<Box<ChangeLog>>,
+    /// Commands in RESP with their databases. Those of a draft are joined in runs, except for its first: so there is more
+    /// than one item if there is more than one command.
+    commands: Vec<(usize, Vec<u8>, Audience)>,
+    /// These are the effects of a [draft](super::draft); and the journal had a reader when that began.
+    is_draft: bool,
+    was_wanted: bool,
+    replaced: bool,
+    /// The effects are independent of each other: no transaction is needed.
+    apart: bool,
+    /// Whether a transaction or script is running, whose commands share one MULTI and EXEC.
+    nested: bool,
+    /// The commands of a transaction or script, while other clients are served in its middle.
+    suspended: Option<Vec<(usize, Vec<u8>, Audience)>>,
+    /// What `wanted` becomes when the open transaction ends, if it stays as it is until then.
+    wanted_after_close: Option<bool>,
+}
+
+impl Effects {
+    /// Called before each command.
+    #[inline]
+    pub fn begin(&mut self) {
+        self.dirty = 0;
+        self.replaced = false;
+        self.apart = false;
+    }
+
+    /// Journals a command in addition to the others of the running command, in order.
+    pub fn also(&mut self, db: usize, args: &[&[u8]]) {
+        self.also_because(Cause::Request, db, args);
+    }
+
+    /// Like [`Effects::also`], for what nobody has asked for.
+    pub(crate) fn also_because(&mut self, cause: Cause, db: usize, args: &[&[u8]]) {
+        if let Some(log) = &mut self.log {
+            log.add(db, cause, args, None);
+        }
+        if !self.wanted {
+            return;
+        }
+        let mut bytes = Vec::new();
+        if self.is_draft
+            && let [_, runs @ ..] = &mut self.commands[..]
+        {
+            // (Sixteen bytes are enough for the lines around a word.)
+            let most = 16 + args.iter().map(|word| word.len() + 16).sum::<usize>();
+            match runs.last_mut() {
+                Some((own, run, _)) if *own == db && run.len() + most <= RUN_BYTES => {
+                    return write_command(run, args);
+                }
+                _ => bytes.reserve_exact(most.max(RUN_BYTES)),
+            }
+        }
+        write_command(&mut bytes, args);
+        self.commands.push((db, bytes, self.audience));
+    }
+
+    /// Adds a command to the change log that has changed data, although it is no write.
+    pub fn log_only(&mut self, db: usize, args: &[&[u8]]) {
+        if let Some(log) = self
+            .log
+            .as_mut()
+            .filter(|_| !planted::is(Bug::RecordsNoItems))
+        {
+            log.add(db, Cause::Request, args, None);
+        }
+    }
+
+    /// Collects the effects of a [draft](super::draft), if anybody would read them now.
+    pub(crate) fn draft(&self) -> Effects {
+        Effects {
+            wanted: self.are_read(),
+            is_draft: true,
+            was_wanted: self.wanted,
+            ..Effects::default()
+        }
+    }
+
+    /// Whether the journal can do with the effects of this draft. The change log has no say: a run must not depend on it.
+    pub(crate) fn can_adopt(&self, draft: &Effects) -> bool {
+        draft.was_wanted || !self.wanted
+    }
+
+    /// Makes the effects of a draft those of the running command.
+    pub(crate) fn adopt(&mut self, draft: Effects) {
+        if !draft.wanted {
+            // If there is a change log, it has begun after the draft.
+            self.data_replaced();
+            return self.nothing();
+        }
+        self.replaced |= draft.replaced;
+        let forgotten = usize::from(planted::is(Bug::ForgetsDraftedEffect));
+        for (db, run, _) in draft.commands.into_iter().skip(forgotten) {
+            if let Some(log) = &mut self.log {
+                for command in RawReply::all_in(&run) {
+                    log.add(db, Cause::Request, &[], Some(command.0));
+                }
+            }
+            if self.wanted {
+                self.commands.push((db, run, self.audience));
+            }
+        }
+    }
+
+    /// Journals a change that the server has made by itself, outside of any command.
+    pub fn by_server(&mut self, journal: &mut Journal, cause: Cause, db: usize, args: &[&[u8]]) {
+        self.begin();
+        self.also_because(cause, db, args);
+        self.end(journal, db, false, &[], None);
+        self.sign_by_server(journal);
+    }
+
+    /// Ends a change in the change log that no client has made.
+    pub fn sign_by_server(&mut self, journal: &Journal) {
+        if !self.nested
+            && let Some(log) = &mut self.log
+        {
+            log.sign(journal.end(), 0, "");
+        }
+    }
+
+    /// Whether the change log has something of the running command, or may get it when that ends.
+    pub fn may_need_signature(&self) -> bool {
+        (self.log.as_ref()).is_some_and(|log| self.dirty > 0 || log.is_unsigned())
+    }
+
+    /// The data has changed in a way that the change log does not tell.
+    pub fn data_replaced(&mut self) {
+        if let Some(log) = &mut self.log {
+            log.data_replaced();
+        }
+    }
+
+    /// Whether anybody reads the effects; if not, a command need not work them out.
+    pub fn are_read(&self) -> bool {
+        self.wanted || self.log.is_some()
+    }
+
+    /// Journals a command instead of the running one. Several calls journal several commands.
+    pub fn instead(&mut self, db: usize, args: &[&[u8]]) {
+        self.replaced = true;
+        self.also(db, args);
+    }
+
+    /// Journals the effects without MULTI and EXEC, since they do not depend on each other.
+    pub fn apart(&mut self) {
+        self.apart = true;
+    }
+
+    /// Keeps the running command itself out of the journal.
+    pub fn nothing(&mut self) {
+        self.replaced = true;
+    }
+
+    /// Begins a transaction: effects are collected until [`Effects::close`].
+    pub fn open(&mut self) {
+        self.nested = true;
+    }
+
+    /// Whether a transaction is open.
+    pub fn is_open(&self) -> bool {
+        self.nested || self.suspended.is_some()
+    }
+
+    /// Whether the running command is a part of an open transaction.
+    pub fn is_nested(&self) -> bool {
+        self.nested
+    }
+
+    /// Until [`Effects::resume`], commands are no part of the open transaction, and are journalled before it.
+    pub fn suspend(&mut self) {
+        debug_assert!(self.nested);
+        (self.nested, self.suspended) = (false, Some(core::mem::take(&mut self.commands)));
+        if let Some(log) = &mut self.log {
+            log.suspend();
+        }
+    }
+
+    /// Goes on with the transaction that was suspended.
+    pub fn resume(&mut self) {
+        debug_assert!(self.commands.is_empty());
+        (self.nested, self.commands) = (true, self.suspended.take().unwrap_or_default());
+        if let Some(log) = &mut self.log {
+            log.resume();
+        }
+    }
+
+    /// Whether the open transaction has effects that the journal gets when it ends.
+    pub fn has_collected(&self) -> bool {
+        !self.suspended.as_ref().unwrap_or(&self.commands).is_empty()
+    }
+
+    /// Journals the rest of the open transaction like its beginning, whatever [`Effects::want`] says meanwhile.
+    pub fn keep_until_close(&mut self) {
+        self.wanted_after_close = self.is_open().then_some(self.wanted);
+    }
+
+    /// Says whether the journal has a reader.
+    pub fn want(&mut self, wanted: bool) {
+        *(self.wanted_after_close.as_mut()).unwrap_or(&mut self.wanted) = wanted;
+    }
+
+    /// Ends the transaction, and journals the effects of its commands.
+    pub fn close(&mut self, journal: &mut Journal) {
+        self.nested = false;
+        self.wanted = self.wanted_after_close.take().unwrap_or(self.wanted);
+        let wrap = self.commands.len() > 1 && !planted::is(Bug::SplitsTransactions);
+        self.write_list(journal, wrap);
+        if wrap {
+            journal.append_command(&[b"EXEC"]);
+        }
+    }
+
+    fn write_list(&mut self, journal: &mut Journal, wrap: bool) {
+        if wrap {
+            journal.append_command(&[b"MULTI"]);
+        }
+        for (db, bytes, audience) in self.commands.drain(..) {
+            journal.select(db as u32);
+            if audience == Audience::Everyone
+                && bytes.len() >= RUN_BYTES / 2
+                && bytes.capacity() <= bytes.len() / 3 * 4
+            {
+                journal.append_chunk(bytes.into());
+            } else {
+                journal.append_for(audience, &bytes);
+            }
+        }
+    }
+
+    /// Called after each command: journals its effects. `write`: whether the command itself may be journalled; `raw`:
+    /// its request in RESP, if there is one.
+    #[inline(always)]
+    pub fn end(
+        &mut self,
+        journal: &mut Journal,
+        db: usize,
+        write: bool,
+        args: &[&[u8]],
+        raw: Option<&[u8]>,
+    ) {
+        if write && (self.wanted || self.log.is_some()) || !self.commands.is_empty() {
+            self.write_effects(journal, db, write, args, raw);
+        }
+    }
+
+    fn write_effects(
+        &mut self,
+        journal: &mut Journal,
+        db: usize,
+        write: bool,
+        args: &[&[u8]],
+        raw: Option<&[u8]>,
+    ) {
+        if let Some(log) = &mut self.log
+            && write
+            && self.dirty > 0
+            && !self.replaced
+        {
+            log.add(db, Cause::Request, args, raw);
+        }
+        if !self.wanted {
+            return;
+        }
+        let forgotten = planted::is(Bug::ForgetsDeletions)
+            && args
+                .first()
+                .is_some_and(|name| name.eq_ignore_ascii_case(b"del"));
+        let verbatim = write && self.dirty > 0 && !self.replaced && !forgotten;
+        if self.nested {
+            if verbatim {
+                let mut bytes = Vec::new();
+                match raw {
+                    Some(raw) => bytes.extend_from_slice(raw),
+                    None => write_command(&mut bytes, args),
+                }
+                self.commands.push((db, bytes, self.audience));
+            }
+            return;
+        }
+        if self.commands.is_empty() && !verbatim {
+            return;
+        }
+        let wrap = self.commands.len() + usize::from(verbatim) > 1 && !self.apart;
+        self.write_list(journal, wrap);
+        if verbatim {
+            journal.select(db as u32);
+            match raw {
+                Some(raw) => journal.append_raw(raw),
+                None => journal.append_command(args),
+            }
+        }
+        if wrap {
+            journal.append_command(&[b"EXEC"]);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn text(journal: &mut Journal) -> alloc::string::String {
+        journal.seal();
+        let bytes: Vec<u8> = journal
+            .read(journal.start(), u64::MAX)
+            .flat_map(|b| b.to_vec())
+            .collect();
+        alloc::string::String::from_utf8(bytes)
+            .unwrap()
+            .replace("\r\n", " ")
+    }
+
+    #[test]
+    fn several_effects_are_wrapped_in_multi_exec() {
+        let mut journal = Journal::new(0);
+        let mut effects = Effects {
+            wanted: true,
+            ..Effects::default()
+        };
+        effects.begin();
+        effects.dirty = 1;
+        effects.end(&mut journal, 0, true, &[b"SET"], None);
+        assert_eq!(text(&mut journal), "*2 $6 SELECT $1 0 *1 $3 SET ");
+        let mut journal = Journal::new(0);
+        effects.begin();
+        effects.also(0, &[b"DEL"]);
+        effects.dirty = 1;
+        effects.end(&mut journal, 0, true, &[b"SET"], None);
+        assert_eq!(
+            text(&mut journal),
+            "*1 $5 MULTI *2 $6 SELECT $1 0 *1 $3 DEL *1 $3 SET *1 $4 EXEC "
+        );
+    }
+
+    #[test]
+    fn effects_of_a_transaction_share_one_multi_exec() {
+        let mut journal = Journal::new(0);
+        let mut effects = Effects {
+            wanted: true,
+            ..Effects::default()
+        };
+        effects.open();
+        for dirty in [0, 1, 1] {
+            effects.begin();
+            effects.dirty = dirty;
+            effects.end(&mut journal, 0, true, &[b"SET"], None);
+        }
+        effects.close(&mut journal);
+        assert_eq!(
+            text(&mut journal),
+            "*1 $5 MULTI *2 $6 SELECT $1 0 *1 $3 SET *1 $3 SET *1 $4 EXEC "
+        );
+        let mut journal = Journal::new(0);
+        effects.open();
+        effects.begin();
+        effects.dirty = 1;
+        effects.end(&mut journal, 0, true, &[b"SET"], None);
+        effects.close(&mut journal);
+        assert_eq!(text(&mut journal), "*2 $6 SELECT $1 0 *1 $3 SET ");
+        let end = journal.end();
+        effects.open();
+        effects.close(&mut journal);
+        assert_eq!(journal.end(), end);
+    }
+}

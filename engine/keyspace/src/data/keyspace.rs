@@ -1,0 +1,207 @@
+//! The dataset, with all that is notified when a key changes: the journal, WATCH, blocked clients, client-side caching
+//! and keyspace notifications.
+
+use super::effects::Effects;
+use super::long::Handover;
+use super::stats::Stats;
+use crate::changes::Cause;
+use crate::client::{KeyEvents, Watches};
+use crate::config::{Config, NotifyEvents};
+use crate::face::Now;
+use crate::journal::Journal;
+use crate::planted::{self, Bug};
+use crate::random::Random;
+use crate::store::{Key, Place, Store};
+
+/// The dataset, and all that is notified of its changes.
+pub struct Keyspace {
+    /// The databases.
+    pub store: Store,
+    /// The journal, from which replicas and the append-only file read.
+    pub journal: Journal,
+    /// What the running command will write to the journal.
+    pub effects: Effects,
+    /// Clients that watch keys, are blocked on them, or cache them.
+    pub watches: Watches,
+    /// Keyspace notifications of the running command.
+    pub events: KeyEvents,
+    /// The random number generator for commands.
+    pub random: Random,
+    /// Changes since the start, as `rdb_changes_since_last_save` counts them.
+    pub changes: u64,
+    /// Like `changes`, but each command counts at most as many as it has arguments: FLUSHALL, for example, adds no
+    /// data.
+    pub capped_changes: u64,
+    /// What a long command has left to do, or has prepared.
+    pub long: Handover,
+}
+
+/// Why the server itself deletes a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DeletionCause {
+    /// It has expired.
+    Expired,
+    /// It was evicted because of `maxmemory`.
+    Evicted,
+    /// Its slot belongs to another node of the cluster now.
+    Moved,
+}
+
+impl DeletionCause {
+    fn event(self) -> (NotifyEvents, &'static str) {
+        match self {
+            DeletionCause::Expired => (NotifyEvents::EXPIRED, "expired"),
+            DeletionCause::Evicted => (NotifyEvents::EVICTED, "evicted"),
+            DeletionCause::Moved => (NotifyEvents::GENERIC, "del"),
+        }
+    }
+
+    fn logged(self) -> Cause {
+        match self {
+            DeletionCause::Expired => Cause::Expiry,
+            DeletionCause::Evicted => Cause::Eviction,
+            DeletionCause::Moved => Cause::Migration,
+        }
+    }
+
+    fn verb(self, config: &Config) -> &'static [u8] {
+        deletion(match self {
+            DeletionCause::Expired => config.lazyfree_lazy_expire,
+            DeletionCause::Evicted => config.lazyfree_lazy_eviction,
+            DeletionCause::Moved => false,
+        })
+    }
+}
+
+/// The command that is journalled for a deletion.
+pub fn deletion(lazy: bool) -> &'static [u8] {
+    if lazy { b"UNLINK" } else { b"DEL" }
+}
+
+impl Keyspace {
+    /// A keyspace with these databases and an empty journal.
+    pub fn new(store: Store, random: Random) -> Keyspace {
+        Keyspace {
+            store,
+            journal: Journal::new(0),
+            effects: Effects::default(),
+            watches: Watches::default(),
+            events: KeyEvents::default(),
+            random,
+            changes: 0,
+            capped_changes: 0,
+            long: Handover::default(),
+        }
+    }
+
+    /// Counts the changes of the command that has run, and journals them: see [`Effects::end`].
+    #[inline(always)]
+    pub fn end_command(&mut self, db: usize, write: bool, args: &[&[u8]], raw: Option<&[u8]>) {
+        if self.effects.dirty > 0 {
+            self.changes += self.effects.dirty;
+            self.capped_changes += self.effects.dirty.min(args.len() as u64);
+        }
+        self.effects.end(&mut self.journal, db, write, args, raw);
+    }
+
+    /// Deletes a key while a command runs; the deletion is journalled before the command's own effects.
+    pub fn remove(
+        &mut self,
+        counted: (&Config, &mut Stats),
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        cause: DeletionCause,
+    ) {
+        self.store.delete(db, key, place);
+        let verb = cause.verb(counted.0);
+        self.split().1.notify(counted, db, key.bytes, cause);
+        self.effects
+            .also_because(cause.logged(), db, &[verb, key.bytes]);
+    }
+
+    /// Deletes a key between commands.
+    pub fn remove_between_commands(
+        &mut self,
+        counted: (&Config, &mut Stats),
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+        cause: DeletionCause,
+    ) {
+        self.store.delete(db, key, place);
+        self.split()
+            .1
+            .notify_and_journal(counted, db, key.bytes, cause);
+    }
+
+    /// Deletes up to `most` expired keys of a database; returns their number.
+    pub fn expire_due(
+        &mut self,
+        (config, stats): (&Config, &mut Stats),
+        db: usize,
+        now: Now,
+        most: usize,
+    ) -> usize {
+        let (store, mut observers) = self.split();
+        store.delete_due(db, now.unix_ms(), most, |key| {
+            observers.notify_and_journal((config, &mut *stats), db, key, DeletionCause::Expired);
+        })
+    }
+
+    fn split(&mut self) -> (&mut Store, Observers<'_>) {
+        let observers = Observers {
+            journal: &mut self.journal,
+            effects: &mut self.effects,
+            watches: &mut self.watches,
+            events: &mut self.events,
+            changes: &mut self.changes,
+        };
+        (&mut self.store, observers)
+    }
+}
+
+/// All that is notified of deletions.
+struct Observers<'a> {
+    journal: &'a mut Journal,
+    effects: &'a mut Effects,
+    watches: &'a mut Watches,
+    events: &'a mut KeyEvents,
+    changes: &'a mut u64,
+}
+
+impl Observers<'_> {
+    fn notify(
+        &mut self,
+        (config, stats): (&Config, &mut Stats),
+        db: usize,
+        key: &[u8],
+        cause: DeletionCause,
+    ) {
+        let (class, name) = cause.event();
+        self.watches.touch_by_server(db, key);
+        (self.events).note(config.notify_keyspace_events, class, db, name, key);
+        match cause {
+            DeletionCause::Expired => stats.expired += 1,
+            DeletionCause::Evicted => stats.evicted += 1,
+            DeletionCause::Moved => {}
+        }
+    }
+
+    /// Like `notify`, and journals the deletion on its own.
+    fn notify_and_journal(
+        &mut self,
+        counted: (&Config, &mut Stats),
+        db: usize,
+        key: &[u8],
+        cause: DeletionCause,
+    ) {
+        let verb = cause.verb(counted.0);
+        self.notify(counted, db, key, cause);
+        *self.changes += 1;
+        if cause != DeletionCause::Expired || !planted::is(Bug::ExpiresInSilence) {
+            self.effects
+                .by_server(self.journal, cause.logged(), db, &[verb, key]);
+        }
+    }
+}

@@ -1,0 +1,471 @@
+//! Intersection, union and difference of sets.
+//!
+//! Each lookup in a large set is likely to be a cache miss. Members are looked up in batches and prefetched, so that
+//! the misses overlap.
+
+use alloc::borrow::Cow;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use smallvec::SmallVec;
+
+use super::collection;
+use super::context::Data;
+use super::error::{CommandError, Outcome};
+use super::long::{self, Values};
+use super::pace::{LOOKUP, Pace};
+use super::set::{BATCH, limits, reply};
+use crate::config::NotifyEvents;
+use crate::resp::Output;
+use crate::store::{Collection, Object};
+use crate::value::hashtable::fetch;
+use crate::value::hll;
+use crate::value::listpack::Entry;
+use crate::value::number::parse_i64;
+use crate::value::set::{Limits, Set};
+
+/// Sets of up to this many members are assumed to be in the CPU cache, and not prefetched.
+const MAX_UNPREFETCHED: usize = 4096;
+
+type Sets<'d> = SmallVec<[Option<&'d Set>; 8]>;
+
+fn is_set(value: &Object) -> bool {
+    matches!(value, Object::Set(_))
+}
+
+fn sets_of<'a>(values: &Values<'a>) -> Sets<'a> {
+    values.iter().map(|value| value.and_then(Set::of)).collect()
+}
+
+/// The keys without those that come again, if they are many. The first is apart: a difference treats it unlike the others.
+pub(super) fn without_repeats<'a, 'b>(keys: &'b [&'a [u8]]) -> Cow<'b, [&'a [u8]]> {
+    const MANY: usize = 32;
+    if keys.len() < MANY {
+        return keys.into();
+    }
+    let mut seen = BTreeSet::new();
+    let others = keys[1..].iter().filter(|key| seen.insert(**key));
+    keys[..1].iter().chain(others).copied().collect()
+}
+
+/// Looks up keys, and has `write` reply from the sets there.
+fn reply_from(
+    d: &mut Data<'_>,
+    keys: &[&[u8]],
+    write: impl AsyncFnOnce(&Sets<'_>, &mut Output, &mut Pace) + 'static,
+) -> Outcome {
+    long::look_up(d, keys, is_set)?;
+    long::reply(d, &without_repeats(keys), async move |values, out, pace| {
+        write(&sets_of(values), out, pace).await;
+        Ok(())
+    })
+}
+
+fn same(a: &Set, b: &Set) -> bool {
+    core::ptr::eq(a, b)
+}
+
+/// Keeps the members of a batch that are in `set` (`inside`), or that are not.
+fn retain(batch: &mut SmallVec<[Entry<'_>; BATCH]>, set: &Set, inside: bool) {
+    if batch.len() > 1 && set.len() > MAX_UNPREFETCHED {
+        fetch(batch.iter().filter_map(|m| set.ahead(&m.text())));
+    }
+    batch.retain(|member| set.contains_entry(*member) == inside);
+}
+
+/// Calls `emit` with the members of `first` that are in all the others (`inside`), or in none of them, until it returns
+/// `false`.
+async fn select<'a>(
+    first: &'a Set,
+    others: &[&Set],
+    inside: bool,
+    pace: &mut Pace,
+    mut emit: impl FnMut(Entry<'a>) -> bool,
+) {
+    let mut members = first.iter();
+    let mut batch: SmallVec<[Entry<'_>; BATCH]> = SmallVec::new();
+    loop {
+        batch.clear();
+        batch.extend(members.by_ref().take(BATCH));
+        if batch.is_empty() {
+            return;
+        }
+        for other in others {
+            pace.spend(batch.len() * LOOKUP / 2).await;
+            retain(&mut batch, other, inside);
+        }
+        for member in batch.drain(..) {
+            if !emit(member) {
+                return;
+            }
+            pace.spend_on(LOOKUP, &member.text()).await;
+        }
+    }
+}
+
+/// Calls `emit` with the members that are in all sets, until it returns `false`.
+async fn intersect<'a>(sets: &Sets<'a>, pace: &mut Pace, emit: impl FnMut(Entry<'a>) -> bool) {
+    let all: Option<SmallVec<[&Set; 8]>> = sets.iter().copied().collect();
+    // A missing key counts as an empty set.
+    let Some(mut all) = all else { return };
+    all.sort_by_key(|set| set.len());
+    let Some((first, others)) = all.split_first() else {
+        return;
+    };
+    let others: SmallVec<[&Set; 8]> = others.iter().copied().filter(|s| !same(s, first)).collect();
+    select(first, &others, true, pace, emit).await;
+}
+
+/// The cheapest way to compute a difference.
+enum Difference<'a> {
+    /// The result is empty.
+    Empty,
+    /// Look up each member of the first set in the others.
+    Select(&'a Set, SmallVec<[&'a Set; 8]>),
+    /// Remove the members of the others from a clone of the first set.
+    Remove(&'a Set, SmallVec<[&'a Set; 8]>),
+}
+
+fn difference<'a>(sets: &Sets<'a>) -> Difference<'a> {
+    let Some((Some(first), others)) = sets.split_first() else {
+        return Difference::Empty;
+    };
+    let mut others: SmallVec<[&Set; 8]> = others.iter().copied().flatten().collect();
+    if others.iter().any(|set| same(set, first)) {
+        return Difference::Empty;
+    }
+    // A lookup ends at the first set that has the member, so expect half of the worst case.
+    let looked_up = first.len().saturating_mul(others.len() + 1) / 2;
+    let removed = others.iter().fold(first.len(), |sum, set| sum + set.len());
+    if looked_up <= removed {
+        others.sort_by_key(|set| core::cmp::Reverse(set.len()));
+        Difference::Select(first, others)
+    } else {
+        Difference::Remove(first, others)
+    }
+}
+
+/// Removes the members of the others.
+async fn without(mut left: Set, others: &[&Set], pace: &mut Pace) -> Set {
+    for member in others.iter().flat_map(|set| set.iter()) {
+        if left.is_empty() {
+            break;
+        }
+        let text = member.text();
+        left.remove(&text);
+        pace.spend_on(LOOKUP, &text).await;
+    }
+    left
+}
+
+/// Adds the members of the sets to `all`, until it has `limit`, if that is not 0.
+async fn unite(mut all: Set, sets: &[&Set], limits: &Limits, limit: usize, pace: &mut Pace) -> Set {
+    if limit == 0 {
+        let members: usize = sets.iter().map(|set| set.len()).sum();
+        pace.announce(members * LOOKUP).await;
+    }
+    for member in sets.iter().flat_map(|set| set.iter()) {
+        all.insert_entry(member, limits);
+        if all.len() == limit {
+            break;
+        }
+        pace.spend_on(LOOKUP, &member.text()).await;
+    }
+    all
+}
+
+/// The sets that exist.
+fn existing<'a>(sets: &Sets<'a>) -> SmallVec<[&'a Set; 8]> {
+    sets.iter().copied().flatten().collect()
+}
+
+async fn reply_set(out: &mut Output, set: &Set, pace: &mut Pace) {
+    out.set(set.len());
+    pace.reply_each(out, set.len(), set.iter(), reply).await;
+}
+
+async fn reply_all(out: &mut Output, members: Vec<Entry<'_>>, pace: &mut Pace) {
+    out.set(members.len());
+    pace.reply_each(out, members.len(), members.into_iter(), reply)
+        .await;
+}
+
+/// Stores what `make` makes of the sets of a command with a destination, or deletes that if the result is empty.
+fn store(
+    d: &mut Data<'_>,
+    args: &[&[u8]],
+    event: &'static str,
+    make: impl AsyncFnOnce(&Sets<'_>, &Limits, &mut Pace) -> Set + 'static,
+) -> Outcome {
+    let limits = limits(d.config, &d.keyspace.store);
+    let built = long::build(
+        d,
+        &without_repeats(&args[2..]),
+        is_set,
+        async move |values, pace| Ok(make(&sets_of(values), &limits, pace).await),
+    )?;
+    let Some(set) = built else {
+        return Ok(());
+    };
+    let key = d.first_key(args[1]);
+    let len = set.len();
+    if len > 0 {
+        collection::put(d, key, set);
+        d.changed(key.bytes);
+        d.notify(NotifyEvents::SET, event, key.bytes);
+    } else {
+        d.clear_destination(key);
+    }
+    d.out.int(len as i64);
+    Ok(())
+}
+
+/// `SINTER key [key …]`. <https://redis.io/commands/sinter/>
+pub fn sinter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    reply_from(d, &args[1..], async |sets, out, pace| {
+        let mut members = Vec::new();
+        let emit = |member| {
+            members.push(member);
+            true
+        };
+        intersect(sets, pace, emit).await;
+        reply_all(out, members, pace).await;
+    })
+}
+
+/// The arguments of SINTERCARD and its like.
+struct Counting<'a, 'b> {
+    keys: &'b [&'a [u8]],
+    /// LIMIT: where to stop counting; 0: never.
+    limit: usize,
+    /// APPROX: an estimate is enough.
+    approximate: bool,
+}
+
+impl<'a, 'b> Counting<'a, 'b> {
+    /// Parses `numkeys key [key …] [LIMIT limit]`, and for SUNIONCARD `[APPROX]`.
+    fn parse(args: &'b [&'a [u8]], may_estimate: bool) -> Result<Counting<'a, 'b>, CommandError> {
+        let count = parse_i64(args[0])
+            .filter(|count| *count > 0)
+            .ok_or(CommandError::fixed("ERR numkeys should be greater than 0"))?;
+        let count = usize::try_from(count).unwrap_or(usize::MAX);
+        let Some((keys, mut rest)) = args[1..].split_at_checked(count) else {
+            return Err(CommandError::fixed(
+                "ERR Number of keys can't be greater than number of args",
+            ));
+        };
+        let (mut limit, mut approximate) = (0, false);
+        while let [word, tail @ ..] = rest {
+            rest = match tail {
+                _ if may_estimate && word.eq_ignore_ascii_case(b"approx") => {
+                    approximate = true;
+                    tail
+                }
+                [arg, tail @ ..] if word.eq_ignore_ascii_case(b"limit") => {
+                    limit = parse_i64(arg)
+                        .and_then(|limit| usize::try_from(limit).ok())
+                        .ok_or(CommandError::fixed("ERR LIMIT can't be negative"))?;
+                    tail
+                }
+                _ => return Err(CommandError::SYNTAX),
+            };
+        }
+        Ok(Counting {
+            keys,
+            limit,
+            approximate,
+        })
+    }
+}
+
+/// The reply for a result of this size, with this LIMIT.
+fn limited(size: usize, limit: usize) -> i64 {
+    match limit {
+        0 => size as i64,
+        limit => size.min(limit) as i64,
+    }
+}
+
+/// `SINTERCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sintercard/>
+pub fn sintercard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    reply_from(d, keys, async move |sets, out, pace| {
+        let mut members = 0;
+        let emit = |_| {
+            members += 1;
+            members != limit
+        };
+        intersect(sets, pace, emit).await;
+        out.int(members as i64);
+    })
+}
+
+/// `SDIFFCARD numkeys key [key …] [LIMIT limit]`. <https://redis.io/commands/sdiffcard/>
+pub fn sdiffcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let Counting { keys, limit, .. } = Counting::parse(&args[1..], false)?;
+    reply_from(d, keys, async move |sets, out, pace| {
+        let mut members = 0;
+        match difference(sets) {
+            Difference::Empty => {}
+            Difference::Select(first, others) => {
+                let emit = |_| {
+                    members += 1;
+                    members != limit
+                };
+                select(first, &others, false, pace, emit).await;
+            }
+            Difference::Remove(first, others) => {
+                let left = without(first.clone(), &others, pace).await;
+                members = left.len();
+                pace.free(left.into_object()).await;
+            }
+        }
+        out.int(limited(members, limit));
+    })
+}
+
+/// `SUNIONCARD numkeys key [key …] [APPROX] [LIMIT limit]`. <https://redis.io/commands/sunioncard/>
+pub fn sunioncard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let Counting {
+        keys,
+        limit,
+        approximate,
+    } = Counting::parse(&args[1..], true)?;
+    let limits = limits(d.config, &d.keyspace.store);
+    reply_from(d, keys, async move |sets, out, pace| {
+        let there = existing(sets);
+        let all: usize = there.iter().map(|set| set.len()).sum();
+        let largest = there.iter().map(|set| set.len()).max().unwrap_or(0);
+        let size = if there.len() < 2 || (limit > 0 && largest >= limit) {
+            largest
+        } else if approximate && all > MIN_ESTIMATED {
+            estimate(&there, pace).await.clamp(largest, all)
+        } else {
+            let seen = unite(
+                Set::new_table(limits.hash_key),
+                &there,
+                &limits,
+                limit,
+                pace,
+            )
+            .await;
+            let size = seen.len();
+            pace.free(seen.into_object()).await;
+            size
+        };
+        out.int(limited(size, limit));
+    })
+}
+
+/// Unions of sets with fewer members altogether are counted exactly, even with APPROX.
+const MIN_ESTIMATED: usize = 4096;
+
+/// The approximate size of a union, with little memory.
+async fn estimate(sets: &[&Set], pace: &mut Pace) -> usize {
+    let mut seen = hll::empty();
+    for member in sets.iter().flat_map(|set| set.iter()) {
+        let text = member.text();
+        // What `empty` returns is valid, and stays so.
+        let _ = hll::add(&mut seen, &text, 0);
+        pace.spend_on(4, &text).await;
+    }
+    hll::forget_count(&mut seen);
+    hll::count(&seen).map_or(0, |count| count as usize)
+}
+
+/// `SINTERSTORE destination key [key …]`. <https://redis.io/commands/sinterstore/>
+pub fn sinterstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    store(d, args, "sinterstore", async |sets, limits, pace| {
+        // As in Redis, the smallest set decides how the result begins. Sets of integers end as intsets all the same.
+        let smallest = sets.iter().flatten().min_by_key(|set| set.len());
+        let mut result = match smallest.and_then(|set| set.as_intset()) {
+            Some(_) => Set::new(),
+            None => Set::new_pack(),
+        };
+        let emit = |member| {
+            result.insert_entry(member, limits);
+            true
+        };
+        intersect(sets, pace, emit).await;
+        result.prefer_intset(limits);
+        result
+    })
+}
+
+/// `SUNION key [key …]`. <https://redis.io/commands/sunion/>
+pub fn sunion(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let limits = limits(d.config, &d.keyspace.store);
+    reply_from(d, &args[1..], async move |sets, out, pace| {
+        let there = existing(sets);
+        if let [only] = there[..] {
+            return reply_set(out, only, pace).await;
+        }
+        let empty = match there.iter().map(|set| set.len()).sum::<usize>() > limits.max_listpack {
+            true => Set::new_table(limits.hash_key),
+            false => Set::new(),
+        };
+        let united = unite(empty, &there, &limits, 0, pace).await;
+        reply_set(out, &united, pace).await;
+        pace.free(united.into_object()).await;
+    })
+}
+
+/// `SUNIONSTORE destination key [key …]`. <https://redis.io/commands/sunionstore/>
+pub fn sunionstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    store(d, args, "sunionstore", async |sets, limits, pace| {
+        unite(Set::new(), &existing(sets), limits, 0, pace).await
+    })
+}
+
+/// `SDIFF key [key …]`. <https://redis.io/commands/sdiff/>
+pub fn sdiff(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    reply_from(d, &args[1..], async |sets, out, pace| {
+        match difference(sets) {
+            Difference::Empty => out.set(0),
+            Difference::Select(first, others) => {
+                let mut members = Vec::new();
+                let emit = |member| {
+                    members.push(member);
+                    true
+                };
+                select(first, &others, false, pace, emit).await;
+                reply_all(out, members, pace).await;
+            }
+            Difference::Remove(first, others) => {
+                // The clone shares what is not changed.
+                let left = without(first.clone(), &others, pace).await;
+                reply_set(out, &left, pace).await;
+                pace.free(left.into_object()).await;
+            }
+        }
+    })
+}
+
+/// `SDIFFSTORE destination key [key …]`. <https://redis.io/commands/sdiffstore/>
+pub fn sdiffstore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    store(
+        d,
+        args,
+        "sdiffstore",
+        async |sets, limits, pace| match difference(sets) {
+            Difference::Empty => Set::new(),
+            Difference::Select(first, others) => {
+                let mut result = Set::new();
+                let emit = |member| {
+                    result.insert_entry(member, limits);
+                    true
+                };
+                select(first, &others, false, pace, emit).await;
+                result
+            }
+            Difference::Remove(first, others) => {
+                // A small set is built anew, which gives its copy the encoding that the limits now ask for.
+                let copy = match first.len() > limits.max_intset.max(limits.max_listpack) {
+                    true => first.clone(),
+                    false => unite(Set::new(), &[first], limits, 0, pace).await,
+                };
+                without(copy, &others, pace).await
+            }
+        },
+    )
+}

@@ -1,0 +1,13 @@
+//! The keys of Reprise's engine, the clients that use them, the commands on them, and their snapshots.
+//!
+//! Programs use `reprise-engine`, which re-exports what they may rely on.
+#![no_std]
+
+extern crate alloc;
+
+pub mod client;
+pub mod data;
+pub mod snapshot;
+pub mod store;
+
+use reprise_base::*;

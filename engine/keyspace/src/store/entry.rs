@@ -1,0 +1,898 @@
+//! An entry: a key and its value in one allocation.
+//!
+//! ```text
+//!  0        3     4      5           6        7          8
+//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
+//! | access | kind| flags| value len | (high) | key len  | deadline | key len | slot   | key | value | item |
+//! | 24 bits| u8  | u8   | u16       |        | u8       | u64?     | u32?    | 0/8/24 |     | bytes | 16?  |
+//! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
+//! ```
+//!
+//! The deadline exists only if the key expires, the 32-bit key length only for keys of 255 bytes or more. The *slot*
+//! depends on the kind: empty for a short string, whose bytes follow the key; an `i64` for an integer; otherwise an
+//! [`Object`]. A key and a value of 16 bytes each take 40 bytes in total. Only strings that memcached's
+//! clients have written have room for an [`ItemMeta`].
+//!
+//! The allocation's size is rounded up to the allocator's size class. So a value that grows a little is overwritten in
+//! place, and accounting matches real memory use.
+#![allow(unsafe_code)]
+
+use crate::value::copy_on_write::make_mut;
+use alloc::alloc::{Layout, alloc, dealloc, handle_alloc_error};
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::marker::PhantomData;
+use core::ops::Deref;
+use core::ptr::{self, NonNull};
+
+use super::item::ItemMeta;
+use crate::value::hash::Hash;
+use crate::value::hashtable::Ahead;
+use crate::value::list::List;
+use crate::value::long_text::LongText;
+use crate::value::mover::Mover;
+use crate::value::set::Set;
+use crate::value::size_class::size_class;
+use crate::value::stream::Stream;
+use crate::value::vector::VectorSet;
+use crate::value::zset::ZSet;
+
+/// A value stored outside of the entry, at least partly: small hashes, sets and sorted sets have one allocation of
+/// their own. Clones share large data.
+#[derive(Clone, Debug)]
+pub enum Object {
+    /// A string too long to be stored inline.
+    Str(LongText),
+    /// A hash.
+    Hash(Hash),
+    /// A set.
+    Set(Set),
+    /// A stream.
+    Stream(Rc<Stream>),
+    /// A sorted set.
+    ZSet(ZSet),
+    /// A list.
+    List(Rc<List>),
+    /// A vector set.
+    Vectors(Rc<VectorSet>),
+}
+
+/// Collection types, which are stored in an [`Object`] and changed in place: the operations that commands need for all
+/// of them.
+pub trait Collection: Clone + Default {
+    /// The collection, if the object has this type.
+    fn of(object: &Object) -> Option<&Self>;
+
+    /// Mutable access. Data shared with a snapshot or a copy is copied first.
+    fn of_mut(object: &mut Object) -> Option<&mut Self>;
+
+    /// Wraps it in an object.
+    fn into_object(self) -> Object;
+
+    /// Whether it has no elements; then its key must be deleted.
+    fn is_empty(&self) -> bool;
+}
+
+macro_rules! collections {
+    ($($variant:ident: $ty:ty, $holds:ident;)*) => {
+        $(impl Collection for $ty {
+            #[inline]
+            fn of(object: &Object) -> Option<&Self> {
+                match object {
+                    Object::$variant(value) => Some(value),
+                    _ => None,
+                }
+            }
+
+            #[inline]
+            fn of_mut(object: &mut Object) -> Option<&mut Self> {
+                match object {
+                    Object::$variant(value) => Some(collections!(@$holds value)),
+                    _ => None,
+                }
+            }
+
+            fn into_object(self) -> Object {
+                Object::$variant(self.into())
+            }
+
+            fn is_empty(&self) -> bool {
+                <$ty>::is_empty(self)
+            }
+        })*
+    };
+    (@itself $value:ident) => { $value };
+    (@counted $value:ident) => { make_mut($value) };
+}
+
+collections! {
+    Hash: Hash, itself;
+    Set: Set, itself;
+    Stream: Stream, counted;
+    ZSet: ZSet, itself;
+    List: List, counted;
+    Vectors: VectorSet, counted;
+}
+
+impl Object {
+    /// Length of a string in bytes, or number of elements or stream entries.
+    #[inline(always)]
+    pub fn len(&self) -> usize {
+        match self {
+            Object::Str(s) => s.len(),
+            Object::Hash(h) => h.len(),
+            Object::Set(s) => s.len(),
+            Object::Stream(s) => s.entries.len() as usize,
+            Object::ZSet(z) => z.len(),
+            Object::List(l) => l.len(),
+            Object::Vectors(v) => v.len(),
+        }
+    }
+
+    /// Whether it is empty.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Heap memory that the object owns.
+    #[inline(always)]
+    pub fn memory(&self) -> usize {
+        match self {
+            Object::Str(s) => s.memory(),
+            Object::Hash(h) => h.memory_bytes(),
+            Object::Set(s) => s.memory_bytes(),
+            Object::Stream(s) => s.memory_bytes() + size_of::<Stream>() + 16,
+            Object::ZSet(z) => z.memory_bytes(),
+            Object::List(l) => l.memory_bytes() + size_of::<List>() + 16,
+            Object::Vectors(v) => v.memory_bytes() + size_of::<VectorSet>() + 16,
+        }
+    }
+
+    /// Its memory if nothing in it were compressed: the time to read all of it depends on this.
+    pub(crate) fn content_bytes(&self) -> usize {
+        match self {
+            Object::List(list) => list.content_bytes(),
+            other => other.memory(),
+        }
+    }
+
+    /// Whether one of two values is a clone of the other, and neither has changed since. Large ones share their
+    /// root until they change; short strings, small sets and sorted sets are compared. If it cannot be told, the answer is no.
+    pub(crate) fn is_clone_of(&self, other: &Object) -> bool {
+        match (self, other) {
+            (Object::Hash(a), Object::Hash(b)) => {
+                let tables = a.as_table().zip(b.as_table());
+                a.timed_len() + b.timed_len() == 0 && tables.is_some_and(|(a, b)| a.is_clone_of(b))
+            }
+            (Object::Set(a), Object::Set(b)) => match (a.as_table(), b.as_table()) {
+                (None, None) => a.iter().eq(b.iter()),
+                (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
+            },
+            (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
+            (Object::Str(a), Object::Str(b)) => {
+                core::ptr::eq(&a[..], &b[..]) || a.len() <= INLINE_MAX && a[..] == b[..]
+            }
+            (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
+            (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
+            _ => false,
+        }
+    }
+
+    /// Prepares a prefetch for the lookup of `element`, if that is worthwhile.
+    #[inline]
+    pub fn ahead(&self, element: &[u8]) -> Option<Ahead<'_>> {
+        match self {
+            Object::Hash(hash) => hash.ahead(element),
+            Object::Set(set) => set.ahead(element),
+            _ => None,
+        }
+    }
+
+    /// Frees about `budget` elements of a deleted value. Returns true once everything is freed or only other owners are
+    /// left.
+    pub fn free_some(&mut self, budget: usize) -> bool {
+        match self {
+            Object::Str(_) => true,
+            Object::Hash(h) => h.free_step(budget),
+            Object::Set(s) => s.free_step(budget),
+            Object::Stream(s) => Rc::get_mut(s).is_none_or(|s| s.free_step(budget)),
+            Object::ZSet(z) => z.free_step(budget),
+            Object::List(l) => Rc::get_mut(l).is_none_or(|l| l.free_step(budget)),
+            Object::Vectors(v) => Rc::get_mut(v).is_none_or(|v| v.free_step(budget)),
+        }
+    }
+}
+
+/// A borrowed value.
+#[derive(Clone, Copy, Debug)]
+pub enum ValueRef<'a> {
+    /// A short string.
+    Inline(&'a [u8]),
+    /// A string in the canonical form of a 64-bit integer.
+    Int(i64),
+    /// Any other value.
+    Object(&'a Object),
+}
+
+/// A value to be stored in an entry.
+#[derive(Clone, Debug)]
+pub enum Value<'a> {
+    /// String bytes; their length decides whether they are stored inline.
+    Bytes(&'a [u8]),
+    /// A string in the canonical form of an integer.
+    Int(i64),
+    /// Any other value.
+    Object(Object),
+}
+
+/// Maximum length of inline strings, in bytes.
+pub const INLINE_MAX: usize = 512;
+
+const KIND_INLINE: u8 = 0;
+const KIND_INT: u8 = 1;
+const KIND_OBJECT: u8 = 2;
+
+const FLAG_DEADLINE: u8 = 1;
+const FLAG_LONG_KEY: u8 = 2;
+const FLAG_MARK: u8 = 4;
+const FLAG_RAW: u8 = 8;
+/// There is room for an [`ItemMeta`]. The bit's value is the size of that room.
+const FLAG_ITEM_ROOM: u8 = 16;
+/// One is there.
+const FLAG_ITEM: u8 = 32;
+
+const _: () = assert!(size_of::<ItemMeta>() == FLAG_ITEM_ROOM as usize);
+
+const HEADER: usize = 8;
+
+#[repr(C, align(8))]
+struct Header {
+    access: [u8; 3],
+    kind: u8,
+    flags: u8,
+    value_len: [u8; 2],
+    key_len: u8,
+}
+
+/// An owned entry.
+///
+/// Invariant: the pointer owns an allocation of [`size_class`]`(total)` bytes, aligned to 8, that begins with an
+/// initialised [`Header`], followed by the initialised parts that the header announces. The `Entry` also owns the
+/// object in it.
+pub struct Entry(NonNull<Header>);
+
+#[inline]
+const fn slot_size(kind: u8) -> usize {
+    // Without a branch.
+    (kind | kind >> 1) as usize * 8
+}
+
+const _: () = assert!(
+    slot_size(KIND_INLINE) == 0
+        && slot_size(KIND_INT) == 8
+        && slot_size(KIND_OBJECT) == size_of::<Object>()
+);
+
+const _: () = assert!(
+    size_of::<Header>() == HEADER && size_of::<Object>() == 24 && align_of::<Object>() == 8
+);
+
+impl Entry {
+    /// Allocates an entry.
+    pub fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
+        Entry::with_flags(key, value, deadline, access, 0)
+    }
+
+    /// Allocates an entry that has these flags besides those that follow from its content. Not [`FLAG_ITEM`].
+    #[inline]
+    fn with_flags(
+        key: &[u8],
+        value: Value<'_>,
+        deadline: Option<u64>,
+        access: u32,
+        mut flags: u8,
+    ) -> Entry {
+        let (kind, bytes): (u8, &[u8]) = match &value {
+            Value::Bytes(b) if b.len() <= INLINE_MAX => (KIND_INLINE, b),
+            Value::Int(_) => (KIND_INT, &[]),
+            _ => (KIND_OBJECT, &[]),
+        };
+        let long_key = key.len() >= 255;
+        let mut slot_at = HEADER;
+        if deadline.is_some() {
+            flags |= FLAG_DEADLINE;
+            slot_at += 8;
+        }
+        if long_key {
+            flags |= FLAG_LONG_KEY;
+            slot_at += 8;
+        }
+        let key_at = slot_at + slot_size(kind);
+        let total =
+            size_class(key_at + key.len() + bytes.len() + usize::from(flags & FLAG_ITEM_ROOM));
+        let layout = layout(total);
+        // SAFETY: `total` is at least the header's 8 bytes.
+        let raw = unsafe { alloc(layout) };
+        let Some(at) = NonNull::new(raw) else {
+            handle_alloc_error(layout)
+        };
+        // The table stores 16 bits of hash above the address.
+        assert!(
+            raw.addr() >> 48 == 0,
+            "an allocation beyond 48 bits of address"
+        );
+        let header = Header {
+            access: [access as u8, (access >> 8) as u8, (access >> 16) as u8],
+            kind,
+            flags,
+            value_len: (bytes.len() as u16).to_le_bytes(),
+            key_len: if long_key { 255 } else { key.len() as u8 },
+        };
+        // SAFETY: all writes lie inside the `total` bytes just allocated (sizes summed above) at
+        // offsets that are multiples of 8 where the type needs it.
+        unsafe {
+            at.cast::<Header>().write(header);
+            if let Some(deadline) = deadline {
+                at.add(HEADER).cast::<u64>().write(deadline);
+            }
+            if long_key {
+                at.add(slot_at - 8).cast::<u64>().write(key.len() as u64);
+            }
+            match value {
+                Value::Bytes(b) if b.len() <= INLINE_MAX => {}
+                Value::Bytes(b) => {
+                    at.add(slot_at)
+                        .cast::<Object>()
+                        .write(Object::Str(b.to_vec().into()));
+                }
+                Value::Int(n) => at.add(slot_at).cast::<i64>().write(n),
+                Value::Object(o) => at.add(slot_at).cast::<Object>().write(o),
+            }
+            ptr::copy_nonoverlapping(key.as_ptr(), at.add(key_at).as_ptr(), key.len());
+            ptr::copy_nonoverlapping(
+                bytes.as_ptr(),
+                at.add(key_at + key.len()).as_ptr(),
+                bytes.len(),
+            );
+        }
+        Entry(at.cast())
+    }
+
+    /// Passes ownership of the allocation to the caller (the table) as a raw pointer.
+    #[inline]
+    pub(super) fn into_raw(self) -> *mut u8 {
+        let raw = self.0.as_ptr().cast();
+        core::mem::forget(self);
+        raw
+    }
+
+    /// Takes ownership back from a raw pointer.
+    ///
+    /// # Safety
+    /// `raw` came from [`Entry::into_raw`], and its ownership is taken only once.
+    #[inline]
+    pub(super) unsafe fn from_raw(raw: *mut u8) -> Entry {
+        // SAFETY: into_raw never gives a null pointer.
+        Entry(unsafe { NonNull::new_unchecked(raw.cast()) })
+    }
+
+    /// The same entry in a new allocation.
+    pub(super) fn moved(self) -> Entry {
+        let layout = layout(self.view().size());
+        // SAFETY: an entry is never empty.
+        let Some(new) = NonNull::new(unsafe { alloc(layout) }) else {
+            handle_alloc_error(layout)
+        };
+        assert!(
+            new.addr().get() >> 48 == 0,
+            "an allocation beyond 48 bits of address"
+        );
+        let old = self.into_raw();
+        // SAFETY: both blocks have this layout. Nothing points into an entry, so its bytes can be moved; the old block is
+        // freed without dropping the object, which the new one owns.
+        unsafe {
+            ptr::copy_nonoverlapping(old, new.as_ptr(), layout.size());
+            dealloc(old, layout);
+        }
+        Entry(new.cast())
+    }
+
+    /// Shared access to the entry.
+    #[inline]
+    pub fn view(&self) -> EntryRef<'_> {
+        EntryRef(self.0, PhantomData)
+    }
+
+    /// Exclusive access to the entry.
+    #[inline]
+    pub fn view_mut(&mut self) -> EntryMut<'_> {
+        EntryMut(EntryRef(self.0, PhantomData))
+    }
+
+    /// Moves the value and metadata out of the entry; short strings are copied.
+    pub fn into_parts(self) -> Parts {
+        self.view().to_parts()
+    }
+}
+
+/// An entry's value and metadata, without its key.
+#[derive(Clone, Debug)]
+pub struct Parts {
+    /// The value.
+    pub value: OwnedValue,
+    /// The key's expiry in Unix milliseconds.
+    pub deadline: Option<u64>,
+    /// The LRU time or LFU counter.
+    pub access: u32,
+    /// See [`EntryRef::is_raw`].
+    pub raw: bool,
+    /// See [`EntryRef::item`].
+    pub item: Option<ItemMeta>,
+}
+
+/// A reference to an entry that lives at least for `'a`.
+#[derive(Clone, Copy)]
+pub struct EntryRef<'a>(NonNull<Header>, PhantomData<&'a Header>);
+
+/// Exclusive access to an entry, for changes in place.
+pub struct EntryMut<'a>(EntryRef<'a>);
+
+impl<'a> Deref for EntryMut<'a> {
+    type Target = EntryRef<'a>;
+
+    fn deref(&self) -> &EntryRef<'a> {
+        &self.0
+    }
+}
+
+impl<'a> EntryRef<'a> {
+    /// Creates a reference to an entry owned by the table.
+    ///
+    /// # Safety
+    /// `raw` came from [`Entry::into_raw`]; the entry is neither freed nor written during `'a`.
+    #[inline]
+    pub(super) unsafe fn from_raw(raw: *mut u8) -> EntryRef<'a> {
+        // SAFETY: into_raw never gives a null pointer.
+        EntryRef(unsafe { NonNull::new_unchecked(raw.cast()) }, PhantomData)
+    }
+
+    #[inline]
+    fn header(self) -> &'a Header {
+        // SAFETY: the invariant.
+        unsafe { self.0.as_ref() }
+    }
+
+    #[inline]
+    fn at(self, offset: usize) -> *mut u8 {
+        self.0.as_ptr().cast::<u8>().wrapping_add(offset)
+    }
+
+    #[inline]
+    fn slot_at(self) -> usize {
+        let flags = self.header().flags;
+        HEADER
+            + usize::from(flags & FLAG_DEADLINE != 0) * 8
+            + usize::from(flags & FLAG_LONG_KEY != 0) * 8
+    }
+
+    #[inline]
+    fn key_at(self) -> usize {
+        self.slot_at() + slot_size(self.header().kind)
+    }
+
+    #[inline]
+    fn key_len(self) -> usize {
+        let header = self.header();
+        if header.flags & FLAG_LONG_KEY == 0 {
+            return usize::from(header.key_len);
+        }
+        // SAFETY: the flag says that the length is there, before the slot.
+        unsafe { self.at(self.slot_at() - 8).cast::<u64>().read() as usize }
+    }
+
+    #[inline]
+    fn value_len(self) -> usize {
+        usize::from(u16::from_le_bytes(self.header().value_len))
+    }
+
+    /// The key.
+    #[inline(always)]
+    pub fn key(self) -> &'a [u8] {
+        // SAFETY: the invariant: `key_len` bytes at `key_at` are initialised.
+        unsafe { core::slice::from_raw_parts(self.at(self.key_at()), self.key_len()) }
+    }
+
+    /// The value.
+    #[inline]
+    pub fn value(self) -> ValueRef<'a> {
+        // SAFETY: the invariant: what the kind announces is there.
+        unsafe {
+            match self.header().kind {
+                KIND_INLINE => {
+                    let at = self.at(self.key_at() + self.key_len());
+                    ValueRef::Inline(core::slice::from_raw_parts(at, self.value_len()))
+                }
+                KIND_INT => ValueRef::Int(self.at(self.slot_at()).cast::<i64>().read()),
+                _ => ValueRef::Object(&*self.at(self.slot_at()).cast::<Object>()),
+            }
+        }
+    }
+
+    /// The key's expiry in Unix milliseconds.
+    #[inline]
+    pub fn deadline(self) -> Option<u64> {
+        if self.header().flags & FLAG_DEADLINE == 0 {
+            return None;
+        }
+        // SAFETY: the flag says that it is there, right after the header.
+        Some(unsafe { self.at(HEADER).cast::<u64>().read() })
+    }
+
+    /// The access clock for eviction: 24 bits of LRU time or LFU data.
+    #[inline]
+    pub fn access(self) -> u32 {
+        let a = self.header().access;
+        u32::from_le_bytes([a[0], a[1], a[2], 0])
+    }
+
+    /// The snapshot's mark: the entry was already saved, or is newer than the snapshot.
+    #[inline]
+    pub fn marked(self) -> bool {
+        self.header().flags & FLAG_MARK != 0
+    }
+
+    /// Whether a short string has the encoding `raw`, because a command like APPEND, SETRANGE or BITOP wrote it.
+    pub fn is_raw(self) -> bool {
+        self.header().flags & FLAG_RAW != 0
+    }
+
+    #[inline]
+    fn item_at(self) -> usize {
+        self.key_at() + self.key_len() + self.value_len()
+    }
+
+    #[inline]
+    fn item_room(self) -> usize {
+        usize::from(self.header().flags & FLAG_ITEM_ROOM)
+    }
+
+    /// What memcached keeps with the value, if its protocol wrote that.
+    #[inline]
+    pub fn item(self) -> Option<ItemMeta> {
+        let is_there = self.header().flags & FLAG_ITEM != 0;
+        // SAFETY: the flag is set only by `overwrite_item`, and cleared when the value's length changes.
+        is_there.then(|| unsafe { self.at(self.item_at()).cast::<ItemMeta>().read_unaligned() })
+    }
+
+    /// The address of the entry's own allocation.
+    pub(super) fn address(self) -> *const u8 {
+        self.at(0)
+    }
+
+    /// Size of the entry's own allocation.
+    #[inline]
+    pub fn size(self) -> usize {
+        size_class(self.item_at() + self.item_room())
+    }
+
+    /// Memory of the entry and everything it owns.
+    #[inline]
+    pub fn memory(self) -> usize {
+        match self.value() {
+            ValueRef::Object(o) => self.size() + o.memory(),
+            _ => self.size(),
+        }
+    }
+
+    /// Copies the value and metadata; objects are shared.
+    pub fn to_parts(self) -> Parts {
+        Parts {
+            value: self.value().to_owned(),
+            deadline: self.deadline(),
+            access: self.access(),
+            raw: self.is_raw(),
+            item: self.item(),
+        }
+    }
+
+    /// A copy with another expiry and metadata; objects are shared.
+    pub(super) fn rebuilt(self, deadline: Option<u64>, item: Option<ItemMeta>) -> Entry {
+        let value = match self.value() {
+            ValueRef::Inline(bytes) => Value::Bytes(bytes),
+            ValueRef::Int(n) => Value::Int(n),
+            ValueRef::Object(object) => Value::Object(object.clone()),
+        };
+        let room = if item.is_some() { FLAG_ITEM_ROOM } else { 0 };
+        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW) | room;
+        let mut entry = Entry::with_flags(self.key(), value, deadline, self.access(), flags);
+        if let Some(item) = item {
+            entry.view_mut().overwrite_item(item);
+        }
+        entry
+    }
+}
+
+impl<'a> EntryMut<'a> {
+    /// Creates exclusive access to an entry owned by the table.
+    ///
+    /// # Safety
+    /// `raw` came from [`Entry::into_raw`]; nothing else accesses the entry during `'a`.
+    #[inline]
+    pub(super) unsafe fn from_raw(raw: *mut u8) -> EntryMut<'a> {
+        // SAFETY: as required of our caller.
+        EntryMut(unsafe { EntryRef::from_raw(raw) })
+    }
+
+    #[inline]
+    fn header_mut(&mut self) -> &mut Header {
+        // SAFETY: the invariant, and `&mut self`.
+        unsafe { self.0.0.as_mut() }
+    }
+
+    /// Mutable access to the value if it is an object. It loses its [`ItemMeta`].
+    #[inline]
+    pub fn object_mut(&mut self) -> Option<&mut Object> {
+        if self.header().kind != KIND_OBJECT {
+            return None;
+        }
+        self.header_mut().flags &= !FLAG_ITEM;
+        // SAFETY: the kind says that an object is there; `&mut self` makes the access unique.
+        Some(unsafe { &mut *self.at(self.slot_at()).cast::<Object>() })
+    }
+
+    /// Moves the blocks of the value, or of its part that begins at `from`; returns where the next part begins.
+    pub(super) fn defrag_value(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        if self.header().kind != KIND_OBJECT {
+            return None;
+        }
+        // SAFETY: as in `object_mut`.
+        match unsafe { &mut *self.at(self.slot_at()).cast::<Object>() } {
+            Object::Hash(hash) => hash.defrag(from, mover),
+            Object::List(list) => mover.move_counted(list)?.defrag(from, mover),
+            Object::Set(set) => set.defrag(from, mover),
+            Object::ZSet(set) => set.defrag(from, mover),
+            Object::Str(text) => {
+                text.defrag(mover);
+                None
+            }
+            Object::Stream(_) | Object::Vectors(_) => None,
+        }
+    }
+
+    /// Overwrites the value in place if kind and size class allow it; otherwise returns false and changes nothing.
+    /// The new value has no [`ItemMeta`].
+    #[inline]
+    pub fn overwrite(&mut self, value: &Value<'_>) -> bool {
+        match *value {
+            Value::Bytes(b) if self.header().kind == KIND_INLINE && b.len() <= INLINE_MAX => {
+                let value_at = self.key_at() + self.key_len();
+                let others = value_at + self.item_room();
+                if size_class(others + b.len()) != size_class(others + self.value_len()) {
+                    return false;
+                }
+                // SAFETY: the new value ends inside the allocation, whose size is the class; `b`
+                // cannot overlap it, as `self` is borrowed uniquely.
+                unsafe { ptr::copy_nonoverlapping(b.as_ptr(), self.at(value_at), b.len()) };
+                let header = self.header_mut();
+                header.value_len = (b.len() as u16).to_le_bytes();
+                header.flags &= !(FLAG_RAW | FLAG_ITEM);
+                true
+            }
+            Value::Int(n) if self.header().kind == KIND_INT => {
+                // SAFETY: the kind says that the slot is an i64.
+                unsafe { self.at(self.slot_at()).cast::<i64>().write(n) };
+                self.header_mut().flags &= !FLAG_ITEM;
+                true
+            }
+            _ => false,
+        }
+    }
+
+    /// Overwrites the expiry in place; returns false if only the old or the new state has one.
+    pub fn overwrite_deadline(&mut self, deadline: Option<u64>) -> bool {
+        match (deadline, self.deadline()) {
+            (Some(new), Some(_)) => {
+                // SAFETY: the flag says that it is there.
+                unsafe { self.at(HEADER).cast::<u64>().write(new) };
+                true
+            }
+            (None, None) => true,
+            _ => false,
+        }
+    }
+
+    /// Sets the metadata in place; returns false if there is no room for it.
+    pub(super) fn overwrite_item(&mut self, item: ItemMeta) -> bool {
+        if self.item_room() == 0 {
+            return false;
+        }
+        // SAFETY: the room is a part of the allocation, right after the value.
+        unsafe {
+            self.at(self.item_at())
+                .cast::<ItemMeta>()
+                .write_unaligned(item)
+        };
+        self.header_mut().flags |= FLAG_ITEM;
+        true
+    }
+
+    /// Sets the access clock.
+    #[inline]
+    pub fn touch(&mut self, access: u32) {
+        let [a, b, c, _] = access.to_le_bytes();
+        self.header_mut().access = [a, b, c];
+    }
+
+    /// Sets or clears the mark.
+    #[inline]
+    pub fn mark(&mut self, on: bool) {
+        let flags = &mut self.header_mut().flags;
+        *flags = if on {
+            *flags | FLAG_MARK
+        } else {
+            *flags & !FLAG_MARK
+        };
+    }
+
+    /// Marks a short string as having the encoding `raw`.
+    pub fn set_raw(&mut self) {
+        self.header_mut().flags |= FLAG_RAW;
+    }
+}
+
+/// A value that is not part of an entry.
+#[derive(Clone, Debug)]
+pub enum OwnedValue {
+    /// String bytes.
+    Bytes(Vec<u8>),
+    /// A string in the canonical form of an integer.
+    Int(i64),
+    /// Any other value.
+    Object(Object),
+}
+
+impl From<Object> for OwnedValue {
+    fn from(object: Object) -> OwnedValue {
+        OwnedValue::Object(object)
+    }
+}
+
+impl OwnedValue {
+    /// Borrows the value. Long bytes are shown as inline, although an entry would store them as an object.
+    pub fn view(&self) -> ValueRef<'_> {
+        match self {
+            OwnedValue::Bytes(b) => ValueRef::Inline(b),
+            OwnedValue::Int(n) => ValueRef::Int(*n),
+            OwnedValue::Object(o) => ValueRef::Object(o),
+        }
+    }
+
+    /// The value in the form for storing it in an entry.
+    pub fn as_value(&self) -> Value<'_> {
+        match self {
+            OwnedValue::Bytes(b) => Value::Bytes(b),
+            OwnedValue::Int(n) => Value::Int(*n),
+            OwnedValue::Object(o) => Value::Object(o.clone()),
+        }
+    }
+}
+
+impl ValueRef<'_> {
+    /// The type's name in replies of TYPE.
+    pub fn type_name(self) -> &'static str {
+        match self {
+            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => "string",
+            ValueRef::Object(Object::Hash(_)) => "hash",
+            ValueRef::Object(Object::Set(_)) => "set",
+            ValueRef::Object(Object::Stream(_)) => "stream",
+            ValueRef::Object(Object::ZSet(_)) => "zset",
+            ValueRef::Object(Object::List(_)) => "list",
+            ValueRef::Object(Object::Vectors(_)) => "vectorset",
+        }
+    }
+
+    /// The earliest expiry of a hash field, in Unix milliseconds.
+    #[inline]
+    pub fn next_time(self) -> Option<u64> {
+        match self {
+            ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
+            _ => None,
+        }
+    }
+
+    /// An independent copy; objects are shared.
+    pub fn to_owned(self) -> OwnedValue {
+        match self {
+            ValueRef::Inline(b) => OwnedValue::Bytes(b.to_vec()),
+            ValueRef::Int(n) => OwnedValue::Int(n),
+            ValueRef::Object(o) => OwnedValue::Object(o.clone()),
+        }
+    }
+}
+
+impl Drop for Entry {
+    fn drop(&mut self) {
+        let size = self.view().size();
+        // SAFETY: the invariant: the object, if there is one, is initialised and ours; the
+        // allocation was made with this layout.
+        unsafe {
+            let view = self.view();
+            if view.header().kind == KIND_OBJECT {
+                ptr::drop_in_place(view.at(view.slot_at()).cast::<Object>());
+            }
+            dealloc(self.0.as_ptr().cast(), layout(size));
+        }
+    }
+}
+
+impl core::fmt::Debug for EntryRef<'_> {
+    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
+        f.debug_struct("EntryRef")
+            .field("key", &self.key())
+            .field("value", &self.value())
+            .finish()
+    }
+}
+
+fn layout(size: usize) -> Layout {
+    // Invariant: a key and an inline value are far below isize::MAX.
+    Layout::from_size_align(size, 8).expect("an entry's size fits the address space")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::vec;
+
+    #[test]
+    fn entries_return_what_was_stored() {
+        for key_len in [0, 1, 16, 254, 255, 256, 70_000] {
+            for value_len in [0, 1, 16, 44, INLINE_MAX, INLINE_MAX + 1, 100_000] {
+                for deadline in [None, Some(1234)] {
+                    let (key, value) = (vec![7u8; key_len], vec![9u8; value_len]);
+                    let mut e = Entry::new(&key, Value::Bytes(&value), deadline, 0xABCDEF);
+                    let mut e = e.view_mut();
+                    assert_eq!(e.key(), key);
+                    match e.value() {
+                        ValueRef::Inline(b) => assert_eq!(b, value),
+                        ValueRef::Object(Object::Str(s)) => assert_eq!(**s, value),
+                        other => panic!("{other:?}"),
+                    }
+                    assert_eq!(
+                        (e.deadline(), e.access(), e.marked()),
+                        (deadline, 0xABCDEF, false)
+                    );
+                    e.mark(true);
+                    e.touch(5);
+                    assert_eq!((e.access(), e.marked(), e.key()), (5, true, &key[..]));
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn sixteen_byte_key_and_value_take_forty_bytes() {
+        assert_eq!(
+            Entry::new(&[0; 16], Value::Bytes(&[0; 16]), None, 0)
+                .view()
+                .size(),
+            40
+        );
+        assert_eq!(
+            Entry::new(&[0; 16], Value::Int(7), None, 0).view().size(),
+            32
+        );
+    }
+
+    #[test]
+    fn values_are_overwritten_in_place_within_their_size_class() {
+        let mut e = Entry::new(b"key", Value::Bytes(b"12345"), Some(3), 0);
+        let mut e = e.view_mut();
+        let size = e.size();
+        assert!(e.overwrite(&Value::Bytes(b"1")));
+        assert!(matches!(e.value(), ValueRef::Inline(b"1")));
+        assert!(!e.overwrite(&Value::Bytes(&[0; 64])) && !e.overwrite(&Value::Int(1)));
+        assert!(e.size() <= size && e.overwrite_deadline(Some(9)) && !e.overwrite_deadline(None));
+        assert_eq!(e.deadline(), Some(9));
+    }
+}

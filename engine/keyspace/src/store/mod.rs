@@ -1,0 +1,33 @@
+//! Databases: the hash table, entries, expiry, eviction, memory accounting.
+
+mod database;
+mod databases;
+mod defrag;
+mod due;
+mod entry;
+mod garbage;
+mod item;
+mod key;
+mod listing;
+mod old_values;
+mod operations;
+mod sizes;
+mod slots;
+mod snapshot;
+mod table;
+
+pub use database::{DEADLINE_BYTES, Database};
+pub use defrag::Pass;
+pub use entry::{
+    Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
+};
+pub use item::ItemMeta;
+pub use key::{Hasher, Key};
+pub(crate) use listing::{ListingId, Page};
+pub(crate) use old_values::{Found, KeyPattern, OldValues};
+pub use operations::{Deadline, Store};
+pub use sizes::Sizes;
+pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
+pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
+pub use table::{Located, same_key};
+pub use table::{POSITION_ZEROS, Place, Table};

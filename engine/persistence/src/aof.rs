@@ -1,0 +1,552 @@
+//! The append-only file: a set of files, listed by a [`Manifest`], that together log every write.
+//!
+//! ```text
+//!                          prepare     begin_rewrite(at)                     end of the snapshot
+//!  increment n ───────────────┼───────────────┤ drain, sync                            │
+//!  make n+1, manifest(base, n, n+1) ─────────▶├─────────── increment n+1 ──────────────┼────────────────▶
+//!                         snapshot as of `at` ├── temp base ── sync ──┤ rename, manifest(new base, n+1) │ delete old
+//! ```
+//!
+//! The next increment is created before the rewrite begins, so new writes wait only for the last sync of the old one.
+//!
+//! # Durability by `appendfsync` policy
+//!
+//! * `always`: [`Aof::durable`] is the synced offset; replies to later writes are held. A failed write or sync ends
+//!   the process, since clients were promised durability. (A checksum written on its own promises nothing: if it
+//!   fails it is retried, as under the other policies.)
+//! * `everysec`: replies are held until the kernel has the write, so that they survive the end of the process. A sync is
+//!   sent at most a second after the first byte that needs it, even if no more writes come.
+//! * `no`: the same, but the kernel decides when to sync.
+//!
+//! What happens when the disk fails: see `policy`.
+
+mod chains;
+mod power;
+mod rewrite;
+mod steps;
+
+pub(super) use steps::manifest_requests;
+
+use super::aof_sum::{self, RunningChecksum};
+use super::appender::{Appender, Conditions, Verdict};
+use super::chain::Chain;
+use super::manifest::Manifest;
+use super::outbox::{Action, Outbox};
+use super::stream::{Stream, StreamWait};
+use super::{Fsync, Settings, file, lock};
+use alloc::collections::BTreeSet;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
+use reprise_base::journal::Journal;
+use steps::{Purpose, Step, manifest_steps};
+
+/// Which part of the append-only file a disk answer belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Wait {
+    Write(FileId),
+    Sync(FileId),
+    Truncate(FileId),
+    Chain,
+    Base(StreamWait),
+}
+
+/// Whether the append-only file is on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum State {
+    Off,
+    /// On, but the data set is still loading: no file is open.
+    Starting,
+    /// Switched on, but no complete base exists yet: the first rewrite is pending or running.
+    Waiting,
+    On,
+    /// Switched off, but the last bytes are not durable yet.
+    Closing,
+}
+
+/// Progress of a flush before a shutdown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FlushState {
+    /// Wait for more disk answers.
+    Pending,
+    /// Everything is durable, or there is no append-only file.
+    Done,
+    /// It cannot be made durable now: the disk has failed, or the first base is not complete.
+    Failed,
+}
+
+/// An increment created in advance, see [`Aof::prepared`].
+#[derive(Debug)]
+struct PreparedIncrement {
+    file: FileId,
+    path: String,
+}
+
+#[derive(Debug)]
+struct Rewrite {
+    at: u64,
+    /// The journal's selected database at `at`.
+    db: Option<u32>,
+    started_ms: u64,
+    /// The base being written; `None` once it is complete.
+    base: Option<Stream>,
+    base_path: String,
+    base_len: u64,
+    /// For a base made of commands: the checksum of the bytes since the last checksum note.
+    commands: Option<RunningChecksum>,
+    stage: Stage,
+    /// Why writing the base failed; the rewrite is aborted when the current chain ends.
+    base_error: Option<String>,
+    /// For a first base: up to where the journal had been replied to when it was complete.
+    replied_to: Option<u64>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Stage {
+    /// The old increment gets its last bytes and is synced.
+    Drain,
+    /// The new increment is being created.
+    Rotate,
+    /// The new increment is in use; the base is being written.
+    Base,
+    /// The manifest is being switched to the new base.
+    Switch,
+}
+
+/// File sizes in bytes, as found by loading.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Sizes {
+    /// All files that hold data.
+    pub total: u64,
+    pub base: u64,
+    /// The last increment.
+    pub last: u64,
+    /// The last increment's sequence number and length.
+    pub newest: Option<(u64, u64)>,
+    /// The same for the nearest non-empty increment before it.
+    pub before_last: Option<(u64, u64)>,
+    /// The manifest on disk still lists increments that are history now.
+    pub manifest_is_old: bool,
+}
+
+/// Counters and times for INFO.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Figures {
+    pub rewrites: u64,
+    pub consecutive_failures: u64,
+    pub last_rewrite_ms: Option<u64>,
+    pub last_rewrite_failed: bool,
+    pub delayed_syncs: u64,
+    /// Size in bytes after the last rewrite, or of the base at the start.
+    pub base_size: u64,
+}
+
+#[derive(Debug)]
+pub(super) struct Aof {
+    pub state: State,
+    pub manifest: Manifest,
+    /// Names of increments that an interrupted or failed switch has left, and the manifest did not list.
+    pub strays: BTreeSet<String>,
+    /// Files that a rewrite has replaced are not deleted.
+    pub keeps_history: bool,
+    pub figures: Figures,
+    pub scheduled: bool,
+    /// The database in which the loaded replication history goes on. A primary that continues it sends no SELECT, so an
+    /// increment begins with this one if the journal knows of none.
+    pub inherited_db: Option<u32>,
+    appender: Option<Appender>,
+    chain: Option<(Purpose, Chain<Step>)>,
+    /// A chain whose directory sync failed and must be retried.
+    retry: Option<(u64, Purpose)>,
+    rewrite: Option<Rewrite>,
+    /// The next rewrite's increment: empty, open, and already in the manifest.
+    prepared: Option<PreparedIncrement>,
+    /// The data was loaded from a snapshot file, and the first base must still be written from it.
+    first_base_from_snapshot: bool,
+    /// The last first base was needed because the data was replaced, not because the file was switched on.
+    pub was_rebased: bool,
+    /// The start of the current rewrite was already logged, while its increment was being created.
+    start_logged: bool,
+    streams: u32,
+    dir_made: bool,
+    /// The append-only file is locked, or locking is not possible here.
+    pub locked: bool,
+    /// A CONFIG SET waits for the lock.
+    lock_requested: bool,
+    /// Why the lock for a CONFIG SET could not be taken.
+    pub lock_refusal: Option<String>,
+    /// Total size of all files except the current increment.
+    settled_bytes: u64,
+    /// A sync failed in an older increment that still holds needed data.
+    old_sync_error: Option<String>,
+    dir_error: Option<String>,
+    /// Why the last attempt at a first base for replaced data failed; before the first one, the error of the old file.
+    first_base_error: Option<String>,
+    /// The journal's sealed end at the last pump.
+    sealed: u64,
+    durable: u64,
+    flush_to: Option<u64>,
+    /// Up to here the journal is to be synced without delay.
+    pub urgent_to: u64,
+    /// The last backoff before a rewrite: in minutes, or in seconds while writes are refused.
+    backoff_steps: u64,
+    pub backoff_since_ms: Option<u64>,
+}
+
+impl Aof {
+    /// What is durable was written, what was written is in the journal, and what was not can still be read there.
+    pub fn invariants(&self, journal: &Journal) {
+        if let Some(appender) = &self.appender {
+            assert!(appender.synced <= appender.written && appender.synced_len <= appender.len);
+            assert!((journal.start()..=journal.sealed()).contains(&appender.written));
+        }
+    }
+
+    pub fn new(enabled: bool) -> Aof {
+        Aof {
+            state: if enabled { State::Starting } else { State::Off },
+            manifest: Manifest::default(),
+            strays: BTreeSet::new(),
+            keeps_history: false,
+            figures: Figures::default(),
+            scheduled: false,
+            inherited_db: None,
+            appender: None,
+            chain: None,
+            retry: None,
+            rewrite: None,
+            prepared: None,
+            first_base_from_snapshot: false,
+            was_rebased: false,
+            start_logged: false,
+            streams: 0,
+            dir_made: false,
+            locked: false,
+            lock_requested: false,
+            lock_refusal: None,
+            settled_bytes: 0,
+            old_sync_error: None,
+            dir_error: None,
+            first_base_error: None,
+            sealed: 0,
+            durable: 0,
+            flush_to: None,
+            urgent_to: 0,
+            backoff_steps: 0,
+            backoff_since_ms: None,
+        }
+    }
+
+    // ---- state
+
+    pub fn rewriting(&self) -> bool {
+        self.rewrite.is_some() || self.preparing()
+    }
+
+    /// Whether the increment for a rewrite is being made.
+    pub(super) fn preparing(&self) -> bool {
+        let running = self.chain.iter().map(|(purpose, _)| purpose);
+        let mut purposes = running.chain(self.retry.iter().map(|(_, purpose)| purpose));
+        purposes.any(|purpose| matches!(purpose, Purpose::Prepare { .. }))
+    }
+
+    /// Whether the append-only file was switched on and its first base is incomplete, so it cannot restore data yet.
+    pub fn writes_first_base(&self) -> bool {
+        // (At startup the snapshot file still has all the data.)
+        self.state == State::Waiting && !self.first_base_from_snapshot
+    }
+
+    pub fn rewrite_started_ms(&self) -> Option<u64> {
+        self.rewrite.as_ref().map(|rewrite| rewrite.started_ms)
+    }
+
+    pub fn base_is_commands(&self) -> bool {
+        self.rewrite
+            .as_ref()
+            .is_some_and(|rewrite| rewrite.commands.is_some())
+    }
+
+    pub fn wants_base(&self) -> bool {
+        let base = self
+            .rewrite
+            .as_ref()
+            .filter(|rewrite| rewrite.base_error.is_none())
+            // (The old increment's last bytes go first, because replies may wait for them.)
+            .filter(|rewrite| rewrite.stage != Stage::Drain)
+            .and_then(|rewrite| rewrite.base.as_ref());
+        base.is_some_and(Stream::wants_more)
+    }
+
+    /// Replies to commands up to this journal offset may be sent.
+    pub fn durable(&self) -> u64 {
+        self.durable
+    }
+
+    /// The journal offset up to which data is on stable storage; `None` if the append-only file is off or incomplete.
+    pub fn synced(&self) -> Option<u64> {
+        let appender = self.appender.as_ref().filter(|_| self.state == State::On)?;
+        self.old_sync_error.is_none().then_some(appender.synced)
+    }
+
+    /// The oldest journal offset that still has to be written to the file.
+    pub fn needed_from(&self) -> Option<u64> {
+        if let Some(appender) = &self.appender {
+            return Some(appender.written);
+        }
+        match (&self.chain, &self.rewrite) {
+            (Some((Purpose::Start { offset, .. }, _)), _) => Some(*offset),
+            (_, Some(rewrite)) if self.state == State::Waiting => Some(rewrite.at),
+            _ => None,
+        }
+    }
+
+    /// Why write commands must be refused: the operating system's error text.
+    pub fn error(&self) -> Option<&str> {
+        let appender = self.appender.as_ref().filter(|_| self.state != State::Off);
+        let of_appender = appender.and_then(|appender| {
+            appender
+                .write_error
+                .as_ref()
+                .or(appender.sync_error.as_ref())
+        });
+        of_appender
+            .or(self.old_sync_error.as_ref())
+            .or(self.dir_error.as_ref())
+            .or(self.first_base_error.as_ref())
+            .map(String::as_str)
+    }
+
+    pub fn current_size(&self) -> u64 {
+        self.settled_bytes + self.appender.as_ref().map_or(0, |appender| appender.len)
+    }
+
+    /// Journal bytes that are not in the file yet.
+    pub fn unwritten(&self) -> u64 {
+        self.appender
+            .as_ref()
+            .map_or(0, |appender| self.sealed.saturating_sub(appender.written))
+    }
+
+    /// `aof_delayed_fsync`.
+    pub fn delayed_syncs(&self) -> u64 {
+        self.figures.delayed_syncs
+            + self
+                .appender
+                .as_ref()
+                .map_or(0, |appender| appender.delayed_syncs)
+    }
+
+    /// Whether the last increment is being synced.
+    pub fn syncing(&self) -> bool {
+        self.appender.as_ref().is_some_and(Appender::syncing)
+    }
+
+    pub fn sync_under_way(&self) -> bool {
+        self.appender
+            .as_ref()
+            .is_some_and(|appender| appender.synced < appender.written && appender.busy())
+    }
+
+    pub fn deadline_ms(&self, settings: &Settings, snapshotting: bool) -> Option<u64> {
+        let retry = self.retry.as_ref().map(|retry| retry.0);
+        let Some(appender) = &self.appender else {
+            return retry;
+        };
+        let append = appender.deadline_ms(self.conditions(settings, snapshotting));
+        append.into_iter().chain(retry).min()
+    }
+
+    // ---- every turn
+
+    /// Sends new journal bytes to the disk and advances whatever is running.
+    pub fn pump(
+        &mut self,
+        now: Now,
+        journal: &Journal,
+        settings: &Settings,
+        snapshotting: bool,
+        outbox: &mut Outbox,
+    ) {
+        if let Some(appender) = &self.appender {
+            // The journal does not continue where the file ends: appending would leave a gap or mix in another
+            // history. Callers must `rebase` first; this check guards against a missing call.
+            let next = appender.written.min(appender.limit);
+            if next < journal.start() || next > journal.sealed() {
+                self.rebase(journal.sealed(), outbox);
+            }
+        }
+        self.sealed = journal.sealed();
+        if let Some((_, purpose)) = self.retry.take_if(|retry| now.mono_ms() >= retry.0)
+            && let Some(target) = purpose.target()
+        {
+            let steps = manifest_steps(settings, target);
+            self.start_chain(purpose, steps, outbox);
+        }
+        let conditions = self.conditions(settings, snapshotting);
+        if let Some(appender) = &mut self.appender {
+            appender.pump(now, journal, conditions, outbox);
+        }
+        self.step(now, settings, outbox);
+        self.finish_closing(settings, outbox);
+        self.release(settings, snapshotting);
+    }
+
+    fn conditions(&self, settings: &Settings, snapshotting: bool) -> Conditions {
+        let draining = self
+            .rewrite
+            .as_ref()
+            .is_some_and(|rewrite| rewrite.stage == Stage::Drain);
+        Conditions {
+            fsync: settings.fsync,
+            hold_sync: settings.no_fsync_on_rewrite && (snapshotting || self.rewrite.is_some()),
+            hurry: self.flush_to.is_some()
+                || self.urgent_to > 0 && self.synced().is_some_and(|at| at < self.urgent_to)
+                || self.state == State::Closing
+                || draining
+                || self.completing(),
+            timestamps: settings.aof_timestamps,
+            promised: matches!(self.state, State::On | State::Closing),
+        }
+    }
+
+    /// Whether the first base is complete and being switched to. From then on the increment must contain every write
+    /// whose reply was sent, so replies are held as `appendfsync` requires.
+    fn completing(&self) -> bool {
+        let complete = |rewrite: &Rewrite| rewrite.base.is_none() && rewrite.stage >= Stage::Base;
+        self.state == State::Waiting
+            && (self.switching() || self.rewrite.as_ref().is_some_and(complete))
+    }
+
+    /// Whether the switch to a new base is running or waiting for a retry.
+    fn switching(&self) -> bool {
+        let running = self.chain.iter().map(|(purpose, _)| purpose);
+        let mut purposes = running.chain(self.retry.iter().map(|(_, purpose)| purpose));
+        purposes.any(|purpose| matches!(purpose, Purpose::Switch { .. }))
+    }
+
+    fn release(&mut self, settings: &Settings, snapshotting: bool) {
+        let conditions = self.conditions(settings, snapshotting);
+        let promised = conditions.promised || self.completing();
+        let needs_sync = conditions.fsync == Fsync::Always && !conditions.hold_sync;
+        let durable = match &self.appender {
+            Some(appender) if promised && needs_sync => appender.synced,
+            Some(appender) if promised && self.error().is_none() => appender.written,
+            _ => self.sealed,
+        };
+        self.durable = self.durable.max(durable);
+    }
+
+    /// Whether everything is durable since [`Aof::flush`] was called for a shutdown.
+    pub fn flush_state(&self) -> FlushState {
+        let Some(target) = self.flush_to else {
+            return FlushState::Done;
+        };
+        match (&self.appender, self.state) {
+            (_, State::Off | State::Starting) => FlushState::Done,
+            (_, State::Waiting) if self.first_base_from_snapshot => FlushState::Done,
+            (_, State::Waiting) => FlushState::Failed,
+            _ if self.error().is_some() => FlushState::Failed,
+            (Some(appender), _) if appender.synced < target || appender.needs_history_note() => {
+                FlushState::Pending
+            }
+            _ => FlushState::Done,
+        }
+    }
+
+    /// Write and sync without delay from now on, until [`Aof::end_flush`].
+    pub fn flush(&mut self, journal: &Journal, outbox: &mut Outbox) {
+        self.flush_to = Some(journal.sealed());
+        if !matches!(self.state, State::Off | State::Starting) {
+            outbox.notice("Calling fsync() on the AOF file.".into());
+        }
+    }
+
+    /// Flushes what was added to the journal since [`Aof::flush`]; false if nothing was, or if there is no complete
+    /// append-only file.
+    pub fn flush_rest(&mut self, journal: &Journal) -> bool {
+        let idle = matches!(self.state, State::Off | State::Starting | State::Waiting);
+        let grown = self
+            .flush_to
+            .is_some_and(|target| target < journal.sealed());
+        if grown && !idle {
+            self.flush_to = Some(journal.sealed());
+        }
+        grown && !idle
+    }
+
+    /// Ends the file with a `#HISTORY` note: the replication ID and offset of the data.
+    pub fn name_history(&mut self, id: &str, db: u32) {
+        if let Some(appender) = self.appender.as_mut().filter(|_| self.state == State::On) {
+            appender.name_history(Some(aof_sum::history_note(id, db)));
+        }
+    }
+
+    pub fn end_flush(&mut self) {
+        self.flush_to = None;
+        if let Some(appender) = &mut self.appender {
+            appender.name_history(None);
+        }
+    }
+
+    // ---- disk answers
+
+    pub fn on_disk(
+        &mut self,
+        now: Now,
+        wait: Wait,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        snapshotting: bool,
+        outbox: &mut Outbox,
+    ) {
+        let conditions = self.conditions(settings, snapshotting);
+        let verdict = match (wait, &mut self.appender) {
+            (Wait::Write(file), Some(appender)) if appender.file == file => {
+                appender.on_write(now, result, conditions, outbox)
+            }
+            (Wait::Sync(file), Some(appender)) if appender.file == file => {
+                appender.on_sync(result, conditions, outbox)
+            }
+            (Wait::Truncate(file), Some(appender)) if appender.file == file => {
+                appender.on_truncate(result, outbox)
+            }
+            (Wait::Chain, _) => self.on_chain(now, result, settings, outbox),
+            (Wait::Base(wait), _) => {
+                self.on_base(wait, result, outbox);
+                Verdict::Fine
+            }
+            _ => Verdict::Fine,
+        };
+        if verdict == Verdict::Fatal {
+            return outbox.push(Action::Exit);
+        }
+        self.step(now, settings, outbox);
+        self.finish_closing(settings, outbox);
+        self.release(settings, snapshotting);
+    }
+
+    // ---- helpers
+
+    /// The steps that must precede any change in the directory: create it, and lock the append-only file.
+    fn dir_steps(&self, settings: &Settings) -> Vec<(Step, DiskRequest)> {
+        let mut steps = Vec::new();
+        if !self.dir_made {
+            let path = settings.append_dirname.clone();
+            steps.push((Step::MakeDir, DiskRequest::MakeDir { path }));
+            let path = ".".to_string();
+            steps.push((Step::MakeDir, DiskRequest::SyncDir { path }));
+        }
+        if !self.locked {
+            steps.push((Step::Lock, lock::lock_aof(settings)));
+        }
+        steps
+    }
+
+    /// The file id for the next increment: the one that the current increment does not use.
+    fn other_file(&self) -> FileId {
+        match &self.appender {
+            Some(appender) if appender.file == file::INCREMENT_A => file::INCREMENT_B,
+            _ => file::INCREMENT_A,
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! The chains of disk operations that change the set of files, and their error messages.
+
+use super::super::manifest::Manifest;
+use super::super::{Settings, file, lock};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec;
+use bytes::Bytes;
+use reprise_base::face::{DiskRequest, FileId, Now, OpenMode};
+use reprise_base::rdb;
+
+/// A step of a chain, named in the log if it fails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Step {
+    MakeDir,
+    Lock,
+    OpenIncrement,
+    SyncIncrement,
+    Base,
+    MoveStray,
+    RenameBase,
+    RenameIncrement,
+    SyncFiles,
+    RemoveHistory,
+    OpenManifest,
+    WriteManifest,
+    SyncManifest,
+    RenameManifest,
+    SyncDir,
+}
+
+/// What a chain does, with the data needed at its end.
+#[derive(Debug)]
+pub(super) enum Purpose {
+    /// Opens the files at startup.
+    Start {
+        target: Manifest,
+        file: FileId,
+        path: String,
+        offset: u64,
+        created: bool,
+        last: u64,
+        before_last: Option<(u64, u64)>,
+    },
+    /// Continues the journal in the next increment from offset `at` on.
+    Rotate {
+        target: Manifest,
+        file: FileId,
+        path: String,
+        at: u64,
+        db: Option<u32>,
+    },
+    /// Replaces the old files by the new base.
+    Switch {
+        target: Manifest,
+        base_path: String,
+        base_len: u64,
+        increment_path: Option<String>,
+    },
+    /// Creates the next rewrite's increment in advance.
+    Prepare {
+        target: Manifest,
+        file: FileId,
+        path: String,
+    },
+    /// Updates the manifest, for the same files.
+    Manifest { target: Manifest },
+    /// Creates the directory and locks the append-only file, for a CONFIG SET that switches it on or moves it.
+    Lock,
+}
+
+impl Purpose {
+    /// The manifest after this chain, if the chain changes it.
+    pub(super) fn target(&self) -> Option<&Manifest> {
+        match self {
+            Purpose::Start { target, .. }
+            | Purpose::Rotate { target, .. }
+            | Purpose::Switch { target, .. }
+            | Purpose::Prepare { target, .. }
+            | Purpose::Manifest { target } => Some(target),
+            Purpose::Lock => None,
+        }
+    }
+}
+
+pub(super) fn open(file: FileId, path: &str, mode: OpenMode) -> DiskRequest {
+    DiskRequest::Open {
+        file,
+        path: path.into(),
+        mode,
+    }
+}
+
+/// Creates an empty increment and opens it for append, so that writes continue correctly after a truncation. A crash
+/// may have left a file of that name: it is emptied and synced, or its old content could reappear.
+pub(super) fn create_increment(file: FileId, path: &str) -> [(Step, DiskRequest); 4] {
+    [
+        (Step::OpenIncrement, open(file, path, OpenMode::Create)),
+        (Step::OpenIncrement, DiskRequest::Sync { file }),
+        (Step::OpenIncrement, DiskRequest::Close { file }),
+        (Step::OpenIncrement, open(file, path, OpenMode::Append)),
+    ]
+}
+
+/// Replaces the manifest: write a temporary file, sync it, rename it, sync the directory.
+pub(crate) fn manifest_requests(settings: &Settings, target: &Manifest) -> [DiskRequest; 6] {
+    manifest_steps(settings, target).map(|(_, request)| request)
+}
+
+pub(super) fn manifest_steps(settings: &Settings, target: &Manifest) -> [(Step, DiskRequest); 6] {
+    let (from, to) = (settings.temp_manifest_path(), settings.manifest_path());
+    let data = vec![Bytes::from(target.format())];
+    [
+        (
+            Step::OpenManifest,
+            open(file::MANIFEST, &from, OpenMode::Create),
+        ),
+        (
+            Step::WriteManifest,
+            DiskRequest::Write {
+                file: file::MANIFEST,
+                data,
+            },
+        ),
+        (
+            Step::SyncManifest,
+            DiskRequest::Sync {
+                file: file::MANIFEST,
+            },
+        ),
+        (
+            Step::WriteManifest,
+            DiskRequest::Close {
+                file: file::MANIFEST,
+            },
+        ),
+        (Step::RenameManifest, DiskRequest::Rename { from, to }),
+        (
+            Step::SyncDir,
+            DiskRequest::SyncDir {
+                path: settings.append_dirname.clone(),
+            },
+        ),
+    ]
+}
+
+pub(super) fn empty_snapshot(now: Now, settings: &Settings) -> Bytes {
+    let mut encoder = rdb::Encoder::new(rdb::Options {
+        compress: true,
+        checksum: settings.rdb_checksum,
+    });
+    encoder.begin(&rdb::Header {
+        redis_version: settings.redis_version,
+        ctime_s: now.unix_us / 1_000_000,
+        used_memory: 0,
+        replication: None,
+        aof_base: true,
+    });
+    encoder.end();
+    encoder.take()
+}
+
+pub(super) fn failure_text(
+    step: Step,
+    purpose: &Purpose,
+    settings: &Settings,
+    why: &str,
+) -> String {
+    let dir = &settings.append_dirname;
+    let manifest = format!("{}.manifest", settings.append_filename);
+    let name = |path: &str| path.rsplit('/').next().unwrap_or_default().to_string();
+    let increment = match purpose {
+        Purpose::Start { path, .. }
+        | Purpose::Rotate { path, .. }
+        | Purpose::Prepare { path, .. } => name(path),
+        Purpose::Switch { increment_path, .. } => {
+            increment_path.as_deref().map(name).unwrap_or_default()
+        }
+        Purpose::Manifest { .. } | Purpose::Lock => String::new(),
+    };
+    match step {
+        Step::MakeDir => format!("Can't open or create append-only dir {dir}: {why}"),
+        Step::Lock => lock::refusal(settings, why),
+        Step::OpenIncrement => format!("Can't open the append-only file {increment}: {why}"),
+        Step::SyncIncrement => format!("Fail to fsync the AOF file: {why}"),
+        Step::Base => format!("Write error writing append only file on disk: {why}"),
+        Step::MoveStray => {
+            format!("Can't rename a file that the AOF manifest does not name: {why}")
+        }
+        Step::RenameBase => {
+            let to = match purpose {
+                Purpose::Switch { base_path, .. } => base_path.as_str(),
+                _ => "its place",
+            };
+            let from = settings.temp_base_path();
+            format!("Error trying to rename the temporary AOF base file {from} into {to}: {why}")
+        }
+        Step::RenameIncrement => {
+            let from = settings.temp_increment_path();
+            format!(
+                "Error trying to rename the temporary AOF incr file {from} into {increment}: {why}"
+            )
+        }
+        Step::OpenManifest => format!("Can't open the AOF manifest file temp-{manifest}: {why}"),
+        Step::WriteManifest => {
+            format!("Error trying to write the temporary AOF manifest file temp-{manifest}: {why}")
+        }
+        Step::SyncManifest => format!("Fail to fsync the temp AOF file temp-{manifest}: {why}."),
+        Step::RenameManifest => {
+            format!(
+                "Error trying to rename the temporary AOF manifest file temp-{manifest} into {manifest}: {why}"
+            )
+        }
+        Step::RemoveHistory => format!("Can't remove a history file of the AOF: {why}"),
+        Step::SyncFiles | Step::SyncDir => format!("Fail to fsync AOF directory {dir}: {why}."),
+    }
+}

@@ -1,0 +1,443 @@
+//! Finds the files to load, and their sizes.
+
+use super::super::chain::{Chain, Progress};
+use super::super::manifest::{Entry, ManifestError};
+use super::super::outbox::{Outbox, Ticket};
+use super::super::{Settings, aof, file, lock};
+use super::refuse::remedies;
+use super::{File, Kind, Load, MAX_MANIFEST, Source, Stage, Upgrade, Wait};
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec;
+use alloc::vec::Vec;
+use reprise_base::face::{DiskError, DiskErrorKind, DiskReply, DiskRequest, LogLevel, Now};
+
+impl Load {
+    /// Locks the files before reading them: another server may be writing to them.
+    pub(super) fn lock(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if !self.append_only {
+            return self.list_dir(settings, outbox);
+        }
+        self.stage = Stage::MakeDir;
+        let path = settings.append_dirname.clone();
+        self.send(DiskRequest::MakeDir { path }, outbox);
+    }
+
+    pub(super) fn on_dir_made(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        if let Err(error) = result {
+            let (dir, why) = (&settings.append_dirname, error.message);
+            let text = format!("Can't open or create append-only dir {dir}: {why}");
+            return self.refuse([text], outbox);
+        }
+        self.stage = Stage::Lock;
+        self.send(lock::lock_aof(settings), outbox);
+    }
+
+    pub(super) fn on_lock(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        match lock::judge(result, settings, outbox) {
+            Ok(_) => {
+                self.locked = true;
+                self.list_dir(settings, outbox);
+            }
+            Err(error) => self.refuse([lock::refusal(settings, &error.message)], outbox),
+        }
+    }
+
+    pub(super) fn list_dir(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        self.stage = Stage::ListDir;
+        let path = settings.append_dirname.clone();
+        self.send(DiskRequest::List { path }, outbox);
+    }
+
+    pub(super) fn on_listed(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        let dir = &settings.append_dirname;
+        self.names = match result {
+            Ok(DiskReply::Names(names)) => Some(names),
+            Err(error) if error.kind != DiskErrorKind::NotFound => {
+                return self.refuse(
+                    [format!(
+                        "Can't open the append-only dir {dir}: {}",
+                        error.message
+                    )],
+                    outbox,
+                );
+            }
+            _ => None,
+        };
+        let manifest = format!("{}.manifest", settings.append_filename);
+        if self
+            .names
+            .as_ref()
+            .is_some_and(|names| names.contains(&manifest))
+        {
+            self.stage = Stage::OpenManifest;
+            return self.open(&settings.manifest_path(), outbox);
+        }
+        outbox.log(
+            LogLevel::Debug,
+            match self.names {
+                Some(_) => format!("The AOF manifest file {manifest} doesn't exist"),
+                None => format!("The AOF directory {dir} doesn't exist"),
+            },
+        );
+        self.manifest_known(settings, outbox);
+    }
+
+    pub(super) fn on_manifest_open(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        match result {
+            Ok(DiskReply::Opened { len }) if len <= MAX_MANIFEST => {
+                self.stage = Stage::ReadManifest;
+                self.send(
+                    DiskRequest::Read {
+                        file: file::LOAD,
+                        offset: 0,
+                        len: len as u32,
+                    },
+                    outbox,
+                );
+            }
+            Ok(_) => {
+                let reason = "The AOF manifest file contains too long line";
+                self.refuse_manifest(ManifestError { line: None, reason }, settings, outbox);
+            }
+            Err(error) => {
+                let path = settings.manifest_path();
+                let why = error.message;
+                let text = format!(
+                    "Fatal error: can't open the AOF manifest file {path} for reading: {why}"
+                );
+                self.refuse([text], outbox);
+            }
+        }
+    }
+
+    pub(super) fn manifest_known(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if self.append_only {
+            self.stage = Stage::OpenOldStyle;
+            return self.open(&settings.append_filename, outbox);
+        }
+        self.find_snapshot(settings, outbox);
+    }
+
+    fn find_snapshot(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        let name = settings.db_filename.clone();
+        self.files = vec![File {
+            path: name.clone(),
+            name,
+            len: 0,
+            full_len: None,
+            kind: Kind::Base,
+        }];
+        self.stage = Stage::Size(0);
+        self.open(&settings.db_filename, outbox);
+    }
+
+    /// There is no append-only file from before Redis 7, or it cannot be read. The latter is refused: starting
+    /// without it would lose the data.
+    pub(super) fn on_no_old_style(
+        &mut self,
+        error: DiskError,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        if error.kind == DiskErrorKind::NotFound || !self.wants_old_style(settings) {
+            return self.list_files(settings, outbox);
+        }
+        let (name, why) = (&settings.append_filename, error.message);
+        let text = format!("Fatal error: can't open the append log file {name} for reading: {why}");
+        self.refuse([text], outbox);
+    }
+
+    /// Whether an append-only file from before Redis 7 could hold the data: there is no manifest yet, or an upgrade
+    /// was interrupted.
+    fn wants_old_style(&self, settings: &Settings) -> bool {
+        let name = &settings.append_filename;
+        let inside = self
+            .names
+            .as_ref()
+            .is_some_and(|names| names.contains(name));
+        let interrupted = self.manifest.increments.is_empty()
+            && self
+                .manifest
+                .base
+                .as_ref()
+                .is_some_and(|base| base.name == *name)
+            && !inside;
+        self.names.is_none() || self.manifest.is_empty() || interrupted
+    }
+
+    /// An append-only file from before Redis 7 exists in the working directory: checks whether to upgrade it.
+    pub(super) fn on_old_style(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        if !self.wants_old_style(settings) {
+            return self.list_files(settings, outbox);
+        }
+        let name = &settings.append_filename;
+        self.manifest.base = Some(Entry {
+            name: name.clone(),
+            seq: 1,
+            bytes: None,
+        });
+        self.manifest.base_seq = 1;
+        let dir = &settings.append_dirname;
+        let sync_dirs = [dir.clone(), ".".to_string()];
+        let mut steps = vec![
+            (Upgrade::MakeDir, DiskRequest::MakeDir { path: dir.clone() }),
+            (
+                Upgrade::MakeDir,
+                DiskRequest::SyncDir {
+                    path: ".".to_string(),
+                },
+            ),
+        ];
+        let manifest = aof::manifest_requests(settings, &self.manifest);
+        steps.extend(manifest.map(|request| (Upgrade::Manifest, request)));
+        let rename = DiskRequest::Rename {
+            from: name.clone(),
+            to: settings.aof_path(name),
+        };
+        steps.push((Upgrade::Move, rename));
+        steps.extend(sync_dirs.map(|path| (Upgrade::Move, DiskRequest::SyncDir { path })));
+        self.stage = Stage::Upgrade(Chain::start(steps, Ticket::Load(Wait::Step), outbox));
+    }
+
+    pub(super) fn on_upgrade(
+        &mut self,
+        mut chain: Chain<Upgrade>,
+        result: Result<DiskReply, DiskError>,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        let (name, dir) = (&settings.append_filename, &settings.append_dirname);
+        match chain.on_disk(&result, Ticket::Load(Wait::Step), outbox) {
+            Progress::Going => self.stage = Stage::Upgrade(chain),
+            Progress::Done => {
+                outbox.notice(format!(
+                    "Successfully migrated an old-style AOF file ({name}) into the AOF directory ({dir})."
+                ));
+                self.list_files(settings, outbox);
+            }
+            Progress::Failed(step, error) => {
+                let why = error.message;
+                let text = match step {
+                    Upgrade::MakeDir => {
+                        format!("Can't open or create append-only dir {dir}: {why}")
+                    }
+                    Upgrade::Manifest => {
+                        format!(
+                            "Error trying to write the temporary AOF manifest file temp-{name}.manifest: {why}"
+                        )
+                    }
+                    Upgrade::Move => format!(
+                        "Error trying to move the old AOF file {name} into dir {dir}: {why}"
+                    ),
+                };
+                self.refuse([text], outbox);
+            }
+        }
+    }
+
+    pub(super) fn list_files(&mut self, settings: &Settings, outbox: &mut Outbox) {
+        let file = |name: &String, kind| File {
+            name: name.clone(),
+            path: settings.aof_path(name),
+            len: 0,
+            full_len: None,
+            kind,
+        };
+        self.drop_after_durable_end(outbox);
+        let increment = |entry: &Entry| file(&entry.name, Kind::Increment(entry.seq));
+        let base = self.manifest.base.iter().map(|e| file(&e.name, Kind::Base));
+        let increments = self.manifest.increments.iter().map(increment);
+        let mut files: Vec<File> = base.chain(increments).collect();
+        files.extend(
+            (self.unlisted_increments(settings).iter()).map(|name| file(name, Kind::Unlisted)),
+        );
+        self.files = files;
+        match self.files.first() {
+            None if self.source == Source::Configured => {
+                // `appendonly` was switched on in the configuration file. Starting empty would be dangerous, since
+                // the next save would overwrite the existing snapshot.
+                (self.append_only, self.snapshot_fallback) = (false, true);
+                self.find_snapshot(settings, outbox);
+            }
+            None => self.finish(outbox),
+            Some(first) => {
+                let path = first.path.clone();
+                self.stage = Stage::Size(0);
+                self.open(&path, outbox);
+            }
+        }
+    }
+
+    /// After a failed sync the log ends at the last durable byte of that increment (see `manifest`): later increments
+    /// become history.
+    fn drop_after_durable_end(&mut self, outbox: &mut Outbox) {
+        let increments = &mut self.manifest.increments;
+        let Some(last) = increments.iter().position(|entry| entry.bytes.is_some()) else {
+            return;
+        };
+        let later: Vec<Entry> = increments.drain(last + 1..).collect();
+        let unsure = &increments[last].name;
+        outbox.warn(format!(
+            "A sync of {unsure} had failed, and no rewrite has succeeded since: what came after its last good sync is \
+             left out, with {} later files",
+            later.len()
+        ));
+        self.manifest.history.extend(later);
+    }
+
+    /// The files of a kind whose number is above `than`, each with that number.
+    fn newer_files(&self, settings: &Settings, kind: &str, than: u64) -> Vec<(u64, String)> {
+        let (head, tail) = (format!("{}.", settings.append_filename), format!(".{kind}"));
+        let numbered = |name: &String| {
+            let seq = name.strip_prefix(&head)?.strip_suffix(&tail)?;
+            let seq = seq.parse().ok().filter(|seq| *seq > than)?;
+            Some((seq, name.clone()))
+        };
+        self.names.iter().flatten().filter_map(numbered).collect()
+    }
+
+    /// The names of all increments that the manifest does not list.
+    pub fn stray_increments(&self, settings: &Settings) -> BTreeSet<String> {
+        let found = self.newer_files(settings, "incr.aof", 0).into_iter();
+        let names = found.map(|(_, name)| name);
+        names.filter(|name| !self.manifest.lists(name)).collect()
+    }
+
+    /// Increments newer than those in the manifest; none if there is a newer base, too (see `load`).
+    fn unlisted_increments(&mut self, settings: &Settings) -> Vec<String> {
+        let found = self.newer_files(settings, "incr.aof", self.manifest.increment_seq);
+        let has_newer =
+            |kind| !(self.newer_files(settings, kind, self.manifest.base_seq)).is_empty();
+        if has_newer("base.rdb") || has_newer("base.aof") {
+            // The next rewrite replaces that base. By then the manifest must list a newer increment than these.
+            let seqs = found.iter().map(|(seq, _)| *seq);
+            if let Some(newest) = seqs.filter(|seq| *seq < i64::MAX as u64).max() {
+                self.manifest.increment_seq = newest;
+            }
+            return Vec::new();
+        }
+        let names = found.into_iter().map(|(_, name)| name);
+        let is_history = |name: &String| self.manifest.history.iter().any(|old| old.name == *name);
+        names.filter(|name| !is_history(name)).collect()
+    }
+
+    pub(super) fn on_size(
+        &mut self,
+        index: usize,
+        result: Result<DiskReply, DiskError>,
+        outbox: &mut Outbox,
+    ) {
+        match result {
+            Ok(DiskReply::Opened { len }) => {
+                self.files[index].len = len;
+                self.figures.total_bytes += len;
+                self.stage = Stage::CloseSized(index);
+                self.send(DiskRequest::Close { file: file::LOAD }, outbox);
+            }
+            Err(error)
+                if !self.append_only
+                    && self.source != Source::Snapshot
+                    && error.kind == DiskErrorKind::NotFound =>
+            {
+                self.files.clear();
+                self.finish(outbox);
+            }
+            Err(error) if !self.append_only => {
+                self.refuse(
+                    [format!(
+                        "Fatal error loading the DB: {}. Exiting.",
+                        error.message
+                    )],
+                    outbox,
+                );
+            }
+            Err(error) => {
+                let (name, why) = (&self.files[index].name, error.message);
+                let text = format!("Unable to obtain the AOF file {name} length. stat: {why}");
+                self.refuse([text], outbox);
+            }
+            Ok(_) => self.refuse(["Unexpected answer of the disk".into()], outbox),
+        }
+    }
+
+    pub(super) fn size_next(
+        &mut self,
+        now: Now,
+        index: usize,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
+        if let Some(next) = self.files.get(index) {
+            let path = next.path.clone();
+            self.stage = Stage::Size(index);
+            return self.open(&path, outbox);
+        }
+        let stray = |file: &&File| file.kind == Kind::Unlisted && file.len > 0;
+        if let Some(stray) = self.files.iter().find(stray) {
+            let text = format!(
+                "The AOF manifest does not name {}, which is newer than all that it names and has data. If the manifest is \
+                 right, move that file away.",
+                stray.name
+            );
+            return self.refuse([text], outbox);
+        }
+        let base = self.manifest.base.as_ref().and_then(|base| base.bytes);
+        if let (Some(bytes), Some(file)) = (base.filter(|_| self.append_only), self.files.first())
+            && file.len != bytes
+        {
+            let text = format!(
+                "The append only file {} has {} bytes and had {bytes} when it was written: it was cut short or changed. \
+                 {}",
+                file.name,
+                file.len,
+                remedies(settings)
+            );
+            return self.refuse([text], outbox);
+        }
+        self.files.retain(|file| file.kind != Kind::Unlisted);
+        if self.snapshot_fallback {
+            outbox.notice(format!(
+                "There is no append-only file yet: it will begin with the data of {}",
+                self.files.first().map_or("", |file| file.name.as_str())
+            ));
+        }
+        self.limit_to_durable_end();
+        self.open_current(now, outbox);
+    }
+
+    /// Reads the last increment only up to its last durable byte (see `manifest`). The file may also be shorter: an
+    /// earlier start may have truncated an incomplete command and ended before it updated the manifest.
+    fn limit_to_durable_end(&mut self) {
+        let last = self.manifest.increments.last();
+        let Some((sure, name)) = last.and_then(|entry| Some((entry.bytes?, &entry.name))) else {
+            return;
+        };
+        let mut files = self.files.iter_mut().filter(|_| self.append_only);
+        if let Some(file) = files.find(|file| file.name == *name && file.len > sure) {
+            file.full_len = Some(file.len);
+            file.len = sure;
+        }
+    }
+}

@@ -1,0 +1,296 @@
+//! A group's primary: it stands for a term, is elected, marks its writes, and keeps the roster.
+
+use super::member::Membership;
+use super::message::{Answer, Member, Memory, Report};
+use super::promise::Promise;
+use super::stamp::{Id, Mark, Position, Roster, Stamp, Term, mark_command};
+use crate::Context;
+use crate::actions::Outbox;
+use crate::primary::{Link, LinkState, Serving};
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use reprise_base::journal::Journal;
+use reprise_base::planted::{self, Bug};
+
+/// After so many microseconds without a quorum the log says what an operator can do.
+const WARN_AFTER_US: u64 = 5_000_000;
+
+/// A primary that has not been elected yet.
+#[derive(Debug)]
+pub struct Candidate {
+    /// Who has promised our term and has no newer data.
+    votes: BTreeMap<Id, Member>,
+    /// A replica with newer data.
+    pub(super) newer: Option<Source>,
+    /// When the log is to warn, in monotonic microseconds.
+    warn_us: Option<u64>,
+}
+
+/// A server from which a candidate fetches its data.
+#[derive(Clone, Debug)]
+pub struct Source {
+    pub host: String,
+    pub port: u16,
+    pub group: Id,
+    pub position: Position,
+}
+
+/// An elected primary. Offsets are the journal's, and each is the end of a mark.
+#[derive(Debug)]
+pub struct Leader {
+    /// The position of the data with which we were elected.
+    inherited: Position,
+    /// The marks that too few members have yet.
+    pending: VecDeque<u64>,
+    /// The last mark.
+    marked: u64,
+    /// The last mark with a term or a roster.
+    changed: u64,
+    /// The last mark that every later leader will have.
+    pub(super) committed: u64,
+}
+
+/// Who we are to the replicas.
+pub fn answer(me: &Membership, promise: Promise, leader: Option<&Leader>) -> Answer {
+    Answer {
+        group: promise.group,
+        position: me.position(),
+        term: Some(promise.term),
+        inherited: leader.map(|leader| leader.inherited),
+    }
+}
+
+/// Appends a mark to the journal; returns the offset after it.
+pub fn append(journal: &mut Journal, mark: &Mark) -> u64 {
+    journal.append_command(&mark_command(&mark.to_string()));
+    journal.end()
+}
+
+/// What the server behind a link has reported, if it has a name.
+pub fn member_of(link: &Link) -> Option<&Member> {
+    match &link.replconf.report {
+        Some(Report::Member(member)) => Some(member),
+        _ => None,
+    }
+}
+
+impl Candidate {
+    /// Stands for a term after `seen` and all that we know. A server without a group begins one.
+    pub fn new(now_us: u64, me: &mut Membership, seen: Term, out: &mut Outbox) -> Candidate {
+        if me.file.wanted().is_none() {
+            let group = me.new_id();
+            me.join(group, Term::default(), out);
+        }
+        let promise = me.file.wanted().expect("it has just joined");
+        let term = Term {
+            number: seen.max(promise.term).max(me.position().term).number + 1,
+            leader: promise.member,
+        };
+        me.file.set(Some(Promise { term, ..promise }));
+        if let Some(stamp) = &me.stamp {
+            out.notice(format!(
+                "Standing for term {}: no data is served until {} of the {} members agree",
+                term.number,
+                stamp.roster.quorum(),
+                stamp.roster.members().len()
+            ));
+        }
+        Candidate {
+            votes: BTreeMap::new(),
+            newer: None,
+            warn_us: Some(now_us + WARN_AFTER_US),
+        }
+    }
+
+    pub fn add_vote(&mut self, member: Member) {
+        self.votes.insert(member.promise.member, member);
+    }
+
+    /// Says in the log, once and not at first, why no data is served.
+    pub fn warn(&mut self, now_us: u64, absent: &str, out: &mut Outbox) {
+        if self.warn_us.take_if(|at| now_us >= *at).is_some() {
+            out.warning(format!(
+                "No data is served: acknowledged writes may be on members that do not follow this server ({absent}). \
+                 If they are gone for good, CONFIG SET min-replicas-to-ack 0 goes on without them"
+            ));
+        }
+    }
+
+    /// Whether we may lead.
+    pub fn is_elected(&mut self, cx: &mut Context<'_>, serving: &Serving) -> bool {
+        let me = &cx.group.me;
+        let Report::Member(own) = me.report() else {
+            return false;
+        };
+        self.add_vote(own);
+        // What a voter has lost may be on members that joined after our own data's time.
+        let forgotten = self.votes.values().filter_map(|vote| match &vote.memory {
+            Memory::Intact => None,
+            Memory::Restarted(roster) => roster.as_ref(),
+        });
+        let lacking = match &me.stamp {
+            Some(stamp) => (stamp.rosters().chain(forgotten)).find(|r| !self.has_quorum(r)),
+            // Only all who may have data can tell that there is none.
+            None => {
+                let leaders = self.votes.values().filter_map(|vote| vote.leaders.as_ref());
+                forgotten.chain(leaders).find(|r| !self.has_all(r))
+            }
+        };
+        let Some(roster) = lacking.filter(|_| !planted::is(Bug::LeadsWithoutQuorum)) else {
+            let to_ack = cx.settings.min_replicas_to_ack;
+            // Data without a stamp begins the group as soon as writes could be acknowledged.
+            if !me.has_stamp()
+                && (self.newer.is_some() || serving.online_servers().count() < to_ack)
+            {
+                return false;
+            }
+            let restarted = self
+                .votes
+                .values()
+                .filter(|vote| vote.memory != Memory::Intact);
+            if restarted.count() > to_ack {
+                cx.out.warning("Several members have restarted without appendfsync always: writes that only they had may be lost");
+            }
+            return true;
+        };
+        if self.warn_us.is_some_and(|at| cx.now.mono_us >= at) {
+            let members = roster.members().iter();
+            let absent = members.filter(|id| !self.votes.contains_key(id));
+            let absent: Vec<String> = absent.map(Id::to_string).collect();
+            self.warn(cx.now.mono_us, &absent.join(", "), cx.out);
+        }
+        false
+    }
+
+    /// Whether enough intact members have voted, or else all members: then no better data can turn up.
+    fn has_quorum(&self, roster: &Roster) -> bool {
+        let votes = roster.members().iter().filter_map(|id| self.votes.get(id));
+        votes.filter(|vote| vote.memory == Memory::Intact).count() >= roster.quorum()
+            || self.has_all(roster)
+    }
+
+    fn has_all(&self, roster: &Roster) -> bool {
+        (roster.members().iter()).all(|id| self.votes.contains_key(id))
+    }
+}
+
+impl Leader {
+    /// Begins the term that was promised.
+    pub fn new(cx: &mut Context<'_>) -> Leader {
+        let me = &mut cx.group.me;
+        let promise = me.file.durable().expect("a leader has voted for itself");
+        let (inherited, term) = (me.position(), promise.term);
+        let stamp = me.stamp.get_or_insert_with(|| Stamp {
+            group: promise.group,
+            position: inherited,
+            roster: Roster::new(Vec::from([promise.member]), 0),
+            next: None,
+        });
+        stamp.position = Position { term, index: 0 };
+        let marked = append(cx.journal, &Mark::Whole(stamp.clone()));
+        me.set_intact();
+        me.remember_roster();
+        (cx.out).notice(format!(
+            "Leading the replication group in term {}",
+            term.number
+        ));
+        Leader {
+            inherited,
+            pending: VecDeque::from([marked]),
+            marked,
+            changed: marked,
+            committed: 0,
+        }
+    }
+
+    /// Counts acknowledgements, and appends a mark if there are new writes or the roster can take its next step.
+    pub fn advance(&mut self, cx: &mut Context<'_>, serving: &mut Serving) {
+        let own = match cx.settings.acks_when_durable {
+            true => cx.synced.unwrap_or(0),
+            false => cx.journal.end(),
+        };
+        // We may be the only one who has a new roster, and must not forget it.
+        let counts = cx.group.me.file.has_saved_roster();
+        let stamp = cx.group.me.stamp.as_mut().expect("a leader has a stamp");
+        let me = stamp.position.term.leader;
+        if counts && !self.pending.is_empty() {
+            let held = stamp.rosters().map(|r| held_by(r, (me, own), serving));
+            let held = held.min().unwrap_or(0);
+            while let Some(mark) = self.pending.front().filter(|mark| **mark <= held) {
+                self.committed = *mark;
+                self.pending.pop_front();
+            }
+        }
+        // One change at a time, and none before our own term is committed: every quorum then knows the last one.
+        let changes = self.committed >= self.changed
+            && !serving.holds_stream()
+            && change_roster(stamp, serving, cx.settings.min_replicas_to_ack, cx.out);
+        for link in serving.links.iter_mut().filter(|link| !link.counts) {
+            let members = stamp.roster.members();
+            link.counts = member_of(link).is_some_and(|m| members.contains(&m.promise.member));
+        }
+        if !changes && cx.journal.data_end() == self.marked {
+            return;
+        }
+        stamp.position.index += 1;
+        let mark = match changes {
+            true => Mark::Whole(stamp.clone()),
+            false => Mark::Index(stamp.position.index),
+        };
+        self.marked = append(cx.journal, &mark);
+        self.pending.push_back(self.marked);
+        if changes {
+            self.changed = self.marked;
+        }
+    }
+}
+
+/// Up to where enough members of a roster have the journal. `own`: our name, and up to where we have it.
+fn held_by(roster: &Roster, own: (Id, u64), serving: &Serving) -> u64 {
+    let offset = |id: &Id| {
+        let is = |link: &&Link| member_of(link).is_some_and(|m| m.promise.member == *id);
+        let acknowledged = serving.links.iter().filter(is).map(Link::confirmed_offset);
+        match *id == own.0 {
+            true => own.1,
+            false => acknowledged.max().unwrap_or(0),
+        }
+    };
+    let offsets = || roster.members().iter().map(offset);
+    let enough = |at: &u64| offsets().filter(|other| other >= at).count() >= roster.copies();
+    offsets().filter(enough).max().unwrap_or(0)
+}
+
+/// Takes the next step towards the roster that fits the connected replicas; false if there is none.
+///
+/// Members that are away stay as long as a write would need most of the others: each may be the one that makes a
+/// quorum after the next failure. For the same reason a group that has enough of them takes only a server that has
+/// acknowledged its data.
+fn change_roster(stamp: &mut Stamp, serving: &Serving, to_ack: usize, out: &mut Outbox) -> bool {
+    if let Some(next) = stamp.next.take() {
+        out.notice(format!(
+            "The replication group has {} members; a failover needs {} of them",
+            next.members().len(),
+            next.quorum()
+        ));
+        stamp.roster = next;
+        return true;
+    }
+    let old = stamp.roster.members();
+    let connected = serving.links.iter().filter_map(|link| {
+        let id = member_of(link)?.promise.member;
+        let is_ready = link.confirmed_offset() > 0 || old.len() <= 2 * to_ack;
+        (link.state == LinkState::Online && is_ready || old.contains(&id)).then_some(id)
+    });
+    let mut members: Vec<Id> = connected.chain([stamp.position.term.leader]).collect();
+    members.sort_unstable();
+    members.dedup();
+    for id in old {
+        if members.len() <= 2 * to_ack && !members.contains(id) {
+            members.push(*id);
+        }
+    }
+    stamp.next = Some(Roster::new(members, to_ack)).filter(|next| *next != stamp.roster);
+    stamp.next.is_some()
+}

@@ -1,0 +1,298 @@
+//! The stamp: what a group's data says about itself. It travels with the data, in the stream, the append-only file and
+//! snapshots, so it is exactly as durable as the data is.
+//!
+//! ```text
+//! stamp     group position roster [roster]     the second roster is the next one, while the members change
+//! position  term.index                         the last mark that the data contains
+//! term      number.leader
+//! roster    quorum/member,member,…
+//! ```
+//!
+//! Groups and members are 16 hexadecimal digits, the other numbers are decimal. A *mark* is the command
+//! `REPLCONF GETACK * MARK text`. Its text is a whole stamp, only the next index, or `-` if the group has ended. Redis
+//! and Valkey do not read beyond `GETACK`.
+
+use alloc::vec::Vec;
+use core::fmt;
+use core::str::FromStr;
+
+/// The name of the stamp among a snapshot's aux fields is [`reprise_base::rdb::GROUP_AUX`]; in commands these words precede it.
+const MARK: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"MARK"];
+
+/// Larger numbers from peers and files are refused, because counting on could overflow.
+const MAX_NUMBER: u64 = 1 << 62;
+
+/// A text is not what it should be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Malformed;
+
+/// Names a group or a member. It is chosen at random.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Id(pub u64);
+
+/// One attempt of one member to lead. Later terms are greater.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Term {
+    pub number: u64,
+    pub leader: Id,
+}
+
+/// How new data is. The default is that of data without a stamp.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    pub term: Term,
+    /// Counts the marks of the term.
+    pub index: u64,
+}
+
+/// The members of a group, and how many of them make a leader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Roster {
+    /// In ascending order, and at least one.
+    members: Vec<Id>,
+    quorum: usize,
+}
+
+/// See the module's documentation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Stamp {
+    pub group: Id,
+    pub position: Position,
+    pub roster: Roster,
+    /// The roster that replaces the other one. Until then elections and writes need both.
+    pub next: Option<Roster>,
+}
+
+/// What a mark says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Mark {
+    /// The data belongs to no group any more.
+    End,
+    /// Only the index has changed.
+    Index(u64),
+    /// A new term, or other members.
+    Whole(Stamp),
+}
+
+impl Roster {
+    /// The roster for writes that wait for so many replicas. Its quorum is the least that meets every write, but not
+    /// less than a write needs anyway.
+    pub fn new(mut members: Vec<Id>, replicas_to_ack: usize) -> Roster {
+        members.sort_unstable();
+        members.dedup();
+        let all = members.len();
+        let quorum = all.saturating_sub(replicas_to_ack);
+        let quorum = quorum.max(replicas_to_ack.saturating_add(1)).min(all);
+        Roster { members, quorum }
+    }
+
+    pub fn members(&self) -> &[Id] {
+        &self.members
+    }
+
+    /// How many members make a leader.
+    pub fn quorum(&self) -> usize {
+        self.quorum
+    }
+
+    /// How many members must have a write, so that every quorum contains one of them.
+    pub fn copies(&self) -> usize {
+        self.members.len() - self.quorum + 1
+    }
+}
+
+impl Stamp {
+    /// The rosters that count now.
+    pub fn rosters(&self) -> impl Iterator<Item = &Roster> {
+        core::iter::once(&self.roster).chain(&self.next)
+    }
+}
+
+/// The text of a mark, if this command is one.
+pub fn mark_text<'a>(command: &[&'a [u8]]) -> Option<&'a [u8]> {
+    let (text, words) = command.split_last()?;
+    (words == MARK).then_some(text)
+}
+
+/// The command for a mark with this text.
+pub fn mark_command(text: &str) -> [&[u8]; 5] {
+    let [replconf, getack, any, mark] = MARK;
+    [replconf, getack, any, mark, text.as_bytes()]
+}
+
+/// Parses text from a peer or a file.
+pub fn parse<T: FromStr<Err = Malformed>>(text: &[u8]) -> Result<T, Malformed> {
+    core::str::from_utf8(text).map_err(|_| Malformed)?.parse()
+}
+
+fn number(text: &str) -> Result<u64, Malformed> {
+    let number = text.parse().ok().filter(|number| *number <= MAX_NUMBER);
+    number.ok_or(Malformed)
+}
+
+impl FromStr for Id {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Id, Malformed> {
+        let id = u64::from_str_radix(text, 16).ok();
+        id.filter(|_| text.len() == 16).map(Id).ok_or(Malformed)
+    }
+}
+
+impl FromStr for Term {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Term, Malformed> {
+        let (count, leader) = text.split_once('.').ok_or(Malformed)?;
+        Ok(Term {
+            number: number(count)?,
+            leader: leader.parse()?,
+        })
+    }
+}
+
+impl FromStr for Position {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Position, Malformed> {
+        let (term, index) = text.rsplit_once('.').ok_or(Malformed)?;
+        Ok(Position {
+            term: term.parse()?,
+            index: number(index)?,
+        })
+    }
+}
+
+impl FromStr for Roster {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Roster, Malformed> {
+        let (quorum, members) = text.split_once('/').ok_or(Malformed)?;
+        let members: Vec<Id> = members
+            .split(',')
+            .map(str::parse)
+            .collect::<Result<_, _>>()?;
+        let quorum = quorum.parse().map_err(|_| Malformed)?;
+        let valid = (1..=members.len()).contains(&quorum) && members.is_sorted_by(|a, b| a < b);
+        valid.then_some(Roster { members, quorum }).ok_or(Malformed)
+    }
+}
+
+impl FromStr for Mark {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Mark, Malformed> {
+        if !text.contains(' ') {
+            return match text {
+                "-" => Ok(Mark::End),
+                index => number(index).map(Mark::Index),
+            };
+        }
+        let words: Vec<&str> = text.split(' ').collect();
+        let (group, position, roster, next) = match words[..] {
+            [group, position, roster] => (group, position, roster, None),
+            [group, position, roster, next] => (group, position, roster, Some(next)),
+            _ => return Err(Malformed),
+        };
+        Ok(Mark::Whole(Stamp {
+            group: group.parse()?,
+            position: position.parse()?,
+            roster: roster.parse()?,
+            next: next.map(str::parse).transpose()?,
+        }))
+    }
+}
+
+impl fmt::Display for Id {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
+    }
+}
+
+impl fmt::Display for Term {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.number, self.leader)
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.term, self.index)
+    }
+}
+
+impl fmt::Display for Roster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.quorum)?;
+        let separators = core::iter::once('/').chain(core::iter::repeat(','));
+        (separators.zip(&self.members)).try_for_each(|(before, id)| write!(f, "{before}{id}"))
+    }
+}
+
+impl fmt::Display for Stamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.group, self.position)?;
+        self.rosters().try_for_each(|roster| write!(f, " {roster}"))
+    }
+}
+
+impl fmt::Display for Mark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Mark::End => f.write_str("-"),
+            Mark::Index(index) => index.fmt(f),
+            Mark::Whole(stamp) => stamp.fmt(f),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::string::ToString;
+
+    fn roster(members: u64, replicas_to_ack: usize) -> Roster {
+        Roster::new((1..=members).map(Id).collect(), replicas_to_ack)
+    }
+
+    #[test]
+    fn quorums_meet_each_other_and_every_write() {
+        for members in 1..10 {
+            for replicas in 1..10 {
+                let roster = roster(members as u64, replicas);
+                assert!(roster.quorum() * 2 > members);
+                assert!(roster.quorum() + roster.copies() > members);
+                assert!(roster.copies() <= replicas + 1, "no more than was asked");
+            }
+        }
+        let quorums = [(2, 1), (3, 1), (3, 2), (5, 1), (5, 2)];
+        assert_eq!(quorums.map(|(m, n)| roster(m, n).quorum()), [2, 2, 3, 4, 3]);
+    }
+
+    #[test]
+    fn a_later_term_is_newer_than_any_index() {
+        let position = |text: &str| text.parse::<Position>().unwrap();
+        assert!(position("2.0000000000000001.0") > position("1.0000000000000002.900"));
+        assert!(position("2.0000000000000001.10") > position("2.0000000000000001.9"));
+    }
+
+    #[test]
+    fn marks_are_read_as_they_were_written() {
+        let whole = "00000000000000aa 3.0000000000000001.7 2/0000000000000001,0000000000000002 1/0000000000000001";
+        for text in ["-", "12", whole] {
+            assert_eq!(text.parse::<Mark>().unwrap().to_string(), text);
+            assert_eq!(mark_text(&mark_command(text)), Some(text.as_bytes()));
+        }
+        for (good, bad) in [
+            ("2/", "3/"),
+            ("2/", "0/"),
+            ("01,", "02,"),
+            ("aa ", "a "),
+            (".7", ".18446744073709551615"),
+            (" 1/", " 1/0000000000000001 1/"),
+        ] {
+            let text = whole.replacen(good, bad, 1);
+            assert_eq!(text.parse::<Mark>(), Err(Malformed), "{text}");
+        }
+    }
+}

@@ -1,0 +1,265 @@
+//! Replication in INFO and ROLE.
+
+use super::primary::{Link, LinkState, background_state, lag_s};
+use super::{CRON_US, Replication};
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::{self, Write};
+use reprise_base::Now;
+use reprise_base::journal::Journal;
+
+/// The reply of ROLE.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Role {
+    /// `master`, its offset, and the online replicas.
+    Primary {
+        /// End of the replication stream.
+        offset: u64,
+        /// The online replicas.
+        replicas: Vec<ReplicaRole>,
+    },
+    /// `slave`, its primary, the state of the link, and its offset.
+    Replica {
+        /// The primary's host.
+        host: String,
+        /// The primary's port.
+        port: u16,
+        /// `connect`, `connecting`, `handshake`, `sync` or `connected`.
+        state: &'static str,
+        /// The offset that was applied; -1 while the link is down.
+        offset: i64,
+    },
+}
+
+/// A replica in the reply of ROLE: three bulk strings.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ReplicaRole {
+    /// Its address.
+    pub ip: String,
+    /// The port that it announced.
+    pub port: i64,
+    /// The offset that it acknowledged.
+    pub offset: u64,
+}
+
+impl LinkState {
+    /// The state's name in INFO; `None` for a link that is being closed.
+    pub(super) fn name(self) -> Option<&'static str> {
+        match self {
+            LinkState::Background => Some("send_bulk_and_stream"),
+            LinkState::WaitChannel | LinkState::WaitStart | LinkState::WaitEnd => {
+                Some("wait_bgsave")
+            }
+            LinkState::SendBulk => Some("send_bulk"),
+            LinkState::Online => Some("online"),
+            LinkState::Closing => None,
+        }
+    }
+}
+
+impl Replication {
+    /// Whether the primary's snapshot is being received. It is loaded beside the old data, which is served meanwhile.
+    pub fn synchronises(&self) -> bool {
+        let following = self.following.as_ref();
+        following.is_some_and(|following| following.transfer().is_some())
+    }
+
+    /// Whether that snapshot belongs to another history: then the data that is served meanwhile is not just older.
+    pub fn loads_other_history(&self) -> bool {
+        let incoming = self
+            .following
+            .as_ref()
+            .and_then(|following| following.incoming_history());
+        incoming.is_some_and(|id| id != self.ids.current())
+    }
+
+    /// The reply of ROLE.
+    pub fn role(&self, journal: &Journal) -> Role {
+        if let Some(following) = &self.following {
+            let (host, port) = following.primary();
+            return Role::Replica {
+                host: host.to_string(),
+                port,
+                state: following.role_state(),
+                offset: match following.is_connected() {
+                    true => journal.end() as i64,
+                    false => -1,
+                },
+            };
+        }
+        let online = |link: &&Link| link.state == LinkState::Online;
+        Role::Primary {
+            offset: journal.end(),
+            replicas: self
+                .serving
+                .links
+                .iter()
+                .filter(online)
+                .map(|link| ReplicaRole {
+                    ip: link.ip().to_string(),
+                    port: link.replconf.port,
+                    offset: link.ack_offset,
+                })
+                .collect(),
+        }
+    }
+
+    /// Writes the fields of INFO's Replication section, after its title.
+    pub fn write_info(&self, now: Now, journal: &Journal, out: &mut String) {
+        // Writing to a string cannot fail.
+        let _ = self.info(now, journal, out);
+    }
+
+    fn info(&self, now: Now, journal: &Journal, out: &mut String) -> fmt::Result {
+        let role = if self.following() { "slave" } else { "master" };
+        write!(out, "role:{role}\r\n")?;
+        self.info_primary(now, journal, out)?;
+        self.info_replicas(now, out)?;
+        let backlog = self.serving.backlog_start(&self.settings, journal);
+        let length = backlog.map_or(0, |start| journal.end() - start);
+        // Redis counts bytes from one.
+        let first = backlog.map_or(0, |start| start + 1);
+        write!(
+            out,
+            "master_failover_state:{}\r\n\
+             master_replid:{}\r\n\
+             master_replid2:{}\r\n\
+             master_repl_offset:{}\r\n\
+             second_repl_offset:{}\r\n\
+             repl_backlog_active:{}\r\n\
+             repl_backlog_size:{}\r\n\
+             repl_backlog_first_byte_offset:{first}\r\n\
+             repl_backlog_histlen:{length}\r\n",
+            self.failover_state(),
+            self.ids.current(),
+            self.ids.previous(),
+            journal.end(),
+            self.ids.second_offset(),
+            u8::from(backlog.is_some()),
+            self.settings.backlog_bytes,
+        )
+    }
+
+    /// The fields of a replica about its primary.
+    fn info_primary(&self, now: Now, journal: &Journal, out: &mut String) -> fmt::Result {
+        let Some(following) = &self.following else {
+            return Ok(());
+        };
+        let (host, port) = following.primary();
+        let up = following.is_connected();
+        // Redis shows 1 for a replica that has never synchronised.
+        let applied = match following.stream_db() {
+            Some(_) => journal.end(),
+            None => 1,
+        };
+        let last_io = match up {
+            true => following.last_io_s(now) as i64,
+            false => -1,
+        };
+        let transfer = following.transfer();
+        write!(
+            out,
+            "master_host:{host}\r\n\
+             master_port:{port}\r\n\
+             master_link_status:{}\r\n\
+             master_last_io_seconds_ago:{last_io}\r\n\
+             master_sync_in_progress:{}\r\n\
+             slave_read_repl_offset:{}\r\n\
+             slave_repl_offset:{applied}\r\n",
+            if up { "up" } else { "down" },
+            u8::from(transfer.is_some()),
+            applied + if up { following.unapplied() } else { 0 },
+        )?;
+        let (buffered, peak) = following.buffered();
+        write!(
+            out,
+            "replica_full_sync_buffer_size:{buffered}\r\n\
+             replica_full_sync_buffer_peak:{peak}\r\n"
+        )?;
+        if self.settings.dual_channel {
+            write!(
+                out,
+                "replicas_repl_buffer_size:{buffered}\r\n\
+                 replicas_repl_buffer_peak:{peak}\r\n"
+            )?;
+        }
+        if let Some((total, read)) = transfer {
+            let left = total - read as i64;
+            let percent = match total {
+                0 => 0.0,
+                total => read as f64 / total as f64 * 100.0,
+            };
+            write!(
+                out,
+                "master_sync_total_bytes:{total}\r\n\
+                 master_sync_read_bytes:{read}\r\n\
+                 master_sync_left_bytes:{left}\r\n\
+                 master_sync_perc:{percent:.2}\r\n\
+                 master_sync_last_io_seconds_ago:{}\r\n",
+                following.last_io_s(now)
+            )?;
+        }
+        if !up {
+            let since = following.down_since();
+            let down = since.map_or(-1, |since| lag_s(now, since) as i64);
+            write!(out, "master_link_down_since_seconds:{down}\r\n")?;
+        }
+        write!(
+            out,
+            "slave_priority:{}\r\n\
+             slave_read_only:{}\r\n\
+             replica_announced:{}\r\n",
+            self.shown_priority(),
+            u8::from(self.settings.replica_read_only),
+            u8::from(self.settings.replica_announced),
+        )?;
+        self.info_incomplete(following, out)
+    }
+
+    fn info_replicas(&self, now: Now, out: &mut String) -> fmt::Result {
+        write!(out, "connected_slaves:{}\r\n", self.replica_count())?;
+        let settings = &self.settings;
+        if settings.min_replicas_to_write > 0 && settings.min_replicas_max_lag_s > 0 {
+            let good = self.good_replicas(now);
+            write!(out, "min_slaves_good_slaves:{good}\r\n")?;
+        }
+        if settings.min_replicas_to_ack > 0 {
+            let (state, timeouts) = self.acknowledgement_state();
+            write!(
+                out,
+                "min_replicas_ack_state:{state}\r\nmin_replicas_ack_timeouts:{timeouts}\r\n"
+            )?;
+        }
+        self.info_group(out)?;
+        let links = self.serving.links.iter().filter(|link| !link.is_hidden());
+        let shown = links.filter_map(|link| match link.state {
+            LinkState::Background => Some((link, background_state(link))),
+            state => Some((link, state.name()?)),
+        });
+        for (n, (link, state)) in shown.enumerate() {
+            let lag = match link.state {
+                LinkState::Online => now.mono_us.saturating_sub(link.ack_us) / CRON_US,
+                _ => 0,
+            };
+            let incomplete = match link.replconf.is_incomplete {
+                true => ",incomplete=1",
+                false => "",
+            };
+            write!(
+                out,
+                "slave{n}:ip={},port={},state={state},offset={},lag={lag}{incomplete}\r\n",
+                link.ip(),
+                link.replconf.port,
+                link.ack_offset
+            )?;
+        }
+        if let Some(reason) = self.serving.full_sync_reason {
+            write!(out, "last_full_sync_reason:{}\r\n", reason.name())?;
+        }
+        if settings.dual_channel {
+            let waiting = self.serving.reservation_count();
+            write!(out, "replicas_waiting_psync:{waiting}\r\n")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,341 @@
+//! The handshake with a primary: each line of reply, and our next step.
+
+use super::{Dialect, Following, Probe, State, Step, parse_origin};
+use crate::failover::Handover;
+use crate::group::Offer;
+use crate::id::ReplId;
+use crate::primary::Serving;
+use crate::replconf::{
+    ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
+};
+use crate::unapplied::INCOMPLETE;
+use crate::{Action, Context};
+use alloc::collections::VecDeque;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use bytes::Bytes;
+use reprise_base::planted::{self, Bug};
+
+/// Valkey 9.0 and later sends hashes with field expiry only to replicas that announce a Valkey version that can read
+/// them.
+pub(super) const VERSION: [&[u8]; 5] =
+    [b"REPLCONF", b"capa", ALL_HASH_FORMATS, b"version", b"9.0.0"];
+
+/// Refusals of PSYNC that end by themselves. After another, SYNC may be tried, whose link has no offsets and no
+/// acknowledgements for as long as it lasts.
+const PASSING_ERRORS: [&[u8]; 4] = [b"-NOMASTERLINK", b"-LOADING", b"-BUSY", b"-MASTERDOWN"];
+
+/// After so many refusals in a row, our user is meant to have no `REPLCONF`: outside groups we do without, as Redis does.
+const MOST_REFUSALS: u32 = 30;
+
+/// Whether the reply is an error that does not come from the command itself, such as `NOAUTH`.
+fn is_refusal(line: &[u8]) -> bool {
+    line.starts_with(b"-") && !line.starts_with(b"-ERR") && !planted::is(Bug::GoesOnWhenRefused)
+}
+
+impl Following {
+    pub(super) fn handle_reply(&mut self, cx: &mut Context<'_>, step: Step, line: &[u8]) {
+        let text = || String::from_utf8_lossy(line);
+        let error = line.first() == Some(&b'-');
+        match step {
+            Step::Ping if !(is_pong(line) || cx.group.is_fetching() && has_data(line)) => {
+                let line = format!("Error reply to PING from master: '{}'", text());
+                return self.retry_later(cx, line);
+            }
+            Step::Ping => {
+                cx.out
+                    .notice("Master replied to PING, replication can continue...");
+                return self.send_options(cx);
+            }
+            Step::Auth if error => {
+                let line = format!(
+                    "Unable to AUTH to MASTER: {}",
+                    reprise_base::resp::user_error(line)
+                );
+                return self.retry_later(cx, line);
+            }
+            Step::Capa if line.strip_prefix(b"-") == Some(OTHER_NODE.as_bytes()) => {
+                let line = "Another node has the address of our master. Waiting for its new one";
+                return self.retry_later(cx, line.into());
+            }
+            // It has said nothing of its group. And if it let us in a moment later, the link would lack our options.
+            Step::Port | Step::Ip | Step::Capa | Step::Version
+                if is_refusal(line) && self.insists_on_options(cx) =>
+            {
+                self.refusals = self.refusals.saturating_add(1);
+                let line = format!("Error reply to REPLCONF from master: '{}'", text());
+                return self.retry_later(cx, line);
+            }
+            Step::Port | Step::Ip | Step::Capa if error => {
+                let option = match step {
+                    Step::Port => "listening-port",
+                    Step::Ip => "ip-address",
+                    _ => "capa",
+                };
+                cx.out.notice(format!(
+                    "(Non critical) Master does not understand REPLCONF {option}: {}",
+                    text()
+                ));
+            }
+            Step::Version => {
+                self.joining.offer = Offer::of(line);
+                if !is_refusal(line) {
+                    self.refusals = 0;
+                }
+            }
+            Step::DataEnd => self.data_end_unknown = error,
+            Step::Group => return self.handle_group_reply(cx, line),
+            _ => {}
+        }
+        if matches!(&self.state, State::Handshake(steps) if steps.is_empty()) {
+            self.join(cx);
+        }
+    }
+
+    fn insists_on_options(&self, cx: &Context<'_>) -> bool {
+        let needs_group = cx.group.me.has_stamp() || cx.settings.min_replicas_to_ack > 0;
+        needs_group || self.refusals < MOST_REFUSALS
+    }
+
+    /// Sends everything that does not depend on a reply.
+    fn send_options(&mut self, cx: &mut Context<'_>) {
+        let settings = cx.settings;
+        let mut steps = VecDeque::new();
+        if let Some(auth) = self.auth(cx) {
+            self.send(cx, &auth);
+            steps.push_back(Step::Auth);
+        }
+        self.announced_no_port = settings.listening_port == 0;
+        let port = settings.listening_port.to_string();
+        self.send(cx, &[b"REPLCONF", b"listening-port", port.as_bytes()]);
+        steps.push_back(Step::Port);
+        if let Some(ip) = &settings.announce_ip {
+            self.send(cx, &[b"REPLCONF", b"ip-address", ip.as_bytes()]);
+            steps.push_back(Step::Ip);
+        }
+        let mut capabilities: Vec<&[u8]> =
+            [&b"REPLCONF"[..], b"capa", b"eof", b"capa", b"psync2"].to_vec();
+        if settings.rdb_channel && !self.avoids_channel {
+            capabilities.extend([&b"capa"[..], RDB_CHANNEL]);
+        }
+        if settings.dual_channel && !self.avoids_channel {
+            capabilities.extend([&b"capa"[..], DUAL_CHANNEL]);
+        }
+        if cx.group.has_group_data() {
+            capabilities.extend([&b"capa"[..], GROUP_DATA]);
+        }
+        if cx.group.has_shard_data {
+            capabilities.extend([&b"capa"[..], SHARD_DATA]);
+        }
+        if cx.incomplete {
+            capabilities.extend([&b"capa"[..], INCOMPLETE]);
+        }
+        capabilities.extend(self.naming_options());
+        self.send(cx, &capabilities);
+        steps.push_back(Step::Capa);
+        self.send(cx, &VERSION);
+        steps.push_back(Step::Version);
+        // Our history may end with pings of the former primary, sent after the new one had left it. They do not
+        // justify a full synchronisation.
+        let data_end = cx.journal.data_end();
+        if self.resume.is_some() && (cx.journal.start()..cx.journal.end()).contains(&data_end) {
+            let offset = data_end.to_string();
+            self.send(cx, &[b"REPLCONF", b"data-end", offset.as_bytes()]);
+            steps.push_back(Step::DataEnd);
+        }
+        self.data_end_unknown = false;
+        self.state = State::Handshake(steps);
+    }
+
+    /// The words of REPLCONF that say which node we mean and which we are, if we know the names.
+    pub(super) fn naming_options(&self) -> impl Iterator<Item = &[u8]> {
+        (self.node_names.iter().flatten())
+            .flat_map(|capability| [&b"capa"[..], capability.as_bytes()])
+    }
+
+    /// The command that authenticates us, if a password is configured.
+    pub(super) fn auth<'a>(&self, cx: &Context<'a>) -> Option<Vec<&'a [u8]>> {
+        let settings = cx.settings;
+        let password = settings.primary_auth.as_deref()?;
+        let user = settings.primary_user.as_deref();
+        let words = [Some(&b"AUTH"[..]), user, Some(password)];
+        Some(words.into_iter().flatten().collect())
+    }
+
+    pub(super) fn ask_for_synchronization(&mut self, cx: &mut Context<'_>) {
+        if self.resume.is_some() {
+            let end = match self.from_data_end {
+                true => cx.journal.data_end(),
+                false => cx.journal.end(),
+            };
+            let replid = self.earlier_id.take().unwrap_or(cx.ids.current());
+            let offset = (end + 1).to_string();
+            cx.out.notice(format!(
+                "Trying a partial resynchronization (request {replid}:{offset})."
+            ));
+            let (replid, offset) = (replid.as_str().as_bytes(), offset.as_bytes());
+            let words: &[&[u8]] = match self.handover {
+                None => &[b"PSYNC", replid, offset],
+                Some(Handover::Forced) => &[b"PSYNC", replid, offset, b"FAILOVER"],
+                Some(Handover::Synced) => &[b"PSYNC", replid, offset, b"FAILOVER", b"SYNCED"],
+            };
+            self.send(cx, words);
+        } else {
+            cx.out
+                .notice("Partial resynchronization not possible (no cached master)");
+            self.send(cx, &[b"PSYNC", b"?", b"-1"]);
+        }
+        self.state = State::Handshake([Step::Psync].into());
+    }
+
+    pub(super) fn handle_psync_reply(
+        &mut self,
+        cx: &mut Context<'_>,
+        serving: &mut Serving,
+        line: &[u8],
+    ) {
+        let text = String::from_utf8_lossy(line);
+        let channel = Dialect::offered(line);
+        let full = channel.is_some() || line.starts_with(b"+FULLRESYNC");
+        if full && self.handover.is_none() && self.can_ask_earlier(cx) {
+            self.from_data_end = true;
+            let line = "The master has not got our last keepalives. Trying to continue from the data before them.";
+            return self.retry_now(cx, line.into());
+        }
+        if self.handover.take().is_some() {
+            let accepted = full || line.starts_with(b"+CONTINUE");
+            self.taken_over = Some(accepted);
+            if !accepted {
+                return self.retry_later(cx, format!("Reply to PSYNC FAILOVER: {text}"));
+            }
+            if cx.group.me.has_stamp() {
+                // It is a candidate now, and needs our vote.
+                self.cut(cx);
+                return self.connect(cx);
+            }
+        }
+        if let Some(dialect) = channel {
+            self.open_channel(cx, dialect);
+        } else if line.starts_with(b"+FULLRESYNC") {
+            self.accept_full(cx, line);
+        } else if line.starts_with(b"+CONTINUE") {
+            self.accept_partial(cx, serving, line);
+        } else if PASSING_ERRORS.iter().any(|error| line.starts_with(error)) {
+            cx.out.notice(format!(
+                "Master is currently unable to PSYNC but should be in the future: {text}"
+            ));
+            self.cut(cx);
+        } else if self.joining.offer == Offer::Group {
+            // A member must acknowledge offsets.
+            self.retry_later(cx, format!("Unexpected reply to PSYNC from master: {text}"));
+        } else {
+            if line.starts_with(b"-ERR") {
+                cx.out.notice(format!(
+                    "Master does not support PSYNC or is in error state (reply: {text})"
+                ));
+            } else {
+                cx.out
+                    .warning(format!("Unexpected reply to PSYNC from master: {text}"));
+            }
+            cx.out.notice("Retrying with SYNC...");
+            if let Some(conn) = self.link {
+                let bytes = Bytes::from_static(b"SYNC\r\n");
+                cx.out.push(Action::Send { conn, bytes });
+            }
+            self.state = State::AwaitPayload(None);
+        }
+    }
+
+    /// Whether only keepalives may keep a primary from continuing that does not understand REPLCONF data-end.
+    fn can_ask_earlier(&self, cx: &Context<'_>) -> bool {
+        let data_end = cx.journal.data_end();
+        self.resume.is_some()
+            && self.data_end_unknown
+            && !self.from_data_end
+            && (cx.journal.start()..cx.journal.end()).contains(&data_end)
+    }
+
+    fn accept_full(&mut self, cx: &mut Context<'_>, line: &[u8]) {
+        let origin = parse_origin(line);
+        match origin {
+            Some((replid, offset)) => cx
+                .out
+                .notice(format!("Full resync from master: {replid}:{offset}")),
+            None => cx
+                .out
+                .warning("Master replied with wrong +FULLRESYNC syntax."),
+        }
+        self.state = State::AwaitPayload(origin);
+    }
+
+    fn accept_partial(&mut self, cx: &mut Context<'_>, serving: &mut Serving, line: &[u8]) {
+        let (Some(db), Some(conn)) = (self.resume, self.link) else {
+            // A continuation after a request for a full synchronisation is invalid.
+            let line = String::from_utf8_lossy(line);
+            let line = format!("Unexpected reply to PSYNC from master: {line}");
+            return self.retry_later(cx, line);
+        };
+        self.depart(cx);
+        if self.is_leaving(cx.group) {
+            // The next handshake waits for the disk.
+            self.cut(cx);
+            return self.connect(cx);
+        }
+        cx.out
+            .notice("Successful partial resynchronization with master.");
+        let mut words = line.split(|byte| *byte == b' ').skip(1);
+        let id = words.next().and_then(ReplId::parse);
+        let position = words
+            .next()
+            .and_then(|word| core::str::from_utf8(word).ok());
+        let position = position.and_then(|word| word.parse::<u64>().ok());
+        let undone = core::mem::take(&mut self.from_data_end).then(|| cx.journal.data_end());
+        if let Some(position) = position.or(undone) {
+            if position != cx.journal.data_end() {
+                return self.retry_later(
+                    cx,
+                    format!("Master continues at a wrong offset: {position}"),
+                );
+            }
+            cx.journal.drop_keepalives();
+            serving.rewind_backlog(position);
+            serving.disconnect_all(cx);
+            cx.out.push(Action::Rewound);
+        }
+        if let Some(id) = id
+            && id != cx.ids.current()
+        {
+            cx.out
+                .warning(format!("Master replication ID changed to {id}"));
+            cx.ids.continue_as(id, cx.journal.end());
+            // Our replicas must learn the new ID, too: otherwise they would use an unknown ID with the next primary.
+            serving.disconnect_all(cx);
+        }
+        self.resume = None;
+        self.offset = cx.journal.end();
+        serving.create_backlog(self.offset);
+        self.go_online(cx, conn, db, false);
+        cx.out
+            .notice("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.");
+        if let Some(probe) = Probe::of(cx, serving) {
+            self.send_ack_with(cx, Some(probe));
+        }
+    }
+}
+
+/// Whether a server that refuses PING with this error can still give its data to a candidate.
+fn has_data(line: &[u8]) -> bool {
+    line.starts_with(b"-MASTERDOWN") || line.starts_with(b"-MISCONF")
+}
+
+/// Whether a reply to PING allows the handshake to continue: any status reply, or an error that asks for a password.
+fn is_pong(line: &[u8]) -> bool {
+    let accepted: [&[u8]; 4] = [
+        b"+",
+        b"-NOAUTH",
+        b"-NOPERM",
+        b"-ERR operation not permitted",
+    ];
+    accepted.iter().any(|start| line.starts_with(start))
+}

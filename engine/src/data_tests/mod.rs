@@ -1,0 +1,12 @@
+//! Tests of the commands on data. They need a whole engine, which `reprise-keyspace` does not have.
+
+mod field_expiry;
+mod generic;
+mod list;
+mod restore;
+mod set;
+mod stream;
+mod stream_rewrite;
+mod string;
+mod vector;
+mod zset;
