@@ -1,5 +1,5 @@
 // Tests Node packages that use Redis with the server on the given port: queues, locks, sessions, caches.
-// Each test runs if its packages are installed, and prints that.
+// Each test has the name of the package that it gets.
 const assert = require('assert');
 const port = Number(process.argv[2]);
 const url = `redis://127.0.0.1:${port}`;
@@ -99,15 +99,8 @@ const parts = {
 
 (async () => {
   for (const [name, part] of Object.entries(parts)) {
-    let module;
-    try {
-      module = require(name);
-    } catch {
-      console.log(name, 'is not installed');
-      continue;
-    }
-    await part(module);
-    console.log(name, 'runs');
+    console.log(name);
+    await part(require(name));
   }
   console.log('all is well');
   process.exit(0);

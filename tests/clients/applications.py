@@ -1,8 +1,7 @@
 """Tests Python packages that use Redis with the server on the given port: queues, sessions, caches, locks.
 
-Each test runs if its package is installed, and prints that. The packages are unchanged, and no test is specific to Reprise."""
+The packages are unchanged, and no test is specific to Reprise."""
 
-import importlib.util
 import sys
 import threading
 
@@ -119,10 +118,5 @@ def redis_locks():
 
 
 for part in [celery_workers, rq_workers, flask_session_sessions, django_caches, redis_locks]:
-    package = part.__name__.rsplit("_", 1)[0]
-    if importlib.util.find_spec(package):
-        part()
-        print(package, "runs")
-    else:
-        print(package, "is not installed")
+    part()
 print("all is well")

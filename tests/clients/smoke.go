@@ -90,5 +90,5 @@ func main() {
 	address := "127.0.0.1:" + os.Args[1]
 	withGoRedis(address)
 	withRedigo(address)
-	fmt.Println("go-redis v5, redigo: all is well")
+	fmt.Println("all is well")
 }

@@ -1,9 +1,5 @@
 -- redis-lua: commands, a pipeline, a transaction, messages, a script. Usage: lua5.1 smoke.lua PORT
-local found, redis = pcall(require, 'redis')
-if not found then
-  print('skipped, all is well: redis-lua is not installed')
-  return
-end
+local redis = require('redis')
 
 local function check(holds, what)
   if not holds then
@@ -42,4 +38,4 @@ for message, stop in listener:pubsub({ subscribe = 'channel' }) do
     stop()
   end
 end
-print('redis-lua: all is well')
+print('all is well')

@@ -1,18 +1,17 @@
 <?php
-// phpredis and Predis, those that are installed: commands, a pipeline, a transaction, messages, a script.
+// phpredis and Predis: commands, a pipeline, a transaction, messages, a script.
 // Usage: php smoke.php PORT
-function check($holds, $what) {
+require 'Predis/Autoloader.php';
+Predis\Autoloader::register();
+
+function check(bool $holds, string $what): void {
     if (!$holds) {
         echo "failed: $what\n";
         exit(1);
     }
 }
 
-$port = (int)$argv[1];
-$found = [];
-
-if (class_exists('Redis')) {
-    $found[] = 'phpredis';
+function with_phpredis(int $port): void {
     $r = new Redis();
     $r->connect('127.0.0.1', $port, 5);
     check($r->set('key', 'value', ['ex' => 100]) && $r->get('key') === 'value', 'strings');
@@ -32,31 +31,27 @@ if (class_exists('Redis')) {
     $seen = 0;
     while (($keys = $r->scan($it)) !== false) $seen += count($keys);
     check($seen === $r->dbSize(), 'SCAN');
-    if (function_exists('pcntl_fork')) {
-        $heard = null;
-        if (pcntl_fork() === 0) {
-            $speaker = new Redis();
-            $speaker->connect('127.0.0.1', $port, 5);
-            while ($speaker->publish('channel', 'hello') === 0);
-            exit(0);
-        }
-        $listener = new Redis();
-        $listener->connect('127.0.0.1', $port, 5);
-        $listener->setOption(Redis::OPT_READ_TIMEOUT, 0.5);
-        try {
-            $listener->subscribe(['channel'], function ($listener, $channel, $message) use (&$heard) {
-                $heard = $message;
-            });
-        } catch (RedisException $silence) { // It listens until nobody speaks.
-        }
-        check($heard === 'hello', 'a message');
+    $heard = null;
+    if (pcntl_fork() === 0) {
+        $speaker = new Redis();
+        $speaker->connect('127.0.0.1', $port, 5);
+        while ($speaker->publish('channel', 'hello') === 0);
+        exit(0);
     }
+    $listener = new Redis();
+    $listener->connect('127.0.0.1', $port, 5);
+    $listener->setOption(Redis::OPT_READ_TIMEOUT, 0.5);
+    try {
+        $listener->subscribe(['channel'], function ($listener, $channel, $message) use (&$heard) {
+            $heard = $message;
+        });
+    } catch (RedisException $silence) { // It listens until nobody speaks.
+    }
+    check($heard === 'hello', 'a message');
     $r->flushAll();
 }
 
-if ((@include 'Predis/autoload.php') || (@include '/usr/share/php/Predis/Autoloader.php')) {
-    class_exists('Predis\Client') || Predis\Autoloader::register();
-    $found[] = 'Predis';
+function with_predis(int $port): void {
     $r = new Predis\Client(['host' => '127.0.0.1', 'port' => $port]);
     check((string)$r->set('key', 'value') === 'OK' && $r->get('key') === 'value', 'strings');
     $r->hmset('h', ['a' => '1', 'b' => '2']);
@@ -91,4 +86,6 @@ if ((@include 'Predis/autoload.php') || (@include '/usr/share/php/Predis/Autoloa
     $r->flushall();
 }
 
-echo $found ? implode(', ', $found) . ": all is well\n" : "skipped, all is well: no client is installed\n";
+with_phpredis((int)$argv[1]);
+with_predis((int)$argv[1]);
+echo "all is well\n";

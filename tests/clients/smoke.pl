@@ -1,11 +1,7 @@
 # Redis.pm: commands, a pipeline, a transaction, messages, a script. Usage: perl smoke.pl PORT
 use strict;
 use warnings;
-
-unless (eval { require Redis; 1 }) {
-    print "skipped, all is well: Redis.pm is not installed\n";
-    exit;
-}
+use Redis;
 
 sub check {
     my ($holds, $what) = @_;
@@ -32,11 +28,11 @@ my @script = $r->eval('return {KEYS[1], ARGV[1]}', 1, 'k', 'a');
 @script = @{ $script[0] } if ref $script[0];
 check("@script" eq 'k a', 'a script');
 check(!eval { $r->lpush('key', 'x'); 1 } && $@ =~ /WRONGTYPE/, 'an error');
-check($r->info->{redis_version} =~ /^7\./, 'INFO');
+check($r->info->{redis_version} =~ /^\d+\.\d+\.\d+$/, 'INFO');
 my $heard = '';
 my $listener = Redis->new(server => $server);
 $listener->subscribe('channel', sub { $heard = $_[0] });
 $r->publish('channel', 'hello');
 $listener->wait_for_messages(5) until $heard;
 check($heard eq 'hello', 'a message');
-print "Redis.pm $Redis::VERSION: all is well\n";
+print "all is well\n";

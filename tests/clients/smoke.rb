@@ -1,10 +1,5 @@
 # redis-rb: commands, a pipeline, a transaction, messages, a script. Usage: ruby smoke.rb PORT
-begin
-  require 'redis'
-rescue LoadError
-  puts 'skipped, all is well: redis-rb is not installed'
-  exit
-end
+require 'redis'
 
 def check(holds, what)
   return if holds
@@ -43,4 +38,4 @@ listener.subscribe('channel') do |on|
   end
 end
 check heard == 'hello', 'a message'
-puts "redis-rb #{Redis::VERSION}: all is well"
+puts 'all is well'

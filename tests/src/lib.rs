@@ -6,8 +6,9 @@
 //! `REDIS_SERVER`. All tests must also pass with the oracle as subject (`REPRISE_SERVER=/usr/bin/redis-server cargo test
 //! -p reprise-tests`), which tests the tests. Tests of replies and error texts compare with [`peers`] instead.
 //!
-//! Tests that need the oracle are skipped if there is none, except in CI, where they fail.
+//! A test that needs something which this machine lacks is skipped, but fails in CI: see [`skip`].
 
+pub mod clients;
 pub mod cluster;
 pub mod commands;
 pub mod compare;
@@ -19,6 +20,7 @@ pub mod proxy;
 pub mod resp;
 pub mod sentinel;
 pub mod server;
+pub mod skip;
 pub mod tls;
 pub mod wait;
 pub mod zoo;

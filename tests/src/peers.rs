@@ -5,6 +5,7 @@
 
 use crate::conn::Conn;
 use crate::server::Launch;
+use crate::skip::have;
 use std::collections::BTreeSet;
 use std::env;
 use std::fmt;
@@ -76,23 +77,30 @@ fn parse_version(text: &str) -> [u32; 3] {
 
 /// The Redis to compare with, 8.0 or newer: the program in `REDIS_SERVER`, or a `redis-server` on the path.
 pub fn redis() -> Option<Launch> {
-    every_redis().into_iter().next()
+    redis_from([8, 0])
 }
 
-/// That one, and each further release of Redis from 8.0 on that is on the path.
+/// The same, from this release on.
+pub fn redis_from(oldest: [u32; 2]) -> Option<Launch> {
+    find(Maker::Redis, oldest).into_iter().next()
+}
+
+/// Each release of Redis from 8.0 on that can be found there.
 pub fn every_redis() -> Vec<Launch> {
-    find(Maker::Redis, 8, "REDIS_SERVER", "redis-server")
+    find(Maker::Redis, [8, 0])
 }
 
 /// The Valkey to compare with, 9.0 or newer: the program in `VALKEY_SERVER`, or a `valkey-server` on the path.
 pub fn valkey() -> Option<Launch> {
-    find(Maker::Valkey, 9, "VALKEY_SERVER", "valkey-server")
-        .into_iter()
-        .next()
+    find(Maker::Valkey, [9, 0]).into_iter().next()
 }
 
 /// The first program of each release that is new enough.
-fn find(maker: Maker, major: u32, variable: &str, name: &str) -> Vec<Launch> {
+fn find(maker: Maker, [major, minor]: [u32; 2]) -> Vec<Launch> {
+    let (variable, name) = match maker {
+        Maker::Redis => ("REDIS_SERVER", "redis-server"),
+        Maker::Valkey => ("VALKEY_SERVER", "valkey-server"),
+    };
     let path = env::var_os("PATH").unwrap_or_default();
     let named = env::var_os(variable).map(PathBuf::from);
     let mut seen = BTreeSet::new();
@@ -101,14 +109,17 @@ fn find(maker: Maker, major: u32, variable: &str, name: &str) -> Vec<Launch> {
         .chain(env::split_paths(&path).map(|dir| dir.join(name)))
         .filter(|program| {
             release(program).is_some_and(|found| {
-                found.maker == maker && found.version[0] >= major && seen.insert(found.version)
+                found.maker == maker
+                    && found.version >= [major, minor, 0]
+                    && seen.insert(found.version)
             })
         })
         .map(Launch::of)
         .collect();
-    if found.is_empty() {
-        eprintln!("skipped: no {maker:?} {major} or newer, neither in {variable} nor on the path");
-    }
+    let _ = have(
+        &format!("{maker:?} {major}.{minor} or newer"),
+        !found.is_empty(),
+    );
     found
 }
 

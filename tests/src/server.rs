@@ -2,6 +2,7 @@
 
 use crate::conn::Conn;
 use crate::resp::Value;
+use crate::skip::{found, have};
 use crate::wait::{SOON, eventually};
 use std::env;
 use std::ffi::OsString;
@@ -71,11 +72,10 @@ pub fn oracle() -> Option<Launch> {
     oracle_path().map(Launch::of)
 }
 
-/// Whether the server under test is the oracle itself, to test the tests.
+/// Whether the server under test is the oracle itself, to test the tests. Callers then skip what only Reprise can do.
 pub fn subject_is_oracle() -> bool {
-    subject_path()
-        .file_name()
-        .is_some_and(|name| name == "redis-server")
+    let is_reprise = !subject_path().ends_with("redis-server");
+    !have("Reprise as the server under test", is_reprise)
 }
 
 /// A server that runs, or was stopped and can be started again with the same port and directory.
@@ -443,38 +443,6 @@ pub fn link(name: &str) -> PathBuf {
     link
 }
 
-/// The Python for client programs (`.ci/run` creates a virtual environment and sets the variable).
-pub fn python() -> String {
-    env::var("REPRISE_PYTHON").unwrap_or_else(|_| "python3".into())
-}
-
-/// Like [`python`], if redis-py is installed; otherwise prints that it is not.
-pub fn python_with_redis() -> Option<String> {
-    let python = python();
-    let installed = Command::new(&python)
-        .args(["-c", "import redis"])
-        .stderr(Stdio::null())
-        .status();
-    if installed.is_ok_and(|status| status.success()) {
-        return Some(python);
-    }
-    eprintln!("skipped: {python} has no redis module");
-    None
-}
-
-/// `go run`, if Go and these packages are installed as Debian has them; otherwise prints that they are not.
-pub fn go_run_with(packages: &[&str]) -> Option<Command> {
-    let root = Path::new("/usr/share/gocode");
-    let there = |name: &&str| root.join("src").join(name).exists();
-    if !packages.iter().all(there) || Command::new("go").arg("version").output().is_err() {
-        eprintln!("skipped: there is no Go with {}", packages.join(" and "));
-        return None;
-    }
-    let mut go = Command::new("go");
-    go.env("GO111MODULE", "off").env("GOPATH", root).arg("run");
-    Some(go)
-}
-
 /// Builds a program in the profile of these tests, because cargo does not build another package's programs for tests.
 fn build(name: &str) -> PathBuf {
     let this = env::current_exe().expect("the path of this test");
@@ -522,12 +490,5 @@ fn oracle_path() -> Option<&'static Path> {
             .status();
         runs.is_ok_and(|status| status.success()).then_some(path)
     });
-    if path.is_none() {
-        assert!(
-            env::var_os("CI").is_none(),
-            "no redis-server: CI installs one"
-        );
-        eprintln!("skipped: no redis-server on this machine");
-    }
-    path.as_deref()
+    found("redis-server", path.as_deref())
 }

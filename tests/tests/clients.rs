@@ -1,7 +1,8 @@
-//! Popular clients: redis-cli, redis-benchmark, the `redis` crate, redis-py; and applications that use them.
+//! Popular clients: redis-cli, redis-benchmark, the `redis` crate, those of other languages; and applications that use them.
 
 use redis::{Commands, Connection, RedisResult};
-use reprise_tests::server::{go_run_with, python, python_with_redis};
+use reprise_tests::clients::{self, Program, go, interpreter, node, python};
+use reprise_tests::skip::installed;
 use reprise_tests::{Server, oracle, subject};
 use std::collections::{BTreeSet, HashMap};
 use std::io::Write;
@@ -226,103 +227,95 @@ fn redis_crate_pipelines_scans_and_transactions_work() -> RedisResult<()> {
     Ok(())
 }
 
-/// redis-py, if it is installed.
+/// Runs a program of `clients/` with a server of its own, if there is an interpreter.
+#[track_caller]
+fn run(interpreter: Option<Command>, file: &str) {
+    if let Some(interpreter) = interpreter {
+        let server = subject().start();
+        Program::start(interpreter, file, &[server.port()]).succeeds();
+    }
+}
+
 #[test]
 fn redis_py_works() {
-    if let Some(python) = python_with_redis() {
-        application(&mut Command::new(python), "smoke.py");
-    }
+    run(python(&["redis"]), "smoke.py");
 }
 
-/// Runs a program of `clients/` with a server of its own. The program prints which packages are installed.
-fn application(program: &mut Command, script: &str) {
-    let server = subject().start();
-    let script = format!("{}/clients/{script}", env!("CARGO_MANIFEST_DIR"));
-    let output = program.args([&script, &server.port().to_string()]).output();
-    let output = output.expect("it runs");
-    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.success() && text.contains("all is well"),
-        "{text}"
-    );
-    println!("{text}");
-}
-
-/// Celery, RQ, Flask-Session, Django's cache, redis-py's locks: those that are installed.
 #[test]
 fn python_applications_work() {
-    let python = python();
-    let there = Command::new(&python).arg("--version").output();
-    if !there.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: there is no {python}");
-        return;
-    }
-    application(&mut Command::new(python), "applications.py");
+    let modules = ["celery", "django", "flask_session", "redis", "rq"];
+    run(python(&modules), "applications.py");
 }
 
-/// phpredis, Predis, redis-rb, Redis.pm, redis-lua: those that are installed.
 #[test]
-fn clients_of_scripting_languages_work() {
-    for (program, script) in [
-        ("php", "smoke.php"),
-        ("ruby", "smoke.rb"),
-        ("perl", "smoke.pl"),
-        ("lua5.1", "smoke.lua"),
-    ] {
-        match Command::new(program).arg("-v").output() {
-            Ok(output) if output.status.success() => {
-                application(&mut Command::new(program), script);
-            }
-            _ => eprintln!("skipped: there is no {program}"),
-        }
-    }
+fn node_clients_and_applications_work() {
+    let packages = [
+        "bullmq",
+        "connect-redis",
+        "express",
+        "express-session",
+        "ioredis",
+        "redis",
+        "redlock",
+    ];
+    run(node(&packages), "applications.js");
 }
 
-/// hiredis, on which many other clients are based.
+#[test]
+fn phpredis_and_predis_work() {
+    let probe = ["-r", "new Redis(); require 'Predis/Autoloader.php';"];
+    run(
+        interpreter("php", "phpredis and Predis", &probe),
+        "smoke.php",
+    );
+}
+
+#[test]
+fn redis_rb_works() {
+    run(
+        interpreter("ruby", "redis-rb", &["-rredis", "-e1"]),
+        "smoke.rb",
+    );
+}
+
+#[test]
+fn redis_pm_works() {
+    run(
+        interpreter("perl", "Redis.pm", &["-MRedis", "-e1"]),
+        "smoke.pl",
+    );
+}
+
+#[test]
+fn redis_lua_works() {
+    run(
+        interpreter("lua5.1", "redis-lua", &["-e", "require 'redis'"]),
+        "smoke.lua",
+    );
+}
+
+#[test]
+fn go_redis_and_redigo_work() {
+    run(
+        go(&["gopkg.in/redis.v5", "github.com/gomodule/redigo"]),
+        "smoke.go",
+    );
+}
+
+/// Many other clients are based on it.
 #[test]
 fn hiredis_works() {
-    let program = std::env::temp_dir().join(format!("reprise-hiredis-{}", std::process::id()));
-    let source = concat!(env!("CARGO_MANIFEST_DIR"), "/clients/smoke.c");
+    let probe = ["-E", "-include", "hiredis/hiredis.h", "-xc", "/dev/null"];
+    if !installed("hiredis", "cc", &probe) {
+        return;
+    }
+    let server = subject().start();
+    let program = server.path("smoke");
     let compiled = Command::new("cc")
-        .args([source, "-lhiredis", "-o"])
+        .arg(clients::path("smoke.c"))
+        .args(["-Wall", "-Wextra", "-Werror", "-lhiredis", "-o"])
         .arg(&program)
-        .output();
-    if !compiled.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: there is no hiredis to compile with");
-        return;
-    }
-    let server = subject().start();
-    let output = Command::new(&program)
-        .arg(server.port().to_string())
-        .output();
-    let _ = std::fs::remove_file(&program);
-    let text = String::from_utf8_lossy(&output.expect("it runs").stdout).into_owned();
-    assert!(text.contains("all is well"), "{text}");
-}
-
-/// go-redis and redigo, if their Debian packages are installed.
-#[test]
-fn go_clients_work() {
-    let Some(mut go) = go_run_with(&["gopkg.in/redis.v5", "github.com/gomodule/redigo"]) else {
-        return;
-    };
-    let server = subject().start();
-    let output = go
-        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/clients/smoke.go"))
-        .arg(server.port().to_string())
-        .output()
-        .expect("it runs");
-    let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-    assert!(text.contains("all is well"), "{text}");
-}
-
-/// ioredis, redlock, BullMQ, node-redis with its cache, connect-redis: those that are installed (in `NODE_PATH`).
-#[test]
-fn node_applications_work() {
-    let there = Command::new("node").arg("--version").output();
-    if !there.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: there is no node");
-        return;
-    }
-    application(&mut Command::new("node"), "applications.js");
+        .status();
+    assert!(compiled.expect("cc").success());
+    Program::spawn(Command::new(program), &[server.port()]).succeeds();
 }

@@ -1,9 +1,8 @@
 //! The comparison with today's Redis and Valkey (see `reprise_tests::compare`), and tests that it finds differences.
 
 use reprise_tests::compare::{Bench, Pair, compare, launch, table};
-use reprise_tests::peers::{self, Release};
 use reprise_tests::server::{Launch, Server};
-use reprise_tests::{Value, oracle, proxy};
+use reprise_tests::{Value, oracle, peers, proxy};
 
 /// Enough to test each command some hundred times within a minute.
 const COMMANDS: u64 = 20_000;
@@ -92,14 +91,10 @@ fn wrong_error_messages_are_found() {
 
 #[test]
 fn tables_name_existing_commands() {
-    let (Some(redis), Some(valkey)) = (peers::redis(), peers::valkey()) else {
+    let (Some(redis), Some(valkey)) = (peers::redis_from([8, 8]), peers::valkey()) else {
         return;
     };
     let (redis, valkey) = (launch(redis), launch(valkey));
-    let release = Release::of(&mut redis.conn());
-    if release.version < [8, 8, 0] {
-        return eprintln!("skipped: {release} lacks some of these commands");
-    }
     let names = |peer: &Server| peer.ok("COMMAND LIST").items();
     let known: Vec<String> = [names(&redis), names(&valkey)]
         .concat()

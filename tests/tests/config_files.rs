@@ -2,6 +2,7 @@
 
 use reprise_tests::sentinel::{Group, NAME, Setup, data_servers, fields};
 use reprise_tests::server::{Launch, subject_is_oracle, subject_path};
+use reprise_tests::skip::have;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, subject};
 use std::fs;
@@ -26,7 +27,7 @@ impl Confined {
         let mut all = vec![Confined::by_permissions(&format!(
             "touch {files} server.log; chmod a-w ."
         ))];
-        if is_root() {
+        if have("root, to mount files", is_root()) {
             all.push(Confined::by_mounts(files));
         }
         all

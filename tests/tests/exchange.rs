@@ -290,7 +290,7 @@ fn data_can_be_restored_to_a_point_in_time() {
 fn second_server_cannot_use_the_same_append_only_files() {
     let mut server = filled(with_aof("always"));
     let before = held(&server);
-    if server.conn().info("server", "reprise_version").is_empty() {
+    if subject_is_oracle() {
         return; // Redis does not detect a second server.
     }
     let shared = server.dir().to_path_buf();

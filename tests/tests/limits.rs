@@ -1,12 +1,8 @@
 //! Commands and values at their limits: what commands can build is saved and loaded, and time grows with the job.
 
-#[path = "limits/forms.rs"]
 mod forms;
-#[path = "limits/growth.rs"]
 mod growth;
-#[path = "limits/reloading.rs"]
 mod reloading;
-#[path = "limits/vectors.rs"]
 mod vectors;
 
 use reprise_tests::Conn;

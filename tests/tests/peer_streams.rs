@@ -126,22 +126,7 @@ fn slot_migrations_of_valkey_are_followed() {
 
 /// A Redis with arrays and slot migrations.
 fn redis() -> Option<Launch> {
-    let knows_arrays = |launch: &Launch| {
-        let output = Command::new(launch.program())
-            .arg("--version")
-            .output()
-            .unwrap();
-        let text = String::from_utf8_lossy(&output.stdout);
-        let version = text.split("v=").nth(1).unwrap().split('.');
-        let version: Vec<u32> = version.take(2).map(|n| n.parse().unwrap()).collect();
-        version[..] >= [8, 8][..]
-    };
-    let found = peers::every_redis().into_iter().find(knows_arrays);
-    assert!(
-        found.is_some() || std::env::var_os("CI").is_none(),
-        "no Redis 8.8"
-    );
-    found
+    peers::redis_from([8, 8])
 }
 
 #[test]

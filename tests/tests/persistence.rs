@@ -454,7 +454,7 @@ fn pipelined(conn: &mut Conn, lines: &[&str]) -> Vec<Value> {
 fn bgsave_can_be_cancelled() {
     let server = filled(with_aof("everysec"));
     let mut conn = server.conn();
-    if conn.info("server", "reprise_version").is_empty() {
+    if subject_is_oracle() {
         return; // Redis 7.0 cannot cancel a snapshot.
     }
     let replies = pipelined(

@@ -269,7 +269,8 @@ fn a_recording_that_begins_later_is_written_on_the_cpus_of_bio_cpulist() {
         list.unwrap().trim().to_owned()
     };
     let all = cpus_of("/proc/self".as_ref());
-    let Some((first, _)) = all.split_once([',', '-']).filter(|_| !subject_is_oracle()) else {
+    let several = reprise_tests::skip::found("two CPUs", all.split_once([',', '-']));
+    let Some((first, _)) = several.filter(|_| !subject_is_oracle()) else {
         return;
     };
     let launch = subject().set("server_cpulist", first);

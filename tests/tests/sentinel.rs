@@ -4,16 +4,14 @@
 
 use redis::Commands;
 use redis::sentinel::{SentinelClient, SentinelServerType};
+use reprise_tests::clients::{Program, go, java_with_jedis, node, python};
 use reprise_tests::sentinel::{Group, NAME, PERIODS, Setup, Writer, entries, fields, group, role};
-use reprise_tests::server::{
-    Launch, free_port, go_run_with, python_with_redis, subject_is_oracle, subject_path,
-};
+use reprise_tests::server::{Launch, free_port, subject_is_oracle, subject_path};
 use reprise_tests::tls::Authority;
 use reprise_tests::wait::{SOON, eventually, until};
 use reprise_tests::{Server, Value, oracle, subject};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
-use std::process::{Child, Command, Stdio};
 
 /// One failure leads to one failover: every Sentinel has seen one switch, and one of them has promoted a replica.
 #[track_caller]
@@ -460,64 +458,20 @@ fn scripts_are_run() {
     });
 }
 
-/// A client program that runs beside the test.
-struct Program(Child);
-
-impl Program {
-    fn start(mut interpreter: Command, script: &str, ports: &[u16]) -> Program {
-        let script = format!("{}/clients/{script}", env!("CARGO_MANIFEST_DIR"));
-        let child = interpreter
-            .arg(script)
-            .args(ports.iter().map(u16::to_string))
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .spawn();
-        Program(child.expect("it runs"))
-    }
-
-    #[track_caller]
-    fn succeeds(self) {
-        let output = self.0.wait_with_output().expect("it ends");
-        let text =
-            String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(
-            output.status.success() && text.contains("all is well"),
-            "{text}"
-        );
-        println!("{text}");
-    }
-}
-
-/// The `redis` crate finds the primary, and its successor. So do redis-py, ioredis, go-redis and Jedis, if installed.
+/// The `redis` crate finds the primary, and its successor. So do redis-py, ioredis, go-redis and Jedis.
 #[test]
 fn clients_follow_a_failover() {
     let mut group = group(3, 3).start();
     let ports = group.sentinel_ports();
-    let mut programs = Vec::new();
-    let mut ready = Vec::new();
-    if let Some(python) = python_with_redis() {
-        programs.push(Program::start(Command::new(python), "sentinel.py", &ports));
-        ready.push("ready:python");
-    }
-    let node = Command::new("node")
-        .args(["-e", "require('ioredis')"])
-        .output();
-    if node.is_ok_and(|output| output.status.success()) {
-        programs.push(Program::start(Command::new("node"), "sentinel.js", &ports));
-        ready.push("ready:ioredis");
-    }
-    if let Some(go) = go_run_with(&["gopkg.in/redis.v5"]) {
-        programs.push(Program::start(go, "sentinel.go", &ports));
-        ready.push("ready:go");
-    }
-    if std::env::var("CLASSPATH").is_ok_and(|path| path.contains("jedis")) {
-        programs.push(Program::start(
-            Command::new("java"),
-            "Sentinel.java",
-            &ports,
-        ));
-        ready.push("ready:jedis");
-    }
+    let others = [
+        (python(&["redis"]), "sentinel.py", "ready:python"),
+        (node(&["ioredis"]), "sentinel.js", "ready:ioredis"),
+        (go(&["gopkg.in/redis.v5"]), "sentinel.go", "ready:go"),
+        (java_with_jedis(), "Sentinel.java", "ready:jedis"),
+    ];
+    let (programs, ready): (Vec<_>, Vec<_>) = (others.into_iter())
+        .filter_map(|(with, file, key)| Some((Program::start(with?, file, &ports), key)))
+        .unzip();
     let urls = ports.iter().map(|port| format!("redis://127.0.0.1:{port}"));
     let mut client = SentinelClient::build(
         urls.collect(),

@@ -1,6 +1,7 @@
 //! Administration: INFO, COMMAND, CONFIG, CLIENT, MONITOR, limits, signals, the log.
 
 use reprise_tests::server::subject_is_oracle;
+use reprise_tests::skip::have;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Conn, Value, oracle, peers, subject};
 use std::collections::{BTreeMap, BTreeSet};
@@ -659,10 +660,11 @@ fn resident(pid: u32) -> u64 {
 
 #[test]
 fn setbit_far_away_takes_no_memory_for_the_zeros() {
-    let server = subject().start();
-    let Some(pid) = server.pid().filter(|_| cfg!(target_os = "linux")) else {
+    if !have("Linux", cfg!(target_os = "linux")) {
         return;
-    };
+    }
+    let server = subject().start();
+    let pid = server.pid().expect("it runs");
     let before = resident(pid);
     server.run("SETBIT bits 2147483647 1");
     server.run("SETRANGE text 268435456 end");

@@ -160,6 +160,7 @@ fn threads_are_used_for_many_busy_clients_only() {
 #[cfg(target_os = "linux")]
 #[test]
 fn the_main_thread_gives_way_only_while_threads_share_cpus() {
+    use reprise_tests::skip::have;
     const POLICY_FIELD: usize = 38;
     const USUAL: &str = "0";
     const BATCH: &str = "3";
@@ -169,7 +170,13 @@ fn the_main_thread_gives_way_only_while_threads_share_cpus() {
         fields.nth(POLICY_FIELD).unwrap().to_owned()
     };
     let cpus = thread::available_parallelism().unwrap().get();
-    if subject_is_oracle() || cpus >= 128 || policy(std::process::id()) != USUAL {
+    if subject_is_oracle()
+        || !have("fewer than 128 CPUs", cpus < 128)
+        || !have(
+            "the usual scheduling policy",
+            policy(std::process::id()) == USUAL,
+        )
+    {
         return;
     }
     let server = with_threads(&(cpus + 1).to_string()).start();
@@ -206,8 +213,11 @@ for conn in (tcp, unix):
     assert answer == b'+PONG\r\n' * 2, answer
 "#;
     for launch in [subject(), with_threads("3")] {
+        let Some(mut python) = reprise_tests::clients::python(&["socket"]) else {
+            return;
+        };
         let server = launch.set("unixsocket", "it.sock").start();
-        let client = std::process::Command::new(reprise_tests::server::python())
+        let client = python
             .args(["-c", CLIENT, &server.port().to_string()])
             .arg(server.path("it.sock"))
             .arg(server.pid().expect("it runs").to_string())

@@ -1,7 +1,9 @@
 //! TLS: with redis-cli, with Redis as a peer, and with clients that behave wrongly.
 //! Source: <https://redis.io/docs/latest/operate/oss_and_stack/management/security/encryption/>
 
-use reprise_tests::server::{free_port, python_with_redis, subject_is_oracle};
+use reprise_tests::clients::python;
+use reprise_tests::server::{free_port, subject_is_oracle};
+use reprise_tests::skip::installed;
 use reprise_tests::tls::{Authority, TlsConn};
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, Value, oracle, subject};
@@ -304,6 +306,9 @@ fn protocols_and_cipher_suites_are_selected_by_name() {
 
 #[test]
 fn encrypted_keys_are_decrypted_with_the_password() {
+    if !installed("openssl", "openssl", &["version"]) {
+        return;
+    }
     let (server, authority, port) = server();
     let sealed = authority.file("sealed.key");
     let done = Command::new("openssl")
@@ -317,10 +322,7 @@ fn encrypted_keys_are_decrypted_with_the_password() {
         ])
         .args(["-in", &authority.file("server.key"), "-out", &sealed])
         .status();
-    if !done.is_ok_and(|status| status.success()) {
-        eprintln!("skipped: no openssl to encrypt a key with");
-        return;
-    }
+    assert!(done.expect("openssl").success());
     let set = |password: &str| {
         server.run(&format!(
             "CONFIG SET tls-key-file {sealed} tls-key-file-pass {password}"
@@ -465,10 +467,9 @@ fn cluster_over_tls_works_with_redis_nodes() {
     }
 }
 
-/// redis-py, if it is installed.
 #[test]
 fn redis_py_works_with_tls() {
-    let Some(python) = python_with_redis() else {
+    let Some(mut python) = python(&["redis"]) else {
         return;
     };
     let (server, authority, port) = server();
@@ -479,7 +480,7 @@ fn redis_py_works_with_tls() {
                   assert r.set('a', 'b' * 100000) and r.get('a') == 'b' * 100000\n\
                   print('all is well')";
     let files = ["ca.crt", "client.crt", "client.key"].map(|name| authority.file(name));
-    let output = Command::new(python)
+    let output = python
         .args(["-c", script, &port.to_string()])
         .args(files)
         .output()

@@ -1,8 +1,9 @@
-//! Servers behind twemproxy (`nutcracker`), if that is installed.
+//! Servers behind twemproxy (`nutcracker`).
 
 use reprise_tests::cluster::Cluster;
 use reprise_tests::conn::Conn;
 use reprise_tests::server::{Launch, free_port, subject_is_oracle};
+use reprise_tests::skip::installed;
 use reprise_tests::wait::{SOON, eventually};
 use reprise_tests::{Server, Value, oracle, subject};
 use std::fs;
@@ -35,8 +36,8 @@ impl Drop for Proxy {
     }
 }
 
-/// The replies to [`COMMANDS`] through a proxy for these servers; `None` if there is no twemproxy.
-fn replies(servers: &[Server]) -> Option<Vec<Value>> {
+/// The replies to [`COMMANDS`] through a proxy for these servers.
+fn replies(servers: &[Server]) -> Vec<Value> {
     let (port, file) = (free_port(), servers[0].path("nutcracker.yml"));
     let mut text = format!("pool:\n  listen: 127.0.0.1:{port}\n  redis: true\n  servers:\n");
     for (number, server) in servers.iter().enumerate() {
@@ -45,23 +46,27 @@ fn replies(servers: &[Server]) -> Option<Vec<Value>> {
     fs::write(&file, text).expect("its configuration");
     let mut command = Command::new("nutcracker");
     command.args(["-a", "127.0.0.1", "-s", &free_port().to_string(), "-c"]);
-    let _proxy = Proxy(command.arg(file).stderr(Stdio::null()).spawn().ok()?);
+    let _proxy = Proxy(
+        command
+            .arg(file)
+            .stderr(Stdio::null())
+            .spawn()
+            .expect("it starts"),
+    );
     let mut conn = eventually(SOON, "the proxy listens", || Conn::open(port).ok());
-    Some(COMMANDS.iter().map(|line| conn.run(line)).collect())
+    COMMANDS.iter().map(|line| conn.run(line)).collect()
 }
 
 #[test]
 fn single_servers_and_a_cluster_that_forwards_answer_as_redis_does() {
     let three = |launch: fn() -> Launch| [(); 3].map(|()| launch().start());
-    if oracle().is_none() || subject_is_oracle() {
+    if oracle().is_none() || subject_is_oracle() || !installed("twemproxy", "nutcracker", &["-V"]) {
         return;
     }
-    let Some(expected) = replies(&three(|| oracle().expect("a Redis"))) else {
-        return;
-    };
+    let expected = replies(&three(|| oracle().expect("a Redis")));
     assert_eq!(expected[2].int(), Some(42));
-    assert_eq!(replies(&three(subject)).as_ref(), Some(&expected));
+    assert_eq!(replies(&three(subject)), expected);
     let nodes = (0..3).map(|_| subject().set("cluster-forward", "yes"));
     let cluster = Cluster::create(nodes.collect(), 0);
-    assert_eq!(replies(&cluster.nodes), Some(expected));
+    assert_eq!(replies(&cluster.nodes), expected);
 }

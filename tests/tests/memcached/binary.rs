@@ -1,6 +1,6 @@
 //! The binary protocol.
 
-use crate::{Client, Memcached, both};
+use super::{Client, Memcached, both};
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 use reprise_tests::server::subject_is_oracle;

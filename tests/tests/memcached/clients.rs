@@ -1,7 +1,8 @@
 //! Real clients and tools, with their default settings.
 
-use crate::{Client, Memcached, both, is_installed};
+use super::{Client, Memcached, both};
 use reprise_tests::server::{free_port, subject_is_oracle};
+use reprise_tests::skip::installed;
 use reprise_tests::subject;
 use reprise_tests::tls::Authority;
 use std::collections::BTreeSet;
@@ -23,16 +24,16 @@ fn output(program: &str, args: &[&str]) -> String {
 }
 
 fn has_php() -> bool {
-    !subject_is_oracle() && is_installed("php", &["--ri", "memcached"])
+    !subject_is_oracle() && installed("PHP's memcached", "php", &["--ri", "memcached"])
 }
 
 fn has_dalli() -> bool {
-    !subject_is_oracle() && is_installed("ruby", &["-e", "require 'dalli'"])
+    !subject_is_oracle() && installed("Dalli", "ruby", &["-e", "require 'dalli'"])
 }
 
 #[test]
 fn memccapable_passes() {
-    if subject_is_oracle() || !is_installed("memcping", &["--version"]) {
+    if subject_is_oracle() || !installed("libmemcached's tools", "memcping", &["--version"]) {
         return;
     }
     let (_server, port) = both(subject());
@@ -44,7 +45,7 @@ fn memccapable_passes() {
 #[test]
 fn tools_list_and_copy_the_items() {
     if subject_is_oracle()
-        || !is_installed("memcping", &["--version"])
+        || !installed("libmemcached's tools", "memcping", &["--version"])
         || Memcached::real().is_none()
     {
         return;

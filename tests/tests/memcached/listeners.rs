@@ -1,6 +1,6 @@
 //! Who can reach the ports that are not Redis's: memcached's, the web page's and that of the metrics.
 
-use crate::{Client, both};
+use super::{Client, both};
 use reprise_tests::server::{free_port, subject_is_oracle};
 use reprise_tests::subject;
 use reprise_tests::wait::SOON;

@@ -1,6 +1,6 @@
 //! memcached's command line, as people write it.
 
-use crate::{Client, Memcached, binary};
+use super::{Client, Memcached, binary};
 use reprise_tests::server::{free_port, subject_is_oracle};
 use reprise_tests::tls::Authority;
 use reprise_tests::{Value, eventually, wait::SOON};
@@ -84,7 +84,7 @@ fn sasl_takes_its_users_from_the_environment() {
     command
         .env("MEMCACHED_SASL_PWDB", &file)
         .env("MEMCACHED_PASSWORD", "two");
-    let server = Memcached::start(command, &["-S", "-B", "binary"]).unwrap();
+    let server = Memcached::start(command, &["-S", "-B", "binary"]);
     for (user, password, status) in [
         ("app", "one", 0),
         ("app@host", "one", 0),
@@ -95,7 +95,7 @@ fn sasl_takes_its_users_from_the_environment() {
         let response = Client::connect(server.1).call(&binary::login(user, password));
         assert_eq!(response.status, status, "{user}");
     }
-    let mut without_users = Memcached::start(Memcached::our_command(), &["-S"]).unwrap();
+    let mut without_users = Memcached::start(Memcached::our_command(), &["-S"]);
     let ended = eventually(SOON, "it ends", || without_users.0.try_wait().unwrap());
     assert_eq!(ended.code(), Some(1));
 }

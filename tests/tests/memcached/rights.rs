@@ -1,7 +1,7 @@
 //! Each command and flag needs the rights of what it reads and writes.
 
-use crate::binary::{self, APPEND, DELETE, DENIED, INCREMENT, SET, counter, request};
-use crate::{Client, both};
+use super::binary::{self, APPEND, DELETE, DENIED, INCREMENT, SET, counter, request};
+use super::{Client, both};
 use reprise_tests::server::subject_is_oracle;
 use reprise_tests::subject;
 

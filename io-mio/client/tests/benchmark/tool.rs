@@ -1,5 +1,6 @@
 //! Starts the tool and Redis's, and reads what they and the servers say.
 
+use reprise_tests::skip::have;
 use reprise_tests::wait::SOON;
 use reprise_tests::{Server, eventually};
 use std::collections::BTreeMap;
@@ -16,15 +17,12 @@ pub fn benchmark(port: u16, line: &str) -> Command {
     )
 }
 
-/// Redis's tool, 7.0 or newer, if there is one. In CI there must be.
+/// Redis's tool, 7.0 or newer, if there is one.
 pub fn original(port: u16, line: &str) -> Option<Command> {
     let version = Command::new("redis-benchmark").arg("--version").output();
     let found = version.is_ok_and(|out| !String::from_utf8_lossy(&out.stdout).contains("Reprise"));
-    if !found {
-        assert!(std::env::var_os("CI").is_none(), "no redis-benchmark");
-        eprintln!("skipped: no redis-benchmark on the path");
-    }
-    found.then(|| with_options(Command::new("redis-benchmark"), port, line))
+    have("redis-benchmark", found)
+        .then(|| with_options(Command::new("redis-benchmark"), port, line))
 }
 
 fn with_options(mut command: Command, port: u16, line: &str) -> Command {

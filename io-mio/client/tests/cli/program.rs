@@ -1,6 +1,7 @@
 //! Runs the tool, and the real `redis-cli` beside it.
 
 use reprise_tests::eventually;
+use reprise_tests::skip::have;
 use reprise_tests::wait::{SOON, until};
 use std::ffi::{OsStr, OsString};
 use std::io::Write;
@@ -99,7 +100,14 @@ impl Call {
     #[track_caller]
     pub fn compare_with(&self, counts: impl Fn([u32; 2]) -> bool) -> Outcome {
         let ours = self.run();
-        for (version, path) in peers().iter().filter(|(version, _)| counts(*version)) {
+        let peers: Vec<_> = (peers().iter())
+            .filter(|(version, _)| counts(*version))
+            .collect();
+        let _ = have(
+            "a redis-cli of a release that counts here",
+            !peers.is_empty(),
+        );
+        for (version, path) in peers {
             let theirs = self.launch(Command::new(path), false).finish();
             let context = format!("redis-cli {version:?} with {:?}", self.args);
             assert_eq!(
@@ -207,10 +215,6 @@ fn peers() -> &'static [([u32; 2], PathBuf)] {
             (programs.filter_map(|path| Some((version(&path)?, path)))).collect();
         found.sort();
         found.dedup_by_key(|(version, _)| *version);
-        if found.is_empty() {
-            assert!(env::var_os("CI").is_none(), "no redis-cli: CI installs one");
-            eprintln!("not compared: no redis-cli on this machine");
-        }
         found
     })
 }

@@ -1,6 +1,7 @@
 //! Runs the tool, and makes clusters with known keys.
 
 use reprise_tests::server::Launch;
+use reprise_tests::skip::installed;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Conn, Server, Value, oracle, peers, subject};
 use std::collections::BTreeMap;
@@ -19,12 +20,10 @@ pub fn tool() -> Command {
 
 /// The real one, if it is on the path.
 pub fn redis_cli() -> Option<Command> {
-    let is_there = Command::new("redis-cli").arg("--version").output().is_ok();
-    assert!(is_there || std::env::var_os("CI").is_none(), "no redis-cli");
     let mut command = Command::new("redis-cli");
     // Otherwise it writes colours, also to a pipe.
     command.env("TERM", "dumb");
-    is_there.then_some(command)
+    installed("redis-cli", "redis-cli", &["--version"]).then_some(command)
 }
 
 /// What a program has left.

@@ -1,6 +1,7 @@
 //! A short run of each measurement with the server under test.
 
 use reprise_tests::server::{free_port, subject_path};
+use reprise_tests::skip::installed;
 use std::process::{Command, Output};
 
 /// The first of eight ports. Replicas, sentinels and TLS use the next ones, and the tests run at the same time.
@@ -11,13 +12,7 @@ fn port() -> String {
 
 /// Runs the program with little data. Returns the tables.
 fn bench(measurement: &str, options: &[&str]) -> Option<String> {
-    let installed = Command::new("redis-benchmark").arg("--version").output();
-    if installed.is_err() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "no redis-benchmark: CI installs one"
-        );
-        eprintln!("skipped: no redis-benchmark on this machine");
+    if !installed("redis-benchmark", "redis-benchmark", &["--version"]) {
         return None;
     }
     let server = subject_path().display();

@@ -9,6 +9,7 @@ mod rights;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
 use reprise_tests::server::{Launch, free_port, subject_is_oracle, subject_path};
+use reprise_tests::skip::installed;
 use reprise_tests::wait::{SOON, until};
 use reprise_tests::{Server, eventually, oracle, subject};
 use std::io::{BufRead, BufReader, Write};
@@ -46,11 +47,11 @@ impl Client {
 struct Memcached(Child, u16);
 
 impl Memcached {
-    fn start(mut command: Command, options: &[&str]) -> Option<Memcached> {
+    fn start(mut command: Command, options: &[&str]) -> Memcached {
         let port = free_port();
         let at = port.to_string();
         command.args(["-l", "127.0.0.1", "-u", "nobody", "-p", &at, "-U", &at]);
-        Some(Memcached(command.args(options).spawn().ok()?, port))
+        Memcached(command.args(options).spawn().expect("it starts"), port)
     }
 
     fn our_command() -> Command {
@@ -60,7 +61,7 @@ impl Memcached {
     }
 
     fn ours(options: &[&str]) -> Option<Memcached> {
-        let start = || Memcached::start(Memcached::our_command(), options).expect("it starts");
+        let start = || Memcached::start(Memcached::our_command(), options);
         (!subject_is_oracle()).then(start)
     }
 
@@ -69,23 +70,9 @@ impl Memcached {
     }
 
     fn real_with(options: &[&str]) -> Option<Memcached> {
-        is_installed("memcached", &["-V"])
-            .then(|| Memcached::start(Command::new("memcached"), options))?
+        installed("memcached", "memcached", &["-V"])
+            .then(|| Memcached::start(Command::new("memcached"), options))
     }
-}
-
-/// Whether a program succeeds with these arguments. In CI it must.
-fn is_installed(program: &str, args: &[&str]) -> bool {
-    let output = Command::new(program).args(args).output();
-    let is_there = output.is_ok_and(|output| output.status.success());
-    if !is_there {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "no {program} {args:?}: CI installs it"
-        );
-        eprintln!("skipped: no {program} {args:?} on this machine");
-    }
-    is_there
 }
 
 impl Drop for Memcached {

@@ -1,0 +1,85 @@
+//! The programs in `tests/clients/`, which use client libraries of other languages.
+//!
+//! Each function here that returns an `Option` gives the interpreter if the libraries are installed; see [`crate::skip`].
+
+use crate::skip::{have, installed};
+use std::env;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+/// A client program that runs beside the test.
+pub struct Program(Child);
+
+impl Program {
+    /// Starts a program of `tests/clients/` with these ports as its arguments.
+    pub fn start(mut interpreter: Command, file: &str, ports: &[u16]) -> Program {
+        interpreter.arg(path(file));
+        Program::spawn(interpreter, ports)
+    }
+
+    /// The same for a command that names its program already.
+    pub fn spawn(mut command: Command, ports: &[u16]) -> Program {
+        command.args(ports.iter().map(u16::to_string));
+        let child = command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        Program(child.spawn().expect("it runs"))
+    }
+
+    /// Waits for its end, which must be that of its last line.
+    #[track_caller]
+    pub fn succeeds(self) {
+        let output = self.0.wait_with_output().expect("it ends");
+        let [out, errors] = [&output.stdout, &output.stderr].map(|b| String::from_utf8_lossy(b));
+        assert!(
+            output.status.success() && out.lines().last() == Some("all is well"),
+            "{out}{errors}"
+        );
+    }
+}
+
+/// The path of a file in `tests/clients/`.
+pub fn path(file: &str) -> PathBuf {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("clients");
+    folder.join(file)
+}
+
+/// An interpreter that succeeds with the arguments of `probe`, which load `libraries`.
+#[track_caller]
+pub fn interpreter(program: &str, libraries: &str, probe: &[&str]) -> Option<Command> {
+    installed(libraries, program, probe).then(|| Command::new(program))
+}
+
+/// The Python in `REPRISE_PYTHON`, or the one on the path, with these modules.
+#[track_caller]
+pub fn python(modules: &[&str]) -> Option<Command> {
+    let python = env::var("REPRISE_PYTHON").unwrap_or_else(|_| "python3".into());
+    let modules = modules.join(", ");
+    let probe = ["-c", &format!("import {modules}")];
+    interpreter(&python, &format!("Python's {modules}"), &probe)
+}
+
+/// Node.js with these packages in `NODE_PATH`.
+#[track_caller]
+pub fn node(packages: &[&str]) -> Option<Command> {
+    let probe = [
+        "-e",
+        &format!("{packages:?}.forEach((name) => require.resolve(name))"),
+    ];
+    interpreter("node", &format!("npm's {}", packages.join(", ")), &probe)
+}
+
+/// `go run` with these packages, where Debian has them.
+#[track_caller]
+pub fn go(packages: &[&str]) -> Option<Command> {
+    let root = Path::new("/usr/share/gocode");
+    let mut go = interpreter("go", "Go", &["version"])?;
+    go.env("GO111MODULE", "off").env("GOPATH", root).arg("run");
+    let is_there = |name: &&str| have(name, root.join("src").join(name).exists());
+    packages.iter().all(is_there).then_some(go)
+}
+
+/// Java with Jedis in `CLASSPATH`.
+#[track_caller]
+pub fn java_with_jedis() -> Option<Command> {
+    let is_there = env::var("CLASSPATH").is_ok_and(|path| path.contains("jedis"));
+    have("Jedis", is_there).then(|| Command::new("java"))
+}
