@@ -19,6 +19,9 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any
 
 import redis
 
@@ -27,18 +30,18 @@ SWITCH = f"reprise-{os.getpid()}"
 NOBODY = "02:00:00:00:00:00"  # packets to this hardware address vanish without an error
 
 
-def ip(namespace, command):
+def ip(namespace: str, command: str) -> None:
     subprocess.run(["ip", "-n", namespace, *command.split()], check=True)
 
 
-def enter(namespace):
+def enter(namespace: str) -> None:
     """Moves the calling thread into a network namespace."""
     with open(f"/run/netns/{namespace}") as file:
         if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0) != 0:
             raise OSError(ctypes.get_errno(), "setns")
 
 
-def connect(address, port):
+def connect(address: str, port: int) -> Any:
     never_again = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
     return redis.Redis(address, port, socket_timeout=2, retry=never_again, decode_responses=True)
 
@@ -46,29 +49,33 @@ def connect(address, port):
 class Process:
     """A server or a sentinel. It keeps its configuration file when it starts again."""
 
-    def __init__(self, host, name, lines, *arguments):
+    def __init__(self, host: "Host", name: str, lines: list[str], *arguments: str) -> None:
         path = f"{host.dir}/{name}.conf"
         common = [f"dir {host.dir}", f"logfile {name}.log", "protected-mode no"]
         with open(path, "w") as file:
             file.write("\n".join(common + lines) + "\n")
         self.command = ["ip", "netns", "exec", host.namespace, host.program, path, *arguments]
-        self.child = None
+        self.child: subprocess.Popen[bytes] | None = None
 
-    def start(self):
+    def start(self) -> None:
         self.child = subprocess.Popen(self.command)
 
-    def kill(self):
+    def signal(self, number: int) -> None:
+        assert self.child
+        self.child.send_signal(number)
+
+    def kill(self) -> None:
         if self.child:
             self.child.kill()
             self.child.wait()
 
 
 class Host:
-    def __init__(self, number, program, root, options):
+    def __init__(self, number: int, program: str, root: str, options: argparse.Namespace) -> None:
         self.program, self.address = program, f"10.77.0.{number}"
         self.namespace, self.dir = f"{SWITCH}-{number}", f"{root}/{number}"
         self.port = f"port{number}"
-        self.acknowledged = []
+        self.acknowledged: list[int] = []
         os.mkdir(self.dir)
         server = ['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"]
         if number > 1:
@@ -85,7 +92,7 @@ class Host:
         self.server = Process(self, "server", server)
         self.sentinel = Process(self, "sentinel", sentinel, "--sentinel")
 
-    def start(self):
+    def start(self) -> None:
         subprocess.run(["ip", "netns", "add", self.namespace], check=True)
         ip(SWITCH, f"link add {self.port} type veth peer name eth0 netns {self.namespace}")
         ip(SWITCH, f"link set {self.port} master bridge0 up")
@@ -94,10 +101,10 @@ class Host:
         self.server.start()
         self.sentinel.start()
 
-    def named_primary(self):
-        return connect(self.address, SENTINEL_PORT).sentinel_get_master_addr_by_name(GROUP, True)[0]
+    def named_primary(self) -> str:
+        return str(connect(self.address, SENTINEL_PORT).sentinel_get_master_addr_by_name(GROUP, True)[0])
 
-    def write(self, done):
+    def write(self, done: threading.Event) -> None:
         enter(self.namespace)
         element = 0
         while not done.is_set():
@@ -112,8 +119,8 @@ class Host:
                 time.sleep(0.1)
 
 
-def cause_fault(hosts, rng):
-    """Returns the name of the fault, and what ends it."""
+def cause_fault(hosts: list[Host], rng: random.Random) -> tuple[str, list[Callable[[], None]]]:
+    """Returns the name of the fault, and the steps that end it."""
     host = rng.choice(hosts)
     if rng.random() < 0.6:
         host = next((h for h in hosts if role(h) == "master"), host)
@@ -124,10 +131,10 @@ def cause_fault(hosts, rng):
         if kind == "kill":
             for victim in victims:
                 victim.kill()
-            return f"kill on {host.address}", lambda: [victim.start() for victim in victims]
+            return f"kill on {host.address}", [victim.start for victim in victims]
         for victim in victims:
-            victim.child.send_signal(signal.SIGSTOP)
-        return f"stop on {host.address}", lambda: [v.child.send_signal(signal.SIGCONT) for v in victims]
+            victim.signal(signal.SIGSTOP)
+        return f"stop on {host.address}", [partial(victim.signal, signal.SIGCONT) for victim in victims]
     if kind == "cut":
         others = [rng.choice(others)]
     pairs = [(host, other) for other in others]
@@ -135,17 +142,17 @@ def cause_fault(hosts, rng):
         pairs += [(other, host) for other in others]
     for sender, receiver in pairs:
         ip(sender.namespace, f"neigh replace {receiver.address} lladdr {NOBODY} dev eth0")
-    return f"{kind} {host.address}", lambda: [ip(s.namespace, f"neigh del {r.address} dev eth0") for s, r in pairs]
+    return f"{kind} {host.address}", [partial(ip, s.namespace, f"neigh del {r.address} dev eth0") for s, r in pairs]
 
 
-def role(host):
+def role(host: Host) -> str | None:
     try:
-        return connect(host.address, SERVER_PORT).info("replication")["role"]
+        return str(connect(host.address, SERVER_PORT).info("replication")["role"])
     except redis.RedisError:
         return None
 
 
-def agreed_lists(hosts):
+def agreed_lists(hosts: list[Host]) -> list[list[str]] | None:
     """The clients' lists, if all sentinels name the only primary, and all servers know it and have its data."""
     try:
         primaries = [host.address for host in hosts if role(host) == "master"]
@@ -160,7 +167,7 @@ def agreed_lists(hosts):
         return None
 
 
-def wait_for_agreement(hosts):
+def wait_for_agreement(hosts: list[Host]) -> list[list[str]]:
     deadline = time.monotonic() + 90
     while (lists := agreed_lists(hosts)) is None:
         if time.monotonic() > deadline:
@@ -169,7 +176,7 @@ def wait_for_agreement(hosts):
     return lists
 
 
-def run(hosts, options):
+def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     """Returns whether all is well."""
     wait_for_agreement(hosts)
     time.sleep(12)  # sentinels learn of replicas every ten seconds
@@ -179,11 +186,12 @@ def run(hosts, options):
         writer.start()
     deadline = time.monotonic() + options.seconds
     while time.monotonic() < deadline:
-        name, end = cause_fault(hosts, rng)
+        name, repairs = cause_fault(hosts, rng)
         print(time.strftime("%T"), name, flush=True)
         faults += 1
         time.sleep(rng.uniform(0.2, 8))
-        end()
+        for repair in repairs:
+            repair()
         time.sleep(rng.uniform(0.2, 8))
     done.set()
     for writer in writers:
@@ -197,7 +205,7 @@ def run(hosts, options):
     return acknowledged > 0 and not doubled and not (options.ack and lost)
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="+", help="a server program for each host; the first is the primary")
     parser.add_argument("--ack", type=int, default=0, help="min-replicas-to-ack; Redis and Valkey are then never promoted")

@@ -4,30 +4,31 @@ The packages are unchanged, and no test is specific to Reprise."""
 
 import sys
 import threading
+from typing import Any
 
 port = int(sys.argv[1])
 url = f"redis://127.0.0.1:{port}"
 
 
-def celery_workers():
+def celery_workers() -> None:
     from celery import Celery, chain, chord, group
     from celery.contrib.testing.worker import start_worker
 
     app = Celery("applications", broker=url + "/0", backend=url + "/1")
 
     @app.task
-    def add(x, y):
+    def add(x: int, y: int) -> int:
         return x + y
 
     @app.task
-    def total(numbers):
+    def total(numbers: list[int]) -> int:
         return sum(numbers)
 
     @app.task(bind=True, max_retries=3)
-    def flaky(self):
+    def flaky(self: Any) -> int:
         if self.request.retries < 2:
             raise self.retry(countdown=0.1)
-        return self.request.retries
+        return int(self.request.retries)
 
     with start_worker(app, perform_ping_check=False, pool="solo"):
         results = [add.delay(n, n) for n in range(20)]
@@ -38,7 +39,7 @@ def celery_workers():
         assert flaky.delay().get(timeout=30) == 2
 
 
-def rq_workers():
+def rq_workers() -> None:
     import redis
     from rq import Queue, SimpleWorker
 
@@ -52,7 +53,7 @@ def rq_workers():
     assert after.return_value() == 7 and bad.get_status() == "failed"
 
 
-def flask_session_sessions():
+def flask_session_sessions() -> None:
     import redis
     from flask import Flask, session
     from flask_session import Session
@@ -63,7 +64,7 @@ def flask_session_sessions():
     Session(app)
 
     @app.get("/")
-    def count():
+    def count() -> str:
         session["n"] = session.get("n", 0) + 1
         return str(session["n"])
 
@@ -71,7 +72,7 @@ def flask_session_sessions():
     assert [browser.get("/").data for _ in range(3)] == [b"1", b"2", b"3"]
 
 
-def django_caches():
+def django_caches() -> None:
     import django
     from django.conf import settings
 
@@ -91,7 +92,7 @@ def django_caches():
     assert SessionStore(session.session_key)["user"] == 1
 
 
-def redis_locks():
+def redis_locks() -> None:
     import redis
 
     r = redis.Redis.from_url(url + "/5", decode_responses=True)
@@ -102,18 +103,20 @@ def redis_locks():
     assert second.acquire(blocking_timeout=5)
     r.set("n", 0)
 
-    def increment(pipe):
+    def increment(pipe: Any) -> None:
         n = int(pipe.get("n"))
         pipe.multi()
         pipe.set("n", n + 1)
 
-    def work():
+    def work() -> None:
         for _ in range(25):
             r.transaction(increment, "n")
 
     threads = [threading.Thread(target=work) for _ in range(4)]
-    [thread.start() for thread in threads]
-    [thread.join() for thread in threads]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
     assert r.get("n") == "100"
 
 

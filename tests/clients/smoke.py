@@ -5,6 +5,7 @@ import sys
 import time
 
 import redis
+from redis.cache import CacheConfig
 
 port = int(sys.argv[1])
 for protocol in (2, 3):
@@ -19,9 +20,11 @@ for protocol in (2, 3):
     assert r.hset("h", mapping={"x": "1", "y": "2"}) == 2 and r.hgetall("h") == {"x": "1", "y": "2"}
     assert sorted(r.scan_iter("*")) == ["a", "b", "h", "key", "n"]
     with r.pipeline(transaction=True) as pipe:
-        assert pipe.incr("c").incr("c").execute() == [1, 2]
+        pipe.incr("c")
+        pipe.incr("c")
+        assert pipe.execute() == [1, 2]
     with r.pipeline() as pipe:
-        pipe.watch("c")
+        pipe.watch("c")  # type: ignore[no-untyped-call]
         r.set("c", "5")
         pipe.multi()
         pipe.incr("c")
@@ -55,17 +58,13 @@ with socket.create_connection(("127.0.0.1", port)) as cache:
     assert told == [b">2", b"$10", b"invalidate", b"*1", b"$3", b"key"], told
 
 # redis-py's own cache, for servers that call themselves 7.4 or newer.
-try:
-    from redis.cache import CacheConfig
-except ImportError:
-    CacheConfig = None
-if CacheConfig:
-    cached = redis.Redis(port=port, protocol=3, decode_responses=True, cache_config=CacheConfig())
-    assert cached.get("key") == "new" and cached.get_cache().size == 1
-    r.set("key", "newer")
-    # The invalidation travels on another connection than that reply, and may come after it.
-    deadline = time.monotonic() + 10
-    while cached.get("key") != "newer":
-        assert time.monotonic() < deadline, "the cache keeps the old value"
-    cached.close()
+cached = redis.Redis(port=port, protocol=3, decode_responses=True, cache_config=CacheConfig())
+entries = cached.get_cache()
+assert cached.get("key") == "new" and entries is not None and entries.size == 1
+r.set("key", "newer")
+# The invalidation travels on another connection than that reply, and may come after it.
+deadline = time.monotonic() + 10
+while cached.get("key") != "newer":
+    assert time.monotonic() < deadline, "the cache keeps the old value"
+cached.close()
 print("all is well")

@@ -6,6 +6,10 @@
 """
 import json
 import sys
+from collections.abc import Iterator
+from typing import Any
+
+Json = dict[str, Any]
 
 HEAD = """\
 //! Every public path of `{crate}` as of `{version}`: modules, types, enum variants, functions and constants.
@@ -15,7 +19,7 @@ HEAD = """\
 """
 
 
-def paths(index, item, prefix, name=None):
+def paths(index: Json, item: Json, prefix: str, name: str | None = None) -> Iterator[str]:
     """The path of an item and of all public ones in it. `name` is the one that a `pub use` gives it."""
     kind, inner = next(iter(item["inner"].items()))
     if kind == "use":
@@ -32,7 +36,7 @@ def paths(index, item, prefix, name=None):
         yield from children(index, item, path)
 
 
-def children(index, item, path):
+def children(index: Json, item: Json, path: str) -> Iterator[str]:
     """The paths of what is in a module or an enum."""
     inner = item["inner"]
     ids = inner["module"]["items"] if "module" in inner else inner.get("enum", {}).get("variants", [])
@@ -42,7 +46,7 @@ def children(index, item, path):
             yield from paths(index, child, path)
 
 
-def main():
+def main() -> None:
     file, version = sys.argv[1:]
     with open(file) as text:
         doc = json.load(text)

@@ -4,6 +4,7 @@ import { duration } from "./time.js";
 
 const LINE_CHARACTERS = 300;
 /** Control characters, separators of lines, and what changes the direction of writing; not tab and newline. */
+// eslint-disable-next-line no-control-regex -- they are what it looks for
 const UNPRINTABLE = /[\0-\x08\x0b-\x1f\x7f-\x9f\u061c\u200b\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 
 export const OUTCOME_SIGNS = { done: "", refused: "×", unknown: "?" };

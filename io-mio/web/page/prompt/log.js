@@ -25,7 +25,7 @@ export class Log {
       this.#push(text.length > CHARACTERS_MAX / 3 ? `${text.slice(0, CHARACTERS_MAX / 3)}…` : text, kind);
     }
     this.#follow ||= kind === "command";
-    this.#frame ??= requestAnimationFrame(() => this.#draw());
+    if (this.#frame === null) this.#frame = requestAnimationFrame(() => this.#draw());
   }
 
   clear() {
