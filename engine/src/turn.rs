@@ -28,7 +28,6 @@ use crate::exec::memcached;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::scripting;
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::resp::{Arg, ProtocolError, split_words};
 
 pub(crate) use batch::Scratch;
@@ -471,9 +470,7 @@ impl<'a> Turn<'a> {
         let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
         let source = &mut self.scratch.sources[item.source as usize];
         // (The transaction may be another client's, whose script keeps the server busy.)
-        if (parts.suspended.transaction.as_ref())
-            .is_some_and(|begun| begun.conn == source.conn || planted::is(Bug::MixesUpTransactions))
-        {
+        if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
             source.done = item.start + item.len;
             self.exec = Some(at);
             return parts.sessions.clients.put(session);
@@ -673,11 +670,6 @@ impl<'a> Turn<'a> {
             }
             let bytes = source.origin.bytes(self.reads);
             if source.done.max(source.decoded) >= bytes.len() && source.done == source.decoded {
-                continue;
-            }
-            if planted::is(Bug::DropsHalfRequests) && session.runs()
-                || planted::is(Bug::DropsRequestsBehindBlocked) && !session.runs()
-            {
                 continue;
             }
             if source.done == source.decoded {

@@ -30,6 +30,7 @@
 //! | [`story`] | what happened in a run, as events that can be filtered and printed |
 //! | [`full_load`] | a world of its own: one server that gets as many requests as it can take |
 //! | [`marks`] | rare events that the tests must reach |
+//! | [`planted`] | bugs that the tests must find |
 //! | [`fleet`], [`swarm`] | run many worlds: a range of seeds, or all kinds for a time |
 //! | [`shrink`], [`scenario_file`] | reduce a failing world, and keep it as a file |
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
@@ -59,7 +60,7 @@ pub mod operator;
 pub mod panics;
 pub mod plain_bus;
 pub mod plan;
-mod planted;
+pub mod planted;
 pub mod probe;
 pub mod resharding;
 pub mod resp;

@@ -9,10 +9,10 @@ use crate::faults::Fault;
 use crate::layout::Layout;
 use crate::network::NetSettings;
 use crate::node::{self, Program};
+use crate::planted::Bug;
 use crate::switches::Switches;
 use crate::time::{MS, Micros};
 use crate::workload::{Act, Planned};
-use reprise_engine::planted::Bug;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -111,12 +111,6 @@ impl Kind {
     pub fn of_name(name: &str) -> Option<Kind> {
         Kind::ALL.into_iter().find(|kind| kind.name() == name)
     }
-}
-
-/// The planted bug with this name, in any case.
-pub fn bug_of_name(name: &str) -> Option<Bug> {
-    let is_named = |bug: &Bug| format!("{bug:?}").eq_ignore_ascii_case(name);
-    Bug::ALL.into_iter().find(is_named)
 }
 
 /// What a single server may lose in a crash.
@@ -348,16 +342,16 @@ impl Plan {
 
     /// The command that replays this seed.
     pub fn replay(&self) -> String {
-        let (features, plant) = match self.planted {
-            Some(bug) => (" --features planted", format!(" --plant {bug:?}")),
-            None => ("", String::new()),
+        let program = match self.planted {
+            Some(bug) => format!("sim/planted/run --sim --plant {bug}"),
+            None => "cargo run --profile sim --bin reprise-sim --".into(),
         };
         // What the seed leaves unchecked needs no option.
         let drawn = crate::scenario::plan(self.seed, self.kind).switches;
         let mut switches = self.switches.clone();
         (switches.unchecked).retain(|invariant| !drawn.unchecked.contains(invariant));
         format!(
-            "cargo run --profile sim{features} --bin reprise-sim -- --kind {} --seed {}{plant}{switches} --verbose",
+            "{program} --kind {} --seed {}{switches} --verbose",
             self.kind.name(),
             self.seed
         )

@@ -11,7 +11,7 @@ use crate::faults::{CLIENTS_BIT, Fault};
 use crate::layout::Layout;
 use crate::network::NetSettings;
 use crate::node::Program;
-use crate::plan::{self, ClientPlan, Durability, Kind, Plan, TimedOperation};
+use crate::plan::{ClientPlan, Durability, Kind, Plan, TimedOperation};
 use crate::switches::Switches;
 use crate::time::Micros;
 use crate::toy::ToyBug;
@@ -114,8 +114,6 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         Invariant::of_name(name).ok_or_else(|| format!("there is no invariant {name}"))
     };
     let breaks = invariant(&file.breaks)?;
-    let bug =
-        |name: String| plan::bug_of_name(&name).ok_or_else(|| format!("there is no bug {name}"));
     let client = |settings| ClientPlan {
         settings,
         ops: Vec::new(),
@@ -143,7 +141,7 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
         blunders: file.blunders,
         chaos_until: file.chaos_until,
         recovery_us: file.recovery_us,
-        planted: file.planted.map(bug).transpose()?,
+        planted: file.planted.map(|name| &*name.leak()),
         clock_slack_us: file.clock_slack_us,
         plain_nodes: file.plain_nodes,
         switches: Switches {
@@ -225,10 +223,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
     let unchecked = plan.switches.unchecked.iter().map(|one| one.name());
     let fields = [
         ("breaks", one_line(&violation.invariant.name())),
-        (
-            "planted",
-            one_line(&plan.planted.map(|bug| format!("{bug:?}"))),
-        ),
+        ("planted", one_line(&plan.planted)),
         ("faults", list(faults)),
         ("blunders", list(plan.blunders.iter().map(one_line))),
         ("operations", list(operations)),
@@ -323,7 +318,6 @@ pub(crate) fn leaked<'de, D: Deserializer<'de>>(from: D) -> Result<&'static str,
 mod tests {
     use super::*;
     use crate::scenario;
-    use reprise_engine::planted::Bug;
 
     fn text(plan: &Plan) -> String {
         write(
@@ -336,7 +330,7 @@ mod tests {
     fn plans_of_all_kinds_are_read_as_they_were_written() {
         for (seed, kind) in (1..).zip(Kind::ALL) {
             let mut plan = scenario::plan(seed, kind);
-            plan.planted = Some(Bug::VotesTwice);
+            plan.planted = Some("VotesTwice");
             let (text, breaks) = (text(&plan), Invariant::Descent);
             assert!(parse(&text) == Ok(Scenario { plan, breaks }), "{text}");
         }
@@ -350,11 +344,6 @@ mod tests {
             ("Promote(node: 0)", "Promote(node: 1)", "there is no node 1"),
             ("client: 0", "client: 9", "there is no client 9"),
             ("\"descent\"", "\"decent\"", "there is no invariant decent"),
-            (
-                "planted: None",
-                "planted: Some(\"Moth\")",
-                "there is no bug Moth",
-            ),
             ("groups:", "gropus:", "gropus"),
         ] {
             let refusal = parse(&text(&plan).replace(right, wrong)).err();

@@ -3,9 +3,9 @@
 use crate::fleet::{Report, Trial};
 use crate::marks::Marks;
 use crate::plan::Kind;
+use crate::planted::Bug;
 use crate::switches::Switches;
 use crate::{panics, scenario};
-use reprise_engine::planted::Bug;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::ops::ControlFlow;

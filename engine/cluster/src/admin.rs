@@ -13,7 +13,6 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::net::IpAddr;
-use reprise_base::planted::{self, Bug};
 use reprise_base::resp::command_error::CommandError;
 use reprise_base::resp::error_text;
 use reprise_base::value::slot::SLOTS;
@@ -169,12 +168,11 @@ impl Cluster {
         }
         let to = self.migration_peer(to)?;
         // Without the record we would serve the slot, although its target may do so, too.
-        if self.offer_of(slot) != Offer::Open && !planted::is(Bug::OpensOfferedSlots) {
+        if self.offer_of(slot) != Offer::Open {
             return Err(changing_hands(slot));
         }
         // Without the record nothing would defend the slot against its last source.
-        let is_contested = self.contender(&SlotSet::from_iter([slot])).is_some();
-        if is_contested && !planted::is(Bug::OpensTakenSlots) {
+        if self.contender(&SlotSet::from_iter([slot])).is_some() {
             return Err(changing_hands(slot));
         }
         self.imported.remove(&slot);

@@ -16,7 +16,6 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// Every candidate waits for so many milliseconds: a little longer than a lease outlasts the node timeout.
@@ -125,14 +124,14 @@ impl Cluster {
         let manual = self.manual.may_start();
         let by_shard = !manual && self.needs_shard_election(now);
         if !self.is_needed(manual, by_shard) {
-            if !self.manual.in_progress() && !planted::is(Bug::KeepsElection) {
+            if !self.manual.in_progress() {
                 // The primary may get a new lease: if it fails again, the whole wait begins anew.
                 self.election.reset();
             }
             self.election.obstacle = None;
             return;
         }
-        if !manual && !self.data_qualifies() && !planted::is(Bug::ElectsForeignData) {
+        if !manual && !self.data_qualifies() {
             return self.log_obstacle(now, Obstacle::DataAge);
         }
         let timeout = (self.settings.node_timeout_ms * 2).max(2000);
@@ -169,11 +168,7 @@ impl Cluster {
         if !self.election.asked {
             return self.ask_for_votes();
         }
-        let needed = match planted::is(Bug::WinsWithoutMajority) {
-            true => 1,
-            false => self.votes_needed(),
-        };
-        if self.election.votes.len() >= needed {
+        if self.election.votes.len() >= self.votes_needed() {
             self.win(now);
         } else {
             self.log_obstacle(now, Obstacle::Votes);
@@ -184,7 +179,6 @@ impl Cluster {
     fn votes_needed(&self) -> usize {
         match self.shard_quorum().filter(|_| self.election.by_shard) {
             Some(quorum) => quorum - 1,
-            None if planted::is(Bug::WantsAllVotes) => self.health.size,
             None => self.quorum(),
         }
     }
@@ -206,8 +200,7 @@ impl Cluster {
             let is_assumed = !node.has_said(MessageFlags::REPRISE)
                 && !node.failed()
                 && !node.suspected()
-                && !may_be_bound
-                && !planted::is(Bug::AwaitsTrialOfRedis);
+                && !may_be_bound;
             match self.election.supporters.contains(&key) || is_assumed {
                 true => supporters += 1,
                 // A Redis that has taken over the address would cast its real vote.
@@ -286,8 +279,7 @@ impl Cluster {
             .view
             .data_age_ms
             .map(|age| if age > timeout { age - timeout } else { age });
-        let is_recent = age.is_some_and(|age| age <= limit) || planted::is(Bug::ElectsOldData);
-        self.has_synced_with_shard() && is_recent
+        self.has_synced_with_shard() && age.is_some_and(|age| age <= limit)
     }
 
     fn siblings(&self) -> impl Iterator<Item = &super::node::Node> {
@@ -315,7 +307,7 @@ impl Cluster {
             self.election.takes_turns && node.repl_offset == mine && node.id < id && !node.failed()
         };
         self.siblings()
-            .filter(|node| !is_excluded(node) && !planted::is(Bug::IgnoresRank))
+            .filter(|node| !is_excluded(node))
             .filter(|node| node.repl_offset > mine || first_in_turn(node))
             .count() as u64
     }
@@ -459,10 +451,7 @@ impl Cluster {
         self.inherit_open_slots(now);
         self.election.reset();
         let version = self.touch(true);
-        match planted::is(Bug::ServesBeforeSync) {
-            true => self.promote(),
-            false => self.defer(version, Deferred::Promotion),
-        }
+        self.defer(version, Deferred::Promotion);
         self.defer(version, Deferred::Pong);
         self.reset_manual();
         self.update_state(now);
@@ -520,11 +509,8 @@ impl Cluster {
 
     fn vote(&mut self, now: Now, candidate: NodeKey) {
         let epoch = self.current_epoch;
-        let forgets = planted::is(Bug::VotesTwice);
-        if !forgets {
-            self.last_vote_epoch = epoch;
-        }
-        if let Some(primary) = self.nodes.node(candidate).primary.filter(|_| !forgets) {
+        self.last_vote_epoch = epoch;
+        if let Some(primary) = self.nodes.node(candidate).primary {
             self.nodes.node_mut(primary).voted = Some(Vote {
                 at: now.mono_ms(),
                 candidate,
@@ -534,12 +520,7 @@ impl Cluster {
         claims.current_epoch = epoch; // the epoch of this vote
         let packet = self.packet(&claims, MessageFlags::default(), Body::AuthAck);
         let version = self.touch(true);
-        match self.nodes.node(candidate).link {
-            Some(conn) if planted::is(Bug::VotesBeforeSync) => {
-                self.send(conn, Kind::AuthAck, packet)
-            }
-            _ => self.defer(version, Deferred::Vote { candidate, packet }),
-        }
+        self.defer(version, Deferred::Vote { candidate, packet });
         let shown = self.nodes.node(candidate).shown();
         self.log(
             LogLevel::Warning,
@@ -551,9 +532,7 @@ impl Cluster {
         let forced = request.message.any(MessageFlags::FORCE_ACK);
         // (A trial has no epoch yet.)
         let is_real = !request.message.any(MessageFlags::TRIAL);
-        let is_old =
-            request.current_epoch < self.current_epoch && !planted::is(Bug::VotesInLaterEpoch);
-        if is_real && is_old {
+        if is_real && request.current_epoch < self.current_epoch {
             let (theirs, ours) = (request.current_epoch, self.current_epoch);
             return Some(format!("reqEpoch ({theirs}) < curEpoch({ours})"));
         }
@@ -574,7 +553,7 @@ impl Cluster {
             if let Some(why) = refusal.or_else(|| stands.then(|| "I stand in this epoch".into())) {
                 return Some(why);
             }
-        } else if !primary.failed() && !forced && !planted::is(Bug::VotesAgainstWorkingPrimary) {
+        } else if !primary.failed() && !forced {
             return Some("its master is up".into());
         }
         let pause = self.vote_pause_ms();
@@ -617,7 +596,7 @@ impl Cluster {
     fn newer_claim(&mut self, candidate: NodeKey, request: &Header<'_>) -> Option<String> {
         for (run, owner) in (self.nodes).claimed_runs(&SlotSet::from_bitmap(request.slots)) {
             let epoch = self.nodes.node(owner).config_epoch;
-            if epoch > request.config_epoch && !planted::is(Bug::VotesForOldClaim) {
+            if epoch > request.config_epoch {
                 self.send_update(candidate, owner);
                 return Some(format!(
                     "slot {} epoch ({epoch}) > reqEpoch ({})",

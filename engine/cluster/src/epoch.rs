@@ -13,7 +13,6 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::ops::Range;
 use reprise_base::LogLevel;
-use reprise_base::planted::{self, Bug};
 
 /// A claim to slots, as received in a packet.
 pub(super) struct Claim<'a> {
@@ -86,7 +85,7 @@ impl Cluster {
             (false, ..) if self.health.size > 0 && !self.is_up_to_date() => false,
             _ => me.id < node.id,
         };
-        if !i_move || planted::is(Bug::IgnoresCollisions) {
+        if !i_move {
             return;
         }
         let id = node.id;
@@ -116,22 +115,13 @@ impl Cluster {
         let (mut ours, mut lost) = (Vec::new(), Vec::new());
         let mut keep_imported_slot = None;
         let mut new = SlotSet::from_bitmap(claim.slots);
-        if planted::is(Bug::CopiesRivalEpoch)
-            && self.nodes.me().slots.overlaps(&new)
-            && self.nodes.me().config_epoch < claim.epoch
-        {
-            self.nodes.me_mut().config_epoch = claim.epoch;
-            self.touch(true);
-            return;
-        }
         let claimed = usize::from(new.len());
         self.note_unclaimed(claim, &new);
         new.subtract(&self.nodes.node(claim.node).slots);
         for run in self.like_runs(&new) {
             let slot = run.start;
             let owner = self.nodes.slots.owner(slot);
-            let ignores = planted::is(Bug::IgnoresClaimsAsReplica) && self.is_replica();
-            if !self.claim_wins(slot, claim) || ignores {
+            if !self.claim_wins(slot, claim) {
                 continue;
             }
             if owner == Some(me) && self.has_just_imported(slot, claim.node) {
@@ -232,7 +222,7 @@ impl Cluster {
         // At the same epoch, a node that serves the slot wins against us if we do not serve it. If its name is the smaller
         // one it takes a new epoch instead: two nodes whose packets cross must not both give way.
         let yields = owner.flags.any(Flags::MYSELF)
-            && (owner.id < self.nodes.node(claim.node).id || planted::is(Bug::GivesWayToo))
+            && owner.id < self.nodes.node(claim.node).id
             && owner.config_epoch == claim.epoch
             && claim.serving
             && !self.serves();
@@ -351,8 +341,7 @@ impl Cluster {
             .me()
             .primary
             .and_then(|key| self.nodes.get(key))
-            .and_then(|node| node.primary)
-            .filter(|_| !planted::is(Bug::StaysSubReplica));
+            .and_then(|node| node.primary);
         let Some(grand) = grand.filter(|key| *key != me) else {
             return false;
         };

@@ -8,7 +8,6 @@ use super::bus::{Body, Kind};
 use super::node::{Flags, NodeKey};
 use super::{Cluster, NodeId};
 use alloc::format;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// Reports expire after this many node timeouts. The failure of a primary with slots is not cleared earlier, either.
@@ -81,7 +80,7 @@ impl Cluster {
             .keys()
             .filter(|by| self.nodes.get(**by).is_some_and(|n| n.votes()));
         let voices = voices.count() + usize::from(self.nodes.me().votes());
-        if voices < self.quorum() && !planted::is(Bug::FailsWithoutMajority) {
+        if voices < self.quorum() {
             return;
         }
         let id = self.nodes.node(about).id;

@@ -10,7 +10,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use rand_core::RngCore;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// The longest time, in seconds, for which other nodes can ban a node; longer than any operator wants.
@@ -50,9 +49,6 @@ pub struct Forgotten {
 impl Forgotten {
     /// Bans a node until `until_ms`.
     pub fn add(&mut self, id: NodeId, until_ms: u64) {
-        if planted::is(Bug::ForgetsBan) {
-            return;
-        }
         if self.until.len() >= MAX_FORGOTTEN {
             let oldest = self
                 .until

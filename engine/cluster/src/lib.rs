@@ -93,7 +93,6 @@ use node::{Flags, Node, NodeId, NodeKey};
 use nodes::Nodes;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
-use reprise_base::planted::{self, Bug};
 use reprise_base::saver::{Progress, Saver};
 use reprise_base::{ConnId, DiskError, DiskReply, FileId, LogLevel, Now};
 
@@ -700,10 +699,7 @@ impl Cluster {
             .unwrap_or_default();
         ends.into_iter().flatten().for_each(|conn| self.close(conn));
         // Writes stay paused: the replica may have been elected already.
-        let was_successor = self.manual.replica.take_if(|replica| *replica == key);
-        if was_successor.is_some() && planted::is(Bug::UnpausesWhenForgetting) {
-            self.reset_manual();
-        }
+        self.manual.replica.take_if(|replica| *replica == key);
         self.nodes.remove(key);
     }
 }

@@ -10,7 +10,6 @@ use super::node::NodeKey;
 use super::slots::SlotSet;
 use super::{Cluster, Decision};
 use alloc::vec::Vec;
-use reprise_base::planted::{self, Bug};
 
 impl Cluster {
     /// We have lost slots to `owner`. `is_first`: it had none before, as far as we know.
@@ -20,7 +19,7 @@ impl Cluster {
         }
         let node = self.nodes.node(owner);
         let is_in_doubt = is_first || node.shard.is_none() || self.kept_slots.overlaps(&node.slots);
-        match is_in_doubt && !planted::is(Bug::DeletesOnHearsay) {
+        match is_in_doubt {
             true => self.kept_slots.extend(slots),
             false => self.decide(Decision::DeleteSlotKeys { slots }),
         }

@@ -13,7 +13,6 @@ use super::node::NodeKey;
 use super::state::WRITABLE_MS;
 use super::{Cluster, Decision};
 use alloc::format;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// For how long a packet with the PAUSED flag counts: a primary sends ten a second, and one that has restarted accepts
@@ -91,16 +90,15 @@ impl Cluster {
     pub(super) fn on_mfstart(&mut self, now: Now, replica: NodeKey) {
         let me = self.nodes.my_key();
         let is_ours = (self.nodes.get(replica)).is_some_and(|node| node.primary == Some(me));
-        if !is_ours || self.is_replica() && !planted::is(Bug::PausesAsReplica) {
+        if !is_ours || self.is_replica() {
             return;
         }
         self.reset_manual();
         let (at, limit_ms) = (now.mono_ms(), self.settings.manual_failover_timeout_ms);
         self.manual.end = Some(at + limit_ms);
         (self.manual.pauses, self.manual.replica) = (true, Some(replica));
-        let is_brief = planted::is(Bug::PausesBriefly);
         self.decide(Decision::PauseWrites {
-            until_ms: at + if is_brief { 1 } else { 2 * limit_ms },
+            until_ms: at + 2 * limit_ms,
         });
         let id = self.nodes.node(replica).id;
         self.log(
@@ -153,7 +151,7 @@ impl Cluster {
         // Offsets compare only within one history. A primary that has no backlog yet is at 0, whatever data it has.
         let is_linked =
             self.replicates_own_shard() && self.view.synced && self.view.data_age_ms == Some(0);
-        let has_all = is_linked && self.view.offset >= offset || planted::is(Bug::HandsOverEarly);
+        let has_all = is_linked && self.view.offset >= offset;
         if !self.manual.can_start && has_all {
             self.manual.can_start = true;
             self.log(

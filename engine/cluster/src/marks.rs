@@ -9,7 +9,6 @@ use super::node::{Node, NodeId, NodeKey};
 use super::slots::SlotSet;
 use alloc::format;
 use alloc::vec::Vec;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// What an operator has last said about a slot.
@@ -70,9 +69,6 @@ impl Cluster {
     }
 
     fn reopen(&mut self, now: Now, marks: Vec<Mark>) {
-        if planted::is(Bug::ForgetsOpenSlots) {
-            return;
-        }
         let me = self.nodes.my_key();
         for Mark { step, peer, slots } in marks {
             let Some(peer) = self.nodes.find(&peer).filter(|peer| *peer != me) else {

@@ -11,7 +11,6 @@
 use super::{Cluster, View};
 use alloc::string::String;
 use core::fmt::Write as _;
-use reprise_base::planted::{self, Bug};
 
 const LINE: &str = "vars shardGroup ";
 
@@ -50,7 +49,6 @@ impl DataOrigin {
     /// Reads it from a nodes.conf.
     pub(super) fn load(&mut self, text: &str) {
         let name = text.lines().find_map(|line| line.strip_prefix(LINE));
-        let name = name.filter(|_| !planted::is(Bug::ForgetsShardGroup));
         self.group = name.and_then(|name| u64::from_str_radix(name.trim(), 16).ok());
     }
 }

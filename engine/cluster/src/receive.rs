@@ -10,7 +10,6 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 use bytes::Bytes;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// A larger jump of the epoch is treated as damage: no cluster takes this many epochs while a node is away.
@@ -339,9 +338,6 @@ impl Cluster {
         let node = self.nodes.node_mut(sender);
         let (port, plain, bus) = (header.port, header.plain_port, header.bus_port);
         if (node.port, node.plain_port, node.bus_port) == (port, plain, bus) && node.ip == ip {
-            return;
-        }
-        if planted::is(Bug::LosesAddressForEver) && node.flags.any(Flags::NOADDR) {
             return;
         }
         node.ip = ip;

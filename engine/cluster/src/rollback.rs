@@ -9,7 +9,6 @@ use super::node::NodeKey;
 use super::nodes::Nodes;
 use super::slots::SlotSet;
 use alloc::format;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// After loading nodes.conf, with the epoch of our own line. If our primary follows us, that is the epoch of the promotion that
@@ -29,8 +28,7 @@ impl Cluster {
             return;
         };
         let (node, epoch) = (self.nodes.node(primary), header.config_epoch);
-        if !node.votes() || epoch <= node.config_epoch || planted::is(Bug::ForgetsPromotionForEver)
-        {
+        if !node.votes() || epoch <= node.config_epoch {
             return;
         }
         // (A sender that has heard us call ourselves a replica names no slots any more.)

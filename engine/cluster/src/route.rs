@@ -8,7 +8,6 @@ use super::state::State;
 use super::{ClientSide, Cluster, Offer};
 use alloc::string::{String, ToString};
 use reprise_base::Now;
-use reprise_base::planted::{self, Bug};
 
 /// What routing needs to know about a command, or about all commands of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -166,9 +165,8 @@ impl Cluster {
                 Route::Local
             };
         }
-        let may_read = request.pubsub_shard
-            || request.readonly_session
-                && (!self.may_lack_keys_of(slot) || planted::is(Bug::ReadsMovingSlots));
+        let may_read =
+            request.pubsub_shard || request.readonly_session && !self.may_lack_keys_of(slot);
         if owner == me || self.reads_here(owner, request.write, may_read) {
             return Route::Local;
         }

@@ -12,7 +12,6 @@ use super::Cluster;
 use super::bus::{Extension, Header, Kind, MessageFlags};
 use super::node::{Node, NodeId, NodeKey};
 use reprise_base::ConnId;
-use reprise_base::planted::{self, Bug};
 
 impl Cluster {
     /// The name of this node's shard (CLUSTER MYSHARDID).
@@ -72,10 +71,7 @@ impl Cluster {
         let is_sibling =
             primary.is_some_and(|our| our.shard.is_none() && header.primary == Some(our.id));
         // (A replica of Redis may still announce the shard that it has left.)
-        if !is_sibling
-            || !header.message.any(MessageFlags::REPRISE)
-            || planted::is(Bug::IgnoresShardOfSibling)
-        {
+        if !is_sibling || !header.message.any(MessageFlags::REPRISE) {
             return;
         }
         for extension in extensions {

@@ -10,7 +10,6 @@
 use super::node::{Flags, Node};
 use super::{Cluster, Decision};
 use alloc::vec::Vec;
-use reprise_base::planted::{self, Bug};
 use reprise_base::value::slot::SLOTS;
 use reprise_base::{LogLevel, Now};
 
@@ -111,8 +110,7 @@ impl Cluster {
         let is_down = primary && self.health.state == State::Fail;
         let early = self.health.returning && at.saturating_sub(began) < WRITABLE_MS;
         let rejoin = (self.settings.node_timeout_ms).clamp(*REJOIN_MS.start(), *REJOIN_MS.end());
-        let rejoins = (self.health.minority_at).is_some_and(|was| at.saturating_sub(was) < rejoin)
-            && !planted::is(Bug::RejoinsAtOnce);
+        let rejoins = (self.health.minority_at).is_some_and(|was| at.saturating_sub(was) < rejoin);
         self.health.is_settled = majority && !(is_down && (early || rejoins));
         let new = if self.health.is_settled && self.covers_slots() {
             State::Ok
@@ -158,9 +156,7 @@ impl Cluster {
     fn covers_slots(&self) -> bool {
         let working = self.nodes.iter().filter(|(_, node)| !node.failed());
         let covered: u32 = working.map(|(_, node)| u32::from(node.slots.len())).sum();
-        !self.settings.require_full_coverage
-            || covered == u32::from(SLOTS)
-            || planted::is(Bug::IgnoresCoverage)
+        !self.settings.require_full_coverage || covered == u32::from(SLOTS)
     }
 
     /// Whether we are in contact with a majority of the primaries with slots, including this node if it is one.
@@ -176,10 +172,6 @@ impl Cluster {
         let quorum = self.quorum();
         if !primary {
             return reachable().count() >= quorum;
-        }
-        if planted::is(Bug::ServesInMinority) {
-            self.health.lease_until = u64::MAX;
-            return true;
         }
         let mut leases: Vec<u64> = reachable()
             .map(|(_, node)| {

@@ -17,7 +17,6 @@
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
-use reprise_base::planted::{self, Bug};
 use reprise_base::rdb::LoadedReplication;
 use reprise_base::resp::FILE_NOTES;
 use xxhash_rust::xxh3::Xxh3;
@@ -144,7 +143,7 @@ impl RunningChecksum {
             return Verdict::Other;
         };
         let expected = format!("{}:{:016x}", self.bytes, self.hash.digest());
-        if said != expected.as_bytes() && said != b"0:" && !planted::is(Bug::IgnoresChecksums) {
+        if said != expected.as_bytes() && said != b"0:" {
             return Verdict::Mismatch;
         }
         self.reset();

@@ -18,7 +18,6 @@ use bytes::Bytes;
 use core::mem;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, FileId, Now};
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 
 /// Largest write: it bounds the loss from a torn batch, and is enough to keep a fast disk busy. A longer backlog is written
 /// in pieces.
@@ -208,9 +207,7 @@ impl Appender {
             hold_sync: conditions.hold_sync && !conditions.hurry,
             ..conditions
         };
-        if !(planted::is(Bug::KeepsRetryTimer) && self.syncing.is_some()) {
-            self.retry_ms.take_if(|at| now.mono_ms() >= *at);
-        }
+        self.retry_ms.take_if(|at| now.mono_ms() >= *at);
         let note_due = self.note_due(now, conditions) || self.history_due() || self.probe_due();
         // A checksum is written before the sync of the bytes that it covers.
         let note_first = note_due && self.written >= end;

@@ -9,7 +9,6 @@
 use super::{Action, Replication};
 use reprise_base::Now;
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 
 /// Whether replicas keep up with the writes that wait for them.
 #[derive(Debug, Default)]
@@ -36,9 +35,7 @@ impl Replication {
     pub fn allowed_replies(&self) -> u64 {
         // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
         let is_demotion = |action: &Action| matches!(action, Action::Demoted);
-        let may_have_waited =
-            self.settings.min_replicas_to_ack > 0 && !planted::is(Bug::AcknowledgesInReload);
-        if may_have_waited && self.out.0.iter().any(is_demotion) {
+        if self.settings.min_replicas_to_ack > 0 && self.out.0.iter().any(is_demotion) {
             return 0;
         }
         match self.waits_for_replicas() && self.acknowledgements.alone_since_us.is_none() {

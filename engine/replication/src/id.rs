@@ -26,7 +26,6 @@ use core::fmt;
 use core::str;
 use rand_chacha::ChaCha8Rng;
 use rand_core::{RngCore, SeedableRng};
-use reprise_base::planted::{self, Bug};
 
 /// A replication ID: 40 characters, usually hexadecimal digits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -130,7 +129,6 @@ impl Ids {
     /// Whether history `id` up to `offset` is a prefix of ours. Does not check that our history reaches that far.
     pub fn shares(&self, id: &[u8], offset: u64) -> bool {
         self.current.matches(id)
-            || planted::is(Bug::ContinuesAnything)
             || (self.previous.iter())
                 .any(|previous| previous.id.matches(id) && offset <= previous.until)
     }
@@ -168,9 +166,6 @@ impl Ids {
 
     /// Makes `id` the previous ID, up to `offset`, and keeps the current one: a primary restarted from a file.
     pub fn descend_from(&mut self, id: ReplId, offset: u64) {
-        if planted::is(Bug::KeepsIdAtRestart) {
-            return self.adopt(id);
-        }
         self.previous = [Previous { id, until: offset }].into();
     }
 

@@ -76,7 +76,6 @@ use group::Group;
 use primary::Serving;
 use replica::Following;
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{ConnId, Now};
 
 /// Interval of the periodic work: pings, acknowledgements, timeouts and reconnects.
@@ -388,9 +387,6 @@ impl Replication {
 
     /// How many replicas have the stream up to this offset on disk.
     pub fn synced_replicas(&self, offset: u64) -> usize {
-        if planted::is(Bug::CountsUnsyncedReplicas) {
-            return self.serving.acked_replicas(offset);
-        }
         self.serving.synced_replicas(offset)
     }
 
@@ -402,9 +398,6 @@ impl Replication {
 
     /// How many replicas have applied the stream up to this offset.
     pub fn acked_replicas(&self, offset: u64) -> usize {
-        if planted::is(Bug::CountsLaggingReplicas) {
-            return self.serving.online_replicas();
-        }
         self.serving.acked_replicas(offset)
     }
 
@@ -644,7 +637,7 @@ impl Replication {
     /// The journal restarts at the primary's offset, so our own replicas must synchronise again.
     pub fn loaded(&mut self, now: Now, journal: &mut Journal, stream_db: Option<u32>) {
         // What our disk has is of the old history.
-        self.synced = self.synced.filter(|_| planted::is(Bug::KeepsSyncedOffset));
+        self.synced = None;
         let (serving, following, mut cx) = self.split(now, journal);
         if let Some(following) = following {
             following.loaded(&mut cx, serving, stream_db);

@@ -22,7 +22,6 @@ mod limits;
 mod sync;
 
 pub(super) use channel::{background_state, selected_db};
-use reprise_base::planted::{self, Bug};
 use sync::FullSyncReason;
 pub use sync::{SyncReply, SyncRequest};
 
@@ -596,9 +595,8 @@ impl Serving {
             return u64::MAX;
         }
         let enough = |offset: &u64| {
-            count_servers(self.counting_servers().filter(|link| {
-                link.confirmed_offset >= *offset || planted::is(Bug::CountsUnconfirmed)
-            })) >= replicas
+            let servers = self.counting_servers();
+            count_servers(servers.filter(|link| link.confirmed_offset >= *offset)) >= replicas
         };
         let offsets = self.counting_servers().map(|link| link.confirmed_offset);
         offsets.filter(enough).max().unwrap_or(0)
@@ -610,10 +608,7 @@ impl Serving {
 
     pub fn good_replicas(&self, now: Now, settings: &Settings) -> usize {
         self.complete_links()
-            .filter(|link| {
-                lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s
-                    || planted::is(Bug::IgnoresLag)
-            })
+            .filter(|link| lag_s(now, link.ack_us) <= settings.min_replicas_max_lag_s)
             .count()
     }
 
@@ -713,9 +708,7 @@ impl Serving {
         let idle = cx.now.mono_us.saturating_sub(self.no_replicas_since_us);
         let due = self.links.is_empty() && ttl > 0 && idle > seconds(ttl);
         if due && !cx.following && self.backlog.is_some() {
-            if !planted::is(Bug::KeepsIdWithoutBacklog) {
-                cx.ids.renew();
-            }
+            cx.ids.renew();
             self.drop_backlog();
             cx.out.notice(format!(
                 "Replication backlog freed after {ttl} seconds without connected replicas."

@@ -48,7 +48,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use channel::{Channel, Dialect};
 use join::Joining;
-use reprise_base::planted::{self, Bug};
 use reprise_base::resp::write_command;
 use reprise_base::{ConnId, Now};
 use stream::Received;
@@ -465,9 +464,6 @@ impl Following {
                 cx.out
                     .warning(format!("Error condition on socket for SYNC: {reason}"));
                 self.cut(cx);
-                if planted::is(Bug::GivesUpWhenRefused) {
-                    (self.state, self.last_io_us) = (State::Connecting, u64::MAX);
-                }
             }
             State::Handshake(_) => {
                 cx.out
@@ -580,9 +576,7 @@ impl Following {
         let end = cx.journal.end();
         match cx.synced {
             _ if cx.incomplete => 0,
-            _ if planted::is(Bug::AcknowledgesAhead) => end + 1,
             _ if !cx.settings.acks_when_durable => end,
-            _ if planted::is(Bug::AcknowledgesFromMemory) => end,
             Some(synced) if synced >= cx.journal.data_end() => end,
             synced => synced.unwrap_or(0),
         }

@@ -9,7 +9,6 @@ use super::reply::Reply;
 use alloc::format;
 use alloc::string::{String, ToString};
 use reprise_base::LogLevel;
-use reprise_base::planted::{self, Bug};
 
 impl Sentinel {
     /// Decides whether an instance is down in our opinion.
@@ -90,7 +89,7 @@ impl Sentinel {
             return;
         };
         let (primary, quorum) = (group.primary, group.quorum);
-        let is_down = agree >= quorum || planted::is(Bug::IgnoresQuorum) && agree > 0;
+        let is_down = agree >= quorum;
         if group.down == is_down {
             return;
         }

@@ -8,7 +8,6 @@ use super::group::GroupId;
 use super::{Refused, Sentinel};
 use alloc::format;
 use alloc::string::{String, ToString};
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// After a vote for another sentinel we wait before our own attempt; up to so much longer, at random.
@@ -108,7 +107,7 @@ impl Sentinel {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };
-        let has_voted = group.leader_epoch >= epoch && !planted::is(Bug::VotesTwice);
+        let has_voted = group.leader_epoch >= epoch;
         if has_voted || current > epoch {
             return;
         }
@@ -153,7 +152,6 @@ impl Sentinel {
         });
         let votes = usize::from(mine) + others.count();
         let voters = group.sentinels.len() + 1;
-        let enough = votes > voters / 2 && votes as u64 >= group.quorum;
-        enough || planted::is(Bug::LeadsWithoutMajority)
+        votes > voters / 2 && votes as u64 >= group.quorum
     }
 }

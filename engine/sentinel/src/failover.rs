@@ -15,7 +15,6 @@ use super::{Refused, Sentinel};
 use alloc::format;
 use core::cmp::Reverse;
 use reprise_base::config::LONGEST_MS;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{LogLevel, Now};
 
 /// Why a failover is done, which decides what it needs.
@@ -315,9 +314,7 @@ impl Sentinel {
         };
         // One that has become a replica counts as down only much later, and its replicas may have lost it at once.
         let demoted_ms = match primary.server.role {
-            Kind::Replica if !planted::is(Bug::IgnoresTimeAsReplica) => {
-                self.elapsed(primary.server.role_ms)
-            }
+            Kind::Replica => self.elapsed(primary.server.role_ms),
             _ => 0,
         };
         let down_ms = down_ms.max(demoted_ms);
@@ -346,7 +343,7 @@ impl Sentinel {
             let (server, run_id) = (&instance.server, instance.run_id.as_deref());
             (
                 server.priority,
-                Reverse((!planted::is(Bug::ChoosesOldReplica)).then_some(server.offset)),
+                Reverse(server.offset),
                 run_id.is_none(),
                 run_id,
             )

@@ -20,7 +20,6 @@ use super::{Refused, Sentinel};
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
-use reprise_base::planted::{self, Bug};
 use reprise_base::value::number::parse_i64;
 use reprise_base::{LogLevel, Now};
 
@@ -258,8 +257,7 @@ impl Sentinel {
         let Some(group) = self.groups.get_mut(&id) else {
             return;
         };
-        let is_heeded = planted::is(Bug::HeedsOldNews) && group.config_epoch > hello.config_epoch;
-        if group.config_epoch >= hello.config_epoch && !wins_tie && !is_heeded {
+        if group.config_epoch >= hello.config_epoch && !wins_tie {
             return;
         }
         group.config_epoch = hello.config_epoch;
@@ -290,7 +288,7 @@ impl Sentinel {
             return false;
         };
         // (While we reconfigure replicas, we still watch the old primary.)
-        let is_open = group.failover.is_none() && !planted::is(Bug::IgnoresTiedPrimary);
+        let is_open = group.failover.is_none();
         let Some(ours) = self.instances.get(&group.primary).filter(|_| is_open) else {
             return false;
         };

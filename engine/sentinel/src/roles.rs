@@ -8,7 +8,6 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::LogLevel;
-use reprise_base::planted::{self, Bug};
 
 impl Sentinel {
     /// The reply to INFO.
@@ -172,7 +171,6 @@ impl Sentinel {
             && settled
             && self.primary_is_sane(id)
             && self.was_up_for(id, wait_ms)
-            && !planted::is(Bug::LeavesOldPrimary)
             && self.follow_primary(id)
         {
             self.event(LogLevel::Notice, "+convert-to-slave", Some(id), "");

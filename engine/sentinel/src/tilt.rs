@@ -3,14 +3,13 @@
 
 use super::Sentinel;
 use reprise_base::LogLevel;
-use reprise_base::planted::{self, Bug};
 
 impl Sentinel {
     /// Begins TILT if the last tick was too long ago, and ends it after its time.
     pub(super) fn check_tilt(&mut self) {
         let pause_ms = self.elapsed(self.last_tick_ms);
         self.last_tick_ms = self.now_ms;
-        if pause_ms > self.periods.tilt_trigger && !planted::is(Bug::IgnoresTilt) {
+        if pause_ms > self.periods.tilt_trigger {
             self.tilt = Some(self.now_ms);
             self.tilts += 1;
             let text = "#tilt mode entered".into();

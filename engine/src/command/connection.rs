@@ -6,7 +6,6 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::{Server, condition};
 use crate::exec::{execute, permission};
-use crate::planted::{self, Bug};
 use crate::resp::is_plain_name;
 use crate::value::number::parse_i64;
 
@@ -169,7 +168,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.imports = false;
     session.no_evict = false;
     session.follows_redirects = false;
-    session.out.resp3 &= planted::is(Bug::KeepsProtocolAtReset);
+    session.out.resp3 = false;
     session.set(alert::ASKING | alert::READONLY | alert::MUTED, false);
     permission::begin(&s.parts.acl, session);
     session.out.simple("RESET");

@@ -13,7 +13,6 @@ use crate::exec::parts::Server;
 use crate::exec::{demotion, moves, own_keys};
 use crate::face::{Effect, LogLevel};
 use crate::persistence::Persistence;
-use crate::planted::{self, Bug};
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
     mark_text, meant_node,
@@ -171,10 +170,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let is_me = |name: &[u8]| {
         (parts.cluster.as_ref()).is_some_and(|cluster| cluster.nodes().me().id.as_bytes() == name)
     };
-    if meant_node(args).is_some_and(|name| !is_me(name))
-        && !planted::is(Bug::GoesByAddress)
-        && !planted::is(Bug::ServesForeignReplicas)
-    {
+    if meant_node(args).is_some_and(|name| !is_me(name)) {
         return Err(CommandError::fixed(OTHER_NODE));
     }
     if let Some(status) = (parts.replication).group_report(s.now, (conn, &s.session.peer), args) {
@@ -196,7 +192,6 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         |cluster: &Cluster| cluster.nodes().len() == 1 && cluster.nodes().ranges().is_empty();
     if s.parts.cluster.as_deref().is_some_and(is_new)
         && s.parts.replication.is_server(s.session.conn)
-        && !planted::is(Bug::ServesForeignReplicas)
     {
         return Err(CommandError::fixed(
             "NOMASTERLINK Can't SYNC while I know no other node and have no slots",
@@ -374,8 +369,7 @@ pub(crate) fn wait_state(
         None => (false, replication.acked_replicas(offset) as i64),
         Some(_) => {
             let synced = persistence.synced_offset();
-            let ours = synced
-                .is_some_and(|synced| synced >= offset || planted::is(Bug::CountsUnsyncedLog));
+            let ours = synced.is_some_and(|synced| synced >= offset);
             (ours, replication.synced_replicas(offset) as i64)
         }
     }

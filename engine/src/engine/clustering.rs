@@ -16,7 +16,6 @@ use crate::config::{self, Config};
 use crate::exec::parts::condition;
 use crate::exec::{blocking, moves, pubsub, scripting};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::random::Random;
 
 /// Connection numbers of the cluster begin here; replication uses those below.
@@ -341,8 +340,7 @@ impl Engine {
             let cluster = self.parts.in_cluster();
             let is_foreign = |slot: &mut u16| {
                 // The ledger is as new as the keys; nodes.conf may be older.
-                let is_moving =
-                    cluster.ledger().mentions(*slot) && !planted::is(Bug::DropsArrivingKeys);
+                let is_moving = cluster.ledger().mentions(*slot);
                 cluster.is_served(*slot)
                     && !cluster.shard_slots().contains(*slot)
                     && !cluster.is_open(*slot)

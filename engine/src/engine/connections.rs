@@ -5,7 +5,6 @@ use super::links::LinkKind;
 use crate::client::{Blocked, Session, alert, limits};
 use crate::exec::memcached;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
-use crate::planted::{self, Bug};
 use alloc::boxed::Box;
 use alloc::string::String;
 
@@ -221,9 +220,6 @@ impl Engine {
         let Some(mut session) = self.parts.sessions.clients.remove(conn) else {
             return;
         };
-        if planted::is(Bug::ExpectsWholeRequests) {
-            assert!(session.partial.is_at_start());
-        }
         let transaction = self.parts.suspended.transaction.as_mut();
         match transaction.filter(|t| t.conn == conn && t.gone.is_none()) {
             // A transaction that has begun is completed without its client.

@@ -10,7 +10,6 @@ use crate::exec::parts::condition;
 use crate::face::{
     DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpId, OpenMode,
 };
-use crate::planted::{self, Bug};
 use crate::saver::sync_name;
 
 /// The file that is read before all others (nodes.conf).
@@ -88,27 +87,6 @@ pub(super) enum Boot {
 impl Engine {
     /// Sends a request to the disk.
     pub(super) fn disk(&mut self, owner: DiskOwner, request: DiskRequest) {
-        let forgotten = match &request {
-            DiskRequest::Sync { .. } => match owner {
-                DiskOwner::Persistence => planted::is(Bug::ForgetsSync),
-                DiskOwner::Cluster => planted::is(Bug::ForgetsClusterSync),
-                DiskOwner::Replication => planted::is(Bug::ForgetsPromise),
-                DiskOwner::AclFile
-                | DiskOwner::Append
-                | DiskOwner::Boot
-                | DiskOwner::ConfigFile
-                | DiskOwner::Nobody
-                | DiskOwner::SyncFile => false,
-            },
-            DiskRequest::SyncDir { .. } => planted::is(Bug::ForgetsSyncDir),
-            _ => false,
-        };
-        // (MakeDir of an existing directory succeeds and does nothing.)
-        let request = if forgotten {
-            DiskRequest::MakeDir { path: ".".into() }
-        } else {
-            request
-        };
         self.disk_queue.last_op += 1;
         let op = OpId(self.disk_queue.last_op);
         let event = self.latency_event(owner, &request);

@@ -5,7 +5,6 @@ use super::Engine;
 use crate::client::limits;
 use crate::config::OutputLimit;
 use crate::face::{LogLevel, Now};
-use crate::planted::{self, Bug};
 
 /// Time between two rounds of housekeeping, in microseconds.
 pub(super) const HOUSEKEEPING_PERIOD_US: u64 = 100_000;
@@ -43,8 +42,7 @@ impl Engine {
     }
 
     fn housekeeping_round(&mut self, now: Now) {
-        let often = planted::is(Bug::KeepsHouseOften);
-        self.next_round_us = now.mono_us + if often { 1000 } else { HOUSEKEEPING_PERIOD_US };
+        self.next_round_us = now.mono_us + HOUSEKEEPING_PERIOD_US;
         self.parts
             .persistence
             .tick(now, self.parts.keyspace.changes);
@@ -55,9 +53,6 @@ impl Engine {
         let used = self.parts.process.startup_bytes
             + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;
         let stats = &mut self.parts.stats;
-        if planted::is(Bug::TrustsWallClock) {
-            assert!(now.unix_us / 1_000_000 >= stats.peak_s);
-        }
         if used > stats.peak_bytes {
             (stats.peak_bytes, stats.peak_s) = (used, now.unix_us / 1_000_000);
         }

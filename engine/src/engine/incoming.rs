@@ -7,7 +7,6 @@ use super::load::{LOAD_STEP, PLAIN_KEYS_PER_ITEM};
 use super::{Engine, LinkKind};
 use crate::config::{Config, VersionCheck};
 use crate::face::{ConnId, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::rdb::{Decoder, Event, Facts};
 use crate::store::Store;
 use alloc::collections::VecDeque;
@@ -293,9 +292,7 @@ impl Engine {
 
     fn snapshot_buffer_is_full(&self) -> bool {
         let incoming = self.incoming.as_ref();
-        incoming.is_some_and(|incoming| {
-            incoming.pending_bytes > PENDING_BYTES_MAX || planted::is(Bug::ReadsNoSnapshot)
-        })
+        incoming.is_some_and(|incoming| incoming.pending_bytes > PENDING_BYTES_MAX)
     }
 
     /// The snapshot has been received: replaces our data with it, or reports the failure.
@@ -325,10 +322,7 @@ impl Engine {
         (parts.replication).set_unapplied_note(incoming.unapplied.as_deref());
         crate::exec::moves::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
-        let stream_db = match planted::is(Bug::ForgetsSelectedDb) {
-            true => Some(0),
-            false => stream_db.and_then(|db| u32::try_from(db).ok()),
-        };
+        let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         parts
             .replication
             .loaded(now, &mut parts.keyspace.journal, stream_db);

@@ -12,7 +12,6 @@ use crate::exec::parts::{Parts, condition};
 use crate::exec::requests::DeferredRequest;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
-use crate::planted::{self, Bug};
 use crate::rdb::Origin;
 use crate::replication::{Filter, RdbInfo, ReplId};
 
@@ -225,8 +224,7 @@ impl Engine {
                     offset,
                 },
             );
-            let exists = (stream_db as usize) < parts.keyspace.store.databases().len();
-            if exists && !planted::is(Bug::ContinuesWithoutSelect) {
+            if (stream_db as usize) < parts.keyspace.store.databases().len() {
                 parts.persistence.inherit_db(stream_db);
             }
         }

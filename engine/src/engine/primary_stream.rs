@@ -17,7 +17,6 @@ use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::Handler;
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 
 /// While the stream is held back (a pause, or the final flush of a shutdown), at most so many bytes are buffered.
@@ -279,5 +278,5 @@ fn process(
         return true;
     };
     inner::prepare_for_primary(parts, session.conn, *write);
-    planted::is(Bug::SkipsLongWrites)
+    false
 }

@@ -17,7 +17,6 @@ use crate::exec::parts::condition;
 use crate::exec::requests::ReloadSource;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
-use crate::planted::{self, Bug};
 use crate::store::Store;
 
 /// A reload in progress.
@@ -57,8 +56,7 @@ impl Reload {
 impl Engine {
     /// Begins a reload for a blocked client.
     pub(super) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
-        let is_replica =
-            self.parts.is(condition::REPLICA) && !planted::is(Bug::DropsExpiredInSilence);
+        let is_replica = self.parts.is(condition::REPLICA);
         self.reload = Some(Reload {
             conn,
             source,

@@ -10,7 +10,6 @@ use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
 use crate::exec::parts::condition;
 use crate::face::{ConnId, Effect, Now};
-use crate::planted::{self, Bug};
 use crate::rdb::Origin;
 use crate::replication::{Action, Filter, Settings};
 use crate::store::Store;
@@ -206,9 +205,7 @@ impl Engine {
             true => Origin::Valkey,
             false => Origin::Redis,
         };
-        let begun = if !self.may_begin_snapshot(Reader::Replicas)
-            && !planted::is(Bug::SnapshotsDuringScript)
-        {
+        let begun = if !self.may_begin_snapshot(Reader::Replicas) {
             false
         } else if diskless || filter != Filter::ALL {
             self.begin_snapshot(now, Reader::Replicas, filter, origin)
@@ -231,11 +228,9 @@ impl Engine {
         if parts.suspended.is_half_done() || parts.keyspace.effects.has_collected() {
             // A slow script goes on to its end, and into the journal: our data continues nobody's history.
             parts.keyspace.effects.keep_until_close();
-            if !planted::is(Bug::KeepsIdInScript) {
-                parts.replication.change_id();
-            }
+            parts.replication.change_id();
         }
-        if parts.config.min_replicas_to_ack > 0 && !planted::is(Bug::AcknowledgesWhenDeposed) {
+        if parts.config.min_replicas_to_ack > 0 {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
             parts.sessions.clients.doom_waiting();
             if let Some(caller) = parts.suspended.caller() {

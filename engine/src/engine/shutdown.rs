@@ -10,7 +10,6 @@ use crate::exec::parts::condition;
 use crate::exec::requests::ShutdownOptions;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::persistence::FlushState;
-use crate::planted::{self, Bug};
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
 
@@ -120,7 +119,7 @@ impl Engine {
         }
         let wait = !options.now && self.parts.config.shutdown_timeout > 0 && self.replicas_lag();
         // Writes wait from here on: replicas and files must contain the last one.
-        self.parts.pauses.shutting_down = !planted::is(Bug::WritesDuringShutdown);
+        self.parts.pauses.shutting_down = true;
         self.update_pause();
         let aborted_jobs = AbortedJobs::default();
         let begin = |stage| {
@@ -189,7 +188,7 @@ impl Engine {
 
     /// Whether such a shutdown writes a final snapshot.
     fn saves_at(&self, options: ShutdownOptions) -> bool {
-        let points = !self.parts.config.save.0.is_empty() && !planted::is(Bug::ExitsWithoutSave);
+        let points = !self.parts.config.save.0.is_empty();
         !options.nosave && (options.save || points) && !self.parts.is(condition::LOADING)
     }
 

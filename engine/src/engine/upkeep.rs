@@ -23,7 +23,6 @@ use crate::exec::field_upkeep::expire_fields;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{own_keys, tracking};
 use crate::face::Now;
-use crate::planted::{self, Bug};
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -85,7 +84,7 @@ impl Upkeep {
     /// Ends a step. `left_over`: there is more to do now; `next_ms`: time until the next key or field expires.
     fn end(&mut self, now: Now, parts: &Parts, left_over: bool, next_ms: Option<u64>) {
         self.brought = parts.keyspace.capped_changes;
-        if left_over || planted::is(Bug::SpinsWhenIdle) {
+        if left_over {
             self.behind_since_us.get_or_insert(now.mono_us);
             // (Not at once: several inputs of one turn shall cause only one step.)
             self.schedule(now, parts, 1);
@@ -106,12 +105,7 @@ fn items(done: u64, behind_us: u64) -> usize {
 impl Engine {
     /// Runs a step.
     pub(super) fn upkeep(&mut self, now: Now) {
-        let fixed = planted::is(Bug::ExpiresAtFixedRate);
-        let items = if fixed {
-            64
-        } else {
-            self.upkeep.items(now, &self.parts)
-        };
+        let items = self.upkeep.items(now, &self.parts);
         let stats = &self.parts.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
         // Free memory last: the other kinds of work add to it.
@@ -121,7 +115,7 @@ impl Engine {
             | crate::exec::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | tracking::upkeep(&mut self.parts, now, items)
-            | !(planted::is(Bug::FreesNothing) || self.parts.keyspace.store.free_some(items));
+            | !self.parts.keyspace.store.free_some(items);
         let stats = &mut self.parts.stats;
         let (keys, fields) = (stats.expired - before.0, stats.expired_fields - before.1);
         stats.expired_in_background += keys;
@@ -133,9 +127,6 @@ impl Engine {
         let next = (self.parts.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
         self.upkeep.end(now, &self.parts, left_over, next_ms);
-        if fixed {
-            self.upkeep.schedule(now, &self.parts, 1000);
-        }
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
@@ -148,9 +139,7 @@ impl Engine {
     fn expires(&self) -> bool {
         const STAY: u32 =
             condition::REPLICA | condition::LOADING | condition::PAUSED | condition::IMPORT;
-        self.parts.debug.active_expire
-            && !planted::is(Bug::LazyExpiryOnly)
-            && self.parts.conditions & STAY == 0
+        self.parts.debug.active_expire && self.parts.conditions & STAY == 0
     }
 
     /// Deletes up to `most` expired keys; true if there may be more.

@@ -19,7 +19,6 @@ use super::{forward, redirect};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::store::{Object, ValueRef};
 
 /// Blocks the session of the command that just ran.
@@ -160,9 +159,6 @@ fn check_again(
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
-    if planted::is(Bug::ChecksQueuedOnly) {
-        return Verdict::Pass;
-    }
     if session.is(alert::LIMITED)
         && let Some(error) = revocation::refuse_switched_off(parts, session, command)
     {
@@ -245,21 +241,13 @@ pub(crate) fn refuse(parts: &mut Parts, conn: ConnId, now: Now, error: impl AsRe
 /// Unblocks all sessions whose timeout is reached.
 pub(crate) fn unblock_timed_out(parts: &mut Parts, now: Now) {
     parts.keyspace.watches.waits.touch_due(now.mono_us);
-    let early_us = if planted::is(Bug::TimesOutEarly) {
-        50_000
-    } else {
-        0
-    };
-    while let Some(conn) = parts.keyspace.watches.waits.overdue(now.mono_us + early_us) {
+    while let Some(conn) = parts.keyspace.watches.waits.overdue(now.mono_us) {
         give_up(parts, conn, now);
     }
 }
 
 /// Unblocks all sessions with an error: this server has become a replica.
 pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
-    if planted::is(Bug::KeepsBlockedAtDemotion) {
-        return;
-    }
     for conn in parts.keyspace.watches.waits.conns() {
         refuse(
             parts,
@@ -275,7 +263,7 @@ pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
 
 /// Redirects clients that are blocked on keys of slots that moved to another node.
 pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
-    if parts.cluster.is_none() || planted::is(Bug::KeepsBlockedAtMove) {
+    if parts.cluster.is_none() {
         return;
     }
     for conn in parts.keyspace.watches.waits.conns() {

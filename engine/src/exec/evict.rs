@@ -13,7 +13,6 @@
 //! <https://redis.io/docs/latest/develop/reference/eviction/>
 
 use crate::data::keyspace::{DeletionCause, Keyspace};
-use crate::planted::{self, Bug};
 use alloc::vec::Vec;
 
 use super::parts::{Parts, condition};
@@ -152,7 +151,7 @@ fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
     let most = keys_to_evict(parts.config.maxmemory_eviction_tenacity);
     let room = evict(parts, now, most, owed as u64);
     parts.pool.used = used(parts);
-    room == Room::Enough || room == Room::Evicting && !planted::is(Bug::RefusesWhileEvicting)
+    room == Room::Enough || room == Room::Evicting
 }
 
 /// How many keys a command evicts at least: a few by default, 15 % more for each step of
@@ -167,7 +166,7 @@ fn keys_to_evict(tenacity: u32) -> usize {
 
 /// Evicts until the data fits into `maxmemory`, or until `most` keys (at least one) and `owed` bytes were evicted.
 pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room {
-    let limit = parts.config.maxmemory << u32::from(planted::is(Bug::EvictsTooLate));
+    let limit = parts.config.maxmemory;
     let begun_at = used(parts);
     if limit == 0 || begun_at <= limit || may_exceed_limit(parts) {
         return Room::Enough;
@@ -205,8 +204,7 @@ fn may_exceed_limit(parts: &Parts) -> bool {
     // file that is being loaded relies on its beginning.
     let follows = parts.is(condition::REPLICA) && parts.config.replica_ignore_maxmemory;
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
-    let is_suspended = parts.suspended.busy().is_some() && !planted::is(Bug::EvictsDuringScript)
-        || parts.suspended.interleaving.is_some();
+    let is_suspended = parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some();
     parts.is(condition::PAUSED | condition::LOADING) || follows || is_suspended
 }
 
@@ -227,11 +225,7 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
             (0..count).find_map(|_| {
                 parts.pool.next_db = (parts.pool.next_db + 1) % count;
                 let db = parts.pool.next_db;
-                let place = sample(
-                    parts,
-                    db,
-                    policy == VolatileRandom && !planted::is(Bug::EvictsLastingKeys),
-                )?;
+                let place = sample(parts, db, policy == VolatileRandom)?;
                 Some((db, parts.keyspace.store.entry(db, place).key().to_vec()))
             })
         }
@@ -279,8 +273,7 @@ fn sample_any(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
 fn by_score(parts: &mut Parts, now: Now, policy: MaxmemoryPolicy) -> Option<(usize, Vec<u8>)> {
     use MaxmemoryPolicy::{VolatileLfu, VolatileLru, VolatileTtl};
     let lfu = access::is_lfu(&parts.config);
-    let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl)
-        && !planted::is(Bug::EvictsLastingKeys);
+    let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
     if parts.pool.policy.replace(policy) != Some(policy) {
         parts.pool.candidates.clear();
     }

@@ -16,7 +16,6 @@ use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::waiting::keep;
 use crate::face::{LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, shown};
 
@@ -419,10 +418,7 @@ pub fn reject(
     session.out.error(&error.0);
     finish_refusal(parts, session, start);
     // ASK shows that a key is not here. The client may create it elsewhere, so no failover may bring it back.
-    if parts.is(condition::ACKNOWLEDGED)
-        && error.0.starts_with(b"ASK ")
-        && !planted::is(Bug::AsksAtOnce)
-    {
+    if parts.is(condition::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
         let offset = to_acknowledge(&parts.keyspace.journal);
         session.out.hold(start, offset);
         parts.sessions.clients.hold(session.conn, offset);
@@ -690,9 +686,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
         return;
     }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
-    if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session)
-        || planted::is(Bug::AcknowledgesBeforeSync)
-    {
+    if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session) {
         return;
     }
     let offset = match parts.is(condition::ACKNOWLEDGED) {
@@ -721,7 +715,6 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
     match command.name {
-        "exec" if planted::is(Bug::AcknowledgesTransactionsEarly) => false,
         "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
         "cluster|setslot" => true,
         // Reads without the flag. An operator gives a slot away when it seems empty.

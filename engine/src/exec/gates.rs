@@ -14,7 +14,6 @@ use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
-use crate::planted::{self, Bug};
 use crate::resp::shown;
 
 /// The result of the checks.
@@ -65,9 +64,7 @@ pub(super) fn are_open(parts: &Parts, session: &Session) -> bool {
 
 /// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
 fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
-    command.name == "psync"
-        && parts.replication.fetches(session.conn)
-        && !planted::is(Bug::RefusesFetchWhenStale)
+    command.name == "psync" && parts.replication.fetches(session.conn)
 }
 
 #[inline(never)]
@@ -94,10 +91,7 @@ fn check_all(
         ]));
     }
     let trusted = session.is(alert::TRUSTED);
-    if session.is(alert::UNAUTHENTICATED)
-        && !is(flag::NO_AUTH)
-        && !(planted::is(Bug::PublishesWithoutLogin) && is(flag::PUBSUB))
-    {
+    if session.is(alert::UNAUTHENTICATED) && !is(flag::NO_AUTH) {
         return refuse("NOAUTH Authentication required.");
     }
     if session.is(alert::MULTI) && is(flag::NO_MULTI) {
@@ -135,7 +129,6 @@ fn check_all(
             tracking::deliver(parts, Some(session), now);
         }
         if !fits
-            && !planted::is(Bug::WritesBeyondMaxmemory)
             && (is(flag::DENYOOM)
                 || (command.name == "exec" && queued(session) & flag::DENYOOM != 0))
         {
@@ -186,7 +179,6 @@ fn check_all(
             && !parts.config.replica_serve_stale_data
             && lacks(flag::STALE)
             && !is_fetch(parts, session, command)
-            && !planted::is(Bug::ServesStaleData)
         {
             return refuse(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
@@ -224,7 +216,6 @@ fn check_all(
     }
     // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
     if parts.is(condition::NO_BASE)
-        && !planted::is(Bug::ServesWithoutBase)
         && !trusted
         && !is(flag::PUBSUB)
         && (any(CHANGES)
@@ -273,8 +264,7 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
         parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
     let opens_slot = command.name == "cluster|setslot"
         && (!is_by_client || parts.config.min_replicas_to_ack > 0);
-    let may_write = flags & flag::MAY_REPLICATE != 0 && !planted::is(Bug::RunsScriptsInPause);
-    opens_slot || may_write || flags & flag::WRITE != 0
+    opens_slot || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }
 
 /// The commands of a session's transaction, with their effective flags now: a function may have been replaced.

@@ -9,7 +9,6 @@ use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
-use crate::planted::{self, Bug};
 
 /// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
 /// script declares.
@@ -77,7 +76,7 @@ fn writes_locked_key<'a>(
     if matches!(command.name, "replicaof" | "slaveof") {
         return parts.long.holds_stream();
     }
-    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 || planted::is(Bug::ChangesKeysInTransit) {
+    if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
         return false;
     }
     let db = match command.name {

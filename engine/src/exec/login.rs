@@ -8,7 +8,6 @@ use alloc::vec::Vec;
 use crate::acl::{Acl, DEFAULT};
 use crate::client::{Session, alert};
 use crate::memcached::{self, Frame, Packet};
-use crate::planted::{self, Bug};
 use crate::resp::{Decoded, Limits, Partial, decode, split_words};
 
 /// So many bytes of its requests may wait, as in Redis.
@@ -20,7 +19,6 @@ pub(crate) fn is_flood(acl: &Acl, session: &Session, requests: &[u8]) -> bool {
     requests.len() > WAITING_BYTES_MAX
         && session.is(alert::UNAUTHENTICATED)
         && !logs_in(acl, session, requests)
-        && !planted::is(Bug::BuffersForIntruders)
 }
 
 #[cold]

@@ -4,7 +4,6 @@ pub use super::conditions::condition;
 pub use super::logs::Logs;
 pub use super::suspended::Suspended;
 use crate::data::keyspace::Keyspace;
-use crate::planted::{self, Bug};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
@@ -360,12 +359,7 @@ impl Parts {
     pub fn overdue(&self, session: &Session) -> Overdue {
         const KEPT: u32 =
             condition::REPLICA | condition::PAUSED | condition::IMPORT | condition::REHEARSAL;
-        if planted::is(Bug::ExpiresOnReplica)
-            && session.is(alert::TRUSTED)
-            && !self.is(condition::LOADING)
-        {
-            Overdue::Delete
-        } else if session.is(alert::TRUSTED) {
+        if session.is(alert::TRUSTED) {
             Overdue::Keep
         } else if self.conditions & KEPT != 0 {
             if session.imports && self.is(condition::IMPORT) && !self.is(condition::REPLICA) {
@@ -384,9 +378,6 @@ impl Parts {
     /// Whether the session executes a write. In a pause, that is only a transaction or script that has begun before it.
     #[cold]
     fn is_writing(&self, session: &Session) -> bool {
-        if planted::is(Bug::HidesKeysFromWrites) && self.is(condition::IMPORT) {
-            return false;
-        }
         let flags = match session.last_command {
             _ if session.is(alert::MULTI) => session.transaction_flags,
             Some(number) if !self.is(condition::PAUSED) => {

@@ -10,7 +10,6 @@ use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::resp::{Output, Push};
 use crate::value::glob::glob_match;
 
@@ -126,9 +125,6 @@ fn publish_to(s: &mut Server<'_>, scope: Scope, args: &[&[u8]]) -> usize {
 }
 
 fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
-    if planted::is(Bug::JournalsBusMessages) && s.parts.cluster.is_some() {
-        s.parts.keyspace.effects.also(s.session.db, args);
-    }
     match &mut s.parts.cluster {
         Some(cluster) => cluster.publish(args[1], args[2], sharded),
         // The append-only file gets PUBLISH as well; it is skipped when that is loaded.
@@ -309,9 +305,6 @@ pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
 
 /// Ends the subscriptions to sharded channels whose slots have moved to other nodes, and tells the subscribers.
 pub(crate) fn drop_shard_channels(parts: &mut Parts, is_lost: impl Fn(&[u8]) -> bool) {
-    if planted::is(Bug::KeepsShardChannels) {
-        return;
-    }
     for name in parts.sessions.channels.shard_channels(is_lost) {
         let conns: Vec<ConnId> = parts
             .sessions

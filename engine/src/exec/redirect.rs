@@ -14,7 +14,6 @@ use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::face::{Address, Listener, Now};
-use crate::planted::{self, Bug};
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
 use alloc::vec::Vec;
@@ -148,8 +147,7 @@ pub(crate) fn redirect(
         multi_key: keys.multi_key,
         migrate: command.name == "migrate",
         // A transaction's keys get none of the exceptions for its channels.
-        pubsub_shard: keys.has_channel
-            && (keys.first_key.is_none() || planted::is(Bug::RoutesKeysAsChannels)),
+        pubsub_shard: keys.has_channel && keys.first_key.is_none(),
         readonly_session: session.is(alert::READONLY),
         asking: waits || session.is(alert::ASKING) || flags & flag::ASKING != 0,
         keys_here: keys.present,
@@ -173,17 +171,11 @@ pub(crate) fn redirect(
             cluster.route(now, &channels)
         }
         // The key may be among those that are not loaded yet.
-        Route::Ask(_)
-            if parts.is(condition::LOADING | condition::FETCHING)
-                && !planted::is(Bug::AsksWhileLoading) =>
-        {
+        Route::Ask(_) if parts.is(condition::LOADING | condition::FETCHING) => {
             return Some(CommandError::fixed(LOADING));
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.
         Route::Ask(_) if keys.lacks_key_in_transit => Route::CHANGING_HANDS,
-        Route::Moved(_) if planted::is(Bug::ServesAfterAsking) && session.is(alert::ASKING) => {
-            Route::Local
-        }
         route => route,
     };
     route.error().map(CommandError::text)

@@ -22,7 +22,6 @@ use crate::acl::{Question, User, UserId, channel_fits};
 use crate::client::{Scope, Session, alert};
 use crate::data::error::CommandError;
 use crate::face::ConnId;
-use crate::planted::{self, Bug};
 
 /// The error for a blocked command whose user was switched off or deleted. Only necessary if the session is
 /// [`alert::LIMITED`].
@@ -61,10 +60,9 @@ impl LostPermissions {
             let may = |user: &User| names.iter().any(|name| may_use(parts, user, name));
             may(before) && !may(after)
         };
-        let channels = before.revoked_channels(after);
         LostPermissions {
             user,
-            channels: channels.filter(|_| !planted::is(Bug::KeepsListeners)),
+            channels: before.revoked_channels(after),
             monitor: lost(&[b"monitor"]),
             replicate: lost(&[b"psync", b"sync"]),
         }

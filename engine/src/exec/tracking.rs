@@ -13,7 +13,6 @@ use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::resp::Output;
 
 /// The channel for invalidation messages to RESP2 clients.
@@ -437,7 +436,6 @@ fn write_invalidation(out: &mut Output, notice: &Notice) {
 fn write_keys(out: &mut Output, notice: &Notice) {
     match &notice.keys {
         Some(keys) => out.shared(keys.clone()),
-        None if planted::is(Bug::NullsAsInResp3) => out.raw(b"_\r\n"),
         None => out.null(),
     }
 }

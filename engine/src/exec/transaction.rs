@@ -17,7 +17,6 @@ use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -176,7 +175,6 @@ fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: us
 
 fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
     inner::can_be_repeated(parts.index.all()[usize::from(queued.number)])
-        || planted::is(Bug::RepeatsTransactions)
 }
 
 /// Whether a command runs a script or function.
@@ -265,7 +263,7 @@ fn must_abort(parts: &Parts, session: &Session, now: Now) -> bool {
     if parts.forwarding.is_watching(session.conn) {
         return true;
     }
-    watched_changed(parts, session, now) && !planted::is(Bug::WatchesNothing)
+    watched_changed(parts, session, now)
 }
 
 /// `EXEC` of a transaction that runs in a single step. <https://redis.io/commands/exec/>
@@ -334,7 +332,7 @@ fn execute_queued(
         command: Some((number, command)),
         first_hash: None,
     };
-    if session.is(alert::LIMITED) && !planted::is(Bug::ChecksQueuedOnly) {
+    if session.is(alert::LIMITED) {
         let (named, multi) = ((number, command), Context::Multi);
         let verdict = permission::check(parts, session, now, named, &args, multi, None);
         if let Err(denied) = verdict {

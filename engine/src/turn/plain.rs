@@ -11,7 +11,6 @@ use crate::exec::execute;
 use crate::exec::logs::is_large;
 use crate::exec::parts::condition;
 use crate::face::Now;
-use crate::planted::{self, Bug};
 
 impl BatchedRequest {
     /// The range of its words, its shape and its key's hash, if it is a short command on data.
@@ -120,7 +119,6 @@ impl Turn<'_> {
         });
         // The clock was asked, so this step has begun.
         if let Some(now) = next_step {
-            self.at += usize::from(planted::is(Bug::SkipsAfterSlowCommand));
             self.step_on(now, None);
         }
         true

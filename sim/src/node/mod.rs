@@ -15,7 +15,6 @@ use crate::checkers::recording::Recording;
 use crate::disk::Disk;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plain_bus::PlainBus;
-use crate::planted;
 use crate::probe::Standing;
 use crate::rng::Rng;
 use crate::small_set::SmallSet;
@@ -26,8 +25,7 @@ use process::Process;
 use reprise_engine::command::table::Index;
 use reprise_engine::config::{Config, Directive};
 use reprise_engine::{
-    Address, CertificateNames, ConnId, DiskReply, Effect, Engine, Input, Listener, LogLevel,
-    Status, Timer,
+    Address, CertificateNames, ConnId, Effect, Engine, Input, Listener, LogLevel, Status, Timer,
 };
 use smallvec::SmallVec;
 use std::borrow::Cow;
@@ -328,12 +326,6 @@ impl Node {
     /// Handles an answer of its disk. Returns when the next one is due.
     pub fn on_disk(&mut self, now: Micros) -> Option<Micros> {
         let (op, result, next) = self.disk.complete(now)?;
-        let result = match result {
-            Err(error) if planted::hides(&error, self.disk.events_seen.last()) => {
-                Ok(DiskReply::Done)
-            }
-            result => result,
-        };
         self.inbox.push(Input::Disk { op, result });
         next
     }
@@ -469,8 +461,7 @@ impl Node {
     fn turn(&mut self, process: &mut Process, machine: &mut NodeContext<'_>) -> TurnResult {
         let cost = |cpu: &mut Rng, slowness: u32| (1 + cpu.exponential(4)) * u64::from(slowness);
         let mut at = machine.now;
-        let asked_for = self.deadline;
-        let now = planted::time(self.clock.now(at), asked_for);
+        let now = self.clock.now(at);
         (self.inbox.drain(..)).for_each(|input| process.handle(now, input));
         self.turns += 1;
         if let Process::Engine(engine) = process
@@ -526,15 +517,13 @@ impl Node {
         let slices: SmallVec<[_; 4]> = reads.iter().map(|(conn, b)| (*conn, &**b)).collect();
         let stall = process.receive(&slices, self.replays, || {
             at += cost(machine.cpu, self.slowness);
-            planted::time(self.clock.now(at), asked_for)
+            self.clock.now(at)
         });
         drop(slices);
         drop(reads);
         at += stall.unwrap_or(0);
-        let now = planted::time(self.clock.now(at), asked_for);
-        if process.deadline().is_some_and(|due| due <= now.mono_us)
-            && !planted::skips_tick(self.clock.is_frozen())
-        {
+        let now = self.clock.now(at);
+        if process.deadline().is_some_and(|due| due <= now.mono_us) {
             process.handle(now, Input::Tick);
         }
         at += match process {
@@ -641,10 +630,7 @@ impl Node {
                     process.write(conn, |bytes| {
                         let n = machine.net.send(at, end, bytes, stamp);
                         (machine.sniff)(end, peer, &bytes[..n]);
-                        match planted::ignores_short_write(peer < self.sentinels.end) {
-                            true => bytes.len(),
-                            false => n,
-                        }
+                        n
                     });
                 }
             }

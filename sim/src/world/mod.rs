@@ -212,8 +212,7 @@ struct World<'p> {
 
 /// Runs a plan and checks all invariants.
 pub fn run(plan: &Plan, options: Options) -> Outcome {
-    #[cfg(feature = "planted")]
-    reprise_engine::planted::plant(plan.planted);
+    crate::planted::plant(plan.planted);
     if cfg!(panic = "abort") {
         panics::enter_world(plan.replay());
     }

@@ -3,9 +3,9 @@
 
 use crate::stages::*;
 use crate::{broken, is_chosen, take_turn};
-use reprise_engine::planted::Bug;
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::plan::Kind;
+use reprise_sim::planted::Bug;
 use reprise_sim::scenario;
 use reprise_sim::switches::Switches;
 
@@ -19,63 +19,63 @@ const SEEDS_MAX: u64 = 20_000;
 /// The bug of a fault, the worlds that find it, and the only other faults that these have.
 #[rustfmt::skip]
 fn case(fault: FaultKind) -> (Bug, Kind, Stage, &'static [FaultKind]) {
-    use {Bug::*, FaultKind::*};
+    use FaultKind::*;
     match fault {
-        Refusal => (GivesUpWhenRefused, Kind::Replicated, with_killed_links, &[Administration]),
-        Latency => (ChangesKeysInTransit, Kind::KeyByKey, with_fast_disks, &[Resharding]),
-        Partition => (ServesInMinority, Kind::Cluster, with_primary_in_minority, &[]),
-        SlowLink => (IgnoresShortWritesToNodes, Kind::Replicated, with_narrow_links, &[]),
-        Reset => (SkipsBacklog, Kind::Replicated, with_plain_links, &[Latency]),
-        SplitWrites => (DropsHalfRequests, Kind::Always, with_small_values, &[Latency]),
-        Clog => (FailsWithoutMajority, Kind::Cluster, unchanged, &[]),
-        Stall => (HandsOverEarly, Kind::Cluster, with_stalled_handovers, &[Failover]),
-        Stranger => (LosesAddressForEver, Kind::VariedCluster, unchanged, &[]),
-        DamagedPackets => (TrustsGossipCount, Kind::VariedCluster, unchanged, &[]),
-        NewAddress => (GoesByAddress, Kind::Cluster, with_passed_address, &[]),
-        Crash => (RefusesCutLog, Kind::Always, with_slow_disks, &[]),
-        PowerFailure => (ForgetsSync, Kind::Always, unchanged, &[]),
-        Pause => (IgnoresOversleeping, Kind::Always, with_short_lives, &[Pipelining]),
-        LostDisk => (ElectsForeignData, Kind::Cluster, unchanged, &[Partition]),
-        OldBackup => (KeepsIdAtRestart, Kind::VariedReplicated, with_save_points, &[]),
-        Blackout => (AcknowledgesFromMemory, Kind::Synchronous, with_blackout, &[Pause, ReplicaOf, SlowSync]),
-        SlowCpu => (SkipsAfterSlowCommand, Kind::Always, with_slow_log, &[Pipelining]),
-        Sigterm => (WritesDuringShutdown, Kind::Snapshots, with_slow_disks, &[]),
-        MixedVersions => (AwaitsTrialOfRedis, Kind::Cluster, unchanged, &[]),
-        LongScripts => (KillsWritingScripts, Kind::VariedReplicated, unchanged, &[]),
-        ClockSkew => (ExpiresOnReplica, Kind::Replicated, unchanged, &[]),
-        ClockJump => (TrustsWallClock, Kind::Always, unchanged, &[]),
-        FrozenClock => (TicksByWallClock, Kind::Always, unchanged, &[]),
-        TornWrites => (RefusesZeros, Kind::EverySec, unchanged, &[PowerFailure]),
-        BitRot => (IgnoresChecksums, Kind::Always, with_long_lists, &[]),
-        FullDisk => (IgnoresFullDisk, Kind::Always, unchanged, &[]),
-        IoErrors => (IgnoresWriteErrors, Kind::Always, unchanged, &[]),
-        SyncErrors => (IgnoresSyncErrors, Kind::Always, unchanged, &[]),
-        SlowSync => (ClaimsUnsafeSlots, Kind::Resharding, with_target_cut_off, &[Clog, PowerFailure, Resharding]),
-        LostNames => (ForgetsSyncDir, Kind::Always, unchanged, &[PowerFailure]),
-        Maxmemory => (EvictsLastingKeys, Kind::Always, with_tight_memory, &[]),
-        NoRoom => (MakesRoomInTransaction, Kind::Always, with_bank_short_of_room, &[]),
-        OutputLimit => (SkipsOverflow, Kind::VariedReplicated, unchanged, &[]),
-        SlowReader => (IgnoresShortWritesToClients, Kind::Always, with_slow_reader, &[Pipelining]),
-        Pipelining => (DropsRequestsBehindBlocked, Kind::Always, unchanged, &[]),
-        Hangup => (ExpectsWholeRequests, Kind::Always, with_small_values, &[]),
-        StrayAsking => (ServesAfterAsking, Kind::Cluster, with_asking_client, &[]),
-        Tracking => (KeepsCachesAtExpiry, Kind::Always, with_expiring_key, &[Administration]),
-        Garbage => (TrustsBulkLength, Kind::Always, unchanged, &[]),
-        Intruder => (BuffersForIntruders, Kind::Always, with_intruder_alone, &[Administration]),
-        BlockedClients => (KeepsBlockedAtDemotion, Kind::VariedReplicated, unchanged, &[ReplicaOf]),
-        Failover => (PausesBriefly, Kind::Cluster, unchanged, &[Latency]),
-        Resharding => (MovesWithoutChanges, Kind::Resharding, unchanged, &[Latency]),
-        Membership => (ForgetsBan, Kind::VariedCluster, unchanged, &[]),
-        Administration => (LeavesLogOff, Kind::VariedReplicated, unchanged, &[]),
-        ReplicaOf => (ContinuesAnything, Kind::Replicated, unchanged, &[Latency]),
-        Saves => (KeepsRehearsals, Kind::Always, with_script_debugger, &[]),
-        AclChanges => (ChecksQueuedOnly, Kind::Always, unchanged, &[]),
-        Flushes => (KeepsCachesAtFlush, Kind::Always, with_flushed_key, &[Administration, Tracking]),
-        Blunders => (HidesKeysFromWrites, Kind::Replicated, with_careless_operator, &[]),
+        Refusal => ("GivesUpWhenRefused", Kind::Replicated, with_killed_links, &[Administration]),
+        Latency => ("ChangesKeysInTransit", Kind::KeyByKey, with_fast_disks, &[Resharding]),
+        Partition => ("ServesInMinority", Kind::Cluster, with_primary_in_minority, &[]),
+        SlowLink => ("IgnoresShortWritesToNodes", Kind::Replicated, with_narrow_links, &[]),
+        Reset => ("SkipsBacklog", Kind::Replicated, with_plain_links, &[Latency]),
+        SplitWrites => ("DropsHalfRequests", Kind::Always, with_small_values, &[Latency]),
+        Clog => ("FailsWithoutMajority", Kind::Cluster, unchanged, &[]),
+        Stall => ("HandsOverEarly", Kind::Cluster, with_stalled_handovers, &[Failover]),
+        Stranger => ("LosesAddressForEver", Kind::VariedCluster, unchanged, &[]),
+        DamagedPackets => ("TrustsGossipCount", Kind::VariedCluster, unchanged, &[]),
+        NewAddress => ("GoesByAddress", Kind::Cluster, with_passed_address, &[]),
+        Crash => ("RefusesCutLog", Kind::Always, with_slow_disks, &[]),
+        PowerFailure => ("ForgetsSync", Kind::Always, unchanged, &[]),
+        Pause => ("IgnoresOversleeping", Kind::Always, with_short_lives, &[Pipelining]),
+        LostDisk => ("ElectsForeignData", Kind::Cluster, unchanged, &[Partition]),
+        OldBackup => ("KeepsIdAtRestart", Kind::VariedReplicated, with_save_points, &[]),
+        Blackout => ("AcknowledgesFromMemory", Kind::Synchronous, with_blackout, &[Pause, ReplicaOf, SlowSync]),
+        SlowCpu => ("SkipsAfterSlowCommand", Kind::Always, with_slow_log, &[Pipelining]),
+        Sigterm => ("WritesDuringShutdown", Kind::Snapshots, with_slow_disks, &[]),
+        MixedVersions => ("AwaitsTrialOfRedis", Kind::Cluster, unchanged, &[]),
+        LongScripts => ("KillsWritingScripts", Kind::VariedReplicated, unchanged, &[]),
+        ClockSkew => ("ExpiresOnReplica", Kind::Replicated, unchanged, &[]),
+        ClockJump => ("TrustsWallClock", Kind::Always, unchanged, &[]),
+        FrozenClock => ("TicksByWallClock", Kind::Always, unchanged, &[]),
+        TornWrites => ("RefusesZeros", Kind::EverySec, unchanged, &[PowerFailure]),
+        BitRot => ("IgnoresChecksums", Kind::Always, with_long_lists, &[]),
+        FullDisk => ("IgnoresFullDisk", Kind::Always, unchanged, &[]),
+        IoErrors => ("IgnoresWriteErrors", Kind::Always, unchanged, &[]),
+        SyncErrors => ("IgnoresSyncErrors", Kind::Always, unchanged, &[]),
+        SlowSync => ("ClaimsUnsafeSlots", Kind::Resharding, with_target_cut_off, &[Clog, PowerFailure, Resharding]),
+        LostNames => ("ForgetsSyncDir", Kind::Always, unchanged, &[PowerFailure]),
+        Maxmemory => ("EvictsLastingKeys", Kind::Always, with_tight_memory, &[]),
+        NoRoom => ("MakesRoomInTransaction", Kind::Always, with_bank_short_of_room, &[]),
+        OutputLimit => ("SkipsOverflow", Kind::VariedReplicated, unchanged, &[]),
+        SlowReader => ("IgnoresShortWritesToClients", Kind::Always, with_slow_reader, &[Pipelining]),
+        Pipelining => ("DropsRequestsBehindBlocked", Kind::Always, unchanged, &[]),
+        Hangup => ("ExpectsWholeRequests", Kind::Always, with_small_values, &[]),
+        StrayAsking => ("ServesAfterAsking", Kind::Cluster, with_asking_client, &[]),
+        Tracking => ("KeepsCachesAtExpiry", Kind::Always, with_expiring_key, &[Administration]),
+        Garbage => ("TrustsBulkLength", Kind::Always, unchanged, &[]),
+        Intruder => ("BuffersForIntruders", Kind::Always, with_intruder_alone, &[Administration]),
+        BlockedClients => ("KeepsBlockedAtDemotion", Kind::VariedReplicated, unchanged, &[ReplicaOf]),
+        Failover => ("PausesBriefly", Kind::Cluster, unchanged, &[Latency]),
+        Resharding => ("MovesWithoutChanges", Kind::Resharding, unchanged, &[Latency]),
+        Membership => ("ForgetsBan", Kind::VariedCluster, unchanged, &[]),
+        Administration => ("LeavesLogOff", Kind::VariedReplicated, unchanged, &[]),
+        ReplicaOf => ("ContinuesAnything", Kind::Replicated, unchanged, &[Latency]),
+        Saves => ("KeepsRehearsals", Kind::Always, with_script_debugger, &[]),
+        AclChanges => ("ChecksQueuedOnly", Kind::Always, unchanged, &[]),
+        Flushes => ("KeepsCachesAtFlush", Kind::Always, with_flushed_key, &[Administration, Tracking]),
+        Blunders => ("HidesKeysFromWrites", Kind::Replicated, with_careless_operator, &[]),
     }
 }
 
-pub fn bugs() -> impl Iterator<Item = Bug> {
+fn bugs() -> impl Iterator<Item = Bug> {
     FaultKind::ALL.iter().map(|fault| case(*fault).0)
 }
 
@@ -107,7 +107,7 @@ fn find(fault: FaultKind) -> Result<usize, String> {
         fault.remove_from(&mut plan);
         if let Some(invariant) = broken(&plan, Some(bug)) {
             return Err(format!(
-                "seed {} finds {bug:?} without the fault, as {invariant}",
+                "seed {} finds {bug} without the fault, as {invariant}",
                 plan.seed
             ));
         }
@@ -116,7 +116,7 @@ fn find(fault: FaultKind) -> Result<usize, String> {
             return Ok(worlds);
         }
     }
-    Err(format!("only {finds} worlds find {bug:?}"))
+    Err(format!("only {finds} worlds find {bug}"))
 }
 
 #[test]
@@ -125,7 +125,7 @@ fn each_fault_is_needed_to_find_its_bug() {
     let mut failed = Vec::new();
     for &fault in FaultKind::ALL
         .iter()
-        .filter(|fault| is_chosen(fault.name()))
+        .filter(|fault| is_chosen(fault.name()) || is_chosen(case(**fault).0))
     {
         assert_eq!(bugs().filter(|bug| *bug == case(fault).0).count(), 1);
         match find(fault) {

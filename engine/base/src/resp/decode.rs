@@ -11,7 +11,6 @@
 //!
 //! Source: <https://redis.io/docs/latest/develop/reference/protocol-spec/>, and the behaviour of Redis 7.0.
 
-use crate::planted::{self, Bug};
 use alloc::vec::Vec;
 use thiserror::Error;
 
@@ -236,9 +235,6 @@ fn decode_any(
             let Some((len, next)) = number_line(buf, at + 1, ProtocolError::BulkLine)? else {
                 return Ok(Decoded::Incomplete);
             };
-            if planted::is(Bug::TrustsBulkLength) {
-                assert!(len.is_none_or(|len| len >= 0));
-            }
             let len = len
                 .filter(|&n| n >= 0 && n as u64 <= limits.bulk && fits_request(next, n as u64))
                 .ok_or(ProtocolError::BulkLength)?;

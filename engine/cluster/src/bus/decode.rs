@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::announced::{is_ipv4, is_ipv6};
-use reprise_base::planted::{self, Bug};
 use thiserror::Error;
 
 /// Why bytes are not a valid packet.
@@ -129,7 +128,7 @@ impl<'a> Reader<'a> {
         Ok(match self.kind {
             Kind::Ping | Kind::Pong | Kind::Meet => {
                 let entries = count * GOSSIP;
-                if body.len() < entries && !planted::is(Bug::TrustsGossipCount) {
+                if body.len() < entries {
                     return Err(self.wrong_length(entries as u64));
                 }
                 let (entries, rest) = body.split_at(entries);

@@ -23,7 +23,6 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 
 use crate::acl::User;
-use crate::planted::{self, Bug};
 
 /// The tracking mode of a session.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -244,7 +243,7 @@ impl Tracking {
     /// A key was changed by the server itself: it expired or was evicted.
     #[inline]
     pub fn touch_by_server(&mut self, key: &[u8]) {
-        if self.on && !planted::is(Bug::KeepsCachesAtExpiry) {
+        if self.on {
             self.record_change(key, 0);
         }
     }
@@ -300,7 +299,7 @@ impl Tracking {
 
     /// All data was deleted or replaced.
     pub fn touch_all(&mut self) {
-        if !self.on || planted::is(Bug::KeepsCachesAtFlush) {
+        if !self.on {
             return;
         }
         let by = self.current;

@@ -9,7 +9,6 @@ use alloc::vec::Vec;
 
 use crate::changes::{Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
-use crate::planted::{self, Bug};
 use crate::resp::{RawReply, write_command};
 // Its path in the first release.
 pub use crate::resp::write_command as encode;
@@ -86,11 +85,7 @@ impl Effects {
 
     /// Adds a command to the change log that has changed data, although it is no write.
     pub fn log_only(&mut self, db: usize, args: &[&[u8]]) {
-        if let Some(log) = self
-            .log
-            .as_mut()
-            .filter(|_| !planted::is(Bug::RecordsNoItems))
-        {
+        if let Some(log) = &mut self.log {
             log.add(db, Cause::Request, args, None);
         }
     }
@@ -118,8 +113,7 @@ impl Effects {
             return self.nothing();
         }
         self.replaced |= draft.replaced;
-        let forgotten = usize::from(planted::is(Bug::ForgetsDraftedEffect));
-        for (db, run, _) in draft.commands.into_iter().skip(forgotten) {
+        for (db, run, _) in draft.commands {
             if let Some(log) = &mut self.log {
                 for command in RawReply::all_in(&run) {
                     log.add(db, Cause::Request, &[], Some(command.0));
@@ -233,7 +227,7 @@ impl Effects {
     pub fn close(&mut self, journal: &mut Journal) {
         self.nested = false;
         self.wanted = self.wanted_after_close.take().unwrap_or(self.wanted);
-        let wrap = self.commands.len() > 1 && !planted::is(Bug::SplitsTransactions);
+        let wrap = self.commands.len() > 1;
         self.write_list(journal, wrap);
         if wrap {
             journal.append_command(&[b"EXEC"]);
@@ -291,11 +285,7 @@ impl Effects {
         if !self.wanted {
             return;
         }
-        let forgotten = planted::is(Bug::ForgetsDeletions)
-            && args
-                .first()
-                .is_some_and(|name| name.eq_ignore_ascii_case(b"del"));
-        let verbatim = write && self.dirty > 0 && !self.replaced && !forgotten;
+        let verbatim = write && self.dirty > 0 && !self.replaced;
         if self.nested {
             if verbatim {
                 let mut bytes = Vec::new();

@@ -9,7 +9,6 @@ use crate::client::{KeyEvents, Watches};
 use crate::config::{Config, NotifyEvents};
 use crate::face::Now;
 use crate::journal::Journal;
-use crate::planted::{self, Bug};
 use crate::random::Random;
 use crate::store::{Key, Place, Store};
 
@@ -199,9 +198,7 @@ impl Observers<'_> {
         let verb = cause.verb(counted.0);
         self.notify(counted, db, key, cause);
         *self.changes += 1;
-        if cause != DeletionCause::Expired || !planted::is(Bug::ExpiresInSilence) {
-            self.effects
-                .by_server(self.journal, cause.logged(), db, &[verb, key]);
-        }
+        self.effects
+            .by_server(self.journal, cause.logged(), db, &[verb, key]);
     }
 }

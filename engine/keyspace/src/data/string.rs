@@ -16,7 +16,6 @@ use super::long;
 use super::pace::BYTES_PER_UNIT;
 use super::string_options::{EX, Options, PX, PXAT, TimeUnit, parse_deadline};
 use crate::config::NotifyEvents;
-use crate::planted::{self, Bug};
 use crate::resp::Output;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
 use crate::value::long_text::TextMut;
@@ -103,12 +102,8 @@ pub fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if args.len() == 5 && o.time.is_some_and(|(_, unit)| unit == PXAT) {
         // The command gives the same result everywhere.
     } else if let Deadline::At(at) = deadline {
-        let (unit, at): (&[u8], u64) = if planted::is(Bug::DeadlinesAsSpans) {
-            (b"PX", at.saturating_sub(d.now.unix_ms()).max(1))
-        } else {
-            (b"PXAT", at)
-        };
-        let words: [&[u8]; 5] = [b"SET", args[1], args[2], unit, &ItoaBuffer::new(at as i64)];
+        let at = ItoaBuffer::new(at as i64);
+        let words: [&[u8]; 5] = [b"SET", args[1], args[2], b"PXAT", &at];
         d.keyspace.effects.instead(d.db, &words);
     } else if o.comparison.is_some() {
         // Older servers do not know the condition, which held.

@@ -13,7 +13,6 @@ use alloc::vec::Vec;
 use super::dump;
 use super::rebuild::{JobValue, write_pexpireat, write_select};
 use crate::config::Config;
-use crate::planted::{self, Bug};
 use crate::resp::write_command;
 use crate::store::{EntryRef, Object, SLOT_SHIFT, Store, ValueRef};
 use crate::value::number::ItoaBuffer;
@@ -88,13 +87,8 @@ impl Queue {
             ValueRef::Object(Object::Str(bytes)) => self.write(db, |out| set(out, bytes)),
             ValueRef::Object(_) => {
                 let payload = dump::payload(entry, config);
-                let at: &[u8] = if planted::is(Bug::MovesWithoutDeadline) {
-                    b"0"
-                } else {
-                    &at
-                };
                 self.write(db, |out| {
-                    write_command(out, &[b"RESTORE", key, at, &payload, b"ABSTTL"]);
+                    write_command(out, &[b"RESTORE", key, &at, &payload, b"ABSTTL"]);
                 });
             }
         }

@@ -9,7 +9,6 @@ use alloc::{format, vec};
 use bytes::Bytes;
 use core::mem;
 use reprise_base::face::{DiskRequest, Now, OpenMode};
-use reprise_base::planted::{self, Bug};
 
 impl Aof {
     /// Opens the files at startup, after loading. `offset` is the journal offset that the files contain.
@@ -71,9 +70,7 @@ impl Aof {
             let path = settings.aof_path(&target.increments[target.increments.len() - 1].name);
             steps.push((Step::OpenIncrement, open(file, &path, OpenMode::Append)));
             // The loaded data may only have been in the page cache: sync it before it counts as durable.
-            if !planted::is(Bug::TrustsLoadedTail) {
-                steps.push((Step::SyncIncrement, DiskRequest::Sync { file }));
-            }
+            steps.push((Step::SyncIncrement, DiskRequest::Sync { file }));
             path
         };
         // Sync the directory even if nothing changed: a crashed process may have left names that are not durable yet.
@@ -116,7 +113,6 @@ impl Aof {
         match self.state {
             State::On | State::Starting | State::Waiting => {}
             State::Closing => self.scheduled = true,
-            State::Off if planted::is(Bug::LeavesLogOff) => {}
             State::Off => {
                 if snapshotting {
                     outbox.warn(

@@ -13,7 +13,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
-use reprise_base::planted::{self, Bug};
 
 impl Aof {
     /// Requests a rewrite as soon as possible, ignoring the backoff after failures (BGREWRITEAOF).
@@ -39,8 +38,7 @@ impl Aof {
         let clears_error = self.clears_error();
         self.scheduled |= clears_error;
         if self.scheduled {
-            let is_urgent = clears_error
-                || self.state == State::Waiting && !planted::is(Bug::RetriesFirstBaseLate);
+            let is_urgent = clears_error || self.state == State::Waiting;
             return !self.is_backed_off(now, is_urgent, outbox);
         }
         let size = self.current_size();

@@ -14,7 +14,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
-use reprise_base::planted::{self, Bug};
 use reprise_base::rdb::{Decoder, Event, PLAIN_KEYS, Plain};
 use smallvec::SmallVec;
 
@@ -297,7 +296,7 @@ impl Load {
         };
         if let Form::Commands(reader) = form {
             let tail = &reader.rest()[(at - reader.offset()) as usize..];
-            if last && tail.iter().all(|&byte| byte == 0) && !planted::is(Bug::RefusesZeros) {
+            if last && tail.iter().all(|&byte| byte == 0) {
                 *form = Form::Zeros(at);
                 return Found::NeedMore;
             }
@@ -407,7 +406,7 @@ impl Load {
         let Some(reading) = &self.reading else { return };
         let (this, valid) = (&self.files[self.current], reading.valid);
         let name = &this.name;
-        if !settings.load_truncated || planted::is(Bug::RefusesCutLog) {
+        if !settings.load_truncated {
             let text = format!(
                 "Unexpected end of file reading the append only file {name}. You can: 1) Make a backup of your AOF \
                  file, then use ./redis-check-aof --fix <filename.manifest>. 2) Alternatively you can set the \

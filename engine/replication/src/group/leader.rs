@@ -12,7 +12,6 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 
 /// After so many microseconds without a quorum the log says what an operator can do.
 const WARN_AFTER_US: u64 = 5_000_000;
@@ -138,7 +137,7 @@ impl Candidate {
                 forgotten.chain(leaders).find(|r| !self.has_all(r))
             }
         };
-        let Some(roster) = lacking.filter(|_| !planted::is(Bug::LeadsWithoutQuorum)) else {
+        let Some(roster) = lacking else {
             let to_ack = cx.settings.min_replicas_to_ack;
             // Data without a stamp begins the group as soon as writes could be acknowledged.
             if !me.has_stamp()

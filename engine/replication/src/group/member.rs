@@ -6,7 +6,6 @@ use super::promise::{Promise, PromiseFile};
 use super::stamp::{Id, Mark, Position, Stamp, Term};
 use crate::actions::Outbox;
 use alloc::format;
-use reprise_base::planted::{self, Bug};
 use reprise_base::random::Random;
 
 /// See the module's documentation.
@@ -82,9 +81,7 @@ impl Membership {
     }
 
     pub(super) fn is_intact(&self) -> bool {
-        self.intact
-            || self.intact_from.is_some_and(|from| self.position() >= from)
-            || planted::is(Bug::TrustsRestartedMember)
+        self.intact || self.intact_from.is_some_and(|from| self.position() >= from)
     }
 
     pub(super) fn memory(&self) -> Memory {
@@ -231,7 +228,6 @@ impl Membership {
     pub(super) fn on_offer(&mut self, offer: Offer) -> Next {
         match offer {
             Offer::Group => self.invited = true,
-            Offer::None if planted::is(Bug::GoesOnWhenRefused) => self.leave(),
             Offer::Unknown if self.has_stamp() => return Next::Retry("it has no data yet"),
             Offer::None | Offer::Unknown => {}
         }
@@ -250,11 +246,7 @@ impl Membership {
         let promise = self.file.wanted().filter(|p| p.group == answer.group);
         match (promise, answer.term) {
             // It may never have a quorum, for which we would not count.
-            (None, _)
-                if self.has_stamp()
-                    && answer.awaits_members()
-                    && !planted::is(Bug::JoinsForeignCandidate) =>
-            {
+            (None, _) if self.has_stamp() && answer.awaits_members() => {
                 return Next::Retry("it has the data of another replication group, and no quorum");
             }
             // With our name in another group it would not give us its data.
@@ -267,9 +259,7 @@ impl Membership {
             }
             (None, term) => self.join(answer.group, term.unwrap_or(answer.position.term), out),
             (Some(promise), Some(term)) if term < promise.term => {
-                if !planted::is(Bug::BreaksPromise) {
-                    return Next::Retry("its term is over");
-                }
+                return Next::Retry("its term is over");
             }
             (Some(promise), Some(term)) => self.file.set(Some(Promise { term, ..promise })),
             (Some(_), None) => {}
@@ -280,7 +270,7 @@ impl Membership {
         {
             self.file.add_leader(new.term.leader);
         }
-        if self.position() > answer.position && !planted::is(Bug::LeadsWithOldData) {
+        if self.position() > answer.position {
             return Next::Retry("its data is older than ours");
         }
         if self.file.is_outdated() || self.report() != *sent {

@@ -39,7 +39,6 @@ use leader::{Candidate, Leader, Source, member_of};
 use member::Membership;
 use message::{Answer, Member};
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{Address, ConnId, DiskError, DiskReply, DiskRequest, Now};
 use stamp::{Mark, Position, Roster, Term};
 
@@ -132,8 +131,6 @@ impl Group {
                 let same_group = ours.is_some_and(|ours| ours.group == member.promise.group);
                 let not_newer = member.position <= self.me.position();
                 same_group && (following || self.has_promised_us(member)) && not_newer
-                    || planted::is(Bug::BreaksPromise)
-                    || planted::is(Bug::LeadsWithOldData)
             }
         }
     }
@@ -199,8 +196,7 @@ impl Group {
         out: &mut Outbox,
     ) -> Result<Answer, &'static str> {
         let (host, port) = options.address(peer);
-        let is_of_our_shard = options.has_shard_data && !planted::is(Bug::EmptiesItsShard);
-        let takes_its_data = self.is_blank && (!self.is_in_cluster || is_of_our_shard);
+        let takes_its_data = self.is_blank && (!self.is_in_cluster || options.has_shard_data);
         // Its data cannot be fetched without a position, and it may be the last copy.
         let has_position =
             matches!(&report, Report::Member(m) if m.position != Position::default());
@@ -227,7 +223,7 @@ impl Group {
             }
             let same_group = promise.group == ours.group;
             let seen = promise.term.max(position.term);
-            if same_group && seen > ours.term && !planted::is(Bug::BreaksPromise) {
+            if same_group && seen > ours.term {
                 self.role = Role::Candidate(Candidate::new(now.mono_us, &mut self.me, seen, out));
             }
             let votes = self.has_promised_us(&member);
@@ -235,7 +231,7 @@ impl Group {
             let comparable = same_group || takes_its_data && !self.me.has_stamp();
             let newer = comparable && position > self.me.position();
             if let Role::Candidate(candidate) = &mut self.role {
-                if newer && !planted::is(Bug::LeadsWithOldData) {
+                if newer {
                     candidate.newer = Some(Source {
                         host,
                         port,
@@ -343,10 +339,10 @@ impl Replication {
     fn lead(&mut self, now: Now, journal: &mut Journal) {
         let (serving, _, mut cx) = self.split(now, journal);
         // They have to promise our term, which only a handshake can ask for.
-        let late = serving.links.iter().filter(|link| {
-            member_of(link).is_some_and(|member| !cx.group.has_promised_us(member))
-                && !planted::is(Bug::BreaksPromise)
-        });
+        let late = serving
+            .links
+            .iter()
+            .filter(|link| member_of(link).is_some_and(|member| !cx.group.has_promised_us(member)));
         for conn in late.map(|link| link.conn).collect::<Vec<_>>() {
             serving.disconnect(&mut cx, conn);
             serving.check_snapshot_replicas(&mut cx);
@@ -385,9 +381,7 @@ impl Replication {
         if self.is_fetching() {
             self.unset_primary(now, journal);
         }
-        if !planted::is(Bug::KeepsGroupAtReset) {
-            self.leave_group(journal);
-        }
+        self.leave_group(journal);
     }
 
     fn leave_group(&mut self, journal: &mut Journal) {

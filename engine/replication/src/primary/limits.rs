@@ -8,7 +8,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::ConnId;
 use reprise_base::journal::Journal;
-use reprise_base::planted::{self, Bug};
 
 /// The output limit of a replica is doubled at most this often (see [`Serving::count_aborted_sync`]).
 const MAX_DOUBLINGS: u32 = 20;
@@ -70,10 +69,7 @@ impl Serving {
     /// If more is written during a synchronisation than the limit allows, Redis aborts every attempt and starts over,
     /// for ever. Here one of the next attempts succeeds.
     fn limit(&self, link: &Link, limit: u64) -> u64 {
-        if link.caught_up
-            || self.aborted_full_syncs.is_empty()
-            || planted::is(Bug::KeepsOutputLimit)
-        {
+        if link.caught_up || self.aborted_full_syncs.is_empty() {
             return limit;
         }
         let cuts = self
@@ -95,12 +91,6 @@ impl Serving {
     }
 
     fn overrun(&mut self, cx: &mut Context<'_>, conn: ConnId) {
-        if planted::is(Bug::SkipsOverflow)
-            && let Some(link) = self.link_mut(conn)
-        {
-            link.position = cx.journal.end();
-            return;
-        }
         if let Some(link) = self.link_mut(conn)
             && !link.caught_up
         {

@@ -7,7 +7,6 @@ use crate::{Context, Ids, MAX_OFFSET};
 use alloc::format;
 use alloc::string::String;
 use bytes::Bytes;
-use reprise_base::planted::{self, Bug};
 use reprise_base::{Address, ConnId};
 
 /// A client's SYNC or PSYNC.
@@ -243,9 +242,6 @@ impl Serving {
         taken_back: bool,
     ) {
         link.position = position;
-        if planted::is(Bug::SkipsBacklog) {
-            link.position = cx.journal.end();
-        }
         if self.take_reservation(&link) {
             link.state = LinkState::Background;
         } else {

@@ -15,7 +15,6 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
-use reprise_base::planted::{self, Bug};
 
 /// Valkey 9.0 and later sends hashes with field expiry only to replicas that announce a Valkey version that can read
 /// them.
@@ -31,7 +30,7 @@ const MOST_REFUSALS: u32 = 30;
 
 /// Whether the reply is an error that does not come from the command itself, such as `NOAUTH`.
 fn is_refusal(line: &[u8]) -> bool {
-    line.starts_with(b"-") && !line.starts_with(b"-ERR") && !planted::is(Bug::GoesOnWhenRefused)
+    line.starts_with(b"-") && !line.starts_with(b"-ERR")
 }
 
 impl Following {

@@ -15,7 +15,6 @@ use crate::cluster::{ClientSide, Cluster};
 use crate::exec::calls::{Ended, Peer};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::resp::RawReply;
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
@@ -189,9 +188,7 @@ impl Request {
                     parts.calls.close(leg.lease.call);
                     if let Some(reply) = self.on_ended(&leg, ended) {
                         // For `abandon` to close.
-                        if !planted::is(Bug::LeaksForwardingLinks) {
-                            self.legs.extend(legs);
-                        }
+                        self.legs.extend(legs);
                         return Some(reply);
                     }
                 }

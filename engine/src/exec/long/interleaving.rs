@@ -19,7 +19,6 @@ use crate::exec::table::{Command, Handler, flag};
 use crate::exec::transaction::is_script;
 use crate::exec::used_keys::{USES_MAX, Use, UsedKeys, each_use, names_all_it_uses};
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::store::Key;
 
 /// The state of a transaction or script that lets other clients pass.
@@ -84,9 +83,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
     };
     let words = begun.request.words();
     reserve(&mut keys, begun.request.number, &words);
-    if !names_all_it_uses(parts.index.all()[begun.request.number], &words)
-        || planted::is(Bug::HeedsChangeLog) && keyspace.effects.log.is_some()
-    {
+    if !names_all_it_uses(parts.index.all()[begun.request.number], &words) {
         keys.add_all();
     }
     if let Some(script) = &suspended.script
@@ -180,7 +177,7 @@ impl Interleaving {
                             .all(|at| at >= now.unix_ms())
                     })
             }
-            (Some(_), _) => planted::is(Bug::IgnoresLocks),
+            (Some(_), _) => false,
         }
     }
 }

@@ -20,7 +20,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 
 /// Most idle connections.
 const IDLE_MAX: usize = 64;
@@ -552,10 +551,7 @@ impl Transfers {
                 text
             });
             if !options.copy {
-                let keys = match planted::is(Bug::DeletesUnconfirmedKeys) {
-                    true => conversation.sent.iter(),
-                    false => conversation.acknowledged.iter(),
-                };
+                let keys = conversation.acknowledged.iter();
                 moved = keys.map(|&i| options.keys[i].clone()).collect();
             }
         }

@@ -17,7 +17,6 @@ use crate::exec::execute;
 use crate::exec::parts::Parts;
 use crate::exec::table::{flag, key};
 use crate::face::{ConnId, Now};
-use crate::planted::{self, Bug};
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::snapshot::slots::SlotCopy;
 use crate::value::number::parse_i64;
@@ -187,7 +186,7 @@ impl Export {
         let journal = &mut parts.keyspace.journal;
         let is_kept = (journal.start()..=journal.end()).contains(&self.offset);
         let is_flushed = parts.keyspace.store.flushes() != self.flushes;
-        if !is_kept || is_flushed && !planted::is(Bug::MovesWithoutFlush) {
+        if !is_kept || is_flushed {
             return Err("the source's data was flushed or reloaded".into());
         }
         if self.offset == journal.end() {
@@ -235,10 +234,7 @@ impl Export {
         if command.name == "select" {
             self.db = parse_i64(words[1]).unwrap_or(0) as usize;
         }
-        if !changes_keys(command.name, command.flags)
-            || planted::is(Bug::MovesWithoutChanges)
-            || planted::is(Bug::MovesWithoutFlush) && command.name.starts_with("flush")
-        {
+        if !changes_keys(command.name, command.flags) {
             return;
         }
         let store = &parts.keyspace.store;
@@ -295,9 +291,6 @@ impl Export {
     fn on_complete(&mut self, parts: &mut Parts, now: Now, order: &Order) {
         match self.phase {
             Phase::Copying if parts.in_cluster().contender(&order.slots).is_some() => {}
-            Phase::Copying
-                if planted::is(Bug::KeepsSlotsWithoutReplicas)
-                    && !parts.replication.writes_allowed(now) => {}
             // (`min-replicas-to-write` is no reason to wait: the keys are safer on the target.)
             Phase::Copying if leads(parts) => {
                 let cluster = parts.in_cluster_mut();
@@ -316,11 +309,9 @@ impl Export {
                 let has_caught_up = self.unanswered.iter().all(|r| *r == Request::Data)
                     && self.unanswered.len() <= 1;
                 if is_offered && has_caught_up && parts.in_cluster().is_settled(now) {
-                    if !planted::is(Bug::ServesOfferedSlots) {
-                        parts
-                            .in_cluster_mut()
-                            .set_offer(order.id, Some(Offer::Undecided));
-                    }
+                    parts
+                        .in_cluster_mut()
+                        .set_offer(order.id, Some(Offer::Undecided));
                     self.phase = Phase::HandingOver(now.mono_us);
                     self.send(parts, now, Request::Take, &[b"TAKE"]);
                 }

@@ -42,7 +42,6 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::cluster::{Cluster, DataState, ledger};
 use crate::face::{ConnId, LogLevel, Now};
-use crate::planted::{self, Bug};
 use by_keys::ByKeys;
 use export::Export;
 pub(crate) use orders::order;
@@ -263,13 +262,11 @@ fn has_group(parts: &Parts) -> bool {
 /// In a replication group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones
 /// that are up to date. (For keeping keys, the name of the shard is proof enough.)
 fn slots_of_rivals(parts: &Parts) -> SlotSet {
-    if !has_group(parts) || planted::is(Bug::DeletesRivalsKeys) {
+    if !has_group(parts) {
         return SlotSet::new();
     }
     let mut slots = parts.in_cluster().slots_of_siblings();
-    if !planted::is(Bug::TrimsOnHearsay) {
-        slots.unite(parts.in_cluster().kept_slots());
-    }
+    slots.unite(parts.in_cluster().kept_slots());
     slots
 }
 

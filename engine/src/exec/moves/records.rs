@@ -25,7 +25,6 @@ use crate::exec::blocking;
 use crate::exec::calls::Peer;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{ConnId, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::resp::RawReply;
 
 /// For so long the slots of both sides wait for a replica that does not acknowledge `taken`, in microseconds.
@@ -99,10 +98,8 @@ impl Watch {
     /// Claims the slots of a record `taken` that we do not own. Returns whether it is still needed.
     fn claim(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
         let by_all = now.mono_us - self.since_us < REPLICA_WAIT_US;
-        let is_safe = |offset: &mut u64| {
-            is_safe(parts, *offset, by_all) || planted::is(Bug::ClaimsUnsafeSlots)
-        };
-        self.unsafe_to.take_if(is_safe);
+        self.unsafe_to
+            .take_if(|offset| is_safe(parts, *offset, by_all));
         let cluster = parts.in_cluster();
         let mut lacking = record.slots.clone();
         lacking.subtract(&cluster.nodes().me().slots);
@@ -296,9 +293,7 @@ impl Watch {
 fn release_clients(parts: &mut Parts, now: Now) {
     parts.unblock_all(&Blocked::Paused, |_| {});
     blocking::redirect_moved(parts, now);
-    if !planted::is(Bug::KeepsBlockedAtMove) {
-        parts.keyspace.watches.waits.touch_database(None);
-    }
+    parts.keyspace.watches.waits.touch_database(None);
 }
 
 /// Commands also wait for an offer that nobody watches, on a primary that does not lead its replication group yet. It ends

@@ -14,7 +14,6 @@ use crate::cluster::node::{Node, NodeId};
 use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::replication::GROUP_QUESTION;
 use crate::resp::RawReply;
 
@@ -56,7 +55,6 @@ fn rivals(parts: &Parts, now: Now) -> Vec<NodeId> {
     let stays = |node: &&Node| {
         node.has_said(MessageFlags::REPRISE)
             && (node.votes() || node.config_epoch >= cluster.nodes().me().config_epoch)
-            && !planted::is(Bug::LeavesGroupSplit)
     };
     let siblings = cluster.sibling_primaries();
     siblings.filter(stays).map(|node| node.id).collect()

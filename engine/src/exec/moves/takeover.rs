@@ -9,7 +9,6 @@ use super::{Caller, OK, has_group};
 use crate::cluster::Refused;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{LogLevel, Now};
-use crate::planted::{self, Bug};
 
 /// The longest wait: the order is made for the case that most primaries are gone. Clients often give up after 3 s.
 const OWNER_WAIT_US: u64 = 2_000_000;
@@ -26,9 +25,7 @@ pub(super) struct Takeover {
 
 /// Puts an order off if the map may be old; whether it was.
 pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {
-    let waits = has_group(parts)
-        && parts.in_cluster_mut().ask_unheard_owners(now)
-        && !planted::is(Bug::TakesOverUnheard);
+    let waits = has_group(parts) && parts.in_cluster_mut().ask_unheard_owners(now);
     let until_us = now.mono_us + OWNER_WAIT_US;
     (parts.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
     waits

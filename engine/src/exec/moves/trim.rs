@@ -8,7 +8,6 @@ use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{LogLevel, Now};
-use crate::planted::{self, Bug};
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
 const STEP_KEYS: usize = 128;
@@ -116,8 +115,7 @@ pub(crate) fn trim_step(parts: &mut Parts) -> bool {
         let is_wanted = cluster.shard_slots().contains(slot)
             || of_rivals.contains(slot)
             || cluster.ledger().has_taken(slot)
-            || cluster.is_open(slot)
-            || planted::is(Bug::KeepsMovedKeys);
+            || cluster.is_open(slot);
         if !is_wanted {
             left -= delete_keys(parts, slot, left);
         }

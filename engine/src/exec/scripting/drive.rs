@@ -13,7 +13,6 @@ use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler};
 use crate::exec::{execute, migrate, nested};
 use crate::journal::Audience;
-use crate::planted::{self, Bug};
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
 
 /// A script that cannot be suspended (such as one from our primary) is ended after so many slices.
@@ -161,8 +160,7 @@ fn command(
             session.out.resp3 = vm.io.resp3.get();
             let wanted = parts.keyspace.effects.wanted;
             let audience = audience(vm.io.replicate.get());
-            let silent = planted::is(Bug::ScriptsInSilence) && parts.cluster.is_some();
-            parts.keyspace.effects.wanted &= audience.is_some() && !silent;
+            parts.keyspace.effects.wanted &= audience.is_some();
             parts.keyspace.effects.audience = audience.unwrap_or_default();
             execute::call(parts, session, running.start, number, command, &request);
             running.begun = inner::after(parts, number, &args);
@@ -175,8 +173,7 @@ fn command(
                 }
                 step_ends = true;
             }
-            running.can_be_repeated &=
-                inner::can_be_repeated(command) || planted::is(Bug::RepeatsScripts);
+            running.can_be_repeated &= inner::can_be_repeated(command);
             parts.keyspace.effects.wanted = wanted;
             parts.keyspace.effects.audience = Audience::Everyone;
             let out = &mut running.session.out;

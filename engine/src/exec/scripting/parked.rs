@@ -18,7 +18,6 @@ use crate::exec::long::{KeptRequest, interleaving};
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{blocking, execute, pubsub, tracking};
 use crate::face::{ConnId, LogLevel, Now};
-use crate::planted::{self, Bug};
 use crate::script::{self, Event, Finished, Kind};
 
 /// A script that was suspended and has ended, until its time is known.
@@ -291,7 +290,7 @@ pub fn kill(parts: &mut Parts, kind: Kind) -> Result<(), CommandError> {
         ));
     };
     // (A debugged script can be killed even if it has written.)
-    if running.wrote && running.debug.is_none() && !planted::is(Bug::KillsWritingScripts) {
+    if running.wrote && running.debug.is_none() {
         return Err(CommandError::fixed(
             "UNKILLABLE Sorry the script already executed write commands against the dataset. You can either wait the script termination or kill the server in a hard way using the SHUTDOWN NOSAVE command.",
         ));

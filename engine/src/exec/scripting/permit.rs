@@ -1,6 +1,5 @@
 //! What a script may do: whether it may run at all, and which commands it may call.
 
-use crate::planted::{self, Bug};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -91,7 +90,7 @@ pub(super) fn check_script(
 
 /// No key is evicted in the middle of a transaction, and what it has added does not count against its scripts.
 fn lacks_room(parts: &mut Parts, caller: &Session, now: Now) -> bool {
-    match caller.is(alert::MULTI) && !planted::is(Bug::MakesRoomInTransaction) {
+    match caller.is(alert::MULTI) {
         true => parts.suspended.admission.lacks_room,
         false => !evict::make_room(parts, now),
     }
@@ -102,7 +101,6 @@ pub(super) fn is_in_writing_transaction(parts: &Parts, caller: &Session) -> bool
     caller.is(alert::MULTI)
         && parts.suspended.admission.writes
         && !parts.suspended.admission.administers
-        && !planted::is(Bug::EndsTransactionHalfway)
 }
 
 /// The number of the command that was refused, if it is known, and the error.
@@ -132,7 +130,7 @@ pub(super) fn check_command(
     // It must not end halfway, whatever has become of the server since it began; nor must its transaction.
     let must_finish = running.wrote || running.in_writing_transaction;
     if parts.conditions != 0
-        && (!must_finish || planted::is(Bug::EndsScriptWhenStale))
+        && !must_finish
         && parts.is(condition::STALE)
         && !parts.config.replica_serve_stale_data
         && !is(flag::STALE)
@@ -188,10 +186,7 @@ pub(super) fn check_command(
         let session = &running.session;
         // The cluster may go down while a slow script runs, or give its slots to another node.
         let goes_on = |error: &CommandError| {
-            must_finish
-                && *error != CROSS_SLOT
-                && had_slots_of(running, command, args)
-                && !planted::is(Bug::EndsScriptWhenDown)
+            must_finish && *error != CROSS_SLOT && had_slots_of(running, command, args)
         };
         let refusal = redirect(parts, session, running.start, command, &request);
         if let Some(error) = refusal.filter(|error| !goes_on(error)) {

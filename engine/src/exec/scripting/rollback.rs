@@ -18,7 +18,6 @@ use crate::exec::own_keys::OwnKeys;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::table::{Command, flag};
 use crate::face::ConnId;
-use crate::planted::{self, Bug};
 use crate::store::{OwnedValue, Parts as Version, Store};
 use crate::value::number::parse_i64;
 
@@ -141,11 +140,7 @@ impl Rollback {
             return;
         };
         self.bytes = 0;
-        let stays = planted::is(Bug::KeepsRehearsals) && parts.keyspace.store.walking();
         for ((db, name), version) in aside.real {
-            if stays {
-                continue;
-            }
             let own = take(&mut parts.keyspace.store, db, &name);
             put(&mut parts.keyspace.store, db, &name, version);
             self.bytes += name.len() + own.as_ref().map_or(0, bytes);

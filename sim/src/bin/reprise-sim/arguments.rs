@@ -2,11 +2,11 @@
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
-use reprise_engine::planted::Bug;
 use reprise_sim::checkers::Invariant;
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::network::ConnRef;
 use reprise_sim::plan::Kind;
+use reprise_sim::planted::{self, Bug};
 use reprise_sim::switches::Switches;
 use std::convert::Infallible;
 use std::num::NonZeroUsize;
@@ -48,8 +48,8 @@ pub struct WorldArguments {
     /// With --runs: do not stop after a few failures.
     #[arg(long)]
     pub all: bool,
-    /// Plant this bug in the engines (a build with the feature `planted` only).
-    #[arg(long, value_name = "BUG", value_parser = bug)]
+    /// Plant this bug in the engines (only through `sim/planted/run --sim`).
+    #[arg(long, value_name = "BUG", value_parser = planted::find)]
     pub plant: Option<Bug>,
     /// Run the world of this scenario file, with a planted bug only if --plant names it.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["kind", "runs"])]
@@ -113,8 +113,8 @@ pub struct SwarmArguments {
     /// The first seed; a commit hash is one, too [default: from the clock].
     #[arg(long, value_parser = seed)]
     pub seed: Option<u64>,
-    /// Plant this bug in the engines (a build with the feature `planted` only).
-    #[arg(long, value_name = "BUG", value_parser = bug)]
+    /// Plant this bug in the engines (only through `sim/planted/run --sim`).
+    #[arg(long, value_name = "BUG", value_parser = planted::find)]
     pub plant: Option<Bug>,
     #[command(flatten)]
     pub switches: SwitchArguments,
@@ -169,13 +169,6 @@ fn invariant() -> impl TypedValueParser<Value = Invariant> {
 fn kind() -> impl TypedValueParser<Value = Kind> {
     PossibleValuesParser::new(Kind::ALL.map(Kind::name))
         .try_map(|name| Kind::of_name(&name).ok_or("no such kind"))
-}
-
-fn bug(name: &str) -> Result<Bug, String> {
-    if !cfg!(feature = "planted") {
-        return Err("this build has no planted bugs: add `--features planted`".into());
-    }
-    reprise_sim::plan::bug_of_name(name).ok_or_else(|| format!("the bugs are {:?}", Bug::ALL))
 }
 
 /// A number as it is; any other word, such as a commit's hash, by its digest.
