@@ -8,7 +8,7 @@
 
 local host, globals, libraries, eval = ...
 
-local error, type, tostring, select, rawequal = error, type, tostring, select, rawequal
+local error, type, tostring, select = error, type, tostring, select
 local rawget_, rawset_, next_, pairs_ = rawget, rawset, next, pairs
 local getmetatable_, setmetatable_ = getmetatable, setmetatable
 local pcall_, xpcall_ = pcall, xpcall

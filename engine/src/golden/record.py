@@ -23,16 +23,17 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 
 PORT = 21790
 
 
-def words(line):
+def words(line: str) -> list[bytes]:
     parts = re.findall(r'"((?:[^"\\]|\\.)*)"|(\S+)', line)
     return [codecs.decode(q, "unicode_escape").encode("latin-1") if not w else w.encode() for q, w in parts]
 
 
-def shown(raw):
+def shown(raw: bytes) -> str:
     named = {9: "\\t", 10: "\\n", 13: "\\r", 34: '\\"', 39: "\\'", 92: "\\\\"}
     text = "".join(named.get(b) or (chr(b) if 32 <= b < 127 else "\\x%02x" % b) for b in raw)
     text = text.replace("\\r\\n", " ").strip()
@@ -41,12 +42,12 @@ def shown(raw):
     return re.sub(r"(?<!\d)1\d{12}(?!\d)", "T", text)
 
 
-def without_unused_fields(text):
+def without_unused_fields(text: str) -> str:
     """XINFO STREAM of Redis 8.8 as 8.0 answers it, for streams and groups that use nothing newer."""
     idempotency = (" $13 idmp-duration :100 $12 idmp-maxsize :100 $12 pids-tracked :0 $12 iids-tracked :0"
                    " $10 iids-added :0 $15 iids-duplicates :0")
     for first, fields, count in (("length", idempotency, 6), ("name", " $12 nacked-count :0", 1)):
-        def shorter(m):
+        def shorter(m: re.Match[str]) -> str:
             return m[1] + str(int(m[2]) - count * (2 if m[1] == "*" else 1)) + m[3]
         text = re.sub(r"([*%])(\d+)( \$\d " + first + r" [^*%]*?)" + re.escape(fields), shorter, text)
     return text
@@ -55,18 +56,18 @@ def without_unused_fields(text):
 class Connection:
     """A client. `over` is set when its debugger session has ended."""
 
-    def __init__(self):
+    def __init__(self) -> None:
         self.socket = socket.create_connection(("127.0.0.1", PORT))
         self.file = self.socket.makefile("rb")
         self.over = False
 
-    def call(self, *args):
+    def call(self, *args: bytes) -> bytes:
         self.socket.sendall(b"*%d\r\n" % len(args) + b"".join(b"$%d\r\n%s\r\n" % (len(a), a) for a in args))
         reply = self.reply()
         self.over = reply.endswith(b"+<endsession>\r\n")
         return reply + self.reply() if self.over else reply
 
-    def reply(self):
+    def reply(self) -> bytes:
         line = self.file.readline()
         kind, n = line[:1], line[1:].strip()
         if kind in b"$=" and int(n) >= 0:
@@ -76,7 +77,7 @@ class Connection:
         return line
 
 
-def effects(raw):
+def effects(raw: bytes) -> Iterator[str]:
     while raw:
         head, _, raw = raw.partition(b"\r\n")
         args = []
@@ -87,16 +88,17 @@ def effects(raw):
         yield " ".join(shown(a) for a in args)
 
 
-def connect():
+def connect() -> Connection:
     for _ in range(100):
         time.sleep(0.1)
         try:
             return Connection()
         except ConnectionRefusedError:
             pass
+    sys.exit("redis-server does not start")
 
 
-def record(lines, work):
+def record(lines: list[str], work: str) -> Iterator[str]:
     """Yields the lines, each command followed by its results."""
     control = client = connect()
     time.sleep(0.5)
@@ -127,7 +129,7 @@ def record(lines, work):
                 yield from ("! " + e for e in effects(f.read()))
 
 
-def main(path):
+def main(path: str) -> None:
     lines = [line for line in open(path).read().split("\n") if not line.startswith(("<", "!"))]
     with tempfile.TemporaryDirectory() as work:
         server = subprocess.Popen(

@@ -69,10 +69,10 @@ while at <= #ARGV do
     redis.pcall(unpack(ARGV, at + 1, at + ARGV[at]))
     at = at + 1 + ARGV[at]
 end
-for at = 2, #KEYS do
-    local new = seal(KEYS[at])
-    if new ~= seals[at - 1] then
-        if new then call('HSET', KEYS[1], KEYS[at], new) else call('HDEL', KEYS[1], KEYS[at]) end
+for n = 2, #KEYS do
+    local new = seal(KEYS[n])
+    if new ~= seals[n - 1] then
+        if new then call('HSET', KEYS[1], KEYS[n], new) else call('HDEL', KEYS[1], KEYS[n]) end
     end
 end
 return broken

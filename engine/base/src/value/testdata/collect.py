@@ -5,6 +5,7 @@ The server's database is emptied. The cases are the same at every run.
 import random
 import socket
 import sys
+from typing import Any, TextIO
 
 port = int(sys.argv[1])
 cases = int(sys.argv[2]) if len(sys.argv) > 2 else 1500
@@ -12,12 +13,12 @@ connection = socket.create_connection(("127.0.0.1", port))
 answers = connection.makefile("rb")
 
 
-def send(*args):
+def send(*args: bytes | str) -> None:
     words = [a if isinstance(a, bytes) else str(a).encode() for a in args]
     connection.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
 
 
-def read():
+def read() -> Any:
     line = answers.readline()[:-2]
     kind, rest = line[:1], line[1:]
     if kind == b"$":
@@ -27,22 +28,22 @@ def read():
     return line
 
 
-def ask(*args):
+def ask(*args: bytes | str) -> Any:
     send(*args)
     return read()
 
 
-def globs(out):
+def globs(out: TextIO) -> None:
     chance = random.Random(1)
     alphabet = [b"a", b"b", b"c", b"-", b"]", b"[", b"^", b"\\", b"*", b"?", b"\xff", b"\x80", b"A"]
-    def word(n):
+    def word(n: int) -> bytes:
         return b"".join(chance.choice(alphabet) for _ in range(n))
     texts = sorted({word(chance.randrange(1, 5)) for _ in range(70)})
     ask("FLUSHALL")
     for text in texts:
         ask("SET", text, "x")
     out.write(" ".join(t.hex() for t in texts) + "\n")
-    patterns = set()
+    patterns: set[bytes] = set()
     while len(patterns) < 900:
         pattern = word(chance.randrange(1, 8))
         # Those that mean something are rare among those that are short.
@@ -53,10 +54,10 @@ def globs(out):
         out.write(pattern.hex() + " " + "".join("01"[t in found] for t in texts) + "\n")
 
 
-def number(chance):
+def number(chance: random.Random) -> str:
     kind = chance.randrange(14)
     sign = chance.choice(["", "", "-", "+"])
-    def digits(n):
+    def digits(n: int) -> str:
         return "".join(chance.choice("0123456789") for _ in range(n))
     if kind < 3:
         return sign + digits(chance.randrange(1, 8)) + "." + digits(chance.randrange(0, 8))
@@ -81,7 +82,7 @@ def number(chance):
                           "1e5000", "-1e-30", "1e-17", "5e-18", "-5e-18", "1.5e-17", "0x", "1_0", "0b1", "1.2.3", "+.5", "5.", "--1"])
 
 
-def floats(out):
+def floats(out: TextIO) -> None:
     chance = random.Random(2)
     pairs = [(number(chance), number(chance)) for _ in range(cases)]
     pairs += [("1e300", "1"), ("1.18973149535723176502e+4932", "0"), ("0." + "0" * 60 + "1", "1"), ("9" * 60 + ".5", "0.5")]
