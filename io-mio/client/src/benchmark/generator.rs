@@ -67,6 +67,8 @@ impl Generator {
         let (options, seed) = (&self.options, self.options.seeds().u64(..));
         let mut run = Run::new(&options.load, options, &self.server, batches, seed);
         run.job.tolerance = run.job.tolerance.max(self.tolerance);
+        // What a server does to the clients on its machine, as by taking their core for a snapshot, is measured too.
+        run.job.counts_own_delay = true;
         run.total = Measurement::default();
         run
     }

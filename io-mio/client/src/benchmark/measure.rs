@@ -109,6 +109,7 @@ impl Run {
             schedule: Schedule::new(load),
             rhythm: Rhythm::of(options),
             keep_alive: load.keep_alive != 0,
+            counts_own_delay: false,
             // After a redirection, the next pipeline can do better only if its keys have `{tag}`.
             tolerance: match pipelines.iter().all(Pipeline::has_tags) {
                 true => Tolerance::Redirections,

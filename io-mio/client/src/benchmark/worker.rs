@@ -27,6 +27,8 @@ pub struct Job {
     pub rhythm: Rhythm,
     /// Whether a connection sends more than one pipeline.
     pub keep_alive: bool,
+    /// Whether latency counts from when a pipeline was due even if this thread was late for it.
+    pub counts_own_delay: bool,
     /// Which error replies are answers.
     pub tolerance: Tolerance,
 }
@@ -199,7 +201,11 @@ impl<'a> Worker<'a> {
                 self.unfinished -= 1;
                 continue;
             }
-            self.send(index, turn, turn.latency_start(free, now))?;
+            let start = match turn.due {
+                Some(due) if self.job.counts_own_delay => due,
+                _ => turn.latency_start(free, now),
+            };
+            self.send(index, turn, start)?;
         }
     }
 
