@@ -5,10 +5,10 @@ use super::failover::{Mode, Step};
 use super::group::GroupId;
 use super::instance::{InstanceId, Kind};
 use super::links::{Channel, Question};
-use super::reply::Reply;
 use alloc::format;
 use alloc::string::{String, ToString};
 use reprise_base::LogLevel;
+use reprise_base::resp::RawReply;
 
 impl Sentinel {
     /// Decides whether an instance is down in our opinion.
@@ -170,13 +170,12 @@ impl Sentinel {
     }
 
     /// Another sentinel's answer: whether the primary is down, and its vote.
-    pub(super) fn on_opinion(&mut self, id: InstanceId, reply: &Reply) {
-        let Reply::Array(words) = reply else { return };
-        let [
-            Reply::Integer(down),
-            Reply::Bulk(leader),
-            Reply::Integer(epoch),
-        ] = &words[..]
+    pub(super) fn on_opinion(&mut self, id: InstanceId, reply: RawReply<'_>) {
+        let [down, leader, epoch] = reply.elements()[..] else {
+            return;
+        };
+        let (Some(down), Some(leader), Some(epoch)) =
+            (down.integer(), leader.bulk(), epoch.integer())
         else {
             return;
         };
@@ -185,11 +184,11 @@ impl Sentinel {
         };
         let peer = &mut instance.peer;
         peer.answered_ms = self.now_ms;
-        peer.says_down = *down == 1;
+        peer.says_down = down == 1;
         if leader == b"*" {
             return;
         }
-        let (leader, epoch) = (String::from_utf8_lossy(leader).into_owned(), *epoch as u64);
+        let (leader, epoch) = (String::from_utf8_lossy(leader).into_owned(), epoch as u64);
         let is_new = peer.vote_epoch != epoch;
         let text = format!("{} voted for {leader} {epoch}", instance.name);
         peer.vote = Some(leader);

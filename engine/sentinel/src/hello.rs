@@ -15,11 +15,11 @@ use super::address::Address;
 use super::group::{Group, GroupId};
 use super::instance::{Instance, InstanceId, Kind};
 use super::links::Question;
-use super::reply::Reply;
 use super::{Refused, Sentinel};
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
+use reprise_base::resp::RawReply;
 use reprise_base::value::number::parse_i64;
 use reprise_base::{LogLevel, Now};
 
@@ -132,9 +132,10 @@ impl Sentinel {
     }
 
     /// A message of the channel that we are subscribed to.
-    pub(super) fn on_message(&mut self, words: &[Reply]) {
-        if let [Reply::Bulk(kind), Reply::Bulk(_), Reply::Bulk(text)] = words
-            && kind == b"message"
+    pub(super) fn on_message(&mut self, words: &[RawReply<'_>]) {
+        if let [kind, channel, text] = words
+            && let (Some(b"message"), Some(_), Some(text)) =
+                (kind.bulk(), channel.bulk(), text.bulk())
         {
             self.on_hello(text);
         }

@@ -5,13 +5,14 @@
 //! link, which these groups share.
 
 use super::instance::{InstanceId, Kind};
-use super::reply::{self, Reply};
+use super::reply;
 use super::{Action, Sentinel};
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_base::resp::{InvalidReply, RawReply};
 use reprise_base::{ConnId, LogLevel, Now};
 
 /// Identifies a link.
@@ -394,8 +395,8 @@ impl Sentinel {
         // (A reply can have the connection closed: then the others are dropped.)
         while self.conns.contains_key(&conn) {
             match reply::parse(&received[at..]) {
-                Ok(Some((reply, len))) => {
-                    at += len;
+                Ok(Some(reply)) => {
+                    at += reply.0.len();
                     self.on_reply(link, channel, reply);
                 }
                 Ok(None) => {
@@ -406,7 +407,7 @@ impl Sentinel {
                     }
                     break;
                 }
-                Err(reply::Invalid) => {
+                Err(InvalidReply) => {
                     self.disconnect_channel(link, channel);
                     break;
                 }
@@ -429,17 +430,20 @@ impl Sentinel {
         }
     }
 
-    fn on_reply(&mut self, link_id: LinkId, channel: Channel, reply: Reply) {
+    fn on_reply(&mut self, link_id: LinkId, channel: Channel, reply: RawReply<'_>) {
         let now_ms = self.now_ms;
         let Some(link) = self.links.get_mut(&link_id) else {
             return;
         };
         if channel == Channel::Hello {
-            if matches!(&reply, Reply::Error(text) if text.starts_with(b"NOAUTH")) {
+            if reply
+                .error()
+                .is_some_and(|text| text.starts_with(b"NOAUTH"))
+            {
                 return self.on_refused(link_id);
             }
             // A subscriber gets messages that nobody asked for.
-            if let Reply::Array(words) = reply {
+            if let Some(words) = reply.array() {
                 link.heard_ms = now_ms;
                 link.refused = false;
                 self.on_message(&words);
@@ -457,16 +461,16 @@ impl Sentinel {
         match question {
             Question::Nothing => {}
             // Other users of the link must know, too, even if the one that asked is gone.
-            Question::Ping => self.on_pong(link_id, id, &reply),
+            Question::Ping => self.on_pong(link_id, id, reply),
             _ if !self.instances.contains_key(&id) => {}
             Question::Info => {
-                if let Reply::Bulk(text) = reply {
-                    self.on_info(id, text);
+                if let Some(text) = reply.bulk() {
+                    self.on_info(id, text.to_vec());
                 }
             }
-            Question::IsDown => self.on_opinion(id, &reply),
+            Question::IsDown => self.on_opinion(id, reply),
             Question::Publish => {
-                if let (Reply::Error(_), Some(instance)) = (reply, self.instances.get_mut(&id)) {
+                if let (Some(_), Some(instance)) = (reply.error(), self.instances.get_mut(&id)) {
                     instance.greeted_ms = 0;
                 }
             }

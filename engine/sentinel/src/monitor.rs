@@ -4,7 +4,7 @@ use super::Sentinel;
 use super::group::GroupId;
 use super::instance::{InstanceId, Kind};
 use super::links::{Channel, LinkId, Question};
-use super::reply::Reply;
+use reprise_base::resp::RawReply;
 
 /// INFO is asked so often if something is happening to a replica.
 const INFO_SOON_MS: u64 = 1000;
@@ -79,13 +79,13 @@ impl Sentinel {
     }
 
     /// The reply to a PING of an instance. All users of the link benefit.
-    pub(super) fn on_pong(&mut self, link: LinkId, id: InstanceId, reply: &Reply) {
+    pub(super) fn on_pong(&mut self, link: LinkId, id: InstanceId, reply: RawReply<'_>) {
         let now_ms = self.now_ms;
         let Some(link) = self.links.get_mut(&link) else {
             return;
         };
         link.answered_ms = now_ms;
-        let (Reply::Status(text) | Reply::Error(text)) = reply else {
+        let Some(text) = reply.status().or(reply.error()) else {
             return;
         };
         let begins = |word: &[u8]| text.starts_with(word);

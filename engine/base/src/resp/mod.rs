@@ -21,7 +21,7 @@ pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};
 pub use lines::{lines, wide_encoding};
 pub use output::Output;
 pub use push::Push;
-pub use reply::{InvalidReply, RawReply, ReplyFramer};
+pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
 pub use request::{write_command, write_header, write_word};
 pub use user_data::{unmarked, user_data, user_error};
 pub(crate) use words::split_words_until;

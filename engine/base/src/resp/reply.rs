@@ -26,11 +26,14 @@ impl ReplyFramer {
     /// bytes and more.
     pub fn frame(&mut self, bytes: &[u8]) -> Result<Option<usize>, InvalidReply> {
         loop {
-            let Some((len, children)) = head(&bytes[self.at..])? else {
+            let Some(head) = ReplyHead::parse(&bytes[self.at..], LINE_MAX)? else {
+                return Ok(None);
+            };
+            let Some(len) = head.element_len()? else {
                 return Ok(None);
             };
             self.at += len;
-            match self.further.saturating_add(children).checked_sub(1) {
+            match self.further.saturating_add(head.children()).checked_sub(1) {
                 Some(further) => self.further = further,
                 None => return Ok(Some(core::mem::take(self).at)),
             }
@@ -38,37 +41,73 @@ impl ReplyFramer {
     }
 }
 
-/// The length of the first element without its children, and their number.
-fn head(bytes: &[u8]) -> Result<Option<(usize, u64)>, InvalidReply> {
-    let Some(end) = memchr::memchr(b'\n', &bytes[..bytes.len().min(LINE_MAX)]) else {
-        return match bytes.len() < LINE_MAX {
-            true => Ok(None),
-            false => Err(InvalidReply),
+/// The line with which an element of a reply begins.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct ReplyHead<'a> {
+    /// The first byte.
+    pub kind: u8,
+    /// The rest of the line.
+    pub text: &'a [u8],
+    /// The length that a string or an aggregate announces, unless it is null.
+    pub count: Option<u64>,
+    /// What has arrived after the line.
+    rest: &'a [u8],
+}
+
+impl<'a> ReplyHead<'a> {
+    /// The line at the start of `bytes`, once it is complete. It may have up to `line_max` bytes.
+    pub fn parse(bytes: &'a [u8], line_max: usize) -> Result<Option<ReplyHead<'a>>, InvalidReply> {
+        let Some(end) = memchr::memchr(b'\n', &bytes[..bytes.len().min(line_max)]) else {
+            return match bytes.len() < line_max {
+                true => Ok(None),
+                false => Err(InvalidReply),
+            };
         };
-    };
-    let line = bytes[..end].strip_suffix(b"\r").ok_or(InvalidReply)?;
-    let (kind, text) = line.split_first().ok_or(InvalidReply)?;
-    let count = || {
-        let count = parse_i64(text).and_then(|n| u64::try_from(n).ok());
-        count.ok_or(InvalidReply)
-    };
-    let next = end + 1;
-    Ok(Some(match kind {
-        b'+' | b'-' | b':' | b'_' | b',' | b'#' | b'(' => (next, 0),
-        b'$' | b'*' if text == b"-1" => (next, 0),
-        b'$' | b'=' | b'!' => {
-            let len = usize::try_from(count()?).map_err(|_| InvalidReply)?;
-            match bytes[next..].get(len..len.saturating_add(2)) {
-                None => return Ok(None),
-                Some(b"\r\n") => (next + len + 2, 0),
-                Some(_) => return Err(InvalidReply),
+        let [kind, ref text @ .., b'\r'] = bytes[..end] else {
+            return Err(InvalidReply);
+        };
+        let count = match kind {
+            b'+' | b'-' | b':' | b'_' | b',' | b'#' | b'(' => None,
+            b'$' | b'*' if text == b"-1" => None,
+            b'$' | b'=' | b'!' | b'*' | b'~' | b'>' | b'%' | b'|' => {
+                let count = parse_i64(text).and_then(|n| u64::try_from(n).ok());
+                Some(count.ok_or(InvalidReply)?)
             }
+            _ => return Err(InvalidReply),
+        };
+        let rest = &bytes[end + 1..];
+        Ok(Some(ReplyHead {
+            kind,
+            text,
+            count,
+            rest,
+        }))
+    }
+
+    /// The length of the element without its children, once so much has arrived.
+    pub fn element_len(&self) -> Result<Option<usize>, InvalidReply> {
+        let line_len = self.text.len() + 3;
+        let (b'$' | b'=' | b'!', Some(len)) = (self.kind, self.count) else {
+            return Ok(Some(line_len));
+        };
+        let len = usize::try_from(len).map_err(|_| InvalidReply)?;
+        match self.rest.get(len..len.saturating_add(2)) {
+            None => Ok(None),
+            Some(b"\r\n") => Ok(Some(line_len + len + 2)),
+            Some(_) => Err(InvalidReply),
         }
-        b'*' | b'~' | b'>' => (next, count()?),
-        b'%' => (next, count()? * 2),
-        b'|' => (next, count()? * 2 + 1),
-        _ => return Err(InvalidReply),
-    }))
+    }
+
+    /// How many elements follow as a part of this one.
+    pub fn children(&self) -> u64 {
+        match (self.kind, self.count) {
+            (b'*' | b'~' | b'>', Some(count)) => count,
+            (b'%', Some(count)) => count * 2,
+            (b'|', Some(count)) => count * 2 + 1,
+            _ => 0,
+        }
+    }
 }
 
 /// A complete reply.
@@ -98,20 +137,31 @@ impl<'a> RawReply<'a> {
 
     /// The text of a status or a string.
     pub fn text(self) -> Option<&'a [u8]> {
-        match self.0.first()? {
-            b'$' => self.body().strip_suffix(b"\r\n"),
-            _ => self.line(b'+'),
-        }
+        self.bulk().or_else(|| self.status())
+    }
+
+    /// The text of a status.
+    #[doc(hidden)]
+    pub fn status(self) -> Option<&'a [u8]> {
+        self.line(b'+')
+    }
+
+    /// The bytes of a string.
+    #[doc(hidden)]
+    pub fn bulk(self) -> Option<&'a [u8]> {
+        (self.0.starts_with(b"$")).then(|| self.body().strip_suffix(b"\r\n"))?
     }
 
     /// The elements of an array; none of any other reply.
     pub fn elements(self) -> Vec<RawReply<'a>> {
-        let body = if self.0.starts_with(b"*") {
-            self.body()
-        } else {
-            &[]
-        };
-        RawReply::all_in(body).collect()
+        self.array().unwrap_or_default()
+    }
+
+    /// The elements of an array that is not null.
+    #[doc(hidden)]
+    pub fn array(self) -> Option<Vec<RawReply<'a>>> {
+        let is_array = self.0.starts_with(b"*") && !self.0.starts_with(b"*-");
+        is_array.then(|| RawReply::all_in(self.body()).collect())
     }
 
     /// The complete replies, or requests, that follow each other in these bytes.

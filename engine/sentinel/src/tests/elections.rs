@@ -1,9 +1,9 @@
 //! Votes and epochs.
 
 use super::world::{Node, TIMEOUT, World};
-use crate::reply::Reply;
 use crate::{Address, Refused};
 use alloc::format;
+use reprise_base::resp::RawReply;
 
 /// All sentinels begin at the same moment: at most one leads in an epoch (which the world checks), and in the end one
 /// does.
@@ -85,12 +85,8 @@ fn a_vote_counts_only_in_its_epoch() {
     let (voter, me) = (group.sentinels[0], sentinel.my_id.clone());
     sentinel.vote_for_myself(id, 7);
     for (epoch, is_elected) in [(6, false), (7, true)] {
-        let answer = [
-            Reply::Integer(1),
-            Reply::Bulk(me.clone().into()),
-            Reply::Integer(epoch),
-        ];
-        sentinel.on_opinion(voter, &Reply::Array(answer.into()));
+        let answer = format!("*3\r\n:1\r\n${}\r\n{me}\r\n:{epoch}\r\n", me.len());
+        sentinel.on_opinion(voter, RawReply(answer.as_bytes()));
         assert_eq!(sentinel.is_elected(id, 7), is_elected);
     }
 }

@@ -1,9 +1,9 @@
 //! A model of a data server: only what sentinels see of it.
 
-use super::super::reply::Reply;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use reprise_base::resp::RawReply;
 
 pub struct Server {
     pub ip: String,
@@ -133,13 +133,7 @@ pub fn ip(n: usize) -> String {
 }
 
 /// The words of a request.
-pub fn words(request: Reply) -> Vec<String> {
-    let Reply::Array(words) = request else {
-        panic!("a request is an array")
-    };
-    let word = |word| match word {
-        Reply::Bulk(bytes) => String::from_utf8_lossy(&bytes).to_string(),
-        _ => panic!("of strings"),
-    };
-    words.into_iter().map(word).collect()
+pub fn words(request: RawReply<'_>) -> Vec<String> {
+    let word = |word: RawReply<'_>| String::from_utf8_lossy(word.bulk().unwrap()).to_string();
+    request.array().unwrap().into_iter().map(word).collect()
 }

@@ -395,8 +395,8 @@ impl World {
     }
 
     fn serve(&mut self, id: u64, to: Node, mut bytes: &[u8]) {
-        while let Some((request, len)) = reply::parse(bytes).unwrap() {
-            bytes = &bytes[len..];
+        while let Some(request) = reply::parse(bytes).unwrap() {
+            bytes = &bytes[request.0.len()..];
             let words = words(request);
             match to {
                 Node::Sentinel(n) => self.ask_sentinel(id, n, &words),
