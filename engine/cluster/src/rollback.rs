@@ -40,6 +40,13 @@ impl Cluster {
             );
             self.log(LogLevel::Warning, text);
             self.nodes.me_mut().config_epoch = epoch;
+            // If the primary has heard of our promotion, it has given its slots up: to us.
+            let ours = if slots.is_empty() {
+                &self.nodes.node(primary).slots
+            } else {
+                &slots
+            };
+            self.nodes.slots.unclaimed.subtract(&ours.clone());
             self.reset_manual();
             self.replace_primary(now);
         }

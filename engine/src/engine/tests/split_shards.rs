@@ -7,6 +7,7 @@ use super::node::{Node, client, config};
 use super::pair::{ME, MIGRATION, OTHER, Pair, REPLICA, Says, claim, pong};
 use super::replica::{acknowledge, replica_of, snapshot};
 use crate::cluster::bus::{self, Body, Packet};
+use crate::cluster::node::{Flags, NodeId};
 use reprise_test_disk::{Disk, Loss};
 
 #[test]
@@ -343,6 +344,25 @@ fn a_replica_that_replaces_its_primary_claims_only_what_that_has_claimed_last() 
             let me = pair.node.engine.parts.in_cluster().nodes().me();
             assert_eq!(me.slots.text(), slots, "{order}");
         }
+    }
+}
+
+/// We were promoted in epoch 5, and have restarted with an older nodes.conf. Our former primary hears of the promotion: it claims
+/// its slots no more, and then follows us.
+#[test]
+fn a_node_that_recalls_its_promotion_takes_the_slots_that_were_given_up_to_it() {
+    for named in ["8000-16383", ""] {
+        let mut pair = new_replica("");
+        pair.answer_for(100, &claim(OTHER, "8000-16383", 3, OTHER));
+        pair.answer_for(100, &claim(OTHER, "", 3, OTHER));
+        let follows = claim(OTHER, named, 5, OTHER);
+        let mut packet = bus::decode(&follows).unwrap();
+        packet.header.flags = Flags::REPLICA;
+        packet.header.primary = NodeId::parse(ME.as_bytes());
+        pair.answer_for(100, &bus::encode(&packet));
+        assert_eq!(pair.node.logged("nodes.conf is outdated"), 1);
+        let me = pair.node.engine.parts.in_cluster().nodes().me();
+        assert_eq!((me.slots.text(), me.config_epoch), ("8000-16383".into(), 5));
     }
 }
 
