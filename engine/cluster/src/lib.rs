@@ -686,6 +686,7 @@ impl Cluster {
         self.rng.next_u64() % bound.max(1)
     }
 
+    /// This node's name.
     pub fn my_id(&self) -> NodeId {
         self.nodes.me().id
     }

@@ -39,6 +39,7 @@ struct Inode {
     dropped: Vec<(usize, usize)>,
 }
 
+/// The files, as the page cache has them and as a crash would leave them.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     inodes: Vec<Inode>,
@@ -55,6 +56,7 @@ pub struct Disk {
 }
 
 impl Disk {
+    /// An empty disk on which the operation of this number fails.
     pub fn failing(at: u64, fault: Fault) -> Disk {
         Disk {
             faults: [(at, fault)].into(),
@@ -62,6 +64,7 @@ impl Disk {
         }
     }
 
+    /// An empty disk on which other processes have locked these files.
     pub fn locked_by_others(names: &[&str]) -> Disk {
         Disk {
             locked: names.iter().map(ToString::to_string).collect(),
@@ -69,6 +72,7 @@ impl Disk {
         }
     }
 
+    /// Creates a durable file.
     pub fn put(&mut self, path: &str, bytes: &[u8]) {
         let inode = self.inodes.len();
         self.inodes.push(Inode {
@@ -83,12 +87,14 @@ impl Disk {
         }
     }
 
+    /// What a reader of the file sees.
     pub fn content(&self, path: &str) -> Option<&[u8]> {
         self.names
             .get(path)
             .map(|&inode| &self.inodes[inode].cached[..])
     }
 
+    /// The names of all files.
     pub fn paths(&self) -> Vec<&str> {
         self.names.keys().map(String::as_str).collect()
     }
@@ -149,6 +155,7 @@ impl Disk {
         self.names = names;
     }
 
+    /// Carries out a request of the engine.
     pub fn perform(&mut self, request: &DiskRequest) -> Result<DiskReply, DiskError> {
         self.operations += 1;
         match self.faults.get(&self.operations) {

@@ -67,6 +67,7 @@ pub struct Packet<'a> {
 
 /// What a request asks for. Times are those of the text protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the names are those of the protocol")]
 pub enum Operation {
     /// Get, GetK, and with a time GAT, GATK.
     Get { with_key: bool, time: Option<u32> },
@@ -104,6 +105,7 @@ pub enum Operation {
 
 /// How a request has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[allow(missing_docs, reason = "the names are those of the protocol")]
 pub enum Status {
     Success = 0x00,
     NotFound = 0x01,
@@ -120,6 +122,7 @@ pub enum Status {
 
 /// The parts of a response. The caller appends the value.
 #[derive(Clone, Copy, Debug, Default)]
+#[allow(missing_docs, reason = "the names are those of the protocol")]
 pub struct Response<'a> {
     pub cas: u64,
     pub extras: &'a [u8],

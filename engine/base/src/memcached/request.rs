@@ -46,6 +46,7 @@ pub enum DumpFormat {
 
 /// A request. A time is 0 for never, seconds from now up to 30 days, and otherwise a Unix time.
 #[derive(Debug)]
+#[allow(missing_docs, reason = "the names are those of the protocol")]
 pub enum Request<'a> {
     /// `get`, `gets`, and with a time `gat`, `gats`.
     Get {

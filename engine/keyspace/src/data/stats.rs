@@ -61,11 +61,14 @@ impl CommandStats {
 /// How often a kind of request found its key.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Outcomes {
+    /// How many found it.
     pub hits: u64,
+    /// How many did not.
     pub misses: u64,
 }
 
 impl Outcomes {
+    /// Counts a hit or a miss.
     pub fn count(&mut self, hit: bool) {
         *if hit {
             &mut self.hits
@@ -78,21 +81,33 @@ impl Outcomes {
 /// The requests of memcached's clients, for its `stats`.
 #[derive(Clone, Debug, Default)]
 pub struct ItemStats {
+    /// Reads.
     pub get: Outcomes,
+    /// Changes of the time to live.
     pub touch: Outcomes,
+    /// Deletions.
     pub delete: Outcomes,
+    /// Increments.
     pub incr: Outcomes,
+    /// Decrements.
     pub decr: Outcomes,
+    /// Writes that name a version.
     pub cas: Outcomes,
+    /// Logins.
     pub auth: Outcomes,
     /// Writes that named another version than the item's.
     pub cas_mismatches: u64,
-    /// Requests to store a value, and values that were stored.
+    /// Requests to store a value.
     pub sets: u64,
+    /// Items that were stored.
     pub stored: u64,
+    /// Meta commands.
     pub metas: u64,
+    /// `flush_all`.
     pub flushes: u64,
+    /// Writes refused for their size.
     pub store_too_large: u64,
+    /// Writes refused for lack of memory.
     pub store_no_memory: u64,
 }
 
@@ -101,12 +116,15 @@ pub struct ItemStats {
 pub struct DefragStats {
     /// Blocks that were moved, and others.
     pub hits: u64,
+    /// How many did not.
     pub misses: u64,
     /// Keys of which something was moved, and others.
     pub key_hits: u64,
+    /// Keys of which no block was moved.
     pub key_misses: u64,
     /// For how long all passes have run, and the present one.
     pub total_us: u64,
+    /// How long the present run has taken.
     pub current_us: u64,
     /// The share of the thread that the present pass may take.
     pub running_percent: u32,

@@ -96,6 +96,7 @@ impl Queue {
 }
 
 impl SlotCopy {
+    /// A copy of these slots that has not begun.
     pub fn new(slots: SlotSet) -> SlotCopy {
         SlotCopy {
             slots,

@@ -23,6 +23,7 @@ pub struct Pass {
     large: VecDeque<(Box<[u8]>, usize)>,
     /// Keys of which something was moved, and others.
     pub key_hits: u64,
+    /// Keys of which no block was moved.
     pub key_misses: u64,
 }
 

@@ -31,6 +31,7 @@ impl SyncRequest<'_> {
         self.args.len() >= 3 && self.args[0].eq_ignore_ascii_case(b"psync")
     }
 
+    /// Whether this is `PSYNC … FAILOVER`: our primary hands over to us.
     pub fn wants_failover(&self) -> bool {
         self.is_psync()
             && self

@@ -39,8 +39,9 @@ pub enum References {
 
 /// What trimming with [`References::Respect`] has done to a block.
 pub struct TrimmedBlock {
-    /// Its number of entries before, and those that were removed.
+    /// Its number of entries before.
     pub had: u64,
+    /// The entries that were removed.
     pub ids: Vec<StreamId>,
     /// The next block.
     pub next: StreamId,

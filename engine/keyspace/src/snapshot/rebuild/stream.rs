@@ -28,6 +28,7 @@ use crate::value::stream::{Group, Name, Pending, Stream, StreamId};
 
 /// See the module's documentation.
 pub struct StreamJob {
+    /// The stream as it was when the job began.
     pub stream: Rc<Stream>,
     gaps: BTreeSet<StreamId>,
     /// The last id while the gaps are filled.
@@ -59,6 +60,7 @@ enum Part {
 }
 
 impl StreamJob {
+    /// A job that has written nothing yet.
     pub fn new(stream: Rc<Stream>) -> StreamJob {
         StreamJob {
             at: gaps_of_group_after(&stream, None),
