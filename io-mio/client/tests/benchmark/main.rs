@@ -3,6 +3,7 @@
 mod cluster;
 mod compare;
 mod failures;
+mod generator;
 mod like_redis;
 mod load;
 mod mock;

@@ -1,7 +1,6 @@
 //! A short run of each measurement with the server under test.
 
 use reprise_tests::server::{free_port, subject_path};
-use reprise_tests::skip::installed;
 use std::process::{Command, Output};
 
 /// The first of eight ports. Replicas, sentinels and TLS use the next ones, and the tests run at the same time.
@@ -11,10 +10,7 @@ fn port() -> String {
 }
 
 /// Runs the program with little data. Returns the tables.
-fn bench(measurement: &str, options: &[&str]) -> Option<String> {
-    if !installed("redis-benchmark", "redis-benchmark", &["--version"]) {
-        return None;
-    }
+fn bench(measurement: &str, options: &[&str]) -> String {
     let server = subject_path().display();
     let Output {
         status,
@@ -33,7 +29,7 @@ fn bench(measurement: &str, options: &[&str]) -> Option<String> {
     // Whether servers keep up depends on what else the machine does: that is for the reader of the table.
     let measured = status.success() || (measurement == "steady" && status.code() == Some(1));
     assert!(measured, "{stdout}{stderr}");
-    Some(stdout)
+    stdout
 }
 
 /// The numbers in the first row with this name. "-" stands for a missing one.
@@ -63,29 +59,23 @@ fn commands_are_measured() {
         "--commands",
         "SET,ZPOPMIN,FCALL,PUBLISH_1000",
     ];
-    let Some(tables) = bench("commands", &options) else {
-        return;
-    };
+    let tables = bench("commands", &options);
     for name in ["SET", "ZPOPMIN", "FCALL", "PUBLISH_1000"] {
         assert!(
             !figures(&tables, &format!("{name}, 2")).is_empty(),
             "{tables}"
         );
     }
-    let Some(tables) = bench(
+    let tables = bench(
         "commands",
         &["--keys", "100", "--commands", "GET", "--tls", "--same-core"],
-    ) else {
-        return;
-    };
+    );
     assert_eq!(tables.matches("GET, 64").count(), 2);
 }
 
 #[test]
 fn memory_is_measured() {
-    let Some(tables) = bench("memory", &["--elements", "20000"]) else {
-        return;
-    };
+    let tables = bench("memory", &["--elements", "20000"]);
     let [first, second, _ratio] = figures(&tables, "string of 100 bytes")[..] else {
         panic!("{tables}")
     };
@@ -102,9 +92,7 @@ fn memory_is_measured() {
 #[test]
 fn snapshots_are_measured() {
     let options = ["--keys", "2000", "--rate", "2000", "--long-string", "1"];
-    let Some(tables) = bench("snapshot", &options) else {
-        return;
-    };
+    let tables = bench("snapshot", &options);
     assert_eq!(figures(&tables, "BGSAVE, p99.9").len(), 3);
     assert_eq!(figures(&tables, "full synchronisation, p50").len(), 3);
     assert!(figures(&tables, "loading as a replica").len() >= 2);
@@ -112,35 +100,27 @@ fn snapshots_are_measured() {
 
 #[test]
 fn files_are_measured() {
-    let Some(tables) = bench("files", &["--keys", "1000"]) else {
-        return;
-    };
+    let tables = bench("files", &["--keys", "1000"]);
     assert!(figures(&tables, "start and load").len() >= 2);
     assert!(figures(&tables, "always, 16").len() >= 2);
 }
 
 #[test]
 fn threads_are_measured() {
-    let Some(tables) = bench("threads", &["--keys", "100", "--commands", "GET"]) else {
-        return;
-    };
+    let tables = bench("threads", &["--keys", "100", "--commands", "GET"]);
     assert!(figures(&tables, "GET, all threads").len() >= 2);
 }
 
 #[test]
 fn background_work_under_full_load_is_checked() {
-    let Some(table) = bench("steady", &[]) else {
-        return;
-    };
+    let table = bench("steady", &[]);
     let judged = ["| yes", "| no"].map(|answer| table.matches(answer).count());
     assert_eq!(judged.iter().sum::<usize>(), 10, "{table}");
 }
 
 #[test]
 fn stalls_are_measured() {
-    let Some(tables) = bench("stalls", &["--elements", "1000"]) else {
-        return;
-    };
+    let tables = bench("stalls", &["--elements", "1000"]);
     let (waits, turns) = tables.split_once("Longest turn").expect("two tables");
     assert_eq!(figures(waits, "FLUSHALL").len(), 3);
     assert_eq!(figures(turns, "FLUSHALL").len(), 3);
@@ -148,9 +128,7 @@ fn stalls_are_measured() {
 
 #[test]
 fn replication_is_measured() {
-    let Some(tables) = bench("replication", &["--keys", "100"]) else {
-        return;
-    };
+    let tables = bench("replication", &["--keys", "100"]);
     assert_eq!(
         figures(&tables, "a full synchronisation").len(),
         3,
