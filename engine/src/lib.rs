@@ -32,10 +32,17 @@ pub mod command;
 mod data_tests;
 mod engine;
 pub mod exec;
+mod forward;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod key_import;
+mod memcached_commands;
+mod migrate;
+mod moves;
 #[cfg(feature = "verify")]
 pub mod probe;
+mod scripting;
+mod state;
 #[cfg(test)]
 mod testing;
 mod turn;

@@ -24,12 +24,11 @@ use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::logs::{Ended, is_large};
 use crate::exec::long;
-use crate::exec::memcached;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::scripting;
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, ProtocolError, split_words};
 
+use crate::{memcached_commands, scripting};
 pub(crate) use batch::Scratch;
 use batch::{Origin, RequestKind};
 
@@ -448,7 +447,7 @@ impl<'a> Turn<'a> {
             },
             RequestKind::Broken(error) => refuse_invalid(parts, &mut session, now, error),
             RequestKind::Memcached { frame, hash } => {
-                if memcached::process(parts, &mut session, now, (frame, bytes), hash) {
+                if memcached_commands::process(parts, &mut session, now, (frame, bytes), hash) {
                     let conn = session.conn;
                     self.end_request(now, at, session, (processed, reply_from));
                     return self.engine.parts.unblock(conn);

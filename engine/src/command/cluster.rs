@@ -17,14 +17,13 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::data::waiting::timeout_milliseconds;
-use crate::exec::key_import;
-use crate::exec::migrate;
-use crate::exec::moves::{self, Caller, rebalance, slot_orders};
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, transaction};
+use crate::moves::{self, Caller, rebalance, slot_orders};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
+use crate::{key_import, migrate};
 
 const DISABLED: CommandError =
     CommandError::fixed("ERR This instance has cluster support disabled");

@@ -1,6 +1,6 @@
 //! The subcommands of CLUSTER that move slots as a whole: Valkey's, Redis's, and those that nodes send each other.
 //!
-//! [`crate::exec::moves`] does the work; this file checks arguments and writes replies.
+//! [`crate::moves`] does the work; this file checks arguments and writes replies.
 
 use alloc::boxed::Box;
 use alloc::format;
@@ -15,11 +15,11 @@ use crate::cluster::ledger::Stage;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
-use crate::exec::moves::reports::{Progress, Report};
-use crate::exec::moves::{self, Caller, Order, import, rebalance};
 use crate::exec::parts::{Parts, Server};
 use crate::exec::{execute, permission};
 use crate::face::Now;
+use crate::moves::reports::{Progress, Report};
+use crate::moves::{self, Caller, Order, import, rebalance};
 use crate::resp::Output;
 use crate::value::number::parse_i64;
 
@@ -428,7 +428,7 @@ pub(crate) fn syncslots(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// `CLUSTER TRANSFER …`, which the source of a migration sends to its target: see [`crate::exec::moves`].
+/// `CLUSTER TRANSFER …`, which the source of a migration sends to its target: see [`crate::moves`].
 pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let target = cluster(s)?.nodes().me().id;
     must_be_alone(s)?;

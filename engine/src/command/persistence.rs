@@ -6,10 +6,10 @@ use crate::client::{Blocked, alert};
 use crate::config::{ShutdownFlags, SlotHandover};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
-use crate::exec::moves::retirement;
 use crate::exec::parts::{Parts, Server, condition};
 use crate::exec::requests::DeferredRequest;
 use crate::face::LogLevel;
+use crate::moves::retirement;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
 

@@ -10,8 +10,9 @@ use crate::cluster::ledger;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
-use crate::exec::{demotion, moves, own_keys};
+use crate::exec::{demotion, own_keys};
 use crate::face::{Effect, LogLevel};
+use crate::moves;
 use crate::persistence::Persistence;
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,

@@ -22,9 +22,9 @@ use crate::exec::table::key::{
 use crate::exec::table::{
     Command, Index, at, commands, hidden, keyword, numbered, numbered_by, span, unknown,
 };
-use crate::exec::{
-    function, hotkeys, latency, migrate, monitor, pubsub, script, slowlog, tracking, transaction,
-};
+use crate::exec::{hotkeys, latency, monitor, pubsub, slowlog, tracking, transaction};
+use crate::migrate;
+use crate::scripting::{eval, function};
 use crate::snapshot::{dump, restore};
 
 /// All commands, by group.
@@ -565,10 +565,10 @@ static GEO: &[Command] = &commands! {
 };
 
 static SCRIPTING: &[Command] = &commands! {
-    "eval" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(script::eval);
-    "eval_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(script::eval_ro);
-    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(script::evalsha);
-    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(script::evalsha_ro);
+    "eval" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::eval);
+    "eval_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::eval_ro);
+    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::evalsha);
+    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::evalsha_ro);
     "script" -2 [] [SLOW] [] [] Container => SCRIPT;
     "fcall" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(function::fcall);
     "fcall_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(function::fcall_ro);
@@ -576,13 +576,13 @@ static SCRIPTING: &[Command] = &commands! {
 };
 
 static SCRIPT: &[Command] = &commands! {
-    "script|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(script::help);
-    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and"] Server(script::exists);
-    "script|debug" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(script::debug);
-    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(script::load);
-    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(script::flush);
-    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(script::show);
-    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded"] Server(script::kill);
+    "script|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(eval::help);
+    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and"] Server(eval::exists);
+    "script|debug" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(eval::debug);
+    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(eval::load);
+    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(eval::flush);
+    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(eval::show);
+    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded"] Server(eval::kill);
 };
 
 static FUNCTION: &[Command] = &commands! {

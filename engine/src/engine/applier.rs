@@ -9,10 +9,10 @@ use alloc::vec::Vec;
 
 use crate::config::Config;
 use crate::data::access;
-use crate::exec::libraries;
 use crate::face::Now;
 use crate::rdb::{Event, ITEM_AUX, Plain};
 use crate::resp::user_data;
+use crate::scripting::libraries;
 use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
 use crate::store::{ItemMeta, Store};

@@ -2,9 +2,9 @@
 
 use super::Engine;
 use super::links::LinkKind;
-use crate::exec::calls::Want;
-use crate::exec::{forward, key_import, moves};
 use crate::face::{Effect, Now};
+use crate::state::calls::Want;
+use crate::{forward, key_import, moves};
 
 impl Engine {
     /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has

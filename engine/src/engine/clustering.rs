@@ -14,9 +14,10 @@ use crate::cluster::{
 };
 use crate::config::{self, Config};
 use crate::exec::parts::condition;
-use crate::exec::{blocking, moves, pubsub, scripting};
+use crate::exec::{blocking, pubsub};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::random::Random;
+use crate::{moves, scripting};
 
 /// Connection numbers of the cluster begin here; replication uses those below.
 const FIRST_LINK: u64 = 1 << 32;

@@ -3,8 +3,8 @@
 use super::Engine;
 use super::links::LinkKind;
 use crate::client::{Blocked, Session, alert, limits};
-use crate::exec::memcached;
 use crate::face::{Address, ConnId, Effect, Listener, Now};
+use crate::memcached_commands;
 use alloc::boxed::Box;
 use alloc::string::String;
 
@@ -202,7 +202,9 @@ impl Engine {
             Some(error) => {
                 parts.stats.rejected_connections += 1;
                 match listener {
-                    Listener::Memcached => memcached::refuse_connection(&mut session.out, error),
+                    Listener::Memcached => {
+                        memcached_commands::refuse_connection(&mut session.out, error)
+                    }
                     _ => session.out.error(error),
                 }
                 session.set(alert::CLOSING, true);
@@ -236,7 +238,7 @@ impl Engine {
         crate::exec::execute::discard(&mut self.parts, &mut session);
         crate::exec::blocking::forget(&mut self.parts, &mut session);
         crate::exec::long::forget(&mut self.parts, session.conn);
-        crate::exec::forward::forget(&mut self.parts, session.conn);
+        crate::forward::forget(&mut self.parts, session.conn);
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
         crate::exec::monitor::forget(&mut self.parts, &mut session);
         crate::exec::tracking::forget(&mut self.parts, &mut session);

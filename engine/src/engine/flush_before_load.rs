@@ -3,8 +3,8 @@
 
 use super::Engine;
 use crate::config::ReplDisklessLoad;
-use crate::exec::libraries;
 use crate::face::{LogLevel, Now};
+use crate::scripting::libraries;
 use crate::store::Store;
 
 /// Items that are freed in one turn.

@@ -47,7 +47,7 @@ impl Engine {
             .persistence
             .tick(now, self.parts.keyspace.changes);
         self.enforce_limits(now);
-        crate::exec::memcached::housekeeping(&mut self.parts, now);
+        crate::memcached_commands::housekeeping(&mut self.parts, now);
         self.parts.sessions.clients.count_some(now);
         crate::exec::blocking::redirect_moved(&mut self.parts, now);
         let used = self.parts.process.startup_bytes

@@ -316,11 +316,11 @@ impl Engine {
         parts.keyspace.store.replace(incoming.store);
         parts.keyspace.effects.data_replaced();
         parts.own_keys.clear();
-        crate::exec::libraries::refresh(parts);
+        crate::scripting::libraries::refresh(parts);
         parts.keyspace.watches.touch_all();
         parts.replication.replace_stamp(incoming.stamp.as_deref());
         (parts.replication).set_unapplied_note(incoming.unapplied.as_deref());
-        crate::exec::moves::receive_ledger(parts, now, &incoming.ledger);
+        crate::moves::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         parts

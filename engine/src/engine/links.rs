@@ -20,7 +20,7 @@ pub(crate) enum LinkKind {
     Sentinel,
     /// A connection to a target of MIGRATE.
     Target,
-    /// A connection on which this node is another one's client: see [`crate::exec::calls`].
+    /// A connection on which this node is another one's client: see [`crate::state::calls`].
     Call,
 }
 

@@ -4,9 +4,9 @@ use bytes::Bytes;
 
 use super::Engine;
 use super::links::LinkKind;
-use crate::exec::migrate;
-use crate::exec::migrate::Need;
 use crate::face::Now;
+use crate::migrate;
+use crate::state::transfers::Need;
 
 impl Engine {
     /// Advances all transfers: opens connections, sends commands, completes those that have ended.

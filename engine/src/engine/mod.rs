@@ -34,7 +34,6 @@ mod users;
 pub use timers::Timer;
 
 use crate::data::keyspace::Keyspace;
-use crate::exec::moves::Moves;
 use crate::exec::parts::{Debug, Logs, Pauses, PendingWork, Process, Running, Sessions, Suspended};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -49,15 +48,16 @@ use crate::exec::evict::Pool;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::permission;
 use crate::exec::requests::DeferredRequest;
-use crate::exec::scripting;
 use crate::exec::table::Index;
 use crate::face::{
     ConnId, Effect, Input, Listener, MemoryReport, Now, ProgramRequest, Refusal, ThreadsReport,
     TurnReport,
 };
+use crate::moves::Moves;
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::replication::{Filter, Replication};
+use crate::scripting;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;

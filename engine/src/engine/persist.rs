@@ -209,7 +209,7 @@ impl Engine {
     /// The data was loaded; opens the append-only file next.
     fn loaded(&mut self, now: Now) {
         let parts = &mut self.parts;
-        crate::exec::libraries::refresh(parts);
+        crate::scripting::libraries::refresh(parts);
         let found = parts.persistence.loaded_replication().clone();
         if parts.persistence.loaded_history()
             && let (Some(id), Some(offset), Some(db)) = (found.id, found.offset, found.selected_db)

@@ -47,7 +47,7 @@ impl Engine {
         let empty = Store::new(store.databases().len(), *store.hasher());
         store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
         state.set(condition::LOADING, false);
-        crate::exec::libraries::refresh(state);
+        crate::scripting::libraries::refresh(state);
         Ok(engine)
     }
 

@@ -112,7 +112,7 @@ impl Engine {
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
             | own_keys::expire(&mut self.parts, now, items)
-            | crate::exec::moves::trim_step(&mut self.parts)
+            | crate::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | tracking::upkeep(&mut self.parts, now, items)
             | !self.parts.keyspace.store.free_some(items);

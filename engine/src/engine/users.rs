@@ -306,7 +306,7 @@ impl Engine {
             permission::begin(&parts.acl, session);
             if let Some(error) = limits::exposure(&parts.config, open, &session.peer) {
                 match session.is(alert::MEMCACHED) {
-                    true => crate::exec::memcached::refuse_connection(&mut session.out, error),
+                    true => crate::memcached_commands::refuse_connection(&mut session.out, error),
                     false => session.out.error(error),
                 }
                 session.set(alert::CLOSING, true);

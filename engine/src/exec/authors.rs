@@ -29,7 +29,7 @@ pub(super) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
 }
 
 /// Signs what the session's command has changed, unless that is a part of a transaction or script.
-pub(super) fn sign(parts: &mut Parts, session: &Session, command: &str) {
+pub(crate) fn sign(parts: &mut Parts, session: &Session, command: &str) {
     let is_loading = parts.is(condition::LOADING);
     let effects = &mut parts.keyspace.effects;
     let is_nested = effects.is_nested();

@@ -13,12 +13,13 @@ use super::execute::Request;
 use super::gates::Verdict;
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
+use super::redirect;
 use super::table::Command;
 use super::{execute, gates, locks, revocation};
-use super::{forward, redirect};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
+use crate::forward;
 use crate::store::{Object, ValueRef};
 
 /// Blocks the session of the command that just ran.

@@ -8,8 +8,7 @@ use super::parts::{Parts, Server, condition};
 use super::table::{Command, DataHandler, Handler, flag};
 use super::transaction::Transaction;
 use super::{
-    authors, blocking, forward, gates, long, monitor, own_keys, propagated, pubsub, scripting,
-    tracking, transaction,
+    authors, blocking, gates, long, monitor, own_keys, propagated, pubsub, tracking, transaction,
 };
 use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
 use crate::data::context::Data;
@@ -18,6 +17,7 @@ use crate::data::waiting::keep;
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, shown};
+use crate::{forward, scripting};
 
 /// A decoded request.
 #[derive(Clone, Copy)]
@@ -277,14 +277,14 @@ fn admit(
 }
 
 /// Blocks a session until the server is no longer paused.
-pub(super) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
     session.blocked = Some(Box::new(Blocked::Paused));
     parts.sessions.blocked.push(session.conn);
 }
 
 /// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
 #[inline(always)]
-pub(super) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
     after_reply(parts, session, now, start);
     if parts.keyspace.watches.waits.any_ready() {
         blocking::serve(parts, now);
@@ -357,7 +357,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
 }
 
 /// Commands that are executed at once between MULTI and EXEC.
-pub(super) fn runs_during_multi(name: &str) -> bool {
+pub(crate) fn runs_during_multi(name: &str) -> bool {
     matches!(
         name,
         "exec" | "discard" | "multi" | "watch" | "quit" | "reset"
@@ -486,7 +486,7 @@ fn after_call(
 }
 
 /// Like [`call`], but runs `body` in place of the command's handler. Only the effects that it names are journalled.
-pub(super) fn call_in_place(
+pub(crate) fn call_in_place(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
@@ -645,7 +645,7 @@ fn execute_renamed(
 }
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
-pub(super) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
     match parts.is(condition::ACKNOWLEDGED) {
         true => finish_at_once(session, start),
         false => finish_reply(parts, session, start),
@@ -653,7 +653,7 @@ pub(super) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u6
 }
 
 /// After a reply that does not depend on this server's data, and so waits for nothing.
-pub(super) fn finish_at_once(session: &mut Session, start: u64) {
+pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
     if session.is(alert::MUTED) {
         mute(session, start);
     }

@@ -9,12 +9,13 @@ use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::redirect;
 use super::table::{Command, flag};
-use super::{compatibility, evict, locks, permission, scripting, tracking};
+use super::{compatibility, evict, locks, permission, tracking};
 use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::resp::shown;
+use crate::scripting;
 
 /// The result of the checks.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,11 +1,10 @@
 //! How commands are executed: the command table, the gates, execution itself, and what surrounds it (transactions,
 //! blocking, scripts, permissions, eviction, key migration, client-side caching, pub/sub, slow log, latency).
 
-mod authors;
+pub(crate) mod authors;
 pub(crate) mod blocking;
 #[cfg(test)]
 mod blocking_tests;
-pub mod calls;
 pub(crate) mod client_memory;
 pub(crate) mod compatibility;
 pub mod conditions;
@@ -16,27 +15,20 @@ pub mod describe;
 pub mod evict;
 pub mod execute;
 pub(crate) mod field_upkeep;
-pub mod forward;
-pub(crate) mod function;
 pub mod gates;
 pub(crate) mod hotkeys;
 pub(crate) mod http;
 mod invariants;
-pub(crate) mod key_import;
 #[cfg(test)]
 mod key_tests;
 #[cfg(test)]
 mod known_tests;
 pub mod latency;
-pub(crate) mod libraries;
 mod locks;
 pub(crate) mod login;
 pub mod logs;
 pub(crate) mod long;
-pub(crate) mod memcached;
-pub(crate) mod migrate;
 pub(crate) mod monitor;
-pub mod moves;
 pub mod nested;
 pub(crate) mod own_keys;
 pub mod parts;
@@ -51,10 +43,6 @@ pub mod requests;
 pub(crate) mod revocation;
 #[cfg(test)]
 mod revocation_tests;
-pub(crate) mod script;
-#[cfg(test)]
-mod script_tests;
-pub(crate) mod scripting;
 pub(crate) mod selection;
 pub(crate) mod slot_keys;
 pub mod slowlog;
@@ -64,4 +52,16 @@ pub(crate) mod tracking;
 #[cfg(test)]
 mod tracking_tests;
 pub mod transaction;
-mod used_keys;
+pub(crate) mod used_keys;
+
+// Released paths of what has moved.
+#[doc(hidden)]
+pub use crate::state::calls;
+#[doc(hidden)]
+pub mod forward {
+    pub use crate::forward::Forwarding;
+}
+#[doc(hidden)]
+pub mod moves {
+    pub use crate::moves::Moves;
+}

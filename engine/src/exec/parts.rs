@@ -8,16 +8,11 @@ use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::calls::Calls;
 use super::evict::Pool;
-use super::forward::Forwarding;
-use super::key_import::KeyImport;
 use super::long::LongCommands;
-use super::moves::Moves;
 use super::nested::Nested;
 use super::own_keys::OwnKeys;
 use super::requests::{DeferredRequest, Pause, PendingConfigChange};
-use super::scripting::Scripts;
 use super::table::{Index, flag};
 use crate::acl::Acl;
 use crate::client::{Blocked, Channels, Clients, Session, Waiting, alert};
@@ -26,10 +21,15 @@ use crate::config::{Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
 use crate::data::stats::Stats;
 use crate::face::{ConnId, Effect, LogLevel, MemoryReport, Now, ThreadsReport};
+use crate::forward::Forwarding;
+use crate::key_import::KeyImport;
+use crate::moves::Moves;
 use crate::persistence::Persistence;
 use crate::replication::Replication;
 use crate::resp::Output;
+use crate::scripting::Scripts;
 use crate::sentinel::Sentinel;
+use crate::state::calls::Calls;
 
 /// The whole state of the engine, divided by subject.
 pub struct Parts {
@@ -80,7 +80,7 @@ pub struct Parts {
     /// The connections of these three to other servers.
     pub calls: Calls,
     /// What is kept for memcached's clients.
-    pub(crate) memcached: super::memcached::State,
+    pub(crate) memcached: crate::memcached_commands::State,
     /// The state of a sentinel; `None` for a data server.
     pub sentinel: Option<Box<Sentinel>>,
     /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.

@@ -4,18 +4,17 @@
 //! on one node. [`Cluster::route`] decides what to do with commands on a slot.
 
 use super::execute::{self, Request};
-use super::forward;
 use super::gates::{LOADING, Verdict};
-use super::migrate::Transfers;
 use super::parts::{Parts, condition};
-use super::scripting;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
 use crate::face::{Address, Listener, Now};
+use crate::state::transfers::Transfers;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
+use crate::{forward, scripting};
 use alloc::vec::Vec;
 
 pub(crate) const CROSS_SLOT: CommandError =

@@ -10,13 +10,14 @@ use super::long::KeptRequest;
 use super::long::inner::{self, Begun};
 use super::parts::{Parts, Server};
 use super::table::{Command, Handler, flag};
-use super::{evict, execute, migrate, permission, revocation};
+use super::{evict, execute, permission, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::{ConnId, Now};
+use crate::migrate;
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -361,7 +362,7 @@ fn execute_queued(
 fn commit(parts: &mut Parts, session: &mut Session) {
     close(parts, session);
     if session.transaction_flags & flag::ADMIN != 0 && parts.cluster.is_some() {
-        super::moves::journal_marks(parts);
+        crate::moves::journal_marks(parts);
     }
     execute::discard(parts, session);
 }

@@ -5,8 +5,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::pair::{MIGRATION, OTHER, Pair, Says, claim, pong};
-use crate::exec::moves;
 use crate::face::ConnId;
+use crate::moves;
 
 const OK: &[u8] = b"+OK\r\n";
 

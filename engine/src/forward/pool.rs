@@ -6,9 +6,9 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::client::{Session, alert};
-use crate::exec::calls::{Calls, Greeting, Peer};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
+use crate::state::calls::{Calls, Greeting, Peer};
 
 /// A connection that was not used for so many microseconds is closed.
 const IDLE_US: u64 = 30_000_000;

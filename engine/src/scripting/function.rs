@@ -2,15 +2,16 @@
 
 use alloc::rc::Rc;
 
-use super::libraries::Policy;
-use super::parts::Server;
-use super::scripting::Call;
-use super::{libraries, monitor, scripting};
+use super::Call;
+use super::libraries::{self, Policy};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::exec::monitor;
+use crate::exec::parts::Server;
 use crate::rdb::dump;
 use crate::resp::Output;
 use crate::script::{Kind, flag_names};
+use crate::scripting;
 use crate::value::glob::glob_match;
 use crate::value::number::parse_i64;
 

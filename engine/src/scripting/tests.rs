@@ -14,7 +14,7 @@ use crate::testing::*;
 /// The format of the sessions is described in `golden/record.py`.
 #[test]
 fn debugger_sessions_match_redis() {
-    let recorded = include_str!("../../golden/debugger.txt");
+    let recorded = include_str!("../golden/debugger.txt");
     for session in recorded.split("\n= ").skip(1) {
         let mut lines = session.lines().filter(|line| !line.starts_with('#'));
         let mode = lines.next().unwrap();

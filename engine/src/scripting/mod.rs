@@ -11,6 +11,11 @@
 mod cache;
 pub mod debugging;
 mod drive;
+pub mod eval;
+#[cfg(test)]
+mod eval_tests;
+pub mod function;
+pub mod libraries;
 mod parked;
 mod permit;
 mod rollback;
@@ -30,23 +35,23 @@ use drive::{Driven, drive};
 pub(crate) use parked::remember_slots;
 use parked::{EndedScript, park};
 pub use parked::{advance, count_step_time, kill};
+use permit::check_script;
 pub use permit::effective_flags;
-use permit::{acl_check_cmd, check_command, check_script};
 use smallvec::SmallVec;
 
-use super::libraries::Libraries;
-use super::long::inner::{self, Begun};
-use super::parts::Parts;
-use super::table::Command;
-use super::tracking;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::cluster::slots::SlotSet;
 use crate::config;
 use crate::data::error::CommandError;
+use crate::exec::long::inner::{self, Begun};
+use crate::exec::parts::Parts;
+use crate::exec::table::Command;
+use crate::exec::tracking;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Event, Finished, Job, Kind, Sha, Vm};
+use libraries::Libraries;
 
 /// The error for other clients while EVAL runs for too long.
 pub const BUSY_EVAL: CommandError = CommandError::fixed(
@@ -153,9 +158,9 @@ pub struct Running {
     /// The session that executes its commands.
     session: Box<Session>,
     /// The number of the command that started it (EVAL, FCALL, …).
-    pub(super) number: Option<usize>,
+    pub(crate) number: Option<usize>,
     /// The client that called it.
-    pub(super) caller: ConnId,
+    pub(crate) caller: ConnId,
     /// The client's description for ACL LOG, once the script is suspended, if its permissions are limited.
     client: String,
     /// The words of the command that started it, for FUNCTION STATS.
@@ -165,7 +170,7 @@ pub struct Running {
     cross_slot: bool,
     /// Memory was above `maxmemory` when it began.
     oom: bool,
-    pub(super) wrote: bool,
+    pub(crate) wrote: bool,
     /// The slot of its keys, once known.
     slot: Option<u16>,
     /// The slots that this node had for itself when it began; `None` as long as the cluster cannot have changed.
@@ -208,12 +213,12 @@ impl Running {
     /// To be called if it goes on after its first step: its client may be gone when a command is denied.
     fn remember_client(&mut self, parts: &Parts, caller: &Session) {
         if caller.is(alert::LIMITED) {
-            self.client = super::describe::client_line(parts, caller, self.start);
+            self.client = crate::exec::describe::client_line(parts, caller, self.start);
         }
     }
 
     /// Adds what a long read has written to the reply that it waits for.
-    pub(super) fn add_to_reply(&mut self, rest: &Output) {
+    pub(crate) fn add_to_reply(&mut self, rest: &Output) {
         if let Some(vm) = &self.vm {
             let mut reply = vm.io.reply.borrow_mut();
             reply.reserve(rest.pending() as usize);
@@ -224,7 +229,7 @@ impl Running {
 
     /// It has waited so long for a command, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
     /// statistics for the command alone.
-    pub(super) fn has_waited(&mut self, micros: u64, own_us: u64) {
+    pub(crate) fn has_waited(&mut self, micros: u64, own_us: u64) {
         self.others_us += micros.saturating_sub(own_us);
         self.began_us += micros;
         self.step_us += micros;
@@ -484,7 +489,7 @@ fn journal_writes(parts: &mut Parts, running: &Running, caller: &Session) {
     if running.own_transaction {
         parts.keyspace.effects.close(&mut parts.keyspace.journal);
         let name = (running.number).map_or("eval", |number| parts.index.all()[number].name);
-        super::authors::sign(parts, caller, name);
+        crate::exec::authors::sign(parts, caller, name);
     }
     // EVAL itself has changed nothing.
     parts.keyspace.effects.begin();

@@ -13,11 +13,11 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::execute;
-use super::parts::Parts;
-use super::table::Command;
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::CommandError;
+use crate::exec::execute;
+use crate::exec::parts::Parts;
+use crate::exec::table::Command;
 use crate::face::{ConnId, Now};
 pub(crate) use plan::{is_for_all_shards, is_possible, not_in_transaction};
 use pool::{Lease, Pool};

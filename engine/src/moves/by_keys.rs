@@ -10,10 +10,10 @@ use bytes::Bytes;
 
 use super::reports::{CANCELLED, Progress};
 use super::{Order, Step, note};
-use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
 use crate::resp::{RawReply, write_command};
+use crate::state::calls::Peer;
 
 /// Slots that are open at the same time.
 const SLOTS_AT_ONCE: usize = 32;

@@ -17,12 +17,12 @@ mod text;
 use alloc::format;
 use alloc::string::String;
 
-use super::execute::{self, Request as Command};
-use super::gates::{self, Verdict};
-use super::parts::{Parts, condition};
 use crate::client::{Blocked, Session, alert};
 use crate::data::context::Data;
 use crate::data::item::{Unchanged, Versions};
+use crate::exec::execute::{self, Request as Command};
+use crate::exec::gates::{self, Verdict};
+use crate::exec::parts::{Parts, condition};
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
@@ -142,7 +142,7 @@ impl Call<'_> {
         let words: Words<'_> = memcached::words(line).collect();
         let outcome = match (memcached::parse(line, &words), block) {
             (Ok(Request::Http), _) => {
-                super::http::close_http(self.parts, self.session, self.now);
+                crate::exec::http::close_http(self.parts, self.session, self.now);
                 Ok(())
             }
             (Ok(request), _)

@@ -9,9 +9,9 @@ use alloc::string::String;
 use crate::cluster::Cluster;
 use crate::cluster::node::{Flags, Node};
 use crate::config::{ShutdownFlags, SlotHandover};
-use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
+use crate::state::calls::Peer;
 
 /// How long a replica's victory may take to be heard after its time limit, in milliseconds.
 const GRACE_MS: u64 = 1000;

@@ -9,20 +9,20 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::calls::{Greeting, Peer};
-use super::evict;
-use super::execute::{self, Request};
-use super::moves::{Caller, is_data_frozen};
-use super::parts::{Parts, Server, condition};
 use crate::client::{Blocked, Session};
 use crate::cluster::slots::SlotSet;
 use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
+use crate::exec::evict;
+use crate::exec::execute::{self, Request};
+use crate::exec::parts::{Parts, Server, condition};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::moves::{Caller, is_data_frozen};
 use crate::rdb;
 use crate::resp::{RawReply, is_host, write_command};
 use crate::snapshot::dataset::{Limits, decode_value};
 use crate::snapshot::digest;
+use crate::state::calls::{Greeting, Peer};
 use crate::store::ValueRef;
 use crate::value::number::parse_i64;
 

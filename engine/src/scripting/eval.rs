@@ -2,13 +2,14 @@
 
 use alloc::rc::Rc;
 
-use super::parts::Server;
-use super::scripting::{Call, Script, debugging};
-use super::{monitor, scripting};
+use super::{Call, Script, debugging};
 use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::exec::monitor;
+use crate::exec::parts::Server;
 use crate::script::{self, Event, Job, Kind, Sha};
+use crate::scripting;
 
 const NO_SCRIPT: CommandError =
     CommandError::fixed("NOSCRIPT No matching script. Please use EVAL.");

@@ -8,7 +8,6 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 
-use super::parts::Parts;
 use crate::cluster::node::Node;
 use crate::config::Config;
 use crate::face::ConnId;
@@ -263,12 +262,5 @@ impl Calls {
         };
         call.ended.get_or_insert(ended);
         self.woken.push(conn);
-    }
-}
-
-impl Parts {
-    /// Opens a connection to a node of our cluster.
-    pub(crate) fn call(&mut self, peer: Peer) -> ConnId {
-        self.calls.open(peer, Greeting::of_node(&self.config))
     }
 }

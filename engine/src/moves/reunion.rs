@@ -11,11 +11,11 @@ use core::cmp::Ordering;
 use super::{has_group, is_primary};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
-use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::replication::GROUP_QUESTION;
 use crate::resp::RawReply;
+use crate::state::calls::Peer;
 
 /// Another primary of this shard.
 #[derive(Debug)]

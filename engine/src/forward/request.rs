@@ -12,10 +12,10 @@ use super::pool::{self, Identity, Lease};
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
-use crate::exec::calls::{Ended, Peer};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
 use crate::resp::RawReply;
+use crate::state::calls::{Ended, Peer};
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
 const QUICK_ROUNDS: u32 = 3;

@@ -1,8 +1,8 @@
 //! MIGRATE: sends keys to another server, and deletes them here when that has acknowledged them.
 //!
-//! The command itself only checks its arguments; then its client is blocked ([`Blocked::Migrate`]) while [`transfers`]
+//! The command itself only checks its arguments; then its client is blocked ([`Blocked::Migrate`]) while [`crate::state::transfers`]
 //! talks to the target like a client: AUTH, SELECT, and RESTORE for each key. Redis blocks the whole server meanwhile;
-//! here this takes many turns, so writes to the keys have to wait ([`super::locks`]). At the end all keys are deleted, and
+//! here this takes many turns, so writes to the keys have to wait ([`crate::exec::locks`]). At the end all keys are deleted, and
 //! their DEL journalled, at once.
 //!
 //! In a transaction or script, MIGRATE is executed in two steps. The first only begins the transfer
@@ -12,32 +12,28 @@
 
 #[cfg(test)]
 mod tests;
-mod transfers;
 
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use transfers::Outcome as TransferOutcome;
-pub use transfers::{MigrateOptions, Need, Transfers};
+use crate::state::transfers::MigrateOptions;
+use crate::state::transfers::{CANNOT_CONNECT, Outcome as TransferOutcome};
 
-use super::execute;
-use super::parts::{Parts, Server, condition};
-use super::table::Command;
 use crate::client::{Blocked, Session, alert};
 use crate::cluster::{Cluster, slot_of};
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
+use crate::exec::execute;
+use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::table::Command;
 use crate::face::Now;
 use crate::resp::write_command;
 use crate::snapshot::dump;
 use crate::value::number::{ItoaBuffer, parse_i64};
-
-/// The error if the connection to the target fails.
-const CANNOT_CONNECT: &[u8] = b"IOERR error or timeout connecting to the client";
 
 /// The timeout in milliseconds, if the command gives 0 or less.
 const DEFAULT_TIMEOUT_MS: i64 = 1000;
@@ -308,7 +304,7 @@ pub(crate) fn complete(parts: &mut Parts) {
             parts.keyspace.effects.also(over.db, &del(&over.moved));
             (parts.keyspace.effects).end(&mut parts.keyspace.journal, over.db, false, &[], None);
             match &session {
-                Some(session) => super::authors::sign(parts, session, "migrate"),
+                Some(session) => crate::exec::authors::sign(parts, session, "migrate"),
                 None => (parts.keyspace.effects).sign_by_server(&parts.keyspace.journal),
             }
         }

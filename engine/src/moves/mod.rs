@@ -33,15 +33,15 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::calls::Peer;
-use super::execute::finish_reply;
-use super::parts::{Parts, condition};
 use crate::client::{Blocked, Session};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::cluster::{Cluster, DataState, ledger};
+use crate::exec::execute::finish_reply;
+use crate::exec::parts::{Parts, condition};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::state::calls::{Greeting, Peer};
 use by_keys::ByKeys;
 use export::Export;
 pub(crate) use orders::order;
@@ -231,6 +231,11 @@ impl Parts {
     /// The time, in microseconds, for which another node may leave a command unanswered.
     pub(crate) fn patience_us(&self) -> u64 {
         (self.config.cluster_node_timeout.max(2000)).saturating_mul(1000)
+    }
+
+    /// Opens a connection to a node of our cluster.
+    pub(crate) fn call(&mut self, peer: Peer) -> ConnId {
+        self.calls.open(peer, Greeting::of_node(&self.config))
     }
 }
 

@@ -19,11 +19,11 @@ use crate::cluster::ledger::Stage;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
-use crate::exec::calls::Peer;
 use crate::exec::parts::Parts;
 use crate::exec::pubsub;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::resp::RawReply;
+use crate::state::calls::Peer;
 
 /// Where decisions are published, on all nodes.
 const CHANNEL: &[u8] = b"__cluster__:rebalance";

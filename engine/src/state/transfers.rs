@@ -30,6 +30,9 @@ const IDLE_US: u64 = 10_000_000;
 /// Most bytes of a line in a reply; replies to RESTORE are short.
 const LINE_BYTES_MAX: usize = 1 << 16;
 
+/// The error if the connection to the target fails.
+pub(crate) const CANNOT_CONNECT: &[u8] = b"IOERR error or timeout connecting to the client";
+
 /// The arguments of MIGRATE.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MigrateOptions {
@@ -606,7 +609,7 @@ enum FailedStep {
 impl FailedStep {
     fn text(self) -> &'static [u8] {
         match self {
-            FailedStep::Connecting => super::CANNOT_CONNECT,
+            FailedStep::Connecting => CANNOT_CONNECT,
             FailedStep::Reading => b"IOERR error or timeout reading to target instance",
             FailedStep::Writing => b"IOERR error or timeout writing to target instance",
         }

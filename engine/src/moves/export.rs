@@ -7,18 +7,20 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::reports::{CANCELLED, Progress};
-use super::{Order, Step, is_primary, is_safe, journal_ledger, leads, note, records};
-use super::{waits_for_last_source, working};
+use super::{
+    Order, Step, is_primary, is_safe, journal_ledger, leads, note, records, waits_for_last_source,
+    working,
+};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
-use crate::exec::calls::Peer;
 use crate::exec::execute;
 use crate::exec::parts::Parts;
 use crate::exec::table::{flag, key};
 use crate::face::{ConnId, Now};
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::snapshot::slots::SlotCopy;
+use crate::state::calls::Peer;
 use crate::value::number::parse_i64;
 
 /// Bytes of keys in one batch: either side is busy with it for about a tenth of a millisecond. What clients have written

@@ -4,15 +4,17 @@ use alloc::string::String;
 
 use smallvec::SmallVec;
 
-use super::{Running, acl_check_cmd, check_command, debugging, rollback};
+use super::permit::{acl_check_cmd, check_command};
+use super::{Running, debugging, rollback};
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::execute::Request;
 use crate::exec::long::inner;
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler};
-use crate::exec::{execute, migrate, nested};
+use crate::exec::{execute, nested};
 use crate::journal::Audience;
+use crate::migrate;
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
 
 /// A script that cannot be suspended (such as one from our primary) is ended after so many slices.

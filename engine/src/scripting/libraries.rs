@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
-use super::parts::Parts;
 use crate::data::error::CommandError;
+use crate::exec::parts::Parts;
 use crate::face::LogLevel;
 use crate::resp::split_words;
 use crate::script::{Declared, Event, Job, Kind, Outcome, Vm};

@@ -13,8 +13,9 @@
 
 use alloc::vec::Vec;
 
-use super::reports;
-use super::{has_group, import, is_primary, is_safe, journal_ledger, leads, slots_of_rivals, trim};
+use super::{
+    has_group, import, is_primary, is_safe, journal_ledger, leads, reports, slots_of_rivals, trim,
+};
 use crate::client::Blocked;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
@@ -22,10 +23,10 @@ use crate::cluster::node::NodeId;
 use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
 use crate::exec::blocking;
-use crate::exec::calls::Peer;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{ConnId, LogLevel, Now};
 use crate::resp::RawReply;
+use crate::state::calls::Peer;
 
 /// For so long the slots of both sides wait for a replica that does not acknowledge `taken`, in microseconds.
 const REPLICA_WAIT_US: u64 = 1_000_000;
