@@ -10,19 +10,20 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::client::{Blocked, Session};
-use crate::cluster::slots::SlotSet;
 use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::evict;
-use crate::exec::execute::{self, Request};
+use crate::exec::execute::{self, Request, finish_reply};
 use crate::exec::parts::{Parts, Server, condition};
-use crate::face::{ConnId, LogLevel, Now};
-use crate::moves::{Caller, is_data_frozen};
+use crate::face::{LogLevel, Now};
+use crate::moves::is_data_frozen;
 use crate::rdb;
 use crate::resp::{RawReply, is_host, write_command};
 use crate::snapshot::dataset::{Limits, decode_value};
 use crate::snapshot::digest;
+use crate::state::caller::Caller;
 use crate::state::calls::{Greeting, Peer};
+use crate::state::key_import::KeyImport;
 use crate::store::ValueRef;
 use crate::value::number::parse_i64;
 
@@ -31,28 +32,6 @@ const COUNT: &[u8] = b"256";
 
 /// How much of a key's name an error shows.
 const SHOWN_KEY_BYTES: usize = 128;
-
-/// An import that runs.
-pub(crate) struct KeyImport {
-    caller: Caller,
-    call: ConnId,
-    session: Box<Session>,
-    replaces: bool,
-    /// This node's slots when it began.
-    slots: SlotSet,
-    /// The keys whose time to live and value were asked for, the last one first, and then the next SCAN, unless it is
-    /// over.
-    keys: Vec<Vec<u8>>,
-    scans: bool,
-    /// The time to live of the next key, once that is there.
-    ttl_ms: Option<i64>,
-    imported: u64,
-    /// How many keys were kept although the other server's differ, and the first of them.
-    conflicts: u64,
-    first_conflict: String,
-    /// When the server last answered, in monotonic microseconds.
-    heard_us: u64,
-}
 
 /// `CLUSTER IMPORT-FROM host port [DB db] [AUTH password | AUTH2 user password] [REPLACE]`, of Reprise.
 pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
@@ -138,7 +117,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
             }
             Ok(()) => {
                 parts.log(LogLevel::Notice, format!("{count} keys were imported"));
-                import.caller.acknowledge_writes(parts, count);
+                acknowledge_writes(parts, import.caller, count);
             }
             Err(why) => {
                 let text = format!("The import has stopped after {count} keys");
@@ -150,10 +129,26 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
     }
 }
 
+/// Answers with the number of keys that were written for it. As after any write, the reply may wait for the disk and
+/// for replicas, and so does a `WAIT` that follows.
+fn acknowledge_writes(parts: &mut Parts, caller: Caller, count: u64) {
+    let clients = &mut parts.sessions.clients;
+    if (clients.get(caller.conn)).is_some_and(|session| caller.waits_in(session))
+        && let Some(mut session) = clients.take(caller.conn)
+    {
+        let start = session.out.position();
+        session.out.int(count as i64);
+        session.last_offset = parts.keyspace.journal.end();
+        finish_reply(parts, &mut session, start);
+        parts.sessions.clients.put(session);
+        parts.unblock(caller.conn);
+    }
+}
+
 impl KeyImport {
     fn advance(&mut self, parts: &mut Parts, now: Now) -> Result<(), String> {
         const INVALID: &str = "the server's reply is not valid";
-        if !self.caller.is_connected(parts) {
+        if !self.caller.is_connected(&parts.sessions.clients) {
             return Err("its client has left".into());
         }
         // The keys of a slot that changes hands could be passed over by both of its owners.

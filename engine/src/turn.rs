@@ -19,12 +19,12 @@ use smallvec::SmallVec;
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::cluster::slot_of;
 use crate::engine::Engine;
-use crate::exec::client_memory;
 use crate::exec::execute;
 use crate::exec::execute::Request;
 use crate::exec::logs::{Ended, is_large};
 use crate::exec::long;
 use crate::exec::parts::{Parts, condition};
+use crate::exec::{client_memory, transaction};
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, ProtocolError, split_words};
 
@@ -354,7 +354,7 @@ impl<'a> Turn<'a> {
             waited: false,
         };
         let client = parts.sessions.clients.get(conn);
-        parts.logs.record(now, &parts.config, client, &ended);
+        ended.record(&mut parts.logs, now, &parts.config, client);
         parts.logs.add_waiting(&parts.config);
     }
 
@@ -578,7 +578,9 @@ impl<'a> Turn<'a> {
         };
         let reply_from = session.out.position();
         let processed = parts.stats.processed;
-        if transaction.step(parts, &mut session, now) && !transaction.needs_preparation() {
+        if transaction::step(&mut transaction, parts, &mut session, now)
+            && !transaction.needs_preparation()
+        {
             let replied = session.out.position().saturating_sub(reply_from);
             let (conn, write) = (transaction.conn, transaction.take_write());
             if write.is_some() || parts.suspended.delays_transaction() {
@@ -622,7 +624,7 @@ impl<'a> Turn<'a> {
         let ran = (!transaction.needs_preparation()).then_some(exec);
         match ran {
             Some(_) => execute::end_exec(parts, &mut session, now, *transaction),
-            None => transaction.postpone(parts, &mut session),
+            None => transaction::postpone(*transaction, parts, &mut session),
         }
         match at.filter(|_| !interrupted && !is_gone) {
             Some(at) => {

@@ -10,11 +10,11 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
-use crate::exec::requests::DeferredRequest;
 use crate::exec::table::category;
 use crate::exec::{execute, permission, revocation};
 use crate::face::LogLevel;
 use crate::resp::{Output, c_string, shown};
+use crate::state::requests::DeferredRequest;
 
 /// The most bits that ACL GENPASS accepts.
 const MAX_GENPASS_BITS: i64 = 4096;

@@ -13,9 +13,9 @@ use crate::data::waiting::timeout_milliseconds;
 use crate::exec::blocking;
 use crate::exec::describe::{LINE, write_line};
 use crate::exec::parts::Server;
-use crate::exec::requests::Pause;
 use crate::face::ConnId;
 use crate::resp::{c_string, is_plain_name};
+use crate::state::requests::Pause;
 
 /// All clients by ID, including the one that runs the command and the link to our primary.
 fn all_clients<'a>(s: &'a Server<'_>) -> Vec<&'a Session> {

@@ -20,8 +20,9 @@ use crate::data::waiting::timeout_milliseconds;
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, transaction};
-use crate::moves::{self, Caller, rebalance, slot_orders};
+use crate::moves::{self, rebalance, slot_orders};
 use crate::resp::Output;
+use crate::state::caller::Caller;
 use crate::value::number::parse_i64;
 use crate::{key_import, migrate};
 

@@ -18,9 +18,11 @@ use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server};
 use crate::exec::{execute, permission};
 use crate::face::Now;
-use crate::moves::reports::{Progress, Report};
-use crate::moves::{self, Caller, Order, import, rebalance};
+use crate::moves::{self, import, rebalance};
 use crate::resp::Output;
+use crate::state::caller::Caller;
+use crate::state::move_orders::Order;
+use crate::state::move_reports::{Progress, Report};
 use crate::value::number::parse_i64;
 
 fn is(word: &[u8], name: &str) -> bool {

@@ -14,9 +14,9 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::config_confirmation::waits_for_runtime;
 use crate::exec::parts::{Parts, Server, condition};
-use crate::exec::requests::{DeferredRequest, PendingConfigChange};
 use crate::exec::{evict, permission};
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
+use crate::state::requests::{DeferredRequest, PendingConfigChange};
 
 /// `CONFIG GET pattern [pattern …]`. <https://redis.io/commands/config-get/>
 pub(crate) fn get(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {

@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 use super::config::apply_changes;
 use crate::config::{Config, Directive, ReplicaOf};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::requests::PendingConfigChange;
 use crate::face::{Effect, LogLevel};
+use crate::state::requests::PendingConfigChange;
 
 /// Applies the directives in `names` with their values in `fresh`.
 pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str]) {

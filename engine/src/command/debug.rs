@@ -20,11 +20,11 @@ use crate::data::help::write_help;
 use crate::data::object;
 use crate::data::string::integer;
 use crate::exec::parts::{Server, condition};
-use crate::exec::requests::{DeferredRequest, ReloadSource};
 use crate::face::{Crash, Effect, LogLevel};
 use crate::resp::Output;
 use crate::snapshot::digest;
 use crate::snapshot::digest::Digest;
+use crate::state::requests::{DeferredRequest, ReloadSource};
 use crate::store::{Deadline, EntryRef, Object, Value, ValueRef};
 
 /// The largest QUICKLIST-PACKED-THRESHOLD.

@@ -19,8 +19,10 @@ mod config_reload;
 mod connection;
 mod debug;
 pub mod docs;
+mod hotkeys;
 mod info;
 mod introspection;
+pub mod latency;
 mod lolwut;
 pub(crate) mod memory;
 mod metrics;
@@ -35,6 +37,7 @@ mod rows;
 mod sentinel;
 #[cfg(test)]
 mod server_tests;
+pub mod slowlog;
 
 use alloc::string::String;
 
@@ -50,7 +53,7 @@ pub use crate::data::{access, effects, error, stats};
 pub use crate::exec::describe::{address, describe};
 use crate::exec::parts::Parts;
 pub use crate::exec::redact::redacted;
-pub use crate::exec::{evict, execute, gates, latency, nested, slowlog, table, transaction};
+pub use crate::exec::{evict, execute, gates, nested, table, transaction};
 use crate::face::Now;
 pub use crate::snapshot::{digest, examine};
 
@@ -58,7 +61,7 @@ pub use crate::snapshot::{digest, examine};
 pub mod context {
     pub use crate::data::context::{Data, Overdue, Text};
     pub use crate::exec::parts::{Parts, Server, condition};
-    pub use crate::exec::requests::{Pause, ReloadSource, ShutdownWish, Told, Wish};
+    pub use crate::state::requests::{Pause, ReloadSource, ShutdownWish, Told, Wish};
 }
 
 /// All commands, for parsing the configuration and ACL rules.

@@ -7,9 +7,9 @@ use crate::config::{ShutdownFlags, SlotHandover};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
 use crate::exec::parts::{Parts, Server, condition};
-use crate::exec::requests::DeferredRequest;
 use crate::face::LogLevel;
 use crate::moves::retirement;
+use crate::state::requests::DeferredRequest;
 
 const SAVING: CommandError = CommandError::fixed("ERR Background save already in progress");
 

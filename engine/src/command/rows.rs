@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 
 use super::{
     acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
-    connection, debug, info, introspection, lolwut, memory, module, persistence, replication,
+    connection, debug, hotkeys, info, introspection, latency, lolwut, memory, module, persistence,
+    replication, slowlog,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -22,7 +23,7 @@ use crate::exec::table::key::{
 use crate::exec::table::{
     Command, Index, at, commands, hidden, keyword, numbered, numbered_by, span, unknown,
 };
-use crate::exec::{hotkeys, latency, monitor, pubsub, slowlog, tracking, transaction};
+use crate::exec::{monitor, pubsub, tracking, transaction};
 use crate::migrate;
 use crate::scripting::{eval, function};
 use crate::snapshot::{dump, restore};

@@ -12,9 +12,9 @@ use crate::data::access;
 use crate::face::Now;
 use crate::rdb::{Event, ITEM_AUX, Plain};
 use crate::resp::user_data;
-use crate::scripting::libraries;
 use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
+use crate::state::libraries;
 use crate::store::{ItemMeta, Store};
 
 /// The cost of one part of a large collection, in items.

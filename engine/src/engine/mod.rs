@@ -44,20 +44,20 @@ use alloc::vec::Vec;
 use crate::client::{Clients, Session, alert};
 use crate::config::Config;
 use crate::data::stats::Stats;
-use crate::exec::evict::Pool;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::permission;
-use crate::exec::requests::DeferredRequest;
 use crate::exec::table::Index;
 use crate::face::{
     ConnId, Effect, Input, Listener, MemoryReport, Now, ProgramRequest, Refusal, ThreadsReport,
     TurnReport,
 };
-use crate::moves::Moves;
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::replication::{Filter, Replication};
 use crate::scripting;
+use crate::state::eviction::Pool;
+use crate::state::moves::Moves;
+use crate::state::requests::DeferredRequest;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;

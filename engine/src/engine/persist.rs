@@ -9,11 +9,11 @@ use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::requests::DeferredRequest;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
 use crate::rdb::Origin;
 use crate::replication::{Filter, RdbInfo, ReplId};
+use crate::state::requests::DeferredRequest;
 
 /// Digits of the run ID that are part of the names of temporary files, which tells them from another process's.
 const TOKEN_DIGITS: usize = 8;

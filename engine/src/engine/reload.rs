@@ -13,10 +13,10 @@ use core::mem;
 use super::Engine;
 use super::snapshot::Reader;
 use crate::exec::parts::condition;
-use crate::exec::requests::ReloadSource;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
 use crate::scripting::libraries;
+use crate::state::requests::ReloadSource;
 use crate::store::Store;
 
 /// A reload in progress.

@@ -6,10 +6,10 @@ use alloc::format;
 use super::Engine;
 use crate::client::Blocked;
 use crate::exec::parts::condition;
-use crate::exec::requests::ShutdownOptions;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::moves::retirement;
 use crate::persistence::FlushState;
+use crate::state::requests::ShutdownOptions;
 
 const NO_FIRST_BASE: &str = "Writing initial AOF, can't exit.";
 

@@ -54,7 +54,7 @@ impl Engine {
             .min();
         let replication = parts.replication.deadline();
         let cluster = parts.cluster.as_ref().map(|cluster| {
-            let at_once = parts.moves.can_continue(parts).then_some(0);
+            let at_once = crate::moves::can_continue(parts).then_some(0);
             let others = [at_once, parts.forwarding.deadline()].into_iter().flatten();
             others.fold(cluster.deadline(), u64::min)
         });

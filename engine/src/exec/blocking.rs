@@ -193,7 +193,7 @@ fn count(parts: &mut Parts, session: &mut Session, waiting: &Waiting, now: Now, 
         reply_bytes,
         waited: true,
     };
-    parts.logs.record(now, &parts.config, Some(session), &ended);
+    ended.record(&mut parts.logs, now, &parts.config, Some(session));
 }
 
 /// Ends the waiting of a session that is taken out, and whose reply begins at `start`.

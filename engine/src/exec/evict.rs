@@ -19,57 +19,8 @@ use super::parts::{Parts, condition};
 use crate::config::MaxmemoryPolicy;
 use crate::data::access;
 use crate::face::Now;
+pub use crate::state::eviction::Pool;
 use crate::store::Place;
-
-/// Most candidates in the pool.
-const POOL_MAX: usize = 16;
-
-/// The best candidates found so far. They may have been deleted or used since they were sampled.
-#[derive(Debug, Default)]
-pub struct Pool {
-    /// (score, database, key), the best candidate last.
-    candidates: Vec<(u64, usize, Vec<u8>)>,
-    /// The policy that the scores are for.
-    policy: Option<MaxmemoryPolicy>,
-    /// Where the search in the index of deadlines continues.
-    cursor: (u64, u64),
-    /// The database that the last random key came from.
-    next_db: usize,
-    /// `maxmemory` when room was last made, and the bytes that counted against it.
-    limit: u64,
-    used: u64,
-    /// Bytes that were waiting to be freed then.
-    garbage: usize,
-    /// No room could be made then.
-    was_exhausted: bool,
-    /// See [`Engine::refuse_room`](crate::Engine::refuse_room).
-    #[cfg(feature = "verify")]
-    pub(crate) refusals: u64,
-}
-
-#[cfg(feature = "verify")]
-impl Pool {
-    /// Whether the simulator makes some requests for room fail.
-    pub(super) fn has_refusals(&self) -> bool {
-        self.refusals != 0
-    }
-
-    fn refuses_next(&mut self) -> bool {
-        self.refusals = self.refusals.rotate_right(1);
-        self.refusals & 1 == 1
-    }
-}
-
-#[cfg(not(feature = "verify"))]
-impl Pool {
-    pub(super) fn has_refusals(&self) -> bool {
-        false
-    }
-
-    fn refuses_next(&mut self) -> bool {
-        false
-    }
-}
 
 /// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
 /// constant so that every release evicts the same keys when it plays a recording.
@@ -311,24 +262,6 @@ fn by_score(parts: &mut Parts, now: Now, policy: MaxmemoryPolicy) -> Option<(usi
         }
     }
     None
-}
-
-impl Pool {
-    fn offer(&mut self, score: u64, db: usize, key: &[u8]) {
-        let at = self.candidates.partition_point(|c| c.0 < score);
-        if self.candidates.len() == POOL_MAX {
-            if at == 0 {
-                return;
-            }
-            if self.candidates.iter().any(|c| c.1 == db && c.2 == key) {
-                return;
-            }
-            self.candidates.remove(0);
-            self.candidates.insert(at - 1, (score, db, key.to_vec()));
-        } else if !self.candidates.iter().any(|c| c.1 == db && c.2 == key) {
-            self.candidates.insert(at, (score, db, key.to_vec()));
-        }
-    }
 }
 
 #[cfg(test)]

@@ -6,7 +6,6 @@ use alloc::format;
 use super::gates::Verdict;
 use super::parts::{Parts, Server, condition};
 use super::table::{Command, DataHandler, Handler, flag};
-use super::transaction::Transaction;
 use super::{
     authors, blocking, gates, long, monitor, own_keys, propagated, pubsub, tracking, transaction,
 };
@@ -17,6 +16,7 @@ use crate::data::waiting::keep;
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
 use crate::resp::{Arg, shown};
+use crate::state::transaction::Transaction;
 use crate::{forward, scripting};
 
 /// A decoded request.
@@ -313,7 +313,7 @@ pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
     }
 }
 
-/// Whether the command is an EXEC whose transaction now begins to run step by step: see [`transaction::Transaction`].
+/// Whether the command is an EXEC whose transaction now begins to run step by step: see [`Transaction`].
 /// Transactions from a file or a link run at once, since their commands need not be timed.
 #[cold]
 fn begin_exec(
@@ -341,7 +341,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
         parts.stats.commands[number].micros += micros;
     }
     let command = parts.index.all()[number];
-    let word = ended.end(parts, session);
+    let word = transaction::end(ended, parts, session);
     super::demotion::after_transaction(parts, session, now);
     count(parts, session, number, 1);
     if !parts.sessions.monitors.is_empty() {

@@ -1,39 +1,15 @@
-//! Logs for operators, and what they remember of a command when it has ended.
+//! What the [logs for operators](Logs) remember of a command when it has ended.
 
-use alloc::boxed::Box;
+use alloc::vec::Vec;
 
 use super::describe::address;
-use super::hotkeys::Hotkeys;
-use super::latency::Latency;
 use super::redact::redacted;
-use super::slowlog::{Limits, SlowLog};
-use super::table::{Command, flag};
-use crate::acl;
+use super::table::{Command, flag, key};
 use crate::client::Session;
 use crate::config::Config;
 use crate::face::Now;
-
-/// Logs for operators.
-pub struct Logs {
-    /// SLOWLOG.
-    pub slow_log: SlowLog,
-    /// COMMANDLOG: large requests.
-    pub large_requests: SlowLog,
-    /// COMMANDLOG: requests with large replies.
-    pub large_replies: SlowLog,
-    /// LATENCY.
-    pub latency: Latency,
-    /// HOTKEYS, from its start until its result is dropped.
-    pub hotkeys: Option<Box<Hotkeys>>,
-    /// HOTKEYS counts commands now.
-    pub counts_keys: bool,
-    /// ACL LOG.
-    pub acl_log: acl::Log,
-    /// How recording goes.
-    pub(crate) recording: crate::face::RecordingReport,
-    /// When the certificates expire.
-    pub(crate) certificates: crate::CertificatesReport,
-}
+pub use crate::state::logs::Logs;
+use crate::state::slowlog::{Limits, SlowLog};
 
 /// A command that has ended, or was suspended.
 pub struct Ended<'a> {
@@ -51,61 +27,36 @@ pub struct Ended<'a> {
     pub waited: bool,
 }
 
-impl Logs {
-    /// Whether [`Logs::record`] has to be called for a command that took this long, if its request and reply are not
-    /// [large](is_large).
-    #[inline]
-    pub fn want(&self, config: &Config, micros: u64) -> bool {
-        micros >= self.wanted_from_us(config)
-    }
-
-    /// The shortest time that [`Logs::want`] accepts.
-    #[inline]
-    pub(crate) fn wanted_from_us(&self, config: &Config) -> u64 {
-        // (A negative limit is above any time as an unsigned number.)
-        let slow = config.slowlog_log_slower_than.cast_unsigned();
-        match config.latency_monitor_threshold {
-            _ if self.counts_keys => 0,
-            0 => slow,
-            spike_ms => slow.min(spike_ms.saturating_mul(1000)),
-        }
-    }
-
-    /// Adds a command to all logs that have to remember it.
+impl Ended<'_> {
+    /// Adds it to all logs that have to remember it.
     #[cold]
-    pub fn record(
-        &mut self,
-        now: Now,
-        config: &Config,
-        client: Option<&Session>,
-        ended: &Ended<'_>,
-    ) {
-        let command = ended.command;
-        if let Some(micros) = ended.micros {
-            if is_spike(config, micros) && !ended.waited {
+    pub fn record(&self, logs: &mut Logs, now: Now, config: &Config, client: Option<&Session>) {
+        let command = self.command;
+        if let Some(micros) = self.micros {
+            if is_spike(config, micros) && !self.waited {
                 let fast = command.flags & flag::FAST != 0;
                 let event = if fast { "fast-command" } else { "command" };
-                self.latency.add(now, event, micros / 1000);
+                logs.latency.add(now, event, micros / 1000);
             }
-            if let Some(hotkeys) = &mut self.hotkeys
-                && self.counts_keys
+            if let Some(hotkeys) = &mut logs.hotkeys
+                && logs.counts_keys
             {
-                let bytes = ended.request_bytes + ended.reply_bytes;
-                self.counts_keys = hotkeys.record(now, command, ended.words, micros, bytes);
+                let bytes = self.request_bytes + self.reply_bytes;
+                logs.counts_keys = hotkeys.record(now, &self.keys(), micros, bytes);
             }
         }
         if command.flags & flag::SKIP_SLOWLOG != 0 {
             return;
         }
-        let slow = ended.micros.filter(|micros| is_slow(config, *micros));
-        let request = Some(ended.request_bytes)
+        let slow = self.micros.filter(|micros| is_slow(config, *micros));
+        let request = Some(self.request_bytes)
             .filter(|bytes| exceeds(config.commandlog_request_larger_than, *bytes));
-        let reply = Some(ended.reply_bytes)
+        let reply = Some(self.reply_bytes)
             .filter(|bytes| exceeds(config.commandlog_reply_larger_than, *bytes));
         if slow.or(request).or(reply).is_none() {
             return;
         }
-        let words = redacted(command, ended.words);
+        let words = redacted(command, self.words);
         let peer = client.map(|session| address(&session.peer));
         let (peer, name) = (peer.unwrap_or_default(), client.map(|s| &s.name[..]));
         let add = |log: &mut SlowLog, value: Option<u64>, entries, later| {
@@ -129,19 +80,22 @@ impl Logs {
         let large_requests = config.commandlog_large_request_max_len;
         let large_replies = config.commandlog_large_reply_max_len;
         add(
-            &mut self.slow_log,
+            &mut logs.slow_log,
             slow,
             config.slowlog_max_len,
-            ended.waited,
+            self.waited,
         );
-        add(&mut self.large_requests, request, large_requests, false);
-        add(&mut self.large_replies, reply, large_replies, false);
+        add(&mut logs.large_requests, request, large_requests, false);
+        add(&mut logs.large_replies, reply, large_replies, false);
     }
 
-    /// Adds the commands to the slow log that had waited and ended during another one, after that.
-    pub fn add_waiting(&mut self, config: &Config) {
-        let max_len = usize::try_from(config.slowlog_max_len).unwrap_or(usize::MAX);
-        self.slow_log.add_waiting(max_len);
+    /// Its keys; none if its arguments are contradictory.
+    fn keys(&self) -> Vec<&[u8]> {
+        let (mut keys, words) = (Vec::new(), self.words);
+        let emit =
+            |at: usize, flags: u16| keys.extend((flags & key::NOT_KEY == 0).then_some(words[at]));
+        let found = self.command.each_key(words.len(), |i| words[i], emit);
+        found.map_or(Vec::new(), |()| keys)
     }
 }
 

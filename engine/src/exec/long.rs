@@ -17,26 +17,18 @@ pub(crate) mod interleaving;
 mod tests;
 
 use alloc::boxed::Box;
-use alloc::collections::VecDeque;
-use alloc::rc::Rc;
-use alloc::vec::Vec;
 use core::mem;
-
-use bytes::Bytes;
 
 use super::execute::{self, Request};
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
-use crate::client::tracking::Notice;
 use crate::client::{Blocked, Session, alert, limits};
-use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::data::long::{Product, Views, Work};
-use crate::data::lookups::Lookups;
 use crate::data::pace;
-use crate::data::waiting::keep;
 use crate::face::{ConnId, Now};
-use crate::resp::{Arg, Output, Partial};
+use crate::resp::{Output, Partial};
+use crate::state::long::{Call, KeptRequest, PartOf, Sources, abandon};
 use crate::store::Store;
 
 /// So many commands take turns, and the others wait: each has an incomplete result in memory.
@@ -45,154 +37,6 @@ const AT_A_TIME: usize = 4;
 /// A turn has one step, and one more for each so many requests that it has executed, up to [`MOST_STEPS`].
 const REQUESTS_PER_STEP: u64 = 32;
 const MOST_STEPS: u64 = 8;
-
-/// The commands that go on in steps.
-#[derive(Default)]
-pub(crate) struct LongCommands {
-    /// The first has the next step.
-    queue: VecDeque<(Call, Work)>,
-    /// The command of the last step, until the time of that is known; without work if it has ended.
-    stepped: Option<(Call, Option<Work>)>,
-    sources: Option<Sources>,
-    /// The result of an [`inner`] write, until its command is executed again.
-    prepared: Option<Box<inner::Prepared>>,
-}
-
-/// What the write that is being prepared reads.
-struct Sources {
-    db: usize,
-    /// Sorted.
-    keys: Vec<Box<[u8]>>,
-    others: Option<Rc<Lookups>>,
-}
-
-/// A command with its arguments.
-#[derive(Clone)]
-pub(crate) struct KeptRequest {
-    number: usize,
-    bytes: Bytes,
-    args: Box<[Arg]>,
-}
-
-impl KeptRequest {
-    pub fn new(number: usize, words: &[&[u8]]) -> KeptRequest {
-        let (bytes, args) = keep(words);
-        KeptRequest {
-            number,
-            bytes: bytes.into(),
-            args,
-        }
-    }
-
-    fn words(&self) -> Vec<&[u8]> {
-        self.args.iter().map(|a| a.of(&self.bytes)).collect()
-    }
-}
-
-/// What a long command is a part of.
-enum PartOf {
-    /// Nothing: it is a client's request.
-    Nothing,
-    /// The reply of EXEC, which goes on with these replies, and then with the next long reads.
-    Reply(Output, VecDeque<(Call, Work)>),
-    /// This EXEC or script, which is executed again when the write is prepared.
-    Request(KeptRequest),
-    /// The primary's stream, which waits.
-    Stream,
-    /// The suspended transaction or script, which goes on even if its client leaves.
-    Suspended,
-}
-
-/// A long command, and what it has taken so far.
-struct Call {
-    conn: ConnId,
-    request: KeptRequest,
-    part_of: PartOf,
-    /// The slot of its keys, if it has any.
-    slot: Option<u16>,
-    /// The time of all its steps, and of the longest.
-    micros: u64,
-    longest_us: u64,
-    reply_bytes: u64,
-    /// Invalidations that have to follow its reply.
-    notices: VecDeque<Notice>,
-}
-
-impl Call {
-    fn new(conn: ConnId, request: KeptRequest, work: &Work, part_of: PartOf) -> Call {
-        let first_key = match work {
-            Work::Reply(views, _) | Work::Build(views, _) => views.keys.first(),
-            Work::Keys(_) | Work::Wait => None,
-        };
-        Call {
-            conn,
-            request,
-            part_of,
-            slot: first_key.map(|key| slot_of(key)),
-            micros: 0,
-            longest_us: 0,
-            reply_bytes: 0,
-            notices: VecDeque::new(),
-        }
-    }
-
-    /// The client that is [blocked for it](Blocked::Steps), or the link to the primary.
-    fn waiting(&self) -> Option<ConnId> {
-        (!matches!(self.part_of, PartOf::Suspended)).then_some(self.conn)
-    }
-
-    fn add_time(&mut self, micros: u64) {
-        self.micros += micros;
-        self.longest_us = self.longest_us.max(micros);
-    }
-
-    fn is_of_primary(&self) -> bool {
-        matches!(self.part_of, PartOf::Stream)
-    }
-}
-
-impl LongCommands {
-    /// Whether no command is under way.
-    #[inline]
-    pub fn is_empty(&self) -> bool {
-        self.queue.is_empty()
-    }
-
-    /// Whether a write is being prepared.
-    pub fn is_preparing(&self) -> bool {
-        self.sources.is_some()
-    }
-
-    /// Whether the primary's stream waits for the write that is being prepared.
-    pub fn holds_stream(&self) -> bool {
-        self.is_preparing() && self.queue.iter().any(|(call, _)| call.is_of_primary())
-    }
-
-    /// Whether the write that is being prepared reads this key; `None`: in any database.
-    pub fn is_locked(&self, db: Option<usize>, key: &[u8]) -> bool {
-        self.sources.as_ref().is_some_and(|sources| {
-            db.is_none_or(|db| db == sources.db)
-                && (sources.keys.binary_search_by(|k| (**k).cmp(key)).is_ok()
-                    || sources
-                        .others
-                        .as_ref()
-                        .is_some_and(|others| others.may_ask_for(key)))
-        })
-    }
-
-    /// Keeps an invalidation for a client until its command has ended; returns it if the client has none here.
-    pub fn postpone(&mut self, conn: ConnId, notice: Notice) -> Option<Notice> {
-        match self
-            .queue
-            .iter_mut()
-            .find(|(call, _)| call.waiting() == Some(conn))
-        {
-            Some((call, _)) => call.notices.push_back(notice),
-            None => return Some(notice),
-        }
-        None
-    }
-}
 
 /// How many steps a turn has that has executed so many requests.
 pub(crate) fn steps_after(requests: u64) -> u64 {
@@ -379,7 +223,7 @@ pub(crate) fn count_time(parts: &mut Parts, now: Now, micros: u64) {
             waited: true,
         };
         let client = parts.sessions.clients.get(call.conn);
-        parts.logs.record(now, &parts.config, client, &ended);
+        ended.record(&mut parts.logs, now, &parts.config, client);
         parts.logs.add_waiting(&parts.config);
     }
 }
@@ -510,22 +354,6 @@ fn go_on(parts: &mut Parts, now: Now, call: &mut Call, mut session: Box<Session>
     let tracking = &mut parts.keyspace.watches.tracking;
     call.notices.append(&mut tracking.take_due());
     tracking.put_back(mem::take(&mut call.notices));
-}
-
-fn abandon(store: &mut Store, work: Work) {
-    // A task is dropped first: it has clones of the views.
-    match work {
-        Work::Keys(id) => store.cancel_listing(id),
-        Work::Wait => {}
-        Work::Reply(views, task) => {
-            drop(task);
-            views.release(store);
-        }
-        Work::Build(views, task) => {
-            drop(task);
-            views.release(store);
-        }
-    }
 }
 
 /// Gives up the command of a connection that has ended.

@@ -16,14 +16,12 @@ pub mod evict;
 pub mod execute;
 pub(crate) mod field_upkeep;
 pub mod gates;
-pub(crate) mod hotkeys;
 pub(crate) mod http;
 mod invariants;
 #[cfg(test)]
 mod key_tests;
 #[cfg(test)]
 mod known_tests;
-pub mod latency;
 mod locks;
 pub(crate) mod login;
 pub mod logs;
@@ -39,14 +37,11 @@ pub(crate) mod pubsub;
 mod pubsub_tests;
 pub mod redact;
 pub(crate) mod redirect;
-pub mod requests;
 pub(crate) mod revocation;
 #[cfg(test)]
 mod revocation_tests;
 pub(crate) mod selection;
 pub(crate) mod slot_keys;
-pub mod slowlog;
-pub mod suspended;
 pub mod table;
 pub(crate) mod tracking;
 #[cfg(test)]
@@ -56,12 +51,12 @@ pub(crate) mod used_keys;
 
 // Released paths of what has moved.
 #[doc(hidden)]
-pub use crate::state::calls;
+pub use crate::state::{calls, latency, requests, slowlog, suspended};
 #[doc(hidden)]
 pub mod forward {
-    pub use crate::forward::Forwarding;
+    pub use crate::state::forwarding::Forwarding;
 }
 #[doc(hidden)]
 pub mod moves {
-    pub use crate::moves::Moves;
+    pub use crate::state::moves::Moves;
 }

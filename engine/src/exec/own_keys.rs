@@ -3,9 +3,6 @@
 //! A replica does not expire keys: it waits for its primary's DEL. For keys that only exist on the replica none will
 //! come. So these keys are tracked, and the replica deletes them itself when they expire.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::rc::Rc;
-
 use super::execute::Request;
 use super::parts::{Parts, condition};
 use super::table::Command;
@@ -13,53 +10,6 @@ use crate::changes::Cause;
 use crate::client::{Session, alert};
 use crate::config::NotifyEvents;
 use crate::face::{LogLevel, Now};
-
-/// The tracked keys, by name and by deadline. See the module's documentation.
-#[derive(Debug, Default)]
-pub struct OwnKeys {
-    deadlines: BTreeMap<(usize, Rc<[u8]>), u64>,
-    by_time: BTreeSet<(u64, usize, Rc<[u8]>)>,
-    /// The data has writes, with a TTL or without, that are not in the primary's stream.
-    has_writes: bool,
-}
-
-impl OwnKeys {
-    /// The number of tracked keys.
-    pub fn len(&self) -> usize {
-        self.deadlines.len()
-    }
-
-    /// Whether no key is tracked.
-    pub fn is_empty(&self) -> bool {
-        self.deadlines.is_empty()
-    }
-
-    /// Forgets all keys.
-    pub fn clear(&mut self) {
-        *self = OwnKeys::default();
-    }
-
-    /// Sets the deadline of a key (in Unix milliseconds); `None` if it has none any more.
-    fn set(&mut self, db: usize, name: &[u8], deadline: Option<u64>) {
-        let name: Rc<[u8]> = name.into();
-        let old = match deadline {
-            Some(at) => self.deadlines.insert((db, Rc::clone(&name)), at),
-            None => self.deadlines.remove(&(db, Rc::clone(&name))),
-        };
-        if let Some(old) = old {
-            self.by_time.remove(&(old, db, Rc::clone(&name)));
-        }
-        if let Some(at) = deadline {
-            self.by_time.insert((at, db, name));
-        }
-    }
-
-    /// The key that expires first, if its deadline is before `now_ms`.
-    fn due(&self, now_ms: u64) -> Option<(usize, Rc<[u8]>)> {
-        let (at, db, name) = self.by_time.first()?;
-        (*at < now_ms).then(|| (*db, Rc::clone(name)))
-    }
-}
 
 /// After a write on a replica: records which of the command's keys have a deadline.
 #[cold]

@@ -1,18 +1,13 @@
 //! The engine's state, as commands on the server and the executor see it.
 
 pub use super::conditions::condition;
-pub use super::logs::Logs;
-pub use super::suspended::Suspended;
 use crate::data::keyspace::Keyspace;
+pub use crate::state::logs::Logs;
+pub use crate::state::suspended::Suspended;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::evict::Pool;
-use super::long::LongCommands;
-use super::nested::Nested;
-use super::own_keys::OwnKeys;
-use super::requests::{DeferredRequest, Pause, PendingConfigChange};
 use super::table::{Index, flag};
 use crate::acl::Acl;
 use crate::client::{Blocked, Channels, Clients, Session, Waiting, alert};
@@ -21,15 +16,20 @@ use crate::config::{Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
 use crate::data::stats::Stats;
 use crate::face::{ConnId, Effect, LogLevel, MemoryReport, Now, ThreadsReport};
-use crate::forward::Forwarding;
-use crate::key_import::KeyImport;
-use crate::moves::Moves;
 use crate::persistence::Persistence;
 use crate::replication::Replication;
 use crate::resp::Output;
-use crate::scripting::Scripts;
 use crate::sentinel::Sentinel;
 use crate::state::calls::Calls;
+use crate::state::eviction::Pool;
+use crate::state::forwarding::Forwarding;
+use crate::state::key_import::KeyImport;
+use crate::state::long::LongCommands;
+use crate::state::moves::Moves;
+use crate::state::nested::Nested;
+use crate::state::own_keys::OwnKeys;
+use crate::state::requests::{DeferredRequest, Pause, PendingConfigChange};
+use crate::state::scripts::Scripts;
 
 /// The whole state of the engine, divided by subject.
 pub struct Parts {
@@ -59,7 +59,7 @@ pub struct Parts {
     pub pool: Pool,
     /// Scripts and functions.
     pub scripts: Scripts,
-    /// On a writable replica: its own keys with a TTL, see [`super::own_keys`].
+    /// On a writable replica: its own keys with a TTL, see [`crate::exec::own_keys`].
     pub own_keys: OwnKeys,
     /// What goes on after the turn in which it began.
     pub suspended: Suspended,
@@ -80,7 +80,7 @@ pub struct Parts {
     /// The connections of these three to other servers.
     pub calls: Calls,
     /// What is kept for memcached's clients.
-    pub(crate) memcached: crate::memcached_commands::State,
+    pub(crate) memcached: crate::state::memcached::State,
     /// The state of a sentinel; `None` for a data server.
     pub sentinel: Option<Box<Sentinel>>,
     /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.

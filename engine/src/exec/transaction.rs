@@ -6,18 +6,19 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::execute::Request;
-use super::long::KeptRequest;
-use super::long::inner::{self, Begun};
+use super::long::inner;
 use super::parts::{Parts, Server};
 use super::table::{Command, Handler, flag};
 use super::{evict, execute, permission, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
-use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
-use crate::face::{ConnId, Now};
+use crate::face::Now;
 use crate::migrate;
+use crate::state::long::{Begun, KeptRequest};
+use crate::state::transaction::Admission;
+pub use crate::state::transaction::Transaction;
 
 /// `MULTI`. <https://redis.io/commands/multi/>
 pub(crate) fn multi(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -40,131 +41,57 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// A transaction is refused as a whole or not at all. So its scripts go by the state in which EXEC was admitted.
-#[derive(Debug, Default)]
-pub(crate) struct Admission {
-    /// The data did not fit into `maxmemory`, and nothing could be evicted.
-    pub lacks_room: bool,
-    /// It was allowed to write: it has a write among its commands, or one of its scripts has written.
-    pub writes: bool,
-    /// It may change the server's state itself, as with REPLICAOF. As in Redis, its scripts see that.
-    pub administers: bool,
-    /// The slots that this node had for itself; `None` as long as the cluster cannot have changed.
-    pub slots: Option<SlotSet>,
+/// Executes the next command, unless it has to wait first (see [`migrate::begin_nested`]). False if there is none
+/// left.
+pub(crate) fn step(
+    transaction: &mut Transaction,
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+) -> bool {
+    let Some(queued) = transaction.multi.queue.get(transaction.next) else {
+        return false;
+    };
+    parts.scripts.step_us = Some(now.mono_us);
+    let allowed = Allowed {
+        reads: transaction.is_plain,
+        writes: transaction.is_plain,
+    };
+    match execute_queued(parts, session, transaction.since, queued, allowed) {
+        Executed::Wholly => transaction.next += 1,
+        Executed::NotYet => {}
+        Executed::InPart(write) if write.is_write() => transaction.write = Some(write),
+        Executed::InPart(read) => {
+            transaction.reads.push((session.out.position(), read));
+            transaction.next += 1;
+        }
+    }
+    transaction.can_be_repeated &= transaction.write.is_some() || can_be_repeated(parts, queued);
+    parts.scripts.step_us = None;
+    true
 }
 
-/// A transaction in progress. Each of its commands gets a step of its own, so that its time can be measured.
-#[derive(Debug)]
-pub struct Transaction {
-    /// The client's connection.
-    pub conn: ConnId,
-    /// When EXEC came; the commands see this time.
-    pub since: Now,
-    /// The number of the EXEC command.
-    pub exec: usize,
-    /// Where the reply begins in the client's output.
-    pub start: u64,
-    /// One of its scripts was suspended, or it had to wait for MIGRATE or a long write.
-    pub interrupted: bool,
-    /// The session, if its connection was closed meanwhile: the transaction is completed nevertheless.
-    pub gone: Option<Box<Session>>,
-    word: SmallVec<[u8; 8]>,
-    multi: Box<Multi>,
-    next: usize,
-    /// The database that was selected when it began.
-    db: usize,
-    /// Its commands may go on in steps.
-    is_plain: bool,
-    /// It could be given up and run again, and nobody would see a difference.
-    can_be_repeated: bool,
-    /// Its long reads, and where their replies belong in the client's output.
-    reads: Vec<(u64, Box<Begun>)>,
-    /// Its next write, if that has to be prepared.
-    write: Option<Box<Begun>>,
+/// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
+pub(crate) fn postpone(transaction: Transaction, parts: &mut Parts, session: &mut Session) {
+    (transaction.reads.into_iter()).for_each(|(_, read)| read.abandon(&mut parts.keyspace.store));
+    session.out.truncate(transaction.start);
+    take_back(parts, session, transaction.multi, transaction.db);
+    if let Some(write) = transaction.write {
+        let request = KeptRequest::new(transaction.exec, &[&transaction.word]);
+        inner::prepare(parts, session, request, *write);
+    }
 }
 
-impl Transaction {
-    /// The last command that was executed.
-    pub fn last(&self) -> Option<&Queued> {
-        self.multi.queue.get(self.next.checked_sub(1)?)
+/// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
+/// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
+pub(crate) fn end(transaction: Transaction, parts: &mut Parts, session: &mut Session) -> Box<[u8]> {
+    commit(parts, session);
+    if !transaction.reads.is_empty() {
+        inner::reply_later(parts, session, transaction.reads.into_iter());
     }
-
-    /// Whether the reply of the last command is still to be written.
-    pub(crate) fn last_goes_on(&self, session: &Session) -> bool {
-        (self.reads.last()).is_some_and(|(position, _)| *position == session.out.position())
-    }
-
-    /// Whether it has to be [postponed](Transaction::postpone).
-    pub(crate) fn needs_preparation(&self) -> bool {
-        self.write.is_some() && self.can_be_repeated
-    }
-
-    /// The write for which it has to [let others pass](super::long::interleaving), if it need not be postponed.
-    pub(crate) fn take_write(&mut self) -> Option<Box<Begun>> {
-        self.write.take()
-    }
-
-    /// Whether it has only commands on data, scripts and messages. Only then it still has its watches.
-    pub(crate) fn is_plain(&self) -> bool {
-        self.is_plain
-    }
-
-    /// Its commands, and whether each has been executed.
-    pub(crate) fn commands(&self) -> impl ExactSizeIterator<Item = (&Queued, bool)> {
-        self.multi
-            .queue
-            .iter()
-            .enumerate()
-            .map(|(at, queued)| (queued, at < self.next))
-    }
-
-    /// Executes the next command, unless it has to wait first (see [`migrate::begin_nested`]). False if there is none
-    /// left.
-    pub fn step(&mut self, parts: &mut Parts, session: &mut Session, now: Now) -> bool {
-        let Some(queued) = self.multi.queue.get(self.next) else {
-            return false;
-        };
-        parts.scripts.step_us = Some(now.mono_us);
-        let allowed = Allowed {
-            reads: self.is_plain,
-            writes: self.is_plain,
-        };
-        match execute_queued(parts, session, self.since, queued, allowed) {
-            Executed::Wholly => self.next += 1,
-            Executed::NotYet => {}
-            Executed::InPart(write) if write.is_write() => self.write = Some(write),
-            Executed::InPart(read) => {
-                self.reads.push((session.out.position(), read));
-                self.next += 1;
-            }
-        }
-        self.can_be_repeated &= self.write.is_some() || can_be_repeated(parts, queued);
-        parts.scripts.step_us = None;
-        true
-    }
-
-    /// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
-    pub(crate) fn postpone(self, parts: &mut Parts, session: &mut Session) {
-        (self.reads.into_iter()).for_each(|(_, read)| read.abandon(parts));
-        session.out.truncate(self.start);
-        take_back(parts, session, self.multi, self.db);
-        if let Some(write) = self.write {
-            let request = KeptRequest::new(self.exec, &[&self.word]);
-            inner::prepare(parts, session, request, *write);
-        }
-    }
-
-    /// Commits the transaction after its last command ([`execute::end_exec`] counts EXEC itself). Returns the word
-    /// EXEC as the client wrote it, for MONITOR; empty if there are no monitors.
-    pub fn end(self, parts: &mut Parts, session: &mut Session) -> Box<[u8]> {
-        commit(parts, session);
-        if !self.reads.is_empty() {
-            inner::reply_later(parts, session, self.reads.into_iter());
-        }
-        match parts.sessions.monitors.is_empty() {
-            true => Box::default(),
-            false => self.word.as_slice().into(),
-        }
+    match parts.sessions.monitors.is_empty() {
+        true => Box::default(),
+        false => transaction.word.as_slice().into(),
     }
 }
 

@@ -1,17 +1,13 @@
 //! `cluster-forward`: a command on keys of other nodes is sent there, and their reply is passed on to the client.
 //!
 //! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
-//! parts for one node on one connection (`pool`), and again in the next round if that node redirects or cannot serve
+//! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
 
-mod cursors;
 mod plan;
-mod pool;
 mod request;
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
-use alloc::vec::Vec;
 
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::CommandError;
@@ -19,68 +15,11 @@ use crate::exec::execute;
 use crate::exec::parts::Parts;
 use crate::exec::table::Command;
 use crate::face::{ConnId, Now};
+use crate::state::forwarding::Request;
 pub(crate) use plan::{is_for_all_shards, is_possible, not_in_transaction};
-use pool::{Lease, Pool};
-use request::Request;
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
-
-/// All forwarded commands.
-#[derive(Default)]
-pub struct Forwarding {
-    /// By the client's connection.
-    requests: BTreeMap<ConnId, Request>,
-    /// Clients whose requests have yet to be sent.
-    new: Vec<ConnId>,
-    /// The client for which each connection to a node works.
-    owners: BTreeMap<ConnId, ConnId>,
-    /// Clients that watch keys on other nodes.
-    watches: BTreeMap<ConnId, Watch>,
-    pool: Pool,
-    cursors: cursors::Cursors,
-    /// When requests are next looked at, in monotonic microseconds.
-    next_us: u64,
-    /// Some request waits for its next round.
-    has_retries: bool,
-    /// Commands that were forwarded, and rounds after the first.
-    pub(crate) commands: u64,
-    pub(crate) retries: u64,
-}
-
-/// Keys that a client watches on another node.
-struct Watch {
-    slot: u16,
-    /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
-    lease: Option<Lease>,
-}
-
-impl Forwarding {
-    /// Whether a client watches keys on another node.
-    pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
-        self.watches.contains_key(&conn)
-    }
-
-    /// When [`advance`] is due, if that is before the cluster's timer.
-    pub(crate) fn deadline(&self) -> Option<u64> {
-        self.has_retries.then_some(self.next_us)
-    }
-
-    /// Checks that each connection that works for a client has a request that will release it.
-    pub(crate) fn invariants(&self) {
-        for (call, client) in &self.owners {
-            let mut calls = self
-                .requests
-                .get(client)
-                .into_iter()
-                .flat_map(Request::calls);
-            assert!(
-                calls.any(|own| own == *call),
-                "a forwarded command has left a connection behind"
-            );
-        }
-    }
-}
 
 /// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
 /// cache, which other nodes would not invalidate.

@@ -7,7 +7,6 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::client::{Multi, Session};
-use crate::cluster::node::NodeId;
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
@@ -15,44 +14,7 @@ use crate::exec::redirect::CROSS_SLOT;
 use crate::exec::table::{Command, category, flag};
 use crate::resp::{RawReply, write_command, write_word};
 use crate::script;
-
-/// Who has to execute a part.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Target {
-    /// The owner of a slot.
-    Slot(u16),
-    /// This primary, or its successor.
-    Shard(NodeId),
-}
-
-/// Commands for one node, of which the last one has the reply.
-#[derive(Clone, Debug)]
-pub(super) struct Part {
-    pub target: Target,
-    pub commands: Bytes,
-    pub count: usize,
-    /// In a transaction: how many commands have keys.
-    pub with_keys: usize,
-    /// What to send instead if the node lacks a script.
-    pub with_script: Option<Bytes>,
-}
-
-/// How the replies of the parts become the client's.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Merge {
-    /// There is one, or all are the same.
-    Same,
-    Sum,
-    Concatenate,
-    /// Each is an array, whose elements belong at these positions.
-    Gather(Vec<Vec<usize>>),
-    /// It is CLUSTERSCAN's, for a SCAN.
-    Scan,
-    /// It is WATCH's: the connection is kept for the transaction.
-    Watch,
-    /// The transaction fails without being sent, since a watched key has moved.
-    Abort,
-}
+use crate::state::forwarding::{Merge, Part, Target};
 
 #[derive(Clone, Debug)]
 pub(super) struct Plan {

@@ -6,9 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::Watch;
-use super::plan::{self, Merge, Part, Plan, Target};
-use super::pool::{self, Identity, Lease};
+use super::plan::{self, Plan};
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
@@ -16,6 +14,8 @@ use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
 use crate::resp::RawReply;
 use crate::state::calls::{Ended, Peer};
+use crate::state::forwarding::{Leg, Merge, Request, State, Target, Watch};
+use crate::state::forwarding_pool::{Identity, Lease};
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
 const QUICK_ROUNDS: u32 = 3;
@@ -44,61 +44,12 @@ const PASSING: [&[u8]; 6] = [
 const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
 
-pub(super) struct Request {
-    states: Vec<State>,
-    merge: Merge,
-    writes: bool,
-    blocks: bool,
-    identity: Identity,
-    /// The connections of this round.
-    legs: Vec<Leg>,
-    rounds: u32,
-    /// In how many earlier rounds a node has held the command, and whether in this one.
-    holds: u32,
-    is_held: bool,
-    /// How many more rounds may follow at once; none after a reply that names no other node.
-    quick_rounds: u32,
-    /// How long the next pause is, in microseconds.
-    pause_us: u64,
-    /// When this round began, when the next one does if this one is over, and when the client gets an error (monotonic
-    /// microseconds).
-    sent_us: u64,
-    next_us: Option<u64>,
-    deadline_us: u64,
-    /// The connection on which the client has watched keys, until it is used.
-    watch: Option<Lease>,
-    /// The command depends on that connection.
-    is_watched: bool,
-    /// Why the last round has not been enough.
-    obstacle: String,
-}
-
-/// A part, and how far it has got.
-struct State {
-    part: Part,
-    /// Where it was redirected to, and whether by ASK.
-    redirect: Option<(NodeId, bool)>,
-    reply: Option<Bytes>,
-}
-
-/// The parts that were sent to one node.
-struct Leg {
-    lease: Lease,
-    node: NodeId,
-    /// Each part with the number of replies that it still lacks.
-    waiting: VecDeque<(usize, usize)>,
-    /// An error that the first of these parts has got before its last reply.
-    early_error: Option<Bytes>,
-    /// How many of that part's commands the node has answered with ASK.
-    asks: usize,
-}
-
 fn error(text: &str) -> Bytes {
     format!("-{}\r\n", crate::resp::one_line(text)).into()
 }
 
 impl Request {
-    pub fn new(
+    pub(super) fn new(
         parts: &Parts,
         session: &Session,
         now: Now,
@@ -115,7 +66,7 @@ impl Request {
             merge: plan.merge,
             writes: plan.writes,
             blocks: plan.blocks,
-            identity: Identity::of(parts, session),
+            identity: Identity::of(&parts.acl, session),
             legs: Vec::new(),
             rounds: 0,
             holds: 0,
@@ -132,17 +83,12 @@ impl Request {
     }
 
     /// When its pause ends, if it has one.
-    pub fn retry_us(&self) -> Option<u64> {
+    pub(super) fn retry_us(&self) -> Option<u64> {
         self.next_us
     }
 
-    /// The connections on which it waits for replies.
-    pub fn calls(&self) -> impl Iterator<Item = ConnId> {
-        self.legs.iter().map(|leg| leg.lease.call)
-    }
-
     /// Closes its connections.
-    pub fn abandon(self, parts: &mut Parts) {
+    pub(super) fn abandon(self, parts: &mut Parts) {
         let leases = self.legs.into_iter().map(|leg| leg.lease);
         for lease in leases.chain(self.watch) {
             parts.forwarding.owners.remove(&lease.call);
@@ -151,7 +97,7 @@ impl Request {
     }
 
     /// Does what can be done now; returns the client's reply in the end.
-    pub fn advance(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
+    pub(super) fn advance(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
         let reply = self.advance_parts(parts, now, client)?;
         Some(match RawReply(&reply).error() {
             // On its own, a refusal would say that nothing has changed.
@@ -302,7 +248,12 @@ impl Request {
             let lease = match self.watch.take_if(is_usable) {
                 Some(lease) => lease,
                 None if self.is_watched => return,
-                None => pool::lease(parts, peer, &self.identity),
+                None => (parts.forwarding.pool).lease(
+                    &mut parts.calls,
+                    &parts.config,
+                    peer,
+                    &self.identity,
+                ),
             };
             let mut waiting = VecDeque::new();
             for index in indexes {

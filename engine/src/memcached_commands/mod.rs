@@ -19,7 +19,7 @@ use alloc::string::String;
 
 use crate::client::{Blocked, Session, alert};
 use crate::data::context::Data;
-use crate::data::item::{Unchanged, Versions};
+use crate::data::item::Unchanged;
 use crate::exec::execute::{self, Request as Command};
 use crate::exec::gates::{self, Verdict};
 use crate::exec::parts::{Parts, condition};
@@ -27,16 +27,6 @@ use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
 use crate::value::number::ItoaBuffer;
-
-/// What the server keeps for memcached's clients.
-#[derive(Debug, Default)]
-pub(crate) struct State {
-    versions: Versions,
-    /// When a `flush_all` with a time is due, in Unix milliseconds.
-    flush_at_ms: Option<u64>,
-    /// A request waits for the files to be loaded, or for its client to read.
-    has_waiting: bool,
-}
 
 /// For so long after the start requests wait for the files instead of failing, in microseconds: memcached's clients
 /// expect a server that listens to serve.

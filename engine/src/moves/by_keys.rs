@@ -8,12 +8,15 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::reports::{CANCELLED, Progress};
-use super::{Order, Step, note};
+use super::reports::CANCELLED;
+use super::{Step, note};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
 use crate::resp::{RawReply, write_command};
 use crate::state::calls::Peer;
+use crate::state::move_orders::Order;
+use crate::state::move_reports::Progress;
+use crate::state::moves::{ByKeys, Round};
 
 /// Slots that are open at the same time.
 const SLOTS_AT_ONCE: usize = 32;
@@ -21,33 +24,14 @@ const SLOTS_AT_ONCE: usize = 32;
 /// Keys in one MIGRATE, during which a Redis serves nobody.
 const KEYS_AT_ONCE: &[u8] = b"100";
 
-/// The commands that were sent last, one for each open slot.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Round {
-    Importing,
-    Migrating,
-    Listing,
-    Moving,
-    TellingTarget,
-    TellingSource,
-}
-
-pub(super) struct ByKeys {
-    source: ConnId,
-    target: ConnId,
-    target_address: Peer,
-    /// The slots that have not moved yet, the last one first.
-    left: Vec<u16>,
-    open: Vec<u16>,
-    round: Round,
-    expected: usize,
-    replies: Vec<Bytes>,
-    /// When the round began or last got a reply, in monotonic microseconds.
-    heard_us: u64,
-}
-
 impl ByKeys {
-    pub fn begin(parts: &mut Parts, now: Now, order: &Order, source: Peer, target: Peer) -> ByKeys {
+    pub(super) fn begin(
+        parts: &mut Parts,
+        now: Now,
+        order: &Order,
+        source: Peer,
+        target: Peer,
+    ) -> ByKeys {
         let mut left: Vec<u16> = order.slots.iter().collect();
         left.reverse();
         let mut by_keys = ByKeys {
@@ -72,7 +56,7 @@ impl ByKeys {
         }
     }
 
-    pub fn advance(
+    pub(super) fn advance(
         &mut self,
         parts: &mut Parts,
         now: Now,
@@ -208,7 +192,7 @@ impl ByKeys {
         }
     }
 
-    pub fn end(self, parts: &mut Parts) {
+    pub(super) fn end(self, parts: &mut Parts) {
         parts.calls.close(self.source);
         parts.calls.close(self.target);
     }

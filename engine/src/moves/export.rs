@@ -6,10 +6,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::reports::{CANCELLED, Progress};
+use super::reports::CANCELLED;
 use super::{
-    Order, Step, is_primary, is_safe, journal_ledger, leads, note, records, waits_for_last_source,
-    working,
+    Step, is_primary, is_safe, journal_ledger, leads, note, records, waits_for_last_source, working,
 };
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
@@ -17,10 +16,13 @@ use crate::cluster::node::NodeId;
 use crate::exec::execute;
 use crate::exec::parts::Parts;
 use crate::exec::table::{flag, key};
-use crate::face::{ConnId, Now};
+use crate::face::Now;
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::snapshot::slots::SlotCopy;
 use crate::state::calls::Peer;
+use crate::state::move_orders::Order;
+use crate::state::move_reports::Progress;
+use crate::state::moves::{Export, Message, Phase};
 use crate::value::number::parse_i64;
 
 /// Bytes of keys in one batch: either side is busy with it for about a tenth of a millisecond. What clients have written
@@ -36,42 +38,8 @@ const LARGE_REPEATS_MAX: u32 = 20;
 /// Batches that may be unanswered: the target executes one while the next is written.
 const WINDOW: usize = 2;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Request {
-    Begin,
-    Data,
-    Prepare,
-    Take,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Phase {
-    Beginning,
-    Copying,
-    /// The record `offered` ends at this offset of the journal.
-    Preparing(u64),
-    /// TAKE was sent then, in monotonic microseconds.
-    HandingOver(u64),
-}
-
-pub(super) struct Export {
-    call: ConnId,
-    phase: Phase,
-    unanswered: VecDeque<Request>,
-    /// When the target last answered or nothing was unanswered, and when something was last sent (monotonic
-    /// microseconds).
-    heard_us: u64,
-    sent_us: u64,
-    copy: SlotCopy,
-    /// Up to where the journal was read, and the database that it has selected there.
-    offset: u64,
-    db: usize,
-    /// The store's count of flushes when the copy began.
-    flushes: u64,
-}
-
 impl Export {
-    pub fn begin(parts: &mut Parts, now: Now, order: &Order, target: Peer) -> Export {
+    pub(super) fn begin(parts: &mut Parts, now: Now, order: &Order, target: Peer) -> Export {
         let mut export = Export {
             call: parts.call(target),
             phase: Phase::Beginning,
@@ -90,11 +58,11 @@ impl Export {
             order.source.as_bytes(),
             slots.as_bytes(),
         ];
-        export.send(parts, now, Request::Begin, &words);
+        export.send(parts, now, Message::Begin, &words);
         export
     }
 
-    fn send(&mut self, parts: &mut Parts, now: Now, request: Request, words: &[&[u8]]) {
+    fn send(&mut self, parts: &mut Parts, now: Now, request: Message, words: &[&[u8]]) {
         let words = [&[&b"CLUSTER"[..], b"TRANSFER"], words].concat();
         parts.calls.send(self.call, &words);
         if self.unanswered.is_empty() {
@@ -104,21 +72,13 @@ impl Export {
         self.sent_us = now.mono_us;
     }
 
-    pub fn is_handing_over(&self) -> bool {
-        matches!(self.phase, Phase::HandingOver(_))
-    }
-
-    pub fn needed_from(&self) -> Option<u64> {
-        matches!(self.phase, Phase::Copying | Phase::Preparing(_)).then_some(self.offset)
-    }
-
-    pub fn can_continue(&self, parts: &Parts) -> bool {
+    pub(super) fn can_continue(&self, parts: &Parts) -> bool {
         self.phase == Phase::Copying
             && self.unanswered.len() < WINDOW
             && !self.copy.is_complete(&parts.keyspace.store)
     }
 
-    pub fn advance(
+    pub(super) fn advance(
         &mut self,
         parts: &mut Parts,
         now: Now,
@@ -163,7 +123,7 @@ impl Export {
     fn read_replies(&mut self, parts: &mut Parts, now: Now, order: &Order) -> Result<(), String> {
         while !self.unanswered.is_empty() && parts.calls.success(self.call)?.is_some() {
             self.heard_us = now.mono_us;
-            if self.unanswered.pop_front() == Some(Request::Begin) {
+            if self.unanswered.pop_front() == Some(Message::Begin) {
                 let keyspace = &mut parts.keyspace;
                 keyspace.effects.wanted = !parts.replication.following();
                 self.offset = keyspace.journal.end();
@@ -285,7 +245,7 @@ impl Export {
         let has_more = !batch.is_empty() || !self.copy.is_complete(&parts.keyspace.store);
         // (The target gives up on a source that is silent.)
         if has_more || now.mono_us - self.sent_us > parts.patience_us() / 4 {
-            self.send(parts, now, Request::Data, &[b"DATA", &batch]);
+            self.send(parts, now, Message::Data, &[b"DATA", &batch]);
         }
     }
 
@@ -304,25 +264,25 @@ impl Export {
                     slots: order.slots.clone(),
                 });
                 self.phase = Phase::Preparing(journal_ledger(parts));
-                self.send(parts, now, Request::Prepare, &[b"PREPARE"]);
+                self.send(parts, now, Message::Prepare, &[b"PREPARE"]);
             }
             Phase::Preparing(offset) => {
                 let is_offered = is_safe(parts, offset, true);
-                let has_caught_up = self.unanswered.iter().all(|r| *r == Request::Data)
+                let has_caught_up = self.unanswered.iter().all(|r| *r == Message::Data)
                     && self.unanswered.len() <= 1;
                 if is_offered && has_caught_up && parts.in_cluster().is_settled(now) {
                     parts
                         .in_cluster_mut()
                         .set_offer(order.id, Some(Offer::Undecided));
                     self.phase = Phase::HandingOver(now.mono_us);
-                    self.send(parts, now, Request::Take, &[b"TAKE"]);
+                    self.send(parts, now, Message::Take, &[b"TAKE"]);
                 }
             }
             _ => {}
         }
     }
 
-    pub fn end(mut self, parts: &mut Parts, id: NodeId) {
+    pub(super) fn end(mut self, parts: &mut Parts, id: NodeId) {
         parts.calls.close(self.call);
         self.copy.abandon(&mut parts.keyspace.store);
         if let Phase::Preparing(_) = self.phase {

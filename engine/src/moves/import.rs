@@ -7,9 +7,8 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::export::changes_keys;
-use super::records::Watch;
-use super::reports::{self, CANCELLED, Progress, Report};
-use super::{Caller, OK, Order, is_primary, is_safe, journal_ledger, note, slots_of_rivals, trim};
+use super::reports::{self, CANCELLED};
+use super::{OK, is_primary, is_safe, journal_ledger, note, slots_of_rivals, trim};
 use crate::client::{Blocked, Session};
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
@@ -22,33 +21,10 @@ use crate::exec::parts::{Parts, Server};
 use crate::exec::table::Handler;
 use crate::face::{LogLevel, Now};
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode};
-
-/// Keys that arrive on one connection.
-pub(super) struct Import {
-    pub id: NodeId,
-    slots: SlotSet,
-    source: Caller,
-    /// Executes the source's commands as a replica would: what has expired by our clock is still there.
-    session: Box<Session>,
-    awaits: Option<Awaited>,
-    /// When the source last sent something, in monotonic microseconds.
-    heard_us: u64,
-    /// The store's count of flushes when the first key arrived.
-    flushes: Option<u64>,
-    /// Why it cannot go on.
-    error: Option<String>,
-}
-
-/// What the source's last command waits for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Awaited {
-    /// Keys that were left in the slots have been deleted.
-    Room,
-    /// The journal is safe up to here.
-    Safety(u64),
-    /// We own the slots.
-    Claim,
-}
+use crate::state::caller::Caller;
+use crate::state::move_orders::Order;
+use crate::state::move_reports::{Progress, Report};
+use crate::state::moves::{Awaited, Import, Watch};
 
 fn refusal(why: &str) -> CommandError {
     CommandError::text(format!("ERR {why}"))
@@ -306,7 +282,9 @@ impl Import {
         }
         self.check(parts)?;
         let is_over = match self.awaits {
-            _ if !self.source.is_connected(parts) => return Err("the source has left".into()),
+            _ if !self.source.is_connected(&parts.sessions.clients) => {
+                return Err("the source has left".into());
+            }
             Some(Awaited::Room) => !self.slots.overlaps(&parts.moves.trimming),
             Some(Awaited::Safety(offset)) => is_safe(parts, offset, true),
             _ if now.mono_us - self.heard_us > parts.patience_us() => {

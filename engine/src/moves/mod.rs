@@ -28,80 +28,25 @@ pub(crate) mod takeover;
 mod trim;
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
 
-use crate::client::{Blocked, Session};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::cluster::{Cluster, DataState, ledger};
-use crate::exec::execute::finish_reply;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{ConnId, LogLevel, Now};
+use crate::state::caller::Caller;
 use crate::state::calls::{Greeting, Peer};
-use by_keys::ByKeys;
-use export::Export;
+use crate::state::move_orders::Order;
+use crate::state::move_reports::{Progress, Report};
+use crate::state::moves::{ByKeys, Export, Job, Watch, Work};
 pub(crate) use orders::order;
-use reports::{Progress, Report, Reports};
 pub(crate) use trim::{has_old_keys, report_left_over_keys, trim, trim_step};
 
 /// How often everything is looked at that waits for time or for other nodes, in microseconds.
 const PERIOD_US: u64 = 100_000;
-
-/// The migrations in which this node has a part.
-pub struct Moves {
-    /// Those that were ordered here and have begun, until they have ended or the ledger has taken over.
-    jobs: Vec<Job>,
-    /// Those whose keys arrive here.
-    imports: Vec<import::Import>,
-    /// What this primary does about each record of the ledger.
-    watches: BTreeMap<NodeId, records::Watch>,
-    /// Slots of other shards whose keys are being deleted.
-    trimming: SlotSet,
-    /// Our slots that were offered when the records were last looked at.
-    offered: SlotSet,
-    /// Other primaries of this shard, which are asked for their replication group.
-    rivals: Vec<reunion::Rival>,
-    takeovers: VecDeque<takeover::Takeover>,
-    slot_orders: Vec<slot_orders::SlotOrder>,
-    retirement: Option<retirement::Retirement>,
-    pub(crate) reports: Reports,
-    pub(crate) rebalancer: rebalance::Rebalancer,
-    /// The versions of the ledger and of the cluster's state when the records were last looked at.
-    seen: Option<(u64, u64)>,
-    /// The version of a ledger with marks that are to be forgotten, and since when it has been that one.
-    old_marks: Option<(u64, u64)>,
-    next_period_us: u64,
-    orders: orders::Orders,
-}
-
-/// A migration that was ordered here.
-struct Job {
-    order: Order,
-    work: Work,
-}
-
-/// What is to move.
-#[derive(Clone, Debug)]
-pub(crate) struct Order {
-    pub id: NodeId,
-    pub slots: SlotSet,
-    pub source: NodeId,
-    pub target: NodeId,
-}
-
-enum Work {
-    /// It is not known yet what kind of server the nodes are.
-    Waiting,
-    /// This node is the source.
-    Export(Box<Export>),
-    /// The source was asked on this connection, and answers at the end.
-    Request(ConnId),
-    ByKeys(Box<ByKeys>),
-}
 
 /// What has become of a job.
 enum Step {
@@ -111,25 +56,9 @@ enum Step {
     HandedOver,
 }
 
-/// A client that waits for a reply.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Caller {
-    conn: ConnId,
-    id: u64,
-}
+const OK: Result<&[u8], &str> = Ok(b"+OK\r\n");
 
 impl Caller {
-    pub fn of(session: &Session) -> Caller {
-        Caller {
-            conn: session.conn,
-            id: session.id,
-        }
-    }
-
-    pub fn is_connected(self, parts: &Parts) -> bool {
-        (parts.sessions.clients.get(self.conn)).is_some_and(|session| session.id == self.id)
-    }
-
     /// Answers the command for which it is [blocked](Blocked::Cluster), with a reply in RESP or an error.
     pub fn answer(self, parts: &mut Parts, reply: Result<&[u8], &str>) {
         let session = parts.sessions.clients.get_mut(self.conn);
@@ -145,75 +74,6 @@ impl Caller {
                 parts.fail(self.conn, format!("ERR {why}"));
             }
         }
-    }
-
-    /// Answers with the number of keys that were written for it. As after any write, the reply may wait for the disk and
-    /// for replicas, and so does a `WAIT` that follows.
-    pub fn acknowledge_writes(self, parts: &mut Parts, count: u64) {
-        let clients = &mut parts.sessions.clients;
-        if (clients.get(self.conn)).is_some_and(|session| self.waits_in(session))
-            && let Some(mut session) = clients.take(self.conn)
-        {
-            let start = session.out.position();
-            session.out.int(count as i64);
-            session.last_offset = parts.keyspace.journal.end();
-            finish_reply(parts, &mut session, start);
-            parts.sessions.clients.put(session);
-            parts.unblock(self.conn);
-        }
-    }
-
-    fn waits_in(self, session: &Session) -> bool {
-        session.id == self.id && session.blocked.as_deref() == Some(&Blocked::Cluster)
-    }
-}
-
-const OK: Result<&[u8], &str> = Ok(b"+OK\r\n");
-
-impl Moves {
-    pub(crate) fn new(seed: [u8; 32]) -> Moves {
-        Moves {
-            jobs: Vec::new(),
-            imports: Vec::new(),
-            watches: BTreeMap::new(),
-            trimming: SlotSet::new(),
-            offered: SlotSet::new(),
-            rivals: Vec::new(),
-            takeovers: VecDeque::new(),
-            slot_orders: Vec::new(),
-            retirement: None,
-            reports: Reports::default(),
-            rebalancer: rebalance::Rebalancer::default(),
-            seen: None,
-            old_marks: None,
-            next_period_us: 0,
-            orders: orders::Orders::new(seed),
-        }
-    }
-
-    /// Has the records of the ledger looked at in this turn.
-    fn look_at_records(&mut self) {
-        self.seen = None;
-    }
-
-    /// From which offset on the journal is needed.
-    pub(crate) fn needed_from(&self) -> Option<u64> {
-        self.exports().filter_map(Export::needed_from).min()
-    }
-
-    fn exports(&self) -> impl Iterator<Item = &Export> {
-        self.jobs.iter().filter_map(|job| match &job.work {
-            Work::Export(export) => Some(&**export),
-            _ => None,
-        })
-    }
-
-    /// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
-    pub(crate) fn can_continue(&self, parts: &Parts) -> bool {
-        let is_due = self.orders.can_continue();
-        (is_due || !self.jobs.is_empty())
-            && !is_data_frozen(parts)
-            && (is_due || self.exports().any(|export| export.can_continue(parts)))
     }
 }
 
@@ -282,6 +142,15 @@ pub(crate) fn data_state(parts: &Parts) -> DataState {
         false if leads(parts) => DataState::Current,
         false => DataState::Unconfirmed,
     }
+}
+
+/// Whether there is work that can be done at once. (For all other work the cluster's timer is enough.)
+pub(crate) fn can_continue(parts: &Parts) -> bool {
+    let moves = &parts.moves;
+    let is_due = moves.orders.can_continue();
+    (is_due || !moves.jobs.is_empty())
+        && !is_data_frozen(parts)
+        && (is_due || moves.exports().any(|export| export.can_continue(parts)))
 }
 
 /// Starts a migration that has its name. `caller` is answered at its end, and cancels it by leaving.
@@ -406,7 +275,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
         let cluster = parts.in_cluster();
         Some((cluster.ledger().version(), cluster.version()))
     };
-    let waits = parts.moves.watches.values().any(records::Watch::waits);
+    let waits = parts.moves.watches.values().any(Watch::waits);
     if is_period || waits || versions(parts) != parts.moves.seen {
         records::advance(parts, now);
         records::notice_ended_offers(parts);
@@ -419,7 +288,10 @@ fn advance_job(parts: &mut Parts, now: Now, job: &mut Job, may_copy: bool) -> Re
     let order = &job.order;
     let report = parts.moves.reports.get(order.id);
     let is_unwanted = report.is_none_or(|report| {
-        report.is_cancelled || report.caller.is_some_and(|c| !c.is_connected(parts))
+        report.is_cancelled
+            || report
+                .caller
+                .is_some_and(|c| !c.is_connected(&parts.sessions.clients))
     });
     match &mut job.work {
         Work::Export(export) => export.advance(parts, now, order, (is_unwanted, may_copy)),

@@ -24,6 +24,7 @@ use crate::exec::pubsub;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
+use crate::state::moves::{Activity, Figures, Rebalancer};
 
 /// Where decisions are published, on all nodes.
 const CHANNEL: &[u8] = b"__cluster__:rebalance";
@@ -43,32 +44,6 @@ const MOST_SLOTS: usize = 512;
 /// cluster that is nearly empty, or nearly idle, is balanced by slots.
 const BASE_BYTES: u64 = 256;
 const BASE_CPU_US: u64 = 16;
-
-/// What each node has reported for its slots.
-type Figures = BTreeMap<NodeId, BTreeMap<u16, u64>>;
-
-/// The state of this node's decisions.
-#[derive(Debug, Default)]
-pub(crate) struct Rebalancer {
-    activity: Activity,
-    /// Nothing new begins before this time, in monotonic microseconds.
-    next_us: u64,
-    /// Since when each primary without slots has been one.
-    empty_since_us: BTreeMap<NodeId, u64>,
-    /// For `load`: the CPU times at the beginning of the window.
-    earlier: Option<Figures>,
-}
-
-#[derive(Debug, Default)]
-enum Activity {
-    #[default]
-    None,
-    /// Nodes were asked then (monotonic microseconds) for the weights of their slots; some have answered.
-    Weighing(Vec<(NodeId, ConnId)>, Figures, u64),
-    /// A node was told then to become a replica.
-    Assigning(ConnId, u64),
-    Moving(NodeId),
-}
 
 impl Rebalancer {
     /// Whether it waits for something other than time.

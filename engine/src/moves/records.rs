@@ -24,9 +24,10 @@ use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
 use crate::exec::blocking;
 use crate::exec::parts::{Parts, condition};
-use crate::face::{ConnId, LogLevel, Now};
+use crate::face::{LogLevel, Now};
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
+use crate::state::moves::Watch;
 
 /// For so long the slots of both sides wait for a replica that does not acknowledge `taken`, in microseconds.
 const REPLICA_WAIT_US: u64 = 1_000_000;
@@ -37,28 +38,6 @@ const CONFIRM_US: u64 = 1_000_000;
 
 /// How often the node that has taken slots claims them without being asked by their source.
 const OWN_CLAIMS: u32 = 16;
-
-/// What is known about a record beyond the data. Times are monotonic microseconds.
-#[derive(Debug)]
-pub(super) struct Watch {
-    /// Since when the record has been in its stage, as far as this primary is concerned.
-    since_us: u64,
-    /// Since when the map of slots has agreed with it.
-    calm_since_us: Option<u64>,
-    /// When it was last looked at, its slots had changed hands and nothing was left to do.
-    is_at_rest: bool,
-    /// `taken`: the journal has to be safe up to here before the slots are claimed.
-    unsafe_to: Option<u64>,
-    /// A record that was found in the data may be outdated, as in a backup, and must not take slots from a node that
-    /// serves them. So it has no claims of its own: the source has to ask for the outcome first, or this node has to
-    /// own the slots as the leader of its group.
-    own_claims: Option<u32>,
-    is_asked: bool,
-    /// `offered`: what happens to commands, the question that is under way, and when the last one began or ended.
-    offer: Offer,
-    question: Option<(ConnId, NodeId)>,
-    asked_us: Option<u64>,
-}
 
 impl Watch {
     fn new(parts: &Parts, now: Now, id: NodeId) -> Watch {
@@ -77,12 +56,12 @@ impl Watch {
     }
 
     /// Whether it waits for something other than time.
-    pub fn waits(&self) -> bool {
+    pub(super) fn waits(&self) -> bool {
         self.unsafe_to.is_some() || self.question.is_some()
     }
 
     /// The source has asked for the outcome, so it still waits for our claim.
-    pub fn on_question(&mut self) {
+    pub(super) fn on_question(&mut self) {
         self.is_asked = true;
     }
 

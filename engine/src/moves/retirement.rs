@@ -12,19 +12,10 @@ use crate::config::{ShutdownFlags, SlotHandover};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::state::calls::Peer;
+use crate::state::moves::Retirement;
 
 /// How long a replica's victory may take to be heard after its time limit, in milliseconds.
 const GRACE_MS: u64 = 1000;
-
-/// A shutdown that has yet to begin.
-#[derive(Debug)]
-pub(crate) struct Retirement {
-    pub flags: ShutdownFlags,
-    pub is_by_signal: bool,
-    is_safe: bool,
-    /// The connection to the replica, and when we stop waiting for it (monotonic microseconds).
-    failover: Option<(ConnId, u64)>,
-}
 
 /// Takes over a shutdown if its flags ask for that; whether it has.
 pub(crate) fn begin(

@@ -12,19 +12,11 @@ use super::{has_group, is_primary};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
 use crate::exec::parts::Parts;
-use crate::face::{ConnId, LogLevel, Now};
+use crate::face::{LogLevel, Now};
 use crate::replication::GROUP_QUESTION;
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
-
-/// Another primary of this shard.
-#[derive(Debug)]
-pub(super) struct Rival {
-    id: NodeId,
-    /// When it is asked, or its answer is given up, in monotonic microseconds.
-    due_us: u64,
-    question: Option<ConnId>,
-}
+use crate::state::moves::Rival;
 
 /// Asks each rival that has stayed for a node timeout. (Most follow their successor as soon as they hear of it.)
 pub(super) fn advance(parts: &mut Parts, now: Now) {

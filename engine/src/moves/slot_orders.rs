@@ -3,24 +3,15 @@
 
 use alloc::boxed::Box;
 
-use super::{Caller, is_data_frozen, journal_marks};
+use super::{is_data_frozen, journal_marks};
 use crate::client::Blocked;
 use crate::exec::execute::finish_reply;
 use crate::exec::parts::{Parts, Server};
 use crate::face::Now;
+use crate::state::caller::Caller;
+use crate::state::moves::SlotOrder;
 
 pub(crate) const NO_REPLICAS: &str = "NOREPLICAS Not enough good replicas to write.";
-
-/// An order whose reply waits.
-#[derive(Debug)]
-pub(super) struct SlotOrder {
-    caller: Caller,
-    /// What the replicas have to acknowledge, once the mark is in the journal.
-    offset: Option<u64>,
-    /// The version of nodes.conf that has to be durable, too.
-    version: u64,
-    until_us: u64,
-}
 
 /// Blocks the client, at most until `until_us` for the replicas.
 pub(crate) fn await_replicas(s: &mut Server<'_>, version: u64, until_us: u64) {

@@ -5,23 +5,18 @@
 
 use alloc::string::String;
 
-use super::{Caller, OK, has_group};
+use super::{OK, has_group};
 use crate::cluster::Refused;
 use crate::exec::parts::{Parts, condition};
 use crate::face::{LogLevel, Now};
+use crate::state::caller::Caller;
+use crate::state::moves::Takeover;
 
 /// The longest wait: the order is made for the case that most primaries are gone. Clients often give up after 3 s.
 const OWNER_WAIT_US: u64 = 2_000_000;
 
 const UNHEARD: &str =
     "Some owners of slots do not answer: the map of slots for this takeover may be old";
-
-/// An order that waits. It is carried out even if its caller leaves.
-#[derive(Debug)]
-pub(super) struct Takeover {
-    caller: Caller,
-    until_us: u64,
-}
 
 /// Puts an order off if the map may be old; whether it was.
 pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {

@@ -10,8 +10,7 @@ use alloc::vec::Vec;
 use super::drive::{Driven, drive};
 use super::parked::{finish_parked, park};
 use super::permit::{Refusal, check_script};
-use super::rollback::Rollback;
-use super::{Call, Running, end_script, number_of_keys, start};
+use super::{Call, end_script, number_of_keys, remember_client, rollback, start};
 use crate::client::{Blocked, Scope, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server, condition};
@@ -19,6 +18,7 @@ use crate::exec::table::Command;
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
+use crate::state::scripts::{Debug, Running};
 use crate::value::number::write_i64;
 
 /// Most sessions with rollback at the same time.
@@ -26,29 +26,6 @@ const ROLLBACK_SESSIONS_MAX: usize = 64;
 
 /// A script that runs for so many milliseconds is stopped in the debugger, if `busy-reply-threshold` is 0.
 const DEFAULT_THRESHOLD_MS: u64 = 5000;
-
-/// The debugging session of a script.
-#[derive(Debug)]
-pub(super) struct Debug {
-    /// The script is stopped and waits for a debugger command.
-    pub stopped: bool,
-    /// The changes to roll back; `None` with SCRIPT DEBUG SYNC.
-    rollback: Option<Box<Rollback>>,
-}
-
-impl Debug {
-    /// Whether the changes are rolled back and hidden from other clients.
-    pub fn rolls_back(&self) -> bool {
-        self.rollback.is_some()
-    }
-
-    /// Ends the session.
-    pub fn end(self, parts: &mut Parts) {
-        if let Some(rollback) = self.rollback {
-            rollback.end(parts);
-        }
-    }
-}
 
 /// `EVAL` of a client in debug mode: begins a session.
 pub fn begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
@@ -109,7 +86,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
     let text = alloc::format!("Debugging session ({how}) started");
     s.parts.log(LogLevel::Warning, text);
     let (mut running, event) = start(s.parts, s.session, s.now, &call, vm, oom);
-    running.remember_client(s.parts, s.session);
+    remember_client(&mut running, s.parts, s.session);
     running.debug = Some(Debug {
         stopped: false,
         rollback: (!sync).then(Box::default),
@@ -300,7 +277,7 @@ pub fn advance(parts: &mut Parts, now: Now) {
     for mut running in core::mem::take(&mut parts.scripts.with_rollback) {
         if parts.sessions.clients.get(running.caller).is_none() {
             if let Some(debug) = running.debug.take() {
-                debug.end(parts);
+                rollback::end(parts, debug);
             }
             continue;
         }

@@ -5,17 +5,18 @@ use alloc::string::String;
 use smallvec::SmallVec;
 
 use super::permit::{acl_check_cmd, check_command};
-use super::{Running, debugging, rollback};
+use super::{debugging, rollback};
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::execute::Request;
 use crate::exec::long::inner;
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler};
-use crate::exec::{execute, nested};
+use crate::exec::{execute, nested, used_keys};
 use crate::journal::Audience;
 use crate::migrate;
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
+use crate::state::scripts::Running;
 
 /// A script that cannot be suspended (such as one from our primary) is ended after so many slices.
 const SLICES_MAX: u64 = 20_000;
@@ -103,7 +104,7 @@ fn command(
         debugger.as_mut().filter(|d| d.shows()).map(f);
     };
     let found = match running.pending.take() {
-        Some(found) => Ok(found),
+        Some(number) => Ok((number, parts.index.all()[number])),
         None => {
             show(&|d| d.show_command(args.iter().copied()));
             let found = check_command(parts, running, caller, &args);
@@ -128,7 +129,7 @@ fn command(
                     &args,
                 ) =>
         {
-            running.pending = Some((number, command));
+            running.pending = Some(number);
             step_ends = true;
         }
         Ok((number, command))
@@ -137,7 +138,7 @@ fn command(
                 && !step_ends
                 && nested::needs_own_step(&parts.stats.commands[number], command) =>
         {
-            running.pending = Some((number, command));
+            running.pending = Some(number);
             step_ends = true;
         }
         Ok((number, command)) => {
@@ -150,7 +151,12 @@ fn command(
                 args: &args,
                 raw: None,
                 command: Some((number, command)),
-                first_hash: used.add_command(parts.keyspace.store.hasher(), command, &args),
+                first_hash: used_keys::add_command(
+                    used,
+                    parts.keyspace.store.hasher(),
+                    command,
+                    &args,
+                ),
             };
             inner::before(
                 parts,
@@ -169,7 +175,7 @@ fn command(
             if let Some(begun) = &running.begun {
                 if begun.is_write() {
                     parts.suspended.used_by_scripts.truncate(used_before);
-                    running.pending = (!is_worth_repeating(running)).then_some((number, command));
+                    running.pending = (!is_worth_repeating(running)).then_some(number);
                 } else {
                     parts.running.nested.take_back(number);
                 }

@@ -2,7 +2,7 @@
 
 use alloc::rc::Rc;
 
-use super::{Call, Script, debugging};
+use super::{Call, debugging};
 use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -10,6 +10,7 @@ use crate::exec::monitor;
 use crate::exec::parts::Server;
 use crate::script::{self, Event, Job, Kind, Sha};
 use crate::scripting;
+use crate::state::script_cache::Script;
 
 const NO_SCRIPT: CommandError =
     CommandError::fixed("NOSCRIPT No matching script. Please use EVAL.");

@@ -5,10 +5,9 @@
 //! kill it, as long as it has written nothing.
 //!
 //! `drive.rs` runs the interpreter and executes the commands that the script calls, `parked.rs` handles suspended
-//! scripts, `cache.rs` is the script cache. `permit.rs` checks what a script may do; `debugging.rs` and
+//! scripts. `permit.rs` checks what a script may do; `debugging.rs` and
 //! `rollback.rs` are the debugger.
 
-mod cache;
 pub mod debugging;
 mod drive;
 pub mod eval;
@@ -23,17 +22,12 @@ mod rollback;
 mod tests;
 
 use alloc::boxed::Box;
-use alloc::format;
-use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use cache::Cache;
-pub use cache::Script;
-use debugging::Debug;
 use drive::{Driven, drive};
+use parked::park;
 pub(crate) use parked::remember_slots;
-use parked::{EndedScript, park};
 pub use parked::{advance, count_step_time, kill};
 use permit::check_script;
 pub use permit::effective_flags;
@@ -41,224 +35,14 @@ use smallvec::SmallVec;
 
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
-use crate::cluster::slots::SlotSet;
 use crate::config;
 use crate::data::error::CommandError;
-use crate::exec::long::inner::{self, Begun};
+use crate::exec::long::inner;
 use crate::exec::parts::Parts;
-use crate::exec::table::Command;
 use crate::exec::tracking;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
-use crate::resp::Output;
-use crate::script::{self, Event, Finished, Job, Kind, Sha, Vm};
-use libraries::Libraries;
-
-/// The error for other clients while EVAL runs for too long.
-pub const BUSY_EVAL: CommandError = CommandError::fixed(
-    "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.",
-);
-
-/// The error for other clients while a function runs for too long.
-pub const BUSY_FUNCTION: CommandError = CommandError::fixed(
-    "BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.",
-);
-
-/// No machine runs more slices of instructions than this in a millisecond: how long a script has run at least, in case
-/// the clock does not advance.
-const SLICES_A_MS: u64 = 10;
-
-/// The state of scripts and functions.
-#[derive(Debug, Default)]
-pub struct Scripts {
-    eval: Option<Box<Vm>>,
-    functions: Option<Box<Vm>>,
-    /// Scripts may call commands with the NOSCRIPT flag (DEBUG SET-DISABLE-DENY-SCRIPTS).
-    pub unrestricted: bool,
-    /// The script cache for EVALSHA.
-    pub cache: Cache,
-    /// The last script of EVAL: if the same one comes again, comparing its text is faster than hashing it.
-    pub last: Option<(Sha, Rc<Script>)>,
-    /// Function libraries.
-    pub libraries: Libraries,
-    /// Debugged scripts whose changes are rolled back: they do not block other clients.
-    with_rollback: Vec<Running>,
-    /// A suspended script that has ended, until its time is known.
-    ended: Option<Box<EndedScript>>,
-    /// When the current command of a transaction began, if the transaction runs step by step; in monotonic
-    /// microseconds.
-    pub step_us: Option<u64>,
-    /// The session that executes the commands of scripts, reused for the next script.
-    session: Option<Box<Session>>,
-}
-
-impl Scripts {
-    /// The interpreter for scripts or for functions; created if necessary.
-    ///
-    /// # Errors
-    /// Out of memory.
-    pub fn vm(&mut self, kind: Kind) -> Result<&mut Vm, CommandError> {
-        let place = self.place(kind);
-        let vm = match place.take() {
-            Some(vm) => vm,
-            None => {
-                Box::new(Vm::new(kind).map_err(|why| CommandError::text(format!("ERR {why}")))?)
-            }
-        };
-        Ok(place.insert(vm))
-    }
-
-    fn place(&mut self, kind: Kind) -> &mut Option<Box<Vm>> {
-        match kind {
-            Kind::Eval => &mut self.eval,
-            Kind::Functions => &mut self.functions,
-        }
-    }
-
-    /// Drops an interpreter and everything in it.
-    pub fn drop_vm(&mut self, kind: Kind) {
-        *self.place(kind) = None;
-    }
-
-    /// Memory of an interpreter in bytes.
-    pub fn vm_memory(&self, kind: Kind) -> usize {
-        let vm = match kind {
-            Kind::Eval => &self.eval,
-            Kind::Functions => &self.functions,
-        };
-        vm.as_ref().map_or(0, |vm| vm.io.memory.get())
-    }
-
-    /// Whether a script can continue at once that makes nobody wait.
-    pub fn can_continue(&self) -> bool {
-        let mut debugged = self.with_rollback.iter();
-        self.ended.is_some() || debugged.any(|running| !running.is_stopped())
-    }
-
-    /// Debugged scripts whose changes are rolled back.
-    pub fn with_rollback(&mut self) -> impl Iterator<Item = &mut Running> {
-        self.with_rollback.iter_mut()
-    }
-
-    /// SCRIPT FLUSH: drops all scripts of EVAL.
-    pub fn flush(&mut self) {
-        self.cache = Cache::default();
-        self.last = None;
-        self.eval = None;
-    }
-}
-
-/// A script that has begun and not ended.
-#[derive(Debug)]
-pub struct Running {
-    vm: Option<Box<Vm>>,
-    /// Which interpreter it needs.
-    pub kind: Kind,
-    /// The script's SHA-1, or the function's name.
-    pub name: SmallVec<[u8; 40]>,
-    /// The session that executes its commands.
-    session: Box<Session>,
-    /// The number of the command that started it (EVAL, FCALL, …).
-    pub(crate) number: Option<usize>,
-    /// The client that called it.
-    pub(crate) caller: ConnId,
-    /// The client's description for ACL LOG, once the script is suspended, if its permissions are limited.
-    client: String,
-    /// The words of the command that started it, for FUNCTION STATS.
-    pub words: Vec<Vec<u8>>,
-    read_only: bool,
-    allow_oom: bool,
-    cross_slot: bool,
-    /// Memory was above `maxmemory` when it began.
-    oom: bool,
-    pub(crate) wrote: bool,
-    /// The slot of its keys, once known.
-    slot: Option<u16>,
-    /// The slots that this node had for itself when it began; `None` as long as the cluster cannot have changed.
-    slots_at_start: Option<SlotSet>,
-    /// When it began; its commands see this time.
-    pub start: Now,
-    /// When the first step and the current one began, in monotonic microseconds.
-    began_us: u64,
-    step_us: u64,
-    /// A command that was checked and is executed in the next step: to be measured, after the transfer of its
-    /// MIGRATE, or when its long write is prepared.
-    pending: Option<(usize, &'static Command)>,
-    /// Its writes are journalled as a transaction of their own.
-    own_transaction: bool,
-    slices: u64,
-    /// It has run for longer than `busy-reply-threshold`.
-    pub busy: bool,
-    /// It is part of a transaction, which continues when the script has ended.
-    in_transaction: bool,
-    /// Its transaction was allowed to write.
-    in_writing_transaction: bool,
-    /// It could be given up and run again, and nobody would see a difference.
-    can_be_repeated: bool,
-    /// Its commands may go on in steps.
-    is_plain: bool,
-    /// For so many microseconds other clients were served in its middle.
-    others_us: u64,
-    /// Its last command, if that goes on in steps. For a write that is not `pending`, the script is run again.
-    begun: Option<Box<Begun>>,
-    /// The debugging session, if it is debugged.
-    debug: Option<Debug>,
-}
-
-impl Running {
-    /// The session that executes its commands.
-    pub fn session(&mut self) -> &mut Session {
-        &mut self.session
-    }
-
-    /// To be called if it goes on after its first step: its client may be gone when a command is denied.
-    fn remember_client(&mut self, parts: &Parts, caller: &Session) {
-        if caller.is(alert::LIMITED) {
-            self.client = crate::exec::describe::client_line(parts, caller, self.start);
-        }
-    }
-
-    /// Adds what a long read has written to the reply that it waits for.
-    pub(crate) fn add_to_reply(&mut self, rest: &Output) {
-        if let Some(vm) = &self.vm {
-            let mut reply = vm.io.reply.borrow_mut();
-            reply.reserve(rest.pending() as usize);
-            rest.slices()
-                .for_each(|bytes| reply.extend_from_slice(bytes));
-        }
-    }
-
-    /// It has waited so long for a command, whose steps took `own_us`. Those count for `busy-reply-threshold`, and in the
-    /// statistics for the command alone.
-    pub(crate) fn has_waited(&mut self, micros: u64, own_us: u64) {
-        self.others_us += micros.saturating_sub(own_us);
-        self.began_us += micros;
-        self.step_us += micros;
-    }
-
-    /// Whether it runs under the debugger.
-    pub(crate) fn is_debugged(&self) -> bool {
-        self.debug.is_some()
-    }
-
-    /// Whether it is stopped in the debugger.
-    pub fn is_stopped(&self) -> bool {
-        self.debug.as_ref().is_some_and(|debug| debug.stopped)
-    }
-
-    /// Whether its changes are rolled back and hidden from other clients.
-    fn rolls_back(&self) -> bool {
-        self.debug.as_ref().is_some_and(Debug::rolls_back)
-    }
-
-    /// For how long it has run; estimated by its instructions, if the clock has not advanced.
-    fn elapsed_ms(&self, now: Now) -> u64 {
-        let elapsed = now
-            .mono_us
-            .saturating_sub(self.start.mono_us + self.others_us)
-            / 1000;
-        elapsed.max(self.slices / SLICES_A_MS)
-    }
-}
+use crate::script::{self, Event, Finished, Job, Kind, Vm};
+use crate::state::scripts::Running;
 
 /// A call of a script or function.
 pub struct Call<'a> {
@@ -323,10 +107,17 @@ pub fn run(
         Driven::Done(finished) => end_script(parts, caller, running, finished),
         Driven::Slice | Driven::Stopped => {
             running.words = call.all.iter().map(|word| word.to_vec()).collect();
-            running.remember_client(parts, caller);
+            remember_client(&mut running, parts, caller);
             park(parts, caller, Box::new(running));
             Ok(())
         }
+    }
+}
+
+/// To be called if a script goes on after its first step: its client may be gone when a command is denied.
+fn remember_client(running: &mut Running, parts: &Parts, caller: &Session) {
+    if caller.is(alert::LIMITED) {
+        running.client = crate::exec::describe::client_line(parts, caller, running.start);
     }
 }
 
@@ -469,7 +260,7 @@ fn end_script(
 fn return_interpreter(parts: &mut Parts, running: Running, vm: Box<Vm>) {
     match running.debug {
         None => *parts.scripts.place(running.kind) = Some(vm),
-        Some(debug) => debug.end(parts),
+        Some(debug) => rollback::end(parts, debug),
     }
     parts.scripts.session = Some(running.session);
 }

@@ -7,33 +7,18 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::drive::{Driven, drive};
-use super::{
-    BUSY_EVAL, BUSY_FUNCTION, Running, debugging, end_script, journal_writes, return_interpreter,
-};
+use super::{debugging, end_script, journal_writes, return_interpreter};
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::exec::logs::Ended;
-use crate::exec::long::inner::{self, Begun};
-use crate::exec::long::{KeptRequest, interleaving};
+use crate::exec::long::inner;
+use crate::exec::long::interleaving;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{blocking, execute, pubsub, tracking};
-use crate::face::{ConnId, LogLevel, Now};
+use crate::face::{LogLevel, Now};
 use crate::script::{self, Event, Finished, Kind};
-
-/// A script that was suspended and has ended, until its time is known.
-#[derive(Debug)]
-pub struct EndedScript {
-    number: Option<usize>,
-    caller: ConnId,
-    words: Vec<Vec<u8>>,
-    /// The size of its reply.
-    reply_bytes: u64,
-    /// The cluster slot of its keys.
-    slot: Option<u16>,
-    /// When the script and its last step began, in monotonic microseconds.
-    began_us: u64,
-    step_us: u64,
-}
+use crate::state::long::{Begun, KeptRequest};
+use crate::state::scripts::{BUSY_EVAL, BUSY_FUNCTION, EndedScript, Running};
 
 /// Suspends a script; other clients wait until it continues.
 pub fn park(parts: &mut Parts, caller: &mut Session, running: Box<Running>) {
@@ -143,7 +128,7 @@ fn postpone(parts: &mut Parts, mut running: Running, write: Begun) {
             inner::prepare(parts, &mut caller, KeptRequest::new(number, &words), write);
             parts.sessions.clients.put(caller);
         }
-        None => write.abandon(parts),
+        None => write.abandon(&mut parts.keyspace.store),
     }
     if let Some(mut vm) = running.vm.take() {
         vm.give_up();
@@ -276,7 +261,7 @@ fn count_total_time(parts: &mut Parts, ended: EndedScript, now: Now) {
         reply_bytes: ended.reply_bytes,
         waited: false,
     };
-    parts.logs.record(now, &parts.config, client, &ended);
+    ended.record(&mut parts.logs, now, &parts.config, client);
 }
 
 /// SCRIPT KILL and FUNCTION KILL.

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Call, Running};
+use super::Call;
 use crate::acl;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
@@ -18,6 +18,7 @@ use crate::exec::table::{Command, flag};
 use crate::exec::{compatibility, evict, execute, permission};
 use crate::face::Now;
 use crate::script::{self, Vm};
+use crate::state::scripts::Running;
 
 /// Checks whether a script may run; returns whether memory is above `maxmemory`.
 pub(super) fn check_script(

@@ -8,16 +8,11 @@
 //!
 //! Large values share their parts: a version only takes memory for its differences.
 
-use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use crate::changes::ChangeLog;
-use crate::client::{KeyEvents, Watches};
-use crate::exec::own_keys::OwnKeys;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::table::{Command, flag};
-use crate::face::ConnId;
+use crate::state::scripts::{Aside, Debug, Rollback, Versions};
 use crate::store::{OwnedValue, Parts as Version, Store};
 use crate::value::number::parse_i64;
 
@@ -26,33 +21,6 @@ const KEYS_MAX: usize = 10_000;
 
 /// Most bytes of a session's own versions.
 const BYTES_MAX: usize = 256 << 20;
-
-/// Values by database and key; `None` if the key does not exist.
-type Versions = BTreeMap<(usize, Vec<u8>), Option<Version>>;
-
-/// The changes of a session. See the module's documentation.
-#[derive(Debug, Default)]
-pub(super) struct Rollback {
-    /// The session's own versions, while none of its commands runs.
-    own: Versions,
-    /// The size of its own versions in bytes.
-    bytes: usize,
-    /// The real state, while the session's commands run.
-    aside: Option<Aside>,
-}
-
-#[derive(Debug)]
-struct Aside {
-    /// The real values.
-    real: Versions,
-    watches: Watches,
-    events: KeyEvents,
-    monitors: Vec<ConnId>,
-    own_keys: OwnKeys,
-    wanted: bool,
-    log: Option<Box<ChangeLog>>,
-    changes: u64,
-}
 
 /// Whether the command publishes a message.
 pub(super) fn is_message(command: &Command) -> bool {
@@ -65,7 +33,7 @@ impl Rollback {
     ///
     /// # Errors
     /// The command cannot be rolled back.
-    pub fn prepare(
+    pub(super) fn prepare(
         &mut self,
         parts: &mut Parts,
         db: usize,
@@ -135,7 +103,7 @@ impl Rollback {
     }
 
     /// Restores the real state.
-    pub fn hide(&mut self, parts: &mut Parts) {
+    pub(super) fn hide(&mut self, parts: &mut Parts) {
         let Some(aside) = self.aside.take() else {
             return;
         };
@@ -155,14 +123,17 @@ impl Rollback {
         parts.keyspace.changes = aside.changes;
         parts.set(condition::REHEARSAL, false);
     }
+}
 
-    /// Ends the session: frees its versions, large ones in steps.
-    pub fn end(mut self, parts: &mut Parts) {
-        self.hide(parts);
-        for version in self.own.into_values().flatten() {
-            if let OwnedValue::Object(object) = version.value {
-                parts.keyspace.store.discard_object(object);
-            }
+/// Ends a debugging session: frees its versions, large ones in steps.
+pub(super) fn end(parts: &mut Parts, debug: Debug) {
+    let Some(mut rollback) = debug.rollback else {
+        return;
+    };
+    rollback.hide(parts);
+    for version in rollback.own.into_values().flatten() {
+        if let OwnedValue::Object(object) = version.value {
+            parts.keyspace.store.discard_object(object);
         }
     }
 }

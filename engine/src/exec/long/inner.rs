@@ -11,44 +11,14 @@
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
-use super::{Call, KeptRequest, PartOf, abandon, block, enqueue, release, take_begun};
+use super::{block, enqueue, release, take_begun};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::data::long::{Allowed, Product, Views, Work};
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler, flag};
 use crate::face::ConnId;
-
-/// A command that has left work to do.
-pub(crate) struct Begun {
-    pub(super) request: KeptRequest,
-    pub(super) work: Work,
-}
-
-impl core::fmt::Debug for Begun {
-    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.debug_struct("Begun").finish_non_exhaustive()
-    }
-}
-
-impl Begun {
-    /// Whether it is a write, which has not taken effect.
-    pub fn is_write(&self) -> bool {
-        matches!(self.work, Work::Build(..))
-    }
-
-    /// Gives it up.
-    pub fn abandon(self, parts: &mut Parts) {
-        abandon(&mut parts.keyspace.store, self.work);
-    }
-}
-
-/// The result of a write.
-pub(super) struct Prepared {
-    request: KeptRequest,
-    views: Views,
-    result: Result<Product, CommandError>,
-}
+use crate::state::long::{Begun, Call, KeptRequest, PartOf, Prepared, abandon};
 
 /// Whether a client is in no state in which its replies or its next command are special.
 pub(crate) fn is_plain(session: &Session) -> bool {

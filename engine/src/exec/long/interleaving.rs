@@ -4,31 +4,22 @@
 //! stay atomic by two-phase locking: what they have written cannot be used, and what they have read cannot be written. So
 //! each command that passes could have come before them, and that is its place in the journal.
 //!
-//! Everything else rests, as for any [suspended](crate::exec::suspended) request: other transactions, scripts and long
+//! Everything else rests, as for any [suspended](crate::state::suspended) request: other transactions, scripts and long
 //! commands, blocked clients, eviction and expiry in the background.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::inner::Begun;
-use super::{Call, PartOf};
 use crate::client::{Blocked, Session, alert};
 use crate::exec::evict;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::table::{Command, Handler, flag};
 use crate::exec::transaction::is_script;
-use crate::exec::used_keys::{USES_MAX, Use, UsedKeys, each_use, names_all_it_uses};
+use crate::exec::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::face::{ConnId, Now};
+use crate::state::long::{Begun, Call, Interleaving, PartOf};
+use crate::state::used_keys::{USES_MAX, Use, UsedKeys};
 use crate::store::Key;
-
-/// The state of a transaction or script that lets other clients pass.
-pub(crate) struct Interleaving {
-    locked: UsedKeys,
-    /// When it began to, in monotonic microseconds.
-    since_us: u64,
-    /// What the ACL has said about its write: those who pass overwrite that.
-    reads_all_keys: bool,
-}
 
 /// Begins the steps of a command of the suspended transaction or script. That executes a write again afterwards.
 pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
@@ -101,7 +92,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
             let words: Vec<&[u8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
             let command = parts.index.all()[usize::from(queued.number)];
             if has_run && !is_script(command) {
-                keys.add_command(hasher, command, &words);
+                add_command(&mut keys, hasher, command, &words);
             } else {
                 reserve(&mut keys, queued.number.into(), &words);
             }

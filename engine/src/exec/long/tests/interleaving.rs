@@ -9,8 +9,8 @@ use proptest::prelude::*;
 use super::inner::{any_command, ask, completed, script, transaction};
 use super::{POPS, READS, STORES, comparable, filled, finish};
 use crate::Engine;
-use crate::exec::used_keys::USES_MAX;
 use crate::face::{ConnId, Input};
+use crate::state::used_keys::USES_MAX;
 use crate::testing::*;
 
 const STORE: &str = "SUNIONSTORE d s t";

@@ -7,48 +7,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write as _;
 
-use super::parts::Server;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
-pub use crate::data::histogram::Histogram;
 use crate::data::stats::CommandStats;
+use crate::exec::parts::Server;
 use crate::face::Now;
-
-/// Samples that are kept per event.
-const SAMPLES_MAX: usize = 160;
-
-/// The samples of one event.
-#[derive(Clone, Debug, Default)]
-struct Series {
-    /// (Unix time in seconds, milliseconds), the oldest first; only the slowest of each second.
-    samples: VecDeque<(u64, u64)>,
-    /// The slowest sample ever, in milliseconds.
-    max: u64,
-}
-
-/// All events that took at least `latency-monitor-threshold`.
-#[derive(Clone, Debug, Default)]
-pub struct Latency {
-    events: BTreeMap<&'static str, Series>,
-}
-
-impl Latency {
-    /// Adds an event that took `ms` milliseconds.
-    pub fn add(&mut self, now: Now, event: &'static str, ms: u64) {
-        let series = self.events.entry(event).or_default();
-        series.max = series.max.max(ms);
-        let second = now.unix_us / 1_000_000;
-        match series.samples.back_mut() {
-            Some(last) if last.0 == second => last.1 = last.1.max(ms),
-            _ => {
-                if series.samples.len() == SAMPLES_MAX {
-                    series.samples.pop_front();
-                }
-                series.samples.push_back((second, ms));
-            }
-        }
-    }
-}
+use crate::state::latency::Series;
+// Their paths in the first release.
+#[doc(hidden)]
+pub use crate::state::latency::{Histogram, Latency};
 
 /// `LATENCY LATEST`. <https://redis.io/commands/latency-latest/>
 pub(crate) fn latest(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -310,6 +277,7 @@ const HELP: &[&str] = &[
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::state::latency::SAMPLES_MAX;
 
     #[test]
     fn histogram_is_accurate_to_an_eighth() {

@@ -14,7 +14,7 @@ const CURSORS_MAX: usize = 4096;
 const NAME_BITS: u32 = 38;
 
 #[derive(Debug, Default)]
-pub(super) struct Cursors {
+pub(crate) struct Cursors {
     /// By the order in which they came.
     texts: BTreeMap<u64, (u64, Vec<u8>)>,
     order: BTreeMap<u64, u64>,

@@ -3,14 +3,14 @@
 use alloc::boxed::Box;
 use alloc::string::String;
 
-use super::long::interleaving::Interleaving;
+use super::long::Interleaving;
+use super::scripts::{BUSY_EVAL, BUSY_FUNCTION, Running};
 use super::transaction::{Admission, Transaction};
+use super::transfers::Transfers;
 use super::used_keys::UsedKeys;
 use crate::data::error::CommandError;
 use crate::face::ConnId;
 use crate::script::Kind;
-use crate::scripting::{BUSY_EVAL, BUSY_FUNCTION, Running};
-use crate::state::transfers::Transfers;
 
 /// A script, a transaction and transfers of MIGRATE that are suspended between two turns.
 #[derive(Default)]

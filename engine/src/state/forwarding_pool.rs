@@ -5,17 +5,18 @@ use alloc::collections::BTreeMap;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
+use super::calls::{Calls, Greeting, Peer};
+use crate::acl::Acl;
 use crate::client::{Session, alert};
-use crate::exec::parts::Parts;
+use crate::config::Config;
 use crate::face::{ConnId, Now};
-use crate::state::calls::{Calls, Greeting, Peer};
 
 /// A connection that was not used for so many microseconds is closed.
 const IDLE_US: u64 = 30_000_000;
 
 /// What a connection has in common with the client that it works for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Identity {
+pub(crate) struct Identity {
     /// The user, if that has not all rights.
     user: Option<Box<[u8]>>,
     db: usize,
@@ -23,16 +24,16 @@ pub(super) struct Identity {
 }
 
 impl Identity {
-    pub fn of(parts: &Parts, session: &Session) -> Identity {
+    pub fn of(acl: &Acl, session: &Session) -> Identity {
         Identity {
-            user: (session.is(alert::LIMITED)).then(|| parts.acl.name(session.user).into()),
+            user: (session.is(alert::LIMITED)).then(|| acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
         }
     }
 
-    fn greeting(&self, parts: &Parts) -> Greeting {
-        let mut greeting = Greeting::of_node(&parts.config);
+    fn greeting(&self, config: &Config) -> Greeting {
+        let mut greeting = Greeting::of_node(config);
         greeting.propose(&[b"CLIENT", b"FORWARD", b"OFF"]);
         if self.resp3 {
             greeting.demand(&[b"HELLO", b"3"]);
@@ -49,7 +50,7 @@ impl Identity {
 
 /// A connection that is in use.
 #[derive(Debug)]
-pub(super) struct Lease {
+pub(crate) struct Lease {
     pub call: ConnId,
     peer: Peer,
     identity: Identity,
@@ -64,12 +65,34 @@ impl Lease {
 
 /// The connections that are idle.
 #[derive(Debug, Default)]
-pub(super) struct Pool {
+pub(crate) struct Pool {
     /// With since when, in monotonic microseconds; the latest last.
     idle: BTreeMap<(Peer, Identity), Vec<(ConnId, u64)>>,
 }
 
 impl Pool {
+    /// An idle connection, or a new one.
+    pub fn lease(
+        &mut self,
+        calls: &mut Calls,
+        config: &Config,
+        peer: Peer,
+        identity: &Identity,
+    ) -> Lease {
+        let key = (peer, identity.clone());
+        let idle = self.idle.get_mut(&key).and_then(Vec::pop);
+        let (peer, identity) = key;
+        let call = match idle {
+            Some((call, _)) => call,
+            None => calls.open(peer.clone(), identity.greeting(config)),
+        };
+        Lease {
+            call,
+            peer,
+            identity,
+        }
+    }
+
     /// Keeps a connection whose replies have all been read.
     pub fn give_back(&mut self, lease: Lease, now: Now) {
         let idle = self.idle.entry((lease.peer, lease.identity)).or_default();
@@ -99,21 +122,5 @@ impl Pool {
             meant.for_each(|(call, _)| calls.close(call));
             !idle.is_empty()
         });
-    }
-}
-
-/// An idle connection, or a new one.
-pub(super) fn lease(parts: &mut Parts, peer: Peer, identity: &Identity) -> Lease {
-    let key = (peer, identity.clone());
-    let idle = parts.forwarding.pool.idle.get_mut(&key).and_then(Vec::pop);
-    let (peer, identity) = key;
-    let call = match idle {
-        Some((call, _)) => call,
-        None => parts.calls.open(peer.clone(), identity.greeting(parts)),
-    };
-    Lease {
-        call,
-        peer,
-        identity,
     }
 }

@@ -1,0 +1,162 @@
+//! The [forwarded](crate::forward) commands that are under way, and their connections.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::String;
+use alloc::vec::Vec;
+use bytes::Bytes;
+
+use super::cursors::Cursors;
+use super::forwarding_pool::{Identity, Lease, Pool};
+use crate::cluster::node::NodeId;
+use crate::face::ConnId;
+
+/// All forwarded commands.
+#[derive(Default)]
+pub struct Forwarding {
+    /// By the client's connection.
+    pub(crate) requests: BTreeMap<ConnId, Request>,
+    /// Clients whose requests have yet to be sent.
+    pub(crate) new: Vec<ConnId>,
+    /// The client for which each connection to a node works.
+    pub(crate) owners: BTreeMap<ConnId, ConnId>,
+    /// Clients that watch keys on other nodes.
+    pub(crate) watches: BTreeMap<ConnId, Watch>,
+    pub(crate) pool: Pool,
+    pub(crate) cursors: Cursors,
+    /// When requests are next looked at, in monotonic microseconds.
+    pub(crate) next_us: u64,
+    /// Some request waits for its next round.
+    pub(crate) has_retries: bool,
+    /// Commands that were forwarded, and rounds after the first.
+    pub(crate) commands: u64,
+    pub(crate) retries: u64,
+}
+
+/// Keys that a client watches on another node.
+pub(crate) struct Watch {
+    pub slot: u16,
+    /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
+    pub lease: Option<Lease>,
+}
+
+impl Forwarding {
+    /// Whether a client watches keys on another node.
+    pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
+        self.watches.contains_key(&conn)
+    }
+
+    /// When [`crate::forward::advance`] is due, if that is before the cluster's timer.
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.has_retries.then_some(self.next_us)
+    }
+
+    /// Checks that each connection that works for a client has a request that will release it.
+    pub(crate) fn invariants(&self) {
+        for (call, client) in &self.owners {
+            let mut calls = self
+                .requests
+                .get(client)
+                .into_iter()
+                .flat_map(Request::calls);
+            assert!(
+                calls.any(|own| own == *call),
+                "a forwarded command has left a connection behind"
+            );
+        }
+    }
+}
+
+/// One forwarded command.
+pub(crate) struct Request {
+    pub states: Vec<State>,
+    pub merge: Merge,
+    pub writes: bool,
+    pub blocks: bool,
+    pub identity: Identity,
+    /// The connections of this round.
+    pub legs: Vec<Leg>,
+    pub rounds: u32,
+    /// In how many earlier rounds a node has held the command, and whether in this one.
+    pub holds: u32,
+    pub is_held: bool,
+    /// How many more rounds may follow at once; none after a reply that names no other node.
+    pub quick_rounds: u32,
+    /// How long the next pause is, in microseconds.
+    pub pause_us: u64,
+    /// When this round began, when the next one does if this one is over, and when the client gets an error (monotonic
+    /// microseconds).
+    pub sent_us: u64,
+    pub next_us: Option<u64>,
+    pub deadline_us: u64,
+    /// The connection on which the client has watched keys, until it is used.
+    pub watch: Option<Lease>,
+    /// The command depends on that connection.
+    pub is_watched: bool,
+    /// Why the last round has not been enough.
+    pub obstacle: String,
+}
+
+impl Request {
+    /// The connections on which it waits for replies.
+    fn calls(&self) -> impl Iterator<Item = ConnId> {
+        self.legs.iter().map(|leg| leg.lease.call)
+    }
+}
+
+/// A part, and how far it has got.
+pub(crate) struct State {
+    pub part: Part,
+    /// Where it was redirected to, and whether by ASK.
+    pub redirect: Option<(NodeId, bool)>,
+    pub reply: Option<Bytes>,
+}
+
+/// The parts that were sent to one node.
+pub(crate) struct Leg {
+    pub lease: Lease,
+    pub node: NodeId,
+    /// Each part with the number of replies that it still lacks.
+    pub waiting: VecDeque<(usize, usize)>,
+    /// An error that the first of these parts has got before its last reply.
+    pub early_error: Option<Bytes>,
+    /// How many of that part's commands the node has answered with ASK.
+    pub asks: usize,
+}
+
+/// Who has to execute a part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Target {
+    /// The owner of a slot.
+    Slot(u16),
+    /// This primary, or its successor.
+    Shard(NodeId),
+}
+
+/// Commands for one node, of which the last one has the reply.
+#[derive(Clone, Debug)]
+pub(crate) struct Part {
+    pub target: Target,
+    pub commands: Bytes,
+    pub count: usize,
+    /// In a transaction: how many commands have keys.
+    pub with_keys: usize,
+    /// What to send instead if the node lacks a script.
+    pub with_script: Option<Bytes>,
+}
+
+/// How the replies of the parts become the client's.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Merge {
+    /// There is one, or all are the same.
+    Same,
+    Sum,
+    Concatenate,
+    /// Each is an array, whose elements belong at these positions.
+    Gather(Vec<Vec<usize>>),
+    /// It is CLUSTERSCAN's, for a SCAN.
+    Scan,
+    /// It is WATCH's: the connection is kept for the transaction.
+    Watch,
+    /// The transaction fails without being sent, since a watched key has moved.
+    Abort,
+}

@@ -1,0 +1,13 @@
+//! What the server keeps for memcached's clients.
+
+use crate::data::item::Versions;
+
+/// See the module's documentation.
+#[derive(Debug, Default)]
+pub(crate) struct State {
+    pub versions: Versions,
+    /// When a `flush_all` with a time is due, in Unix milliseconds.
+    pub flush_at_ms: Option<u64>,
+    /// A request waits for the files to be loaded, or for its client to read.
+    pub has_waiting: bool,
+}
