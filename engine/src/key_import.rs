@@ -13,10 +13,11 @@ use crate::client::{Blocked, Session};
 use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::evict;
-use crate::exec::execute::{self, Request, finish_reply};
+use crate::exec::execute;
 use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::replies::finish_reply;
+use crate::exec::request::Request;
 use crate::face::{LogLevel, Now};
-use crate::moves::is_data_frozen;
 use crate::rdb;
 use crate::resp::{RawReply, is_host, write_command};
 use crate::snapshot::dataset::{Limits, decode_value};
@@ -93,7 +94,7 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Handles what the servers have sent.
 pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    if is_data_frozen(parts) {
+    if parts.is_data_frozen() {
         return;
     }
     for mut import in core::mem::take(&mut parts.key_imports) {

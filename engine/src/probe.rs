@@ -182,7 +182,7 @@ impl Engine {
 
     /// Whether it is a primary that serves no data, because too few members of its replication group follow it.
     pub fn lacks_quorum(&self) -> bool {
-        !self.parts.replication.following() && !crate::moves::leads(&self.parts)
+        !self.parts.replication.following() && !crate::exec::slot_ledger::leads(&self.parts)
     }
 
     /// Whether the append-only file is on, has its base, and has had no failed sync in an older increment.

@@ -137,7 +137,7 @@ pub fn run_and_journal(engine: &mut Engine, now: Now, command: &str) -> (String,
     let mut turn = engine.receive(&reads);
     while turn.step(now) {}
     drop(turn);
-    while crate::exec::long::can_step(&engine.parts) {
+    while crate::exec::long::steps::can_step(&engine.parts) {
         let mut turn = engine.receive(&[]);
         while turn.step(now) {}
     }

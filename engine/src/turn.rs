@@ -19,16 +19,19 @@ use smallvec::SmallVec;
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::cluster::slot_of;
 use crate::engine::Engine;
-use crate::exec::execute;
-use crate::exec::execute::Request;
 use crate::exec::logs::{Ended, is_large};
 use crate::exec::long;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::{client_memory, transaction};
+use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, ProtocolError, split_words};
 
-use crate::{memcached_commands, scripting};
+use crate::exec::execute::Gated;
+use crate::exec::long::steps;
+use crate::exec::request::Request;
+use crate::scripting::debugging;
+use crate::{forward, memcached_commands, migrate, scripting};
 pub(crate) use batch::Scratch;
 use batch::{Origin, RequestKind};
 
@@ -172,7 +175,7 @@ impl<'a> Turn<'a> {
         }
         loop {
             if self.at == self.scratch.batch.requests.len() && !self.next_batch(now) {
-                return long::can_step(&self.engine.parts) && self.step_long(now);
+                return steps::can_step(&self.engine.parts) && self.step_long(now);
             }
             let item = &self.scratch.batch.requests[self.at];
             self.at += 1;
@@ -201,12 +204,12 @@ impl<'a> Turn<'a> {
         self.close_sources(self.stalled);
         let parts = &mut self.engine.parts;
         let requests = parts.stats.processed.saturating_sub(self.processed);
-        if self.long_steps >= long::steps_after(requests) {
+        if self.long_steps >= steps::steps_after(requests) {
             return false;
         }
         self.long_steps += 1;
         self.long_part = Some((LongPart::Step, now.mono_us));
-        long::step(parts, now);
+        steps::step(parts, now, dispatch);
         // (Its write may have been prepared.)
         self.resumes_exec = parts.suspended.transaction.is_some();
         true
@@ -218,8 +221,8 @@ impl<'a> Turn<'a> {
         if let Some((part, since_us)) = self.long_part.take() {
             let micros = now.mono_us.saturating_sub(since_us);
             match part {
-                LongPart::Beginning => long::count_beginning(&mut self.engine.parts, micros),
-                LongPart::Step => long::count_time(&mut self.engine.parts, now, micros),
+                LongPart::Beginning => steps::count_beginning(&mut self.engine.parts, micros),
+                LongPart::Step => steps::count_time(&mut self.engine.parts, now, micros),
             }
         }
     }
@@ -423,7 +426,7 @@ impl<'a> Turn<'a> {
                 }
                 with_words(ranges, bytes, |words| {
                     let request = shape.request(words, canonical.then_some(bytes), hash);
-                    execute::process(parts, &mut session, now, request);
+                    dispatch(parts, &mut session, now, request);
                 });
                 if lends {
                     parts.keyspace.store.clear_request_buffer();
@@ -441,7 +444,7 @@ impl<'a> Turn<'a> {
                         command,
                         first_hash: None,
                     };
-                    execute::process(parts, &mut session, now, request);
+                    dispatch(parts, &mut session, now, request);
                 }
                 None => refuse_invalid(parts, &mut session, now, ProtocolError::UnbalancedQuotes),
             },
@@ -550,7 +553,7 @@ impl<'a> Turn<'a> {
             return parts.sessions.clients.put_with_output(session);
         }
         parts.sessions.clients.put(session);
-        parts.close_for_output(conn, now);
+        client_memory::close_for_output(parts, conn, now);
         source.halted = true;
         parts.sessions.clients.queue_output(conn);
     }
@@ -578,8 +581,13 @@ impl<'a> Turn<'a> {
         };
         let reply_from = session.out.position();
         let processed = parts.stats.processed;
-        if transaction::step(&mut transaction, parts, &mut session, now)
-            && !transaction.needs_preparation()
+        if transaction::step(
+            &mut transaction,
+            parts,
+            &mut session,
+            now,
+            migrate::begin_nested,
+        ) && !transaction.needs_preparation()
         {
             let replied = session.out.position().saturating_sub(reply_from);
             let (conn, write) = (transaction.conn, transaction.take_write());
@@ -638,7 +646,7 @@ impl<'a> Turn<'a> {
                 session.is_held_up = true;
                 parts.sessions.clients.put(session);
                 if overrun {
-                    parts.close_for_output(conn, now);
+                    client_memory::close_for_output(parts, conn, now);
                 }
                 parts.sessions.clients.queue_output(conn);
                 parts.sessions.clients.resume(conn);
@@ -699,6 +707,16 @@ impl<'a> Turn<'a> {
     }
 }
 
+/// Gives a client's request to the executor, or to the feature above it whose business it is.
+#[inline(always)]
+fn dispatch(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+    if session.is(alert::DEBUGGING) {
+        debugging::process(parts, session, now, request);
+    } else if let Gated::Forward(number) = execute::process(parts, session, now, request) {
+        forward::process(parts, session, now, number, request.args);
+    }
+}
+
 /// Calls `execute` with the words of a request.
 #[inline(always)]
 fn with_words<R>(ranges: &[Arg], bytes: &[u8], execute: impl FnOnce(&[&[u8]]) -> R) -> R {
@@ -734,7 +752,7 @@ fn refuse_invalid(parts: &mut Parts, session: &mut Session, now: Now, error: Pro
         session.out.error(&reply);
     }
     if session.is(alert::REPLICA) {
-        execute::cut_talking_replica(parts, session, now, start);
+        replies::cut_talking_replica(parts, session, now, start);
     }
     session.set(alert::CLOSING, true);
 }

@@ -11,7 +11,7 @@ use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
 use crate::exec::table::category;
-use crate::exec::{execute, permission, revocation};
+use crate::exec::{permission, request, revocation};
 use crate::face::LogLevel;
 use crate::resp::{Output, c_string, shown};
 use crate::state::requests::DeferredRequest;
@@ -178,12 +178,12 @@ pub(crate) fn dryrun(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         s.parts.acl.find(name).ok_or_else(|| {
             CommandError::showing(&[b"ERR User '", c_string(name), b"' not found"])
         })?;
-    let (number, command) = execute::find(s.parts, words).ok_or_else(|| {
+    let (number, command) = request::find(s.parts, words).ok_or_else(|| {
         let name = c_string(words[0]);
         CommandError::showing(&[b"ERR Command '", name, b"' not found"])
     })?;
     if !command.arity_ok(words.len()) {
-        return Err(execute::wrong_arity(command));
+        return Err(request::wrong_arity(command));
     }
     let verdict = permission::verdict(s.parts, (user, s.session.db), (number, command), words);
     let out = &mut s.session.out;

@@ -19,7 +19,7 @@ use crate::data::string::integer;
 use crate::data::waiting::timeout_milliseconds;
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
-use crate::exec::{slot_keys, transaction};
+use crate::exec::{slot_keys, slot_ledger, transaction};
 use crate::moves::{self, rebalance, slot_orders};
 use crate::resp::Output;
 use crate::state::caller::Caller;
@@ -239,7 +239,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         Some([]) => return Err(CommandError::fixed("ERR Missing timeout value")),
         Some(_) => return Err(CommandError::SYNTAX),
     };
-    if !moves::leads(s.parts) {
+    if !slot_ledger::leads(s.parts) {
         // This node may have been replaced, and would take an epoch above that of its successor.
         return Err(CommandError::fixed(slot_orders::NO_REPLICAS));
     }
@@ -280,7 +280,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     match s.session.is(alert::MULTI) {
         true => transaction::depends_on_data(s.session),
-        false => moves::journal_marks(s.parts),
+        false => slot_ledger::journal_marks(s.parts),
     }
     let version = match must_be_durable {
         true => s.parts.in_cluster().version(),

@@ -16,7 +16,7 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server};
-use crate::exec::{execute, permission};
+use crate::exec::{permission, request};
 use crate::face::Now;
 use crate::moves::{self, import, rebalance};
 use crate::resp::Output;
@@ -45,7 +45,7 @@ pub(super) fn must_be_alone(s: &Server<'_>) -> Outcome {
 pub(super) fn must_be_operator(s: &Server<'_>) -> Outcome {
     let (parts, session) = (&*s.parts, &*s.session);
     let words: [&[u8]; 4] = [b"CLUSTER", b"SETSLOT", b"0", b"STABLE"];
-    let setslot = execute::resolve(parts, &words, parts.index.find_original(words[0]))?;
+    let setslot = request::resolve(parts, &words, parts.index.find_original(words[0]))?;
     let has_all_keys = parts
         .acl
         .user(session.user)

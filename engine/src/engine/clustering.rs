@@ -14,8 +14,9 @@ use crate::cluster::{
 };
 use crate::config::{self, Config};
 use crate::exec::parts::condition;
-use crate::exec::{blocking, pubsub};
+use crate::exec::pubsub;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
+use crate::forward;
 use crate::random::Random;
 use crate::{moves, scripting};
 
@@ -254,7 +255,7 @@ impl Engine {
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.
             Decision::SaveFailed { message } => self.answer_config_waits(|_| true, Some(&message)),
             Decision::Saved { version } => self.release_config_waits(version),
-            Decision::StateChanged { .. } => blocking::redirect_moved(parts, now),
+            Decision::StateChanged { .. } => forward::redirect_moved(parts, now),
             Decision::DropShardChannels { slots } => {
                 pubsub::drop_shard_channels(parts, |name| slots.contains(&slot_of(name)));
             }

@@ -4,6 +4,7 @@
 use super::Engine;
 use crate::client::limits;
 use crate::config::OutputLimit;
+use crate::exec::client_memory;
 use crate::face::{LogLevel, Now};
 
 /// Time between two rounds of housekeeping, in microseconds.
@@ -49,7 +50,7 @@ impl Engine {
         self.enforce_limits(now);
         crate::memcached_commands::housekeeping(&mut self.parts, now);
         self.parts.sessions.clients.count_some(now);
-        crate::exec::blocking::redirect_moved(&mut self.parts, now);
+        crate::forward::redirect_moved(&mut self.parts, now);
         let used = self.parts.process.startup_bytes
             + (self.parts.keyspace.store.bytes() + self.parts.keyspace.journal.bytes_held()) as u64;
         let stats = &mut self.parts.stats;
@@ -101,7 +102,7 @@ impl Engine {
                 parts.sessions.clients.doom(conn);
                 parts.log(LogLevel::Verbose, "Closing idle client");
             } else if limits::overrun(session, &parts.config, now) {
-                parts.close_for_output(conn, now);
+                client_memory::close_for_output(parts, conn, now);
             }
         }
     }

@@ -8,14 +8,14 @@ use super::Engine;
 use crate::client::{Session, alert};
 use crate::command::slots_to_trim;
 use crate::data::long::Allowed;
-use crate::exec::execute;
-use crate::exec::execute::Request;
 use crate::exec::long::{self, inner};
 use crate::exec::parts::Parts;
 use crate::exec::propagated::{Origin, fatal_disk_error, fatal_error, keep_transaction};
+use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::Handler;
+use crate::exec::{execute, replies};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
 
@@ -248,7 +248,7 @@ fn trim_ahead(parts: &mut Parts, session: &Session, now: Now, request: Request<'
     }
     let slots = slots_to_trim(request.args);
     let more = slots.is_ok_and(|slots| slot_keys::delete_some(parts, session.db, &slots));
-    execute::after_nested(parts, now);
+    replies::after_nested(parts, now);
     more
 }
 

@@ -7,9 +7,10 @@ use super::snapshot::Reader;
 use crate::changes;
 use crate::client::{Session, alert};
 use crate::config::{Config, ProtectedAction};
-use crate::exec::execute::{self, Request};
 use crate::exec::parts::condition;
+use crate::exec::request::Request;
 use crate::exec::table::flag;
+use crate::exec::{execute, request};
 use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
 use crate::rdb::Origin;
 use crate::replication::Filter;
@@ -59,7 +60,7 @@ impl Engine {
         let words = effect.words().map_err(|error| format!("{error}"))?;
         let found = self.parts.index.find_original(words[0]);
         let (number, command) =
-            execute::resolve(&self.parts, &words, found).map_err(|error| text(&error.0))?;
+            request::resolve(&self.parts, &words, found).map_err(|error| text(&error.0))?;
         if effect.db >= self.parts.keyspace.store.databases().len() {
             return Err(format!("there is no database {}", effect.db));
         }
@@ -101,7 +102,7 @@ impl Engine {
             ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
             _ => SHOWING.split(' ').any(|showing| showing == name),
         };
-        match found.map(|_| execute::resolve(parts, words, found)) {
+        match found.map(|_| request::resolve(parts, words, found)) {
             _ if db >= parts.keyspace.store.databases().len() => {
                 session.out.error("ERR DB index is out of range");
             }

@@ -102,7 +102,7 @@ impl Engine {
         let suspended = &self.parts.suspended;
         let scripts = suspended.script_can_continue() || self.parts.scripts.can_continue();
         self.parts.sessions.clients.resuming()
-            || crate::exec::long::can_step(&self.parts)
+            || crate::exec::long::steps::can_step(&self.parts)
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
     }

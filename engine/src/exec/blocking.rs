@@ -9,17 +9,15 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::execute::Request;
 use super::gates::Verdict;
 use super::logs::{Ended, is_large};
 use super::parts::Parts;
-use super::redirect;
+use super::request::Request;
 use super::table::Command;
-use super::{execute, gates, locks, revocation};
+use super::{execute, gates, locks, replies, revocation};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
-use crate::forward;
 use crate::store::{Object, ValueRef};
 
 /// Blocks the session of the command that just ran.
@@ -145,7 +143,7 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
     if parts.running.waiting.take().is_some() {
         // It still waits, but may have changed something.
         parts.sessions.clients.put(session);
-        return execute::after_nested(parts, now);
+        return replies::after_nested(parts, now);
     }
     count(parts, &mut session, &waiting, now, start);
     end(parts, session, &waiting, now, start);
@@ -201,7 +199,7 @@ fn end(parts: &mut Parts, mut session: Box<Session>, waiting: &Waiting, now: Now
     let conn = session.conn;
     session.blocked = None;
     parts.keyspace.watches.waits.remove(conn, waiting);
-    execute::after_reply(parts, &mut session, now, start);
+    replies::after_reply(parts, &mut session, now, start);
     parts.sessions.clients.put(session);
     parts.sessions.clients.queue_output(conn);
     parts.sessions.clients.resume(conn);
@@ -259,50 +257,6 @@ pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
         if let Some(session) = parts.sessions.clients.get_mut(conn) {
             session.set(alert::CLOSING, true);
         }
-    }
-}
-
-/// Redirects clients that are blocked on keys of slots that moved to another node.
-pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
-    if parts.cluster.is_none() {
-        return;
-    }
-    for conn in parts.keyspace.watches.waits.conns() {
-        let Some(session) = parts.sessions.clients.get(conn) else {
-            continue;
-        };
-        let Some(Blocked::Keys(waiting)) = session.blocked.as_deref() else {
-            continue;
-        };
-        let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
-        let number = usize::from(waiting.number);
-        let command = parts.index.all()[number];
-        let request = Request {
-            args: &args,
-            raw: None,
-            command: Some((number, command)),
-            first_hash: None,
-        };
-        match redirect::check(parts, session, now, command, &request) {
-            Some(Verdict::Redirect(error)) => refuse(parts, conn, now, &error.0),
-            Some(Verdict::Forward) => forward_blocked(parts, conn, now, &waiting.clone()),
-            _ => {}
-        }
-    }
-}
-
-/// Has a blocked command wait on the node that has its keys now. Its time-out begins anew.
-fn forward_blocked(parts: &mut Parts, conn: ConnId, now: Now, waiting: &Waiting) {
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
-        return;
-    };
-    let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
-    let command = parts.index.all()[usize::from(waiting.number)];
-    let begun = forward::begin(parts, &mut session, now, command, &args);
-    parts.sessions.clients.put(session);
-    match begun {
-        Ok(()) => parts.keyspace.watches.waits.remove(conn, waiting),
-        Err(error) => refuse(parts, conn, now, &error.0),
     }
 }
 

@@ -1,10 +1,10 @@
-//! `maxmemory-clients`: closes the clients that use most memory while all of them together exceed the limit. Source:
-//! <https://redis.io/docs/latest/develop/reference/clients/#client-eviction>
+//! Closes clients whose buffers exceed a limit: their own, or `maxmemory-clients` for all of them together. For that, those
+//! that use most memory go first. Source: <https://redis.io/docs/latest/develop/reference/clients/#client-eviction>
 
 use super::parts::Parts;
 use crate::client::{Session, alert};
 use crate::config::Config;
-use crate::face::{LogLevel, Now};
+use crate::face::{ConnId, LogLevel, Now};
 
 /// The lowest effective limit.
 const LIMIT_MIN: u64 = 128 * 1024;
@@ -81,6 +81,40 @@ fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now)
                 }
             }
         }
+    }
+}
+
+/// Closes a client that has exceeded its output buffer limit.
+#[cold]
+pub(crate) fn close_for_output(parts: &mut Parts, conn: ConnId, now: Now) {
+    if let Some(session) = parts.sessions.clients.get(conn) {
+        let client = super::describe::describe(parts, session, now);
+        parts.log(
+                LogLevel::Warning,
+                alloc::format!(
+                    "Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."
+                ),
+            );
+        parts.stats.output_buffer_kills += 1;
+        parts.sessions.clients.doom(conn);
+    }
+}
+
+/// Closes a client whose request exceeds the query buffer limit.
+#[cold]
+pub(crate) fn close_for_query(parts: &mut Parts, conn: ConnId, query: &[u8], now: Now) {
+    if let Some(session) = parts.sessions.clients.get(conn) {
+        let client = super::describe::describe(parts, session, now);
+        let start = query[..query.len().min(64)].escape_ascii();
+        let start = crate::resp::user_data(alloc::format!("{start}"));
+        parts.log(
+                LogLevel::Warning,
+                alloc::format!(
+                    "Closing client that reached max query buffer length: {client} (qbuf initial bytes: \"{start}\")"
+                ),
+            );
+        parts.stats.query_buffer_kills += 1;
+        parts.sessions.clients.doom(conn);
     }
 }
 

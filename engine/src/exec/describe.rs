@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use core::net::SocketAddr;
 
 use super::parts::Parts;
-use super::tracking;
 use crate::client::tracking::Mode;
 use crate::client::{Blocked, Scope, Session, alert};
 use crate::face::{Address, Now};
@@ -157,7 +156,7 @@ pub fn write_line(out: &mut Vec<u8>, parts: &Parts, session: &Session, now: Now)
         out.extend_from_slice(name.as_bytes());
         out.extend_from_slice(text);
     }
-    write_number(out, " redir=", tracking::redirection(session));
+    write_number(out, " redir=", redirection(session));
     write_number(out, " resp=", if session.out.resp3 { 3 } else { 2 });
     for (name, text) in [
         (" lib-name=", &session.lib_name),
@@ -215,4 +214,11 @@ pub fn address(address: &Address) -> String {
         Address::Ip(socket) => alloc::format!("{socket}"),
         Address::Unix(path) => alloc::format!("{path}:0"),
     }
+}
+
+/// The client that gets a session's invalidation messages, as in CLIENT LIST and CLIENT GETREDIR: -1 if tracking is
+/// off, 0 if it is the session itself.
+pub(crate) fn redirection(session: &Session) -> i64 {
+    let mode = session.tracking.as_ref();
+    mode.map_or(-1, |mode| mode.redirect as i64)
 }

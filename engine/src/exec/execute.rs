@@ -1,127 +1,56 @@
 //! Executes a command: resolves its name, checks the gates, runs or queues it, journals and counts it.
 
-use alloc::boxed::Box;
-use alloc::format;
-
 use super::gates::Verdict;
 use super::parts::{Parts, Server, condition};
-use super::table::{Command, DataHandler, Handler, flag};
+pub use super::replies::cut_talking_replica;
+use super::replies::{after_reply, finish_refusal, wait_for_pause};
+pub use super::request::{Request, resolve};
+use super::request::{find, runs_during_multi, wrong_arity};
+use super::table::{Command, Handler, flag};
 use super::{
-    authors, blocking, gates, long, monitor, own_keys, propagated, pubsub, tracking, transaction,
+    authors, blocking, gates, long, monitor, own_keys, propagated, request, tracking, transaction,
 };
-use crate::client::{Blocked, Multi, Queued, ReplyMode, Session, alert};
+use crate::client::{Blocked, Multi, Queued, Session, alert};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::waiting::keep;
-use crate::face::{LogLevel, Now};
+use crate::face::Now;
 use crate::replication::to_acknowledge;
-use crate::resp::{Arg, shown};
+use crate::resp::Arg;
 use crate::state::transaction::Transaction;
-use crate::{forward, scripting};
 
-/// A decoded request.
-#[derive(Clone, Copy)]
-pub struct Request<'a> {
-    /// The command's name and arguments; at least one word.
-    pub args: &'a [&'a [u8]],
-    /// The request's bytes, if they are canonical RESP: they can be journalled as they are.
-    pub raw: Option<&'a [u8]>,
-    /// The command and its number, if the name is known.
-    pub command: Option<(usize, &'static Command)>,
-    /// The hash of the first key, if it was already computed.
-    pub first_hash: Option<u64>,
-}
-
-impl Request<'_> {
-    /// The number, command and handler of a [plain](process_plain) request.
-    #[inline(always)]
-    pub(crate) fn plain_command(&self) -> (usize, &'static Command, DataHandler) {
-        match self.command {
-            Some((
-                number,
-                command @ Command {
-                    handler: Handler::Data(handler),
-                    ..
-                },
-            )) => (number, command, *handler),
-            _ => unreachable!("a plain request is a command on data"),
-        }
-    }
-}
-
-/// Resolves a command, or its subcommand.
-///
-/// # Errors
-/// Unknown command or subcommand, or a wrong number of arguments; the text is Redis's.
-#[inline(always)]
-pub fn resolve(
-    _: &Parts,
-    args: &[&[u8]],
-    found: Option<(usize, &'static Command)>,
-) -> Result<(usize, &'static Command), CommandError> {
-    let (mut number, mut command) = found.ok_or_else(|| gates::unknown_command(args))?;
-    if !command.subcommands.is_empty() && args.len() > 1 {
-        match command.subcommand(args[1]) {
-            Some(sub) => {
-                // Subcommands are numbered right after their container.
-                number += 1 + command
-                    .subcommands
-                    .iter()
-                    .position(|c| core::ptr::eq(c, sub))
-                    .unwrap_or(0);
-                command = sub;
-            }
-            None => {
-                return Err(CommandError::showing(&[
-                    b"ERR unknown subcommand '",
-                    shown(args[1]),
-                    b"'. Try ",
-                    &shown(args[0]).to_ascii_uppercase(),
-                    b" HELP.",
-                ]));
-            }
-        }
-    }
-
-    if !command.arity_ok(args.len()) {
-        return Err(wrong_arity(command));
-    }
-    Ok((number, command))
-}
-
-/// The error for a wrong number of arguments.
-pub(crate) fn wrong_arity(command: &Command) -> CommandError {
-    let error = |name: &str| {
-        CommandError::text(format!(
-            "ERR wrong number of arguments for '{name}' command"
-        ))
-    };
-    // Redis writes the commands on vector sets, and only these, in upper case.
-    match command.name.starts_with('v') {
-        true => error(&command.name.to_uppercase()),
-        false => error(command.name),
-    }
-}
-
-/// Finds a command or subcommand; `None` if either is unknown. A container without a subcommand is found, too.
-pub(crate) fn find(parts: &Parts, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
-    let (number, command) = parts.index.find(args[0])?;
-    if command.subcommands.is_empty() || args.len() < 2 {
-        return Some((number, command));
-    }
-    let sub = command.subcommand(args[1])?;
-    Some((parts.index.number(sub), sub))
+/// How a request has fared at the gates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Gated {
+    /// It was executed or queued.
+    Passed,
+    /// It was refused, or its session waits.
+    Stopped,
+    /// Nothing was done: the caller has to forward the command with this number. Never that of a trusted session.
+    Forward(usize),
 }
 
 /// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
 /// instead: then keep the request and process it again later.
 #[inline(always)]
-pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    if session.alerts & (alert::ASKING | alert::REPLICA | alert::DEBUGGING) != 0 {
-        process_rare(parts, session, now, request);
-    } else {
-        process_one(parts, session, now, request);
-    }
+pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    let gated = match session.is(alert::ASKING | alert::REPLICA) {
+        true => process_rare(parts, session, now, request),
+        false => process_one(parts, session, now, request),
+    };
+    after_request(parts, session, now, &request);
+    gated
+}
+
+/// After any request: does what client-side caching needs.
+#[inline(always)]
+pub(crate) fn after_request(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: &Request<'_>,
+) {
     if parts.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, request.command.map(|(_, command)| command));
         if parts.keyspace.watches.tracking.any_due() {
@@ -131,30 +60,31 @@ pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
 }
 
 /// What is left of [`process`] if nobody uses tracking, the session has only [ordinary](alert::ORDINARY) alerts, and the
-/// request is a command on data that needs no [resolving](resolve) and is not renamed. Returns whether it has passed the gates.
+/// request is a command on data that needs no [resolving](resolve) and is not renamed.
 #[inline(always)]
 pub(crate) fn process_plain(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
     request: Request<'_>,
-) -> bool {
+) -> Gated {
     let (number, command, handler) = request.plain_command();
     let start = session.out.position();
     session.active_ms = now.mono_ms();
     session.last_command = Some(number as u16);
     // (A copy, so that the request itself can stay in registers.)
     if !gates::are_open(parts, session)
-        && !admit(parts, session, now, (number, command), &{ request })
+        && let gated @ (Gated::Stopped | Gated::Forward(_)) =
+            admit(parts, session, now, (number, command), &{ request })
     {
-        return false;
+        return gated;
     }
     parts.process.current = Some((session.id, session.conn, command.name));
     parts.keyspace.effects.begin();
     let mut data = plain_data(parts, session, now, request.first_hash);
     let outcome = handler(&mut data, request.args);
     end_plain(parts, session, now, request, start, outcome);
-    true
+    Gated::Passed
 }
 
 /// The context for the handler of a [plain](process_plain) request.
@@ -193,17 +123,9 @@ pub(crate) fn end_plain(
 }
 
 #[cold]
-fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     let start = session.out.position();
-    if session.is(alert::DEBUGGING) {
-        if parts.suspended.interleaving.is_some() {
-            return wait_for_pause(parts, session);
-        }
-        session.active_ms = now.mono_ms();
-        scripting::debugging::command(parts, session, now, request.args);
-        return after_command(parts, session, now, start);
-    }
-    process_one(parts, session, now, request);
+    let gated = process_one(parts, session, now, request);
     if session.is(alert::REPLICA) {
         cut_talking_replica(parts, session, now, start);
     }
@@ -213,40 +135,46 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
     if !session.is(alert::MULTI) && !again && !kept {
         session.set(alert::ASKING, false);
     }
+    gated
 }
 
 #[inline]
-fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     session.active_ms = now.mono_ms();
     let start = session.out.position();
     let (number, command) = match resolve(parts, request.args, request.command) {
         Ok(found) => found,
         Err(error) => {
             if request.command.is_none() && super::http::is_http_request(request.args[0]) {
-                return super::http::close_http(parts, session, now);
+                super::http::close_http(parts, session, now);
+                return Gated::Stopped;
             }
             let named = request.command.and_then(|_| find(parts, request.args));
             session.last_command = named.map(|(number, _)| number as u16);
-            return reject(parts, session, start, named, error);
+            reject(parts, session, start, named, error);
+            return Gated::Stopped;
         }
     };
     session.last_command = Some(number as u16);
-    if !gates::are_open(parts, session) && !admit(parts, session, now, (number, command), &request)
+    if !gates::are_open(parts, session)
+        && let gated @ (Gated::Stopped | Gated::Forward(_)) =
+            admit(parts, session, now, (number, command), &request)
     {
-        return;
+        return gated;
     }
     if session.is(alert::MULTI) && !runs_during_multi(command.name) {
-        let flags = scripting::effective_flags(parts, command, request.args);
+        let flags = request::effective_flags(parts, command, request.args);
         queue(session, number, flags, &request);
     } else if session.is(alert::MULTI) && begin_exec(parts, session, now, &request, start) {
-        return;
+        return Gated::Passed;
     } else {
         call(parts, session, now, number, command, &request);
     }
     after_command(parts, session, now, start);
+    Gated::Passed
 }
 
-/// Whether a command passes the gates. If not, it is refused or forwarded, or its session waits.
+/// Checks the gates; refuses a command, or lets its session wait, if they say so.
 #[inline(never)]
 fn admit(
     parts: &mut Parts,
@@ -254,16 +182,12 @@ fn admit(
     now: Now,
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
-) -> bool {
+) -> Gated {
     let start = session.out.position();
     match gates::check(parts, session, now, (number, command), request) {
-        Verdict::Pass => return true,
+        Verdict::Pass => return Gated::Passed,
         Verdict::Later => wait_for_pause(parts, session),
-        Verdict::Forward => {
-            if let Err(error) = forward::begin(parts, session, now, command, request.args) {
-                reject(parts, session, start, Some((number, command)), error);
-            }
-        }
+        Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.name == "exec" => {
             parts.stats.commands[number].rejected += 1;
             discard(parts, session);
@@ -273,13 +197,7 @@ fn admit(
             reject(parts, session, start, Some((number, command)), error);
         }
     }
-    false
-}
-
-/// Blocks a session until the server is no longer paused.
-pub(crate) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
-    session.blocked = Some(Box::new(Blocked::Paused));
-    parts.sessions.blocked.push(session.conn);
+    Gated::Stopped
 }
 
 /// After a command: releases its reply, and sends messages, and replies to clients that were blocked on its keys.
@@ -288,28 +206,6 @@ pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, 
     after_reply(parts, session, now, start);
     if parts.keyspace.watches.waits.any_ready() {
         blocking::serve(parts, now);
-    }
-}
-
-/// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
-/// session itself gets its invalidations last, as in Redis.
-#[inline(always)]
-pub(crate) fn after_reply(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
-    finish_reply(parts, session, start);
-    if !parts.keyspace.events.is_empty() {
-        pubsub::publish_events(parts, Some(session), now);
-    }
-    if parts.keyspace.watches.tracking.any_due() {
-        tracking::deliver(parts, Some(session), now);
-    }
-}
-
-/// After a command in a transaction or script: publishes its keyspace events, so that they come before the messages of
-/// the next ones.
-#[inline]
-pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
-    if !parts.keyspace.events.is_empty() {
-        pubsub::publish_events(parts, None, now);
     }
 }
 
@@ -354,14 +250,6 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     if parts.keyspace.watches.tracking.is_on() {
         tracking::end_caching(session, Some(command));
     }
-}
-
-/// Commands that are executed at once between MULTI and EXEC.
-pub(crate) fn runs_during_multi(name: &str) -> bool {
-    matches!(
-        name,
-        "exec" | "discard" | "multi" | "watch" | "quit" | "reset"
-    )
 }
 
 fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>) {
@@ -434,7 +322,7 @@ pub fn discard(parts: &mut Parts, session: &mut Session) {
 
 /// Unwatches all keys. True if none of them has changed.
 pub fn unwatch(parts: &mut Parts, session: &mut Session) -> bool {
-    forward::unwatch(parts, session.conn);
+    parts.forwarding.unwatch(&mut parts.calls, session.conn);
     if session.watched.is_empty() {
         return true;
     }
@@ -642,125 +530,4 @@ fn execute_renamed(
         ..*request
     };
     execute(parts, session, now, number, command, &request);
-}
-
-/// After the reply to a command that was not executed: it shows no data, and waits for no replica.
-pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
-    match parts.is(condition::ACKNOWLEDGED) {
-        true => finish_at_once(session, start),
-        false => finish_reply(parts, session, start),
-    }
-}
-
-/// After a reply that does not depend on this server's data, and so waits for nothing.
-pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
-    if session.is(alert::MUTED) {
-        mute(session, start);
-    }
-}
-
-/// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
-/// file or acknowledged by replicas.
-#[inline(always)]
-pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64) {
-    if session.is(alert::MUTED) {
-        mute(session, start);
-    }
-    if session.is(alert::REPLICA) {
-        // The replication stream is not held back.
-        return;
-    }
-    if parts.is(condition::HELD_REPLIES) && !session.is(alert::TRUSTED) {
-        hold_reply(parts, session, start);
-    }
-}
-
-#[inline(never)]
-fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
-    let data_end = parts.keyspace.journal.data_end();
-    if data_end <= parts.persistence.durable_offset() && !parts.is(condition::ACKNOWLEDGED) {
-        return;
-    }
-    // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
-    if session.multi.is_some() && forward::is_on(parts, session) {
-        return;
-    }
-    // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
-    if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session) {
-        return;
-    }
-    let offset = match parts.is(condition::ACKNOWLEDGED) {
-        true => to_acknowledge(&parts.keyspace.journal),
-        false => data_end,
-    };
-    // (With an empty journal, earlier replies may still wait for offset 1.)
-    if offset > 0 {
-        session.out.hold(start, offset);
-        parts.sessions.clients.hold(session.conn, offset);
-    }
-}
-
-/// Whether the reply to the session's last command has to wait for replicas, because the command may have changed data
-/// or shown changes. Others must not wait: a replica has to be able to connect, and Sentinel to watch and to promote
-/// a server without replicas.
-fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
-    let Some(number) = session.last_command else {
-        return false;
-    };
-    let command = parts.index.all()[usize::from(number)];
-    let durable = || {
-        !parts.is(condition::STRICT)
-            || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
-    };
-    let read_waits = || !(session.dirty_reads && durable());
-    let changes = flag::WRITE | flag::MAY_REPLICATE;
-    match command.name {
-        "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
-        "cluster|setslot" => true,
-        // Reads without the flag. An operator gives a slot away when it seems empty.
-        "cluster|getkeysinslot" | "cluster|countkeysinslot" => read_waits(),
-        // Only the number of subscribers.
-        "publish" | "spublish" => false,
-        _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
-    }
-}
-
-#[cold]
-fn mute(session: &mut Session, start: u64) {
-    if session.reply_mode != ReplyMode::On {
-        session.out.truncate(start.max(session.muted_from));
-    }
-    if matches!(session.blocked.as_deref(), Some(Blocked::Keys(_))) {
-        // The command is still blocked.
-        return;
-    }
-    if session.reply_mode == ReplyMode::Skip {
-        session.reply_mode = ReplyMode::On;
-    }
-    if core::mem::take(&mut session.skip_next) && session.reply_mode == ReplyMode::On {
-        session.reply_mode = ReplyMode::Skip;
-        session.muted_from = session.out.position();
-    }
-    session.set(alert::MUTED, session.reply_mode != ReplyMode::On);
-}
-
-/// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.
-#[cold]
-pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
-    let waits = session.blocked.is_some();
-    if session.out.position() == start && !waits {
-        return;
-    }
-    session.out.truncate(start);
-    let command = session
-        .last_command
-        .and_then(|number| parts.index.all().get(usize::from(number)));
-    let command = command.map_or("<unknown>", |c| c.name);
-    let client = super::describe::describe(parts, session, now);
-    parts.log(
-        LogLevel::Warning,
-        format!("Replica generated a reply to command '{command}', disconnecting it: {client}"),
-    );
-    session.set(alert::CLOSING, true);
-    parts.sessions.clients.doom(session.conn);
 }

@@ -2,20 +2,17 @@
 //!
 //! Usually neither the session nor the server has a condition set, and all checks together cost one comparison.
 
-use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::execute::Request;
 use super::parts::{Parts, condition};
-use super::redirect;
+use super::request::Request;
 use super::table::{Command, flag};
 use super::{compatibility, evict, locks, permission, tracking};
+use super::{redirect, request};
 use crate::acl::Context;
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
-use crate::resp::shown;
-use crate::scripting;
 
 /// The result of the checks.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -32,6 +29,7 @@ pub enum Verdict {
     Refuse(CommandError),
 }
 
+pub use super::request::unknown_command;
 use Verdict::{Later, Pass, Refuse};
 
 fn refuse(text: &'static str) -> Verdict {
@@ -82,7 +80,7 @@ fn check_all(
         session.is_held_up = true;
         return Later;
     }
-    let own = scripting::effective_flags(parts, command, request.args);
+    let own = request::effective_flags(parts, command, request.args);
     let is = |flags: u32| own & flags != 0;
     if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !in_subscribed_mode(command.name) {
         return Refuse(CommandError::showing(&[
@@ -277,31 +275,10 @@ fn queued_commands(
     queue.map(|queued| {
         let command = parts.index.all()[usize::from(queued.number)];
         let args = SmallVec::<[_; 8]>::from_iter(queued.args.iter().map(|a| a.of(&queued.request)));
-        (command, scripting::effective_flags(parts, command, &args))
+        (command, request::effective_flags(parts, command, &args))
     })
 }
 
 fn queued(session: &Session) -> u32 {
     session.multi.as_ref().map_or(0, |m| m.flags)
-}
-
-/// The error for an unknown command.
-pub fn unknown_command(args: &[&[u8]]) -> CommandError {
-    const MOST: usize = 128;
-    let mut rest = Vec::new();
-    for arg in &args[1..] {
-        let Some(room) = MOST.checked_sub(rest.len()).filter(|&room| room > 0) else {
-            break;
-        };
-        let arg = shown(arg);
-        rest.push(b'\'');
-        rest.extend_from_slice(&arg[..arg.len().min(room)]);
-        rest.extend_from_slice(b"' ");
-    }
-    CommandError::showing(&[
-        b"ERR unknown command '",
-        shown(args[0]),
-        b"', with args beginning with: ",
-        &rest,
-    ])
 }

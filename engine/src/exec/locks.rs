@@ -5,8 +5,8 @@
 //!
 //! REPLICAOF waits for a long write of the primary: what has arrived behind that would be lost.
 
-use super::execute::Request;
 use super::parts::{Parts, condition};
+use super::request::Request;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 

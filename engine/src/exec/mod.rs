@@ -15,6 +15,7 @@ pub mod describe;
 pub mod evict;
 pub mod execute;
 pub(crate) mod field_upkeep;
+pub(crate) mod forwardable;
 pub mod gates;
 pub(crate) mod http;
 mod invariants;
@@ -37,11 +38,14 @@ pub(crate) mod pubsub;
 mod pubsub_tests;
 pub mod redact;
 pub(crate) mod redirect;
+pub(crate) mod replies;
+pub(crate) mod request;
 pub(crate) mod revocation;
 #[cfg(test)]
 mod revocation_tests;
 pub(crate) mod selection;
 pub(crate) mod slot_keys;
+pub(crate) mod slot_ledger;
 pub mod table;
 pub(crate) mod tracking;
 #[cfg(test)]

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::client_memory;
 use super::parts::{Parts, Server};
 use super::table::{Command, flag};
 use crate::client::{Session, alert, limits};
@@ -66,7 +67,7 @@ fn show_words(parts: &mut Parts, session: &mut Session, now: Now, words: &[&[u8]
         };
         watcher.out.raw(&line);
         if limits::overrun(watcher, &parts.config, now) {
-            parts.close_for_output(conn, now);
+            client_memory::close_for_output(parts, conn, now);
         } else {
             parts.sessions.clients.queue_output(conn);
         }

@@ -3,8 +3,8 @@
 //! A replica does not expire keys: it waits for its primary's DEL. For keys that only exist on the replica none will
 //! come. So these keys are tracked, and the replica deletes them itself when they expire.
 
-use super::execute::Request;
 use super::parts::{Parts, condition};
+use super::request::Request;
 use super::table::Command;
 use crate::changes::Cause;
 use crate::client::{Session, alert};

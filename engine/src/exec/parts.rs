@@ -261,40 +261,6 @@ impl Parts {
         self.unblock(conn);
     }
 
-    /// Closes a client that has exceeded its output buffer limit.
-    #[cold]
-    pub fn close_for_output(&mut self, conn: ConnId, now: Now) {
-        if let Some(session) = self.sessions.clients.get(conn) {
-            let client = super::describe::describe(self, session, now);
-            self.log(
-                LogLevel::Warning,
-                alloc::format!(
-                    "Client {client} scheduled to be closed ASAP for overcoming of output buffer limits."
-                ),
-            );
-            self.stats.output_buffer_kills += 1;
-            self.sessions.clients.doom(conn);
-        }
-    }
-
-    /// Closes a client whose request exceeds the query buffer limit.
-    #[cold]
-    pub fn close_for_query(&mut self, conn: ConnId, query: &[u8], now: Now) {
-        if let Some(session) = self.sessions.clients.get(conn) {
-            let client = super::describe::describe(self, session, now);
-            let start = query[..query.len().min(64)].escape_ascii();
-            let start = crate::resp::user_data(alloc::format!("{start}"));
-            self.log(
-                LogLevel::Warning,
-                alloc::format!(
-                    "Closing client that reached max query buffer length: {client} (qbuf initial bytes: \"{start}\")"
-                ),
-            );
-            self.stats.query_buffer_kills += 1;
-            self.sessions.clients.doom(conn);
-        }
-    }
-
     /// Ends CLIENT PAUSE if its time is over.
     pub fn end_pause_if_over(&mut self, now: Now) {
         if self
@@ -418,6 +384,23 @@ impl Parts {
             reads_all_keys,
             first_hash,
         }
+    }
+
+    /// The cluster, in code that runs only in cluster mode.
+    pub(crate) fn in_cluster(&self) -> &Cluster {
+        self.cluster.as_deref().expect("cluster mode")
+    }
+
+    /// The same, to change it.
+    pub(crate) fn in_cluster_mut(&mut self) -> &mut Cluster {
+        self.cluster.as_deref_mut().expect("cluster mode")
+    }
+
+    /// Whether neither the data nor the journal may be touched now.
+    pub(crate) fn is_data_frozen(&self) -> bool {
+        self.is(condition::LOADING | condition::PAUSED | condition::REHEARSAL)
+            || self.debug.commands_held
+            || self.suspended.owns_data()
     }
 }
 

@@ -5,8 +5,8 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::execute::Request;
 use super::parts::{Parts, condition};
+use super::request::Request;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::config::{Config, PropagationErrorBehavior};

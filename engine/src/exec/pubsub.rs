@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use super::parts::{Parts, Server};
-use super::tracking;
+use super::{client_memory, tracking};
 use crate::client::{Publication, ReplyMode, Scope, Session, alert};
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
@@ -195,7 +195,7 @@ fn send(parts: &mut Parts, current: Option<&mut Session>, conn: ConnId, now: Now
         None => return,
     };
     if overrun {
-        return parts.close_for_output(conn, now);
+        return client_memory::close_for_output(parts, conn, now);
     }
     parts.sessions.clients.queue_output(conn);
 }

@@ -3,9 +3,10 @@
 //! All keys of a command, or of all commands of a transaction, must be in one slot, or with `cluster-allow-cross-slot`
 //! on one node. [`Cluster::route`] decides what to do with commands on a slot.
 
-use super::execute::{self, Request};
+use super::forwardable::{self, CROSS_SLOT};
 use super::gates::{LOADING, Verdict};
 use super::parts::{Parts, condition};
+use super::request::{self, Request};
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
@@ -14,11 +15,7 @@ use crate::face::{Address, Listener, Now};
 use crate::state::transfers::Transfers;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::number::parse_i64;
-use crate::{forward, scripting};
 use alloc::vec::Vec;
-
-pub(crate) const CROSS_SLOT: CommandError =
-    CommandError::fixed("CROSSSLOT Keys in request don't hash to the same slot");
 
 /// What becomes of a command in cluster mode; `None` if that is up to the other gates.
 #[inline]
@@ -32,7 +29,7 @@ pub(crate) fn check(
     if let (Some(hash), Some(cluster)) = (request.first_hash, &parts.cluster)
         && command.has_one_key()
         && cluster.serves_everything_on(now, (hash >> SLOT_SHIFT) as u16)
-        && !forward::is_on(parts, session)
+        && !forwardable::is_on(parts, session)
     {
         debug_assert!(redirect(parts, session, now, command, request).is_none());
         return None;
@@ -49,27 +46,27 @@ fn check_keys(
     request: &Request<'_>,
 ) -> Option<Verdict> {
     let error = redirect(parts, session, now, command, request);
-    if error.is_none() && !forward::is_on(parts, session) {
+    if error.is_none() && !forwardable::is_on(parts, session) {
         return None;
     }
-    let is_queued = session.is(alert::MULTI) && !execute::runs_during_multi(command.name);
+    let is_queued = session.is(alert::MULTI) && !request::runs_during_multi(command.name);
     let is_doomed =
         session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.name == "exec";
     let is_misplaced = session.is(alert::MULTI) && command.name == "watch";
-    let forwards = forward::is_on(parts, session);
+    let forwards = forwardable::is_on(parts, session);
     let Some(error) = error else {
         let is_for_other_shards = match command.name {
             "exec" => !is_doomed && parts.forwarding.is_watching(session.conn),
-            _ if is_queued && forward::is_for_all_shards(command) => {
-                return Some(Verdict::Refuse(forward::not_in_transaction(command)));
+            _ if is_queued && forwardable::is_for_all_shards(command) => {
+                return Some(Verdict::Refuse(forwardable::not_in_transaction(command)));
             }
-            _ => forward::is_for_all_shards(command),
+            _ => forwardable::is_for_all_shards(command),
         };
         return is_for_other_shards.then_some(Verdict::Forward);
     };
     let waits = is_changing_hands(&error);
     Some(
-        match waits || forwards && forward::is_possible(command, is_queued, &error) {
+        match waits || forwards && forwardable::is_possible(command, is_queued, &error) {
             false => Verdict::Redirect(error),
             // Only EXEC has to know where a transaction's keys are; or the command fails wherever they are.
             true if is_queued || is_doomed || is_misplaced => Verdict::Pass,
@@ -111,7 +108,7 @@ pub(crate) fn redirect(
     };
     let mut flags = match session.is(alert::READONLY) {
         // A replica must not take a script that declares that it may write.
-        true => scripting::effective_flags(parts, command, request.args),
+        true => request::effective_flags(parts, command, request.args),
         false => command.flags,
     };
     if command.name == "exec" {

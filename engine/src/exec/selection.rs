@@ -3,9 +3,10 @@
 
 use alloc::format;
 
-use super::execute::{self, Request};
+use super::execute;
 use super::parts::Parts;
 use super::propagated::is_from_primary;
+use super::request::Request;
 use super::table::Handler;
 use crate::client::Session;
 use crate::data::error::CommandError;

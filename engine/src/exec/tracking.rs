@@ -6,6 +6,8 @@
 use alloc::boxed::Box;
 use alloc::collections::{BTreeSet, VecDeque};
 
+use super::client_memory;
+use super::describe::redirection;
 use super::parts::{Parts, Server, condition};
 use super::table::{Command, flag};
 use crate::client::tracking::{Listener, Mode, Notice};
@@ -187,13 +189,6 @@ pub(crate) fn caching(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     mode.caching = true;
     s.session.out.ok();
     Ok(())
-}
-
-/// The client that gets a session's invalidation messages, as in CLIENT LIST and CLIENT GETREDIR: -1 if tracking is
-/// off, 0 if it is the session itself.
-pub(crate) fn redirection(session: &Session) -> i64 {
-    let mode = session.tracking.as_ref();
-    mode.map_or(-1, |mode| mode.redirect as i64)
 }
 
 /// `CLIENT GETREDIR`. <https://redis.io/commands/client-getredir/>
@@ -464,7 +459,7 @@ fn write_to(
     }
     if let Recipient::Other(conn) = *recipient {
         if limits::overrun(session, &parts.config, now) {
-            return parts.close_for_output(conn, now);
+            return client_memory::close_for_output(parts, conn, now);
         }
         parts.sessions.clients.queue_output(conn);
     }

@@ -5,17 +5,16 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
-use super::execute::Request;
 use super::long::inner;
 use super::parts::{Parts, Server};
+use super::request::{Request, is_script};
 use super::table::{Command, Handler, flag};
-use super::{evict, execute, permission, revocation};
+use super::{evict, execute, permission, replies, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Allowed;
 use crate::face::Now;
-use crate::migrate;
 use crate::state::long::{Begun, KeptRequest};
 use crate::state::transaction::Admission;
 pub use crate::state::transaction::Transaction;
@@ -41,13 +40,14 @@ pub(crate) fn discard(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// Executes the next command, unless it has to wait first (see [`migrate::begin_nested`]). False if there is none
+/// Executes the next command, unless `must_wait` says that it has to wait first, as MIGRATE does. False if there is none
 /// left.
 pub(crate) fn step(
     transaction: &mut Transaction,
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
+    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> bool {
     let Some(queued) = transaction.multi.queue.get(transaction.next) else {
         return false;
@@ -57,7 +57,14 @@ pub(crate) fn step(
         reads: transaction.is_plain,
         writes: transaction.is_plain,
     };
-    match execute_queued(parts, session, transaction.since, queued, allowed) {
+    match execute_queued(
+        parts,
+        session,
+        transaction.since,
+        queued,
+        allowed,
+        must_wait,
+    ) {
         Executed::Wholly => transaction.next += 1,
         Executed::NotYet => {}
         Executed::InPart(write) if write.is_write() => transaction.write = Some(write),
@@ -103,14 +110,6 @@ fn take_back(parts: &mut Parts, session: &mut Session, multi: Box<Multi>, db: us
 
 fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
     inner::can_be_repeated(parts.index.all()[usize::from(queued.number)])
-}
-
-/// Whether a command runs a script or function.
-pub(super) fn is_script(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "eval" | "eval_ro" | "evalsha" | "evalsha_ro" | "fcall" | "fcall_ro"
-    )
 }
 
 /// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
@@ -218,7 +217,14 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     // (Nothing, unless it comes from the primary.)
     let (mut allowed, db) = (s.parts.keyspace.long.allowed, s.session.db);
     for queued in &multi.queue {
-        let executed = execute_queued(s.parts, s.session, s.now, queued, allowed);
+        let executed = execute_queued(
+            s.parts,
+            s.session,
+            s.now,
+            queued,
+            allowed,
+            |_, _, _, _, _| false,
+        );
         allowed.writes &= can_be_repeated(s.parts, queued);
         if let Executed::InPart(write) = executed {
             take_back(s.parts, s.session, multi, db);
@@ -248,6 +254,7 @@ fn execute_queued(
     now: Now,
     queued: &Queued,
     allowed: Allowed,
+    must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> Executed {
     let args: SmallVec<[&[u8]; 8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
     let number = usize::from(queued.number);
@@ -270,8 +277,7 @@ fn execute_queued(
             return Executed::Wholly;
         }
     }
-    let in_steps = parts.scripts.step_us.is_some();
-    if in_steps && migrate::begin_nested(parts, session, now, command, &args) {
+    if must_wait(parts, session, now, command, &args) {
         return Executed::NotYet;
     }
     let own = match command.handler {
@@ -281,7 +287,7 @@ fn execute_queued(
     inner::before(parts, session.db, &args, own);
     execute::call(parts, session, now, number, command, &request);
     let begun = inner::after(parts, number, &args);
-    execute::after_nested(parts, now);
+    replies::after_nested(parts, now);
     begun.map_or(Executed::Wholly, Executed::InPart)
 }
 
@@ -289,7 +295,7 @@ fn execute_queued(
 fn commit(parts: &mut Parts, session: &mut Session) {
     close(parts, session);
     if session.transaction_flags & flag::ADMIN != 0 && parts.cluster.is_some() {
-        crate::moves::journal_marks(parts);
+        crate::exec::slot_ledger::journal_marks(parts);
     }
     execute::discard(parts, session);
 }

@@ -4,38 +4,44 @@
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
 
+mod blocked;
 mod plan;
 mod request;
 
 use alloc::boxed::Box;
 
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
-use crate::exec::execute;
 use crate::exec::parts::Parts;
 use crate::exec::table::Command;
+use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::state::forwarding::Request;
-pub(crate) use plan::{is_for_all_shards, is_possible, not_in_transaction};
+pub(crate) use blocked::redirect_moved;
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
 
-/// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
-/// cache, which other nodes would not invalidate.
-#[inline]
-pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
-    session.forwards.unwrap_or(parts.config.cluster_forward)
-        && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
-        && session.tracking.is_none()
+/// Takes over a request that the gates have not let pass, since its keys are elsewhere.
+#[cold]
+pub(crate) fn process(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    number: usize,
+    args: &[&[u8]],
+) {
+    let (command, start) = (parts.index.all()[number], session.out.position());
+    if let Err(error) = begin(parts, session, now, command, args) {
+        execute::reject(parts, session, start, Some((number, command)), error);
+    }
 }
 
 /// Forwards a command, and blocks its session until the reply is there.
 ///
 /// # Errors
 /// It cannot be forwarded.
-#[cold]
-pub(crate) fn begin(
+fn begin(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
@@ -58,20 +64,6 @@ pub(crate) fn begin(
     forwarding.requests.insert(session.conn, request);
     forwarding.new.push(session.conn);
     Ok(())
-}
-
-/// A client's keys on another node are watched no more.
-#[inline]
-pub(crate) fn unwatch(parts: &mut Parts, conn: ConnId) {
-    if !parts.forwarding.watches.is_empty()
-        && let Some(lease) = parts
-            .forwarding
-            .watches
-            .remove(&conn)
-            .and_then(|watch| watch.lease)
-    {
-        parts.calls.close(lease.call);
-    }
 }
 
 /// A client has left. Its connections to other nodes are closed, which ends a command that blocks there.
@@ -122,7 +114,7 @@ fn answer(parts: &mut Parts, conn: ConnId, reply: &bytes::Bytes) {
         _ => session.out.shared(reply.clone()),
     }
     session.blocked = None;
-    execute::finish_at_once(&mut session, start);
+    replies::finish_at_once(&mut session, start);
     parts.sessions.clients.put(session);
     parts.sessions.clients.queue_output(conn);
     parts.sessions.clients.resume(conn);

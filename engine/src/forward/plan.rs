@@ -9,8 +9,10 @@ use bytes::Bytes;
 use crate::client::{Multi, Session};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
+use crate::exec::forwardable::{
+    CROSS_SLOT, division, is_bound_here, is_for_all_shards, not_in_transaction,
+};
 use crate::exec::parts::Parts;
-use crate::exec::redirect::CROSS_SLOT;
 use crate::exec::table::{Command, category, flag};
 use crate::resp::{RawReply, write_command, write_word};
 use crate::script;
@@ -24,37 +26,6 @@ pub(super) struct Plan {
     pub writes: bool,
     /// Its reply may take any time.
     pub blocks: bool,
-}
-
-/// Whether a command without keys concerns those of all shards.
-pub(crate) fn is_for_all_shards(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "keys" | "dbsize" | "flushall" | "flushdb" | "scan"
-    )
-}
-
-/// For a command that can be divided by its keys: the words for each key, and how replies are merged.
-fn division(command: &Command) -> Option<(usize, Merge)> {
-    match command.name {
-        "mget" => Some((1, Merge::Gather(Vec::new()))),
-        "mset" => Some((2, Merge::Same)),
-        "del" | "unlink" | "exists" | "touch" => Some((1, Merge::Sum)),
-        _ => None,
-    }
-}
-
-/// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
-pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
-    !is_bound_here(command) && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
-}
-
-/// Whether a command with keys acts on its connection, or on the node that gets it.
-fn is_bound_here(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "ssubscribe" | "sunsubscribe" | "migrate" | "restore-asking"
-    )
 }
 
 fn first_slot<'a>(
@@ -148,7 +119,7 @@ pub(super) fn of(
         }
         (_, Some((step, merge))) => {
             if !(args.len() - 1).is_multiple_of(step) {
-                return Err(crate::exec::execute::wrong_arity(command));
+                return Err(crate::exec::request::wrong_arity(command));
             }
             (plan.parts, plan.merge) = divide(args, step, merge);
         }
@@ -200,14 +171,6 @@ fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u
     let mut bytes = Vec::new();
     write_command(&mut bytes, &[&[name, &script.body], &args[2..]].concat());
     Some(bytes)
-}
-
-/// The error for a command that does not mean the same on the one node that executes a transaction.
-pub(crate) fn not_in_transaction(command: &Command) -> CommandError {
-    let name = command.name;
-    CommandError::text(format!(
-        "ERR A transaction with '{name}' cannot be forwarded"
-    ))
 }
 
 /// A whole transaction, with its slot. `watched`: that of the keys which the client watches on another node.

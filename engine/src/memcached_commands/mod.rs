@@ -20,9 +20,10 @@ use alloc::string::String;
 use crate::client::{Blocked, Session, alert};
 use crate::data::context::Data;
 use crate::data::item::Unchanged;
-use crate::exec::execute::{self, Request as Command};
 use crate::exec::gates::{self, Verdict};
 use crate::exec::parts::{Parts, condition};
+use crate::exec::request::Request as Command;
+use crate::exec::{execute, replies};
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
@@ -87,7 +88,7 @@ pub(crate) fn process(
     session.skip_bytes = frame.skip();
     execute::after_command(parts, session, now, start);
     if goes_on {
-        execute::wait_for_pause(parts, session);
+        replies::wait_for_pause(parts, session);
     }
     goes_on
 }
@@ -258,7 +259,7 @@ impl Call<'_> {
         let error = match gates::check(self.parts, self.session, self.now, found, &command) {
             Verdict::Pass => return Ok(command),
             Verdict::Later => {
-                execute::wait_for_pause(self.parts, self.session);
+                replies::wait_for_pause(self.parts, self.session);
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
@@ -277,7 +278,7 @@ impl Call<'_> {
     /// Leaves the request to be executed again after the next round of periodic work.
     fn wait(&mut self) -> Result<(), Stop> {
         self.parts.memcached.has_waiting = true;
-        execute::wait_for_pause(self.parts, self.session);
+        replies::wait_for_pause(self.parts, self.session);
         Err(Stop::Later)
     }
 

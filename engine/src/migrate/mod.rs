@@ -27,8 +27,8 @@ use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
-use crate::exec::execute;
 use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::replies;
 use crate::exec::table::Command;
 use crate::face::Now;
 use crate::resp::write_command;
@@ -321,7 +321,7 @@ pub(crate) fn complete(parts: &mut Parts) {
                     session.out.error(error);
                 }
             }
-            execute::finish_reply(parts, session, start);
+            replies::finish_reply(parts, session, start);
         }
         if let Some(session) = session {
             parts.sessions.clients.put(session);

@@ -7,14 +7,13 @@ use alloc::vec::Vec;
 use smallvec::SmallVec;
 
 use super::reports::CANCELLED;
-use super::{
-    Step, is_primary, is_safe, journal_ledger, leads, note, records, waits_for_last_source, working,
-};
+use super::{Step, is_primary, is_safe, note, records, waits_for_last_source, working};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
-use crate::exec::execute;
 use crate::exec::parts::Parts;
+use crate::exec::request;
+use crate::exec::slot_ledger::{journal_ledger, leads};
 use crate::exec::table::{flag, key};
 use crate::face::Now;
 use crate::resp::{Decoded, Limits, Partial, decode};
@@ -190,7 +189,7 @@ impl Export {
 
     fn on_command(&mut self, parts: &Parts, bytes: &[u8], words: &[&[u8]]) {
         let found = parts.index.find_original(words[0]);
-        let Ok((_, command)) = execute::resolve(parts, words, found) else {
+        let Ok((_, command)) = request::resolve(parts, words, found) else {
             return;
         };
         if command.name == "select" {

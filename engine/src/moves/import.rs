@@ -8,17 +8,19 @@ use smallvec::SmallVec;
 
 use super::export::changes_keys;
 use super::reports::{self, CANCELLED};
-use super::{OK, is_primary, is_safe, journal_ledger, note, slots_of_rivals, trim};
+use super::{OK, is_primary, is_safe, note, slots_of_rivals, trim};
 use crate::client::{Blocked, Session};
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::cluster::slot_of;
 use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
-use crate::exec::evict;
-use crate::exec::execute::{self, Request};
+use crate::exec::execute;
 use crate::exec::parts::{Parts, Server};
+use crate::exec::request::Request;
+use crate::exec::slot_ledger::journal_ledger;
 use crate::exec::table::Handler;
+use crate::exec::{evict, request};
 use crate::face::{LogLevel, Now};
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode};
 use crate::state::caller::Caller;
@@ -238,7 +240,7 @@ impl Import {
         };
         let found = parts.index.find_original(args[0]);
         let (number, command) =
-            execute::resolve(parts, args, found).map_err(|error| shown(&error.0))?;
+            request::resolve(parts, args, found).map_err(|error| shown(&error.0))?;
         let (mut keys, mut foreign) = (0, 0);
         // (With contradictory arguments it has no keys.)
         let _ = command.each_key(

@@ -34,8 +34,9 @@ use alloc::string::String;
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::slots::SlotSet;
-use crate::cluster::{Cluster, DataState, ledger};
+use crate::cluster::{DataState, ledger};
 use crate::exec::parts::{Parts, condition};
+use crate::exec::slot_ledger::leads;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::state::caller::Caller;
 use crate::state::calls::{Greeting, Peer};
@@ -78,16 +79,6 @@ impl Caller {
 }
 
 impl Parts {
-    /// The cluster, in code that runs only in cluster mode.
-    pub(crate) fn in_cluster(&self) -> &Cluster {
-        self.cluster.as_deref().expect("cluster mode")
-    }
-
-    /// The same, to change it.
-    pub(crate) fn in_cluster_mut(&mut self) -> &mut Cluster {
-        self.cluster.as_deref_mut().expect("cluster mode")
-    }
-
     /// The time, in microseconds, for which another node may leave a command unanswered.
     pub(crate) fn patience_us(&self) -> u64 {
         (self.config.cluster_node_timeout.max(2000)).saturating_mul(1000)
@@ -99,24 +90,9 @@ impl Parts {
     }
 }
 
-/// Whether neither the data nor the journal may be touched now.
-pub(crate) fn is_data_frozen(parts: &Parts) -> bool {
-    parts.is(condition::LOADING | condition::PAUSED | condition::REHEARSAL)
-        || parts.debug.commands_held
-        || parts.suspended.owns_data()
-}
-
 /// Whether this node may change its shard's data on its own.
 fn is_primary(parts: &Parts) -> bool {
     !parts.in_cluster().is_replica() && !parts.replication.following()
-}
-
-/// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
-/// replicas follow it, and not while it follows another server itself: right after its election, or to fetch data.
-pub(crate) fn leads(parts: &Parts) -> bool {
-    let is_elected = || parts.cluster.as_ref().is_some_and(|c| !c.is_replica());
-    let is_unready = || parts.replication.following() && is_elected();
-    parts.config.min_replicas_to_ack == 0 || parts.replication.has_quorum() && !is_unready()
 }
 
 /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
@@ -149,7 +125,7 @@ pub(crate) fn can_continue(parts: &Parts) -> bool {
     let moves = &parts.moves;
     let is_due = moves.orders.can_continue();
     (is_due || !moves.jobs.is_empty())
-        && !is_data_frozen(parts)
+        && !parts.is_data_frozen()
         && (is_due || moves.exports().any(|export| export.can_continue(parts)))
 }
 
@@ -214,24 +190,6 @@ pub(crate) fn receive_ledger(parts: &mut Parts, now: Now, text: &[u8]) {
     }
 }
 
-/// Journals the ledger if it has changed. Returns the offset that has to be [safe](is_safe) for it.
-pub(crate) fn journal_ledger(parts: &mut Parts) -> u64 {
-    let change = parts.in_cluster_mut().ledger_mut().take_change();
-    if let Some(text) = change.filter(|_| parts.keyspace.effects.wanted) {
-        let journal = &mut parts.keyspace.journal;
-        journal.append_command(&ledger::command(&text));
-        parts.replication.request_acks();
-    }
-    parts.keyspace.journal.data_end()
-}
-
-/// After `CLUSTER SETSLOT`: replicas get the slot's mark before anything that follows from it.
-pub(crate) fn journal_marks(parts: &mut Parts) {
-    if !parts.in_cluster().is_replica() && leads(parts) && !is_data_frozen(parts) {
-        journal_ledger(parts);
-    }
-}
-
 /// Whether the journal up to an offset survives this node: it is on the disk if there is an append-only file, and
 /// acknowledged as `min-replicas-to-ack` demands. With `by_all`, every replica that is online has it, too.
 fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
@@ -250,7 +208,7 @@ fn is_safe(parts: &mut Parts, offset: u64, by_all: bool) -> bool {
 pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     takeover::advance(parts, now);
     slot_orders::advance(parts, now);
-    if is_data_frozen(parts) {
+    if parts.is_data_frozen() {
         return;
     }
     let is_period = now.mono_us >= parts.moves.next_period_us;

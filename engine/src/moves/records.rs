@@ -13,18 +13,17 @@
 
 use alloc::vec::Vec;
 
-use super::{
-    has_group, import, is_primary, is_safe, journal_ledger, leads, reports, slots_of_rivals, trim,
-};
+use super::{has_group, import, is_primary, is_safe, reports, slots_of_rivals, trim};
 use crate::client::Blocked;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
-use crate::exec::blocking;
 use crate::exec::parts::{Parts, condition};
+use crate::exec::slot_ledger::{journal_ledger, leads};
 use crate::face::{LogLevel, Now};
+use crate::forward;
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
 use crate::state::moves::Watch;
@@ -272,7 +271,7 @@ impl Watch {
 /// Lets commands try again that wait for slots.
 fn release_clients(parts: &mut Parts, now: Now) {
     parts.unblock_all(&Blocked::Paused, |_| {});
-    blocking::redirect_moved(parts, now);
+    forward::redirect_moved(parts, now);
     parts.keyspace.watches.waits.touch_database(None);
 }
 

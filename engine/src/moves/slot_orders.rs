@@ -3,10 +3,10 @@
 
 use alloc::boxed::Box;
 
-use super::{is_data_frozen, journal_marks};
 use crate::client::Blocked;
-use crate::exec::execute::finish_reply;
 use crate::exec::parts::{Parts, Server};
+use crate::exec::replies::finish_reply;
+use crate::exec::slot_ledger::journal_marks;
 use crate::face::Now;
 use crate::state::caller::Caller;
 use crate::state::moves::SlotOrder;
@@ -43,7 +43,7 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
 
 impl SlotOrder {
     fn has_reached_replicas(&mut self, parts: &mut Parts) -> bool {
-        if self.offset.is_none() && !is_data_frozen(parts) {
+        if self.offset.is_none() && !parts.is_data_frozen() {
             journal_marks(parts);
             parts.replication.request_acks();
             self.offset = Some(parts.keyspace.journal.data_end());

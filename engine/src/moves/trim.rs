@@ -3,10 +3,11 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::{has_group, is_data_frozen, is_primary, leads, slots_of_rivals};
+use super::{has_group, is_primary, slots_of_rivals};
 use crate::cluster::slots::SlotSet;
 use crate::data::keyspace::DeletionCause;
 use crate::exec::parts::{Parts, condition};
+use crate::exec::slot_ledger::leads;
 use crate::face::{LogLevel, Now};
 
 /// Most keys in one step. Clients add none of this work, so a step need not grow with their load.
@@ -101,7 +102,7 @@ pub(super) fn hide(parts: &mut Parts) {
 /// Deletes some keys; true if there are more that can be deleted now.
 pub(crate) fn trim_step(parts: &mut Parts) -> bool {
     if parts.moves.trimming.is_empty()
-        || is_data_frozen(parts)
+        || parts.is_data_frozen()
         || !is_primary(parts)
         || !leads(parts)
     {

@@ -14,7 +14,9 @@ use super::{Call, end_script, number_of_keys, remember_client, rollback, start};
 use crate::client::{Blocked, Scope, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::request::Request;
 use crate::exec::table::Command;
+use crate::exec::{execute, replies};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
@@ -105,8 +107,22 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
     go_on(s.parts, s.session, Box::new(running), event)
 }
 
+/// Takes the place of [`execute::process`] for a client whose script is being debugged.
+#[cold]
+pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+    if parts.suspended.interleaving.is_some() {
+        replies::wait_for_pause(parts, session);
+    } else {
+        let start = session.out.position();
+        session.active_ms = now.mono_ms();
+        command(parts, session, now, request.args);
+        execute::after_command(parts, session, now, start);
+    }
+    execute::after_request(parts, session, now, &request);
+}
+
 /// Handles the next command of the debugger's client.
-pub fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
+fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
     let Some(mut running) = take(parts, session) else {
         // (Unreachable: a session in this state has a stopped script.)
         return session.set(alert::CLOSING, true);

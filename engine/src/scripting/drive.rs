@@ -8,11 +8,11 @@ use super::permit::{acl_check_cmd, check_command};
 use super::{debugging, rollback};
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
-use crate::exec::execute::Request;
 use crate::exec::long::inner;
 use crate::exec::parts::Parts;
+use crate::exec::request::Request;
 use crate::exec::table::{Command, Handler};
-use crate::exec::{execute, nested, used_keys};
+use crate::exec::{execute, nested, replies, used_keys};
 use crate::journal::Audience;
 use crate::migrate;
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
@@ -189,7 +189,7 @@ fn command(
                 .for_each(|bytes| reply.extend_from_slice(bytes));
             out.advance(out.pending() as usize);
             if !running.rolls_back() {
-                execute::after_nested(parts, running.start);
+                replies::after_nested(parts, running.start);
             }
             if reply.first() == Some(&b'-') {
                 show(&|d| d.show_error(reply.trim_ascii_end()));

@@ -30,7 +30,6 @@ use parked::park;
 pub(crate) use parked::remember_slots;
 pub use parked::{advance, count_step_time, kill};
 use permit::check_script;
-pub use permit::effective_flags;
 use smallvec::SmallVec;
 
 use crate::client::{Session, alert};

@@ -14,7 +14,7 @@ use crate::exec::logs::Ended;
 use crate::exec::long::inner;
 use crate::exec::long::interleaving;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::{blocking, execute, pubsub, tracking};
+use crate::exec::{blocking, pubsub, replies, tracking};
 use crate::face::{LogLevel, Now};
 use crate::script::{self, Event, Finished, Kind};
 use crate::state::long::{Begun, KeptRequest};
@@ -172,7 +172,7 @@ pub fn finish_parked(parts: &mut Parts, mut running: Running, finished: Finished
                 caller.blocked = None;
                 parts.sessions.clients.put(caller);
             } else {
-                execute::finish_reply(parts, &mut caller, start);
+                replies::finish_reply(parts, &mut caller, start);
                 parts.sessions.clients.put(caller);
                 parts.unblock(conn);
             }

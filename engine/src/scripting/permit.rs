@@ -9,13 +9,14 @@ use crate::acl;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
-use crate::exec::demotion;
 use crate::exec::describe::client_line;
-use crate::exec::execute::Request;
+use crate::exec::forwardable::CROSS_SLOT;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::redirect::{CROSS_SLOT, redirect};
+use crate::exec::redirect::redirect;
+use crate::exec::request::Request;
 use crate::exec::table::{Command, flag};
-use crate::exec::{compatibility, evict, execute, permission};
+use crate::exec::{compatibility, evict, permission};
+use crate::exec::{demotion, request};
 use crate::face::Now;
 use crate::script::{self, Vm};
 use crate::state::scripts::Running;
@@ -114,7 +115,7 @@ pub(super) fn check_command(
     caller: Option<&Session>,
     args: &[&[u8]],
 ) -> Result<(usize, &'static Command), Refusal> {
-    let Some((number, command)) = execute::find(parts, args) else {
+    let Some((number, command)) = request::find(parts, args) else {
         return Err((
             None,
             b"ERR Unknown Redis command called from script".to_vec(),
@@ -243,7 +244,7 @@ pub(super) fn acl_check_cmd(parts: &Parts, running: &Running, vm: &Vm) {
     let mut reply = vm.io.reply.borrow_mut();
     reply.clear();
     let limited = running.session.is(alert::LIMITED);
-    reply.extend_from_slice(match execute::find(parts, &args) {
+    reply.extend_from_slice(match request::find(parts, &args) {
         Some((number, command)) if limited => {
             let asked = (running.session.user, running.session.db);
             match permission::verdict(parts, asked, (number, command), &args) {
@@ -254,46 +255,4 @@ pub(super) fn acl_check_cmd(parts: &Parts, running: &Running, vm: &Vm) {
         Some(_) => b":1\r\n",
         None => b"-ERR Invalid command passed to redis.acl_check_cmd()\r\n",
     });
-}
-
-/// The flags of a command for the gates; for a script, those that the script declares.
-pub fn effective_flags(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
-    let declared = match (command.name, args.get(1)) {
-        ("eval" | "eval_ro", Some(body)) => script::shebang(body).ok().map(|s| s.flags),
-        ("evalsha" | "evalsha_ro", Some(sha)) => script::sha_of(sha)
-            .and_then(|sha| parts.scripts.cache.get(&sha))
-            .map(|script| script.flags),
-        ("fcall" | "fcall_ro", Some(name)) => parts
-            .scripts
-            .libraries
-            .function(name)
-            .map(|function| function.flags),
-        _ => None,
-    };
-    match declared {
-        Some(flags) if flags & script::flag::COMPATIBLE == 0 => {
-            let is = |bit: u32| flags & bit != 0;
-            let mut own =
-                command.flags & !(flag::STALE | flag::DENYOOM | flag::WRITE | flag::MAY_REPLICATE);
-            if !is(script::flag::ALLOW_OOM | script::flag::NO_WRITES) {
-                own |= flag::DENYOOM;
-            }
-            if !is(script::flag::NO_WRITES) {
-                own |= flag::WRITE;
-            }
-            if is(script::flag::ALLOW_STALE) {
-                own |= flag::STALE;
-            }
-            own
-        }
-        // These may be propagated although they have no WRITE flag. (COMMAND INFO does not show this.)
-        _ if matches!(
-            command.name,
-            "eval" | "evalsha" | "fcall" | "pfcount" | "publish" | "spublish"
-        ) =>
-        {
-            command.flags | flag::MAY_REPLICATE
-        }
-        _ => command.flags,
-    }
 }

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::calls::Calls;
 use super::cursors::Cursors;
 use super::forwarding_pool::{Identity, Lease, Pool};
 use crate::cluster::node::NodeId;
@@ -43,6 +44,16 @@ impl Forwarding {
     /// Whether a client watches keys on another node.
     pub(crate) fn is_watching(&self, conn: ConnId) -> bool {
         self.watches.contains_key(&conn)
+    }
+
+    /// A client's keys on another node are watched no more.
+    #[inline]
+    pub(crate) fn unwatch(&mut self, calls: &mut Calls, conn: ConnId) {
+        if !self.watches.is_empty()
+            && let Some(lease) = self.watches.remove(&conn).and_then(|watch| watch.lease)
+        {
+            calls.close(lease.call);
+        }
     }
 
     /// When [`crate::forward::advance`] is due, if that is before the cluster's timer.

@@ -14,8 +14,8 @@ use super::heads::{Head, Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
 use crate::config::MemcachedProtocol;
-use crate::exec::login;
 use crate::exec::table::Recent;
+use crate::exec::{client_memory, login};
 use crate::face::ConnId;
 use crate::memcached::{self, Dialect, Frame};
 use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode, decode_after_name};
@@ -182,12 +182,12 @@ impl Turn<'_> {
                 }
                 kept.extend_from_slice(bytes);
                 if kept.len() as u64 > parts.config.client_query_buffer_limit {
-                    parts.close_for_query(conn, &kept, now);
+                    client_memory::close_for_query(parts, conn, &kept, now);
                     continue;
                 }
                 if login::is_flood(&parts.acl, session, &kept) {
                     // (Its first bytes are not logged: they may be a mistyped password.)
-                    parts.close_for_query(conn, b"", now);
+                    client_memory::close_for_query(parts, conn, b"", now);
                     continue;
                 }
                 let source = Source::kept(session, kept);

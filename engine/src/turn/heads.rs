@@ -6,7 +6,7 @@
 use alloc::boxed::Box;
 
 use super::{Precision, repeats};
-use crate::exec::execute::Request;
+use crate::exec::request::Request;
 use crate::exec::table::{Command, Handler, Index, flag};
 use crate::resp::Arg;
 

@@ -8,9 +8,11 @@ use super::heads::Shape;
 use super::{ADOPT_MIN_BYTES, Running, StepClock, Turn, repeats, with_words};
 use crate::client::limits;
 use crate::exec::execute;
+use crate::exec::execute::Gated;
 use crate::exec::logs::is_large;
 use crate::exec::parts::condition;
 use crate::face::Now;
+use crate::forward;
 
 impl BatchedRequest {
     /// The range of its words, its shape and its key's hash, if it is a short command on data.
@@ -74,7 +76,11 @@ impl Turn<'_> {
                     #[inline(always)]
                     |words| {
                         let request = shape.request(words, Some(bytes), *hash);
-                        execute::process_plain(parts, &mut session, now, request)
+                        let gated = execute::process_plain(parts, &mut session, now, request);
+                        if let Gated::Forward(number) = gated {
+                            forward::process(parts, &mut session, now, number, words);
+                        }
+                        gated == Gated::Passed
                     },
                 )
             };

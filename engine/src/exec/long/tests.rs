@@ -66,13 +66,13 @@ fn apply(replica: &mut Engine, effects: &[String]) {
     let mut session = crate::client::Session::trusted(NOW);
     for effect in effects {
         let args: Vec<&[u8]> = effect.split(' ').map(str::as_bytes).collect();
-        let request = super::Request {
+        let request = crate::exec::request::Request {
             args: &args,
             raw: None,
             command: replica.parts.index.find(args[0]),
             first_hash: None,
         };
-        super::execute::process(&mut replica.parts, &mut session, NOW, request);
+        crate::exec::execute::process(&mut replica.parts, &mut session, NOW, request);
     }
 }
 

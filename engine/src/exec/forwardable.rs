@@ -1,0 +1,61 @@
+//! Which commands are [forwarded](crate::forward) instead of redirected, with `cluster-forward`.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::parts::Parts;
+use super::table::Command;
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::state::forwarding::Merge;
+
+/// Whether a session's commands are forwarded. Those of a client that follows an ASK are not, nor those of one with a
+/// cache, which other nodes would not invalidate.
+#[inline]
+pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
+    session.forwards.unwrap_or(parts.config.cluster_forward)
+        && !session.is(alert::ASKING | alert::REPLICA | alert::MONITORS | alert::DEBUGS)
+        && session.tracking.is_none()
+}
+
+/// Whether a command without keys concerns those of all shards.
+pub(crate) fn is_for_all_shards(command: &Command) -> bool {
+    matches!(
+        command.name,
+        "keys" | "dbsize" | "flushall" | "flushdb" | "scan"
+    )
+}
+
+/// For a command that can be divided by its keys: the words for each key, and how replies are merged.
+pub(crate) fn division(command: &Command) -> Option<(usize, Merge)> {
+    match command.name {
+        "mget" => Some((1, Merge::Gather(Vec::new()))),
+        "mset" => Some((2, Merge::Same)),
+        "del" | "unlink" | "exists" | "touch" => Some((1, Merge::Sum)),
+        _ => None,
+    }
+}
+
+/// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
+pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
+    !is_bound_here(command) && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
+}
+
+/// Whether a command with keys acts on its connection, or on the node that gets it.
+pub(crate) fn is_bound_here(command: &Command) -> bool {
+    matches!(
+        command.name,
+        "ssubscribe" | "sunsubscribe" | "migrate" | "restore-asking"
+    )
+}
+
+/// The error for a command that does not mean the same on the one node that executes a transaction.
+pub(crate) fn not_in_transaction(command: &Command) -> CommandError {
+    let name = command.name;
+    CommandError::text(format!(
+        "ERR A transaction with '{name}' cannot be forwarded"
+    ))
+}
+
+pub(crate) const CROSS_SLOT: CommandError =
+    CommandError::fixed("CROSSSLOT Keys in request don't hash to the same slot");

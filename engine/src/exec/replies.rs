@@ -1,0 +1,160 @@
+//! What follows a reply: it is dropped or held back, and the messages that have waited for it are sent.
+
+use alloc::boxed::Box;
+use alloc::format;
+
+use super::parts::{Parts, condition};
+use super::table::flag;
+use super::{forwardable, pubsub, tracking};
+use crate::client::{Blocked, ReplyMode, Session, alert};
+use crate::face::{LogLevel, Now};
+use crate::replication::to_acknowledge;
+
+/// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
+/// session itself gets its invalidations last, as in Redis.
+#[inline(always)]
+pub(crate) fn after_reply(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+    finish_reply(parts, session, start);
+    if !parts.keyspace.events.is_empty() {
+        pubsub::publish_events(parts, Some(session), now);
+    }
+    if parts.keyspace.watches.tracking.any_due() {
+        tracking::deliver(parts, Some(session), now);
+    }
+}
+
+/// After a command in a transaction or script: publishes its keyspace events, so that they come before the messages of
+/// the next ones.
+#[inline]
+pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
+    if !parts.keyspace.events.is_empty() {
+        pubsub::publish_events(parts, None, now);
+    }
+}
+
+/// After the reply to a command that was not executed: it shows no data, and waits for no replica.
+pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+    match parts.is(condition::ACKNOWLEDGED) {
+        true => finish_at_once(session, start),
+        false => finish_reply(parts, session, start),
+    }
+}
+
+/// After a reply that does not depend on this server's data, and so waits for nothing.
+pub(crate) fn finish_at_once(session: &mut Session, start: u64) {
+    if session.is(alert::MUTED) {
+        mute(session, start);
+    }
+}
+
+/// After every reply: drops it under CLIENT REPLY OFF or SKIP, and holds it back until the journal is in the append-only
+/// file or acknowledged by replicas.
+#[inline(always)]
+pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+    if session.is(alert::MUTED) {
+        mute(session, start);
+    }
+    if session.is(alert::REPLICA) {
+        // The replication stream is not held back.
+        return;
+    }
+    if parts.is(condition::HELD_REPLIES) && !session.is(alert::TRUSTED) {
+        hold_reply(parts, session, start);
+    }
+}
+
+#[inline(never)]
+fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
+    let data_end = parts.keyspace.journal.data_end();
+    if data_end <= parts.persistence.durable_offset() && !parts.is(condition::ACKNOWLEDGED) {
+        return;
+    }
+    // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
+    if session.multi.is_some() && forwardable::is_on(parts, session) {
+        return;
+    }
+    // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
+    if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session) {
+        return;
+    }
+    let offset = match parts.is(condition::ACKNOWLEDGED) {
+        true => to_acknowledge(&parts.keyspace.journal),
+        false => data_end,
+    };
+    // (With an empty journal, earlier replies may still wait for offset 1.)
+    if offset > 0 {
+        session.out.hold(start, offset);
+        parts.sessions.clients.hold(session.conn, offset);
+    }
+}
+
+/// Whether the reply to the session's last command has to wait for replicas, because the command may have changed data
+/// or shown changes. Others must not wait: a replica has to be able to connect, and Sentinel to watch and to promote
+/// a server without replicas.
+fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
+    let Some(number) = session.last_command else {
+        return false;
+    };
+    let command = parts.index.all()[usize::from(number)];
+    let durable = || {
+        !parts.is(condition::STRICT)
+            || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
+    };
+    let read_waits = || !(session.dirty_reads && durable());
+    let changes = flag::WRITE | flag::MAY_REPLICATE;
+    match command.name {
+        "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
+        "cluster|setslot" => true,
+        // Reads without the flag. An operator gives a slot away when it seems empty.
+        "cluster|getkeysinslot" | "cluster|countkeysinslot" => read_waits(),
+        // Only the number of subscribers.
+        "publish" | "spublish" => false,
+        _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
+    }
+}
+
+#[cold]
+fn mute(session: &mut Session, start: u64) {
+    if session.reply_mode != ReplyMode::On {
+        session.out.truncate(start.max(session.muted_from));
+    }
+    if matches!(session.blocked.as_deref(), Some(Blocked::Keys(_))) {
+        // The command is still blocked.
+        return;
+    }
+    if session.reply_mode == ReplyMode::Skip {
+        session.reply_mode = ReplyMode::On;
+    }
+    if core::mem::take(&mut session.skip_next) && session.reply_mode == ReplyMode::On {
+        session.reply_mode = ReplyMode::Skip;
+        session.muted_from = session.out.position();
+    }
+    session.set(alert::MUTED, session.reply_mode != ReplyMode::On);
+}
+
+/// Disconnects a replica whose command produced a reply: its connection may only carry the replication stream.
+#[cold]
+pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, start: u64) {
+    let waits = session.blocked.is_some();
+    if session.out.position() == start && !waits {
+        return;
+    }
+    session.out.truncate(start);
+    let command = session
+        .last_command
+        .and_then(|number| parts.index.all().get(usize::from(number)));
+    let command = command.map_or("<unknown>", |c| c.name);
+    let client = super::describe::describe(parts, session, now);
+    parts.log(
+        LogLevel::Warning,
+        format!("Replica generated a reply to command '{command}', disconnecting it: {client}"),
+    );
+    session.set(alert::CLOSING, true);
+    parts.sessions.clients.doom(session.conn);
+}
+
+/// Blocks a session until the server is no longer paused.
+pub(crate) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
+    session.blocked = Some(Box::new(Blocked::Paused));
+    parts.sessions.blocked.push(session.conn);
+}

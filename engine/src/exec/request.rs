@@ -1,0 +1,183 @@
+//! A request, the command that it names, and the flags that hold for it.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::parts::Parts;
+use super::table::{Command, DataHandler, Handler, flag};
+use crate::data::error::CommandError;
+use crate::resp::shown;
+use crate::script;
+
+/// A decoded request.
+#[derive(Clone, Copy)]
+pub struct Request<'a> {
+    /// The command's name and arguments; at least one word.
+    pub args: &'a [&'a [u8]],
+    /// The request's bytes, if they are canonical RESP: they can be journalled as they are.
+    pub raw: Option<&'a [u8]>,
+    /// The command and its number, if the name is known.
+    pub command: Option<(usize, &'static Command)>,
+    /// The hash of the first key, if it was already computed.
+    pub first_hash: Option<u64>,
+}
+
+impl Request<'_> {
+    /// The number, command and handler of a [plain](super::execute::process_plain) request.
+    #[inline(always)]
+    pub(crate) fn plain_command(&self) -> (usize, &'static Command, DataHandler) {
+        match self.command {
+            Some((
+                number,
+                command @ Command {
+                    handler: Handler::Data(handler),
+                    ..
+                },
+            )) => (number, command, *handler),
+            _ => unreachable!("a plain request is a command on data"),
+        }
+    }
+}
+
+/// Resolves a command, or its subcommand.
+///
+/// # Errors
+/// Unknown command or subcommand, or a wrong number of arguments; the text is Redis's.
+#[inline(always)]
+pub fn resolve(
+    _: &Parts,
+    args: &[&[u8]],
+    found: Option<(usize, &'static Command)>,
+) -> Result<(usize, &'static Command), CommandError> {
+    let (mut number, mut command) = found.ok_or_else(|| unknown_command(args))?;
+    if !command.subcommands.is_empty() && args.len() > 1 {
+        match command.subcommand(args[1]) {
+            Some(sub) => {
+                // Subcommands are numbered right after their container.
+                number += 1 + command
+                    .subcommands
+                    .iter()
+                    .position(|c| core::ptr::eq(c, sub))
+                    .unwrap_or(0);
+                command = sub;
+            }
+            None => {
+                return Err(CommandError::showing(&[
+                    b"ERR unknown subcommand '",
+                    shown(args[1]),
+                    b"'. Try ",
+                    &shown(args[0]).to_ascii_uppercase(),
+                    b" HELP.",
+                ]));
+            }
+        }
+    }
+
+    if !command.arity_ok(args.len()) {
+        return Err(wrong_arity(command));
+    }
+    Ok((number, command))
+}
+
+/// The error for a wrong number of arguments.
+pub(crate) fn wrong_arity(command: &Command) -> CommandError {
+    let error = |name: &str| {
+        CommandError::text(format!(
+            "ERR wrong number of arguments for '{name}' command"
+        ))
+    };
+    // Redis writes the commands on vector sets, and only these, in upper case.
+    match command.name.starts_with('v') {
+        true => error(&command.name.to_uppercase()),
+        false => error(command.name),
+    }
+}
+
+/// Finds a command or subcommand; `None` if either is unknown. A container without a subcommand is found, too.
+pub(crate) fn find(parts: &Parts, args: &[&[u8]]) -> Option<(usize, &'static Command)> {
+    let (number, command) = parts.index.find(args[0])?;
+    if command.subcommands.is_empty() || args.len() < 2 {
+        return Some((number, command));
+    }
+    let sub = command.subcommand(args[1])?;
+    Some((parts.index.number(sub), sub))
+}
+
+/// Commands that are executed at once between MULTI and EXEC.
+pub(crate) fn runs_during_multi(name: &str) -> bool {
+    matches!(
+        name,
+        "exec" | "discard" | "multi" | "watch" | "quit" | "reset"
+    )
+}
+
+/// The error for an unknown command.
+pub fn unknown_command(args: &[&[u8]]) -> CommandError {
+    const MOST: usize = 128;
+    let mut rest = Vec::new();
+    for arg in &args[1..] {
+        let Some(room) = MOST.checked_sub(rest.len()).filter(|&room| room > 0) else {
+            break;
+        };
+        let arg = shown(arg);
+        rest.push(b'\'');
+        rest.extend_from_slice(&arg[..arg.len().min(room)]);
+        rest.extend_from_slice(b"' ");
+    }
+    CommandError::showing(&[
+        b"ERR unknown command '",
+        shown(args[0]),
+        b"', with args beginning with: ",
+        &rest,
+    ])
+}
+
+/// Whether a command runs a script or function.
+pub(crate) fn is_script(command: &Command) -> bool {
+    matches!(
+        command.name,
+        "eval" | "eval_ro" | "evalsha" | "evalsha_ro" | "fcall" | "fcall_ro"
+    )
+}
+
+/// The flags of a command for the gates; for a script, those that the script declares.
+pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
+    let declared = match (command.name, args.get(1)) {
+        ("eval" | "eval_ro", Some(body)) => script::shebang(body).ok().map(|s| s.flags),
+        ("evalsha" | "evalsha_ro", Some(sha)) => script::sha_of(sha)
+            .and_then(|sha| parts.scripts.cache.get(&sha))
+            .map(|script| script.flags),
+        ("fcall" | "fcall_ro", Some(name)) => parts
+            .scripts
+            .libraries
+            .function(name)
+            .map(|function| function.flags),
+        _ => None,
+    };
+    match declared {
+        Some(flags) if flags & script::flag::COMPATIBLE == 0 => {
+            let is = |bit: u32| flags & bit != 0;
+            let mut own =
+                command.flags & !(flag::STALE | flag::DENYOOM | flag::WRITE | flag::MAY_REPLICATE);
+            if !is(script::flag::ALLOW_OOM | script::flag::NO_WRITES) {
+                own |= flag::DENYOOM;
+            }
+            if !is(script::flag::NO_WRITES) {
+                own |= flag::WRITE;
+            }
+            if is(script::flag::ALLOW_STALE) {
+                own |= flag::STALE;
+            }
+            own
+        }
+        // These may be propagated although they have no WRITE flag. (COMMAND INFO does not show this.)
+        _ if matches!(
+            command.name,
+            "eval" | "evalsha" | "fcall" | "pfcount" | "publish" | "spublish"
+        ) =>
+        {
+            command.flags | flag::MAY_REPLICATE
+        }
+        _ => command.flags,
+    }
+}
