@@ -23,7 +23,7 @@ use crate::resp::{RawReply, is_host, write_command};
 use crate::snapshot::dataset::{Limits, decode_value};
 use crate::snapshot::digest;
 use crate::state::caller::Caller;
-use crate::state::calls::{Greeting, Peer};
+use crate::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
 use crate::state::key_import::KeyImport;
 use crate::store::ValueRef;
 use crate::value::number::parse_i64;
@@ -113,7 +113,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
                 );
                 let key = &import.first_conflict;
                 let error = format!("{text}, such as '{key}'. REPLACE overwrites them");
-                import.caller.answer(parts, Err(&error));
+                fail(parts, import.caller, &error);
                 parts.log(LogLevel::Warning, text);
             }
             Ok(()) => {
@@ -122,7 +122,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
             }
             Err(why) => {
                 let text = format!("The import has stopped after {count} keys");
-                import.caller.answer(parts, Err(&format!("{text}: {why}")));
+                fail(parts, import.caller, &format!("{text}: {why}"));
                 let why = crate::resp::user_data(why);
                 parts.log(LogLevel::Warning, format!("{text}: {why}"));
             }
@@ -146,6 +146,11 @@ fn acknowledge_writes(parts: &mut Parts, caller: Caller, count: u64) {
     }
 }
 
+fn fail(parts: &mut Parts, caller: Caller, why: &str) {
+    let waits = &mut parts.keyspace.watches.waits;
+    caller.answer(&mut parts.sessions, waits, &mut parts.stats, Err(why));
+}
+
 impl KeyImport {
     fn advance(&mut self, parts: &mut Parts, now: Now) -> Result<(), String> {
         const INVALID: &str = "the server's reply is not valid";
@@ -158,7 +163,7 @@ impl KeyImport {
         }
         while self.scans || !self.keys.is_empty() {
             let Some(reply) = parts.calls.success(self.call)? else {
-                let is_silent = now.mono_us - self.heard_us > parts.patience_us();
+                let is_silent = now.mono_us - self.heard_us > reply_timeout_us(&parts.config);
                 return if is_silent {
                     Err("the server does not answer".into())
                 } else {
@@ -167,7 +172,7 @@ impl KeyImport {
             };
             self.heard_us = now.mono_us;
             if self.keys.is_empty() {
-                self.on_scan(parts, &reply).ok_or(INVALID)?;
+                self.on_scan(&mut parts.calls, &reply).ok_or(INVALID)?;
             } else if let Some(ttl_ms) = self.ttl_ms.take() {
                 let key = self.keys.pop().unwrap_or_default();
                 // (Otherwise it was deleted meanwhile.)
@@ -184,7 +189,7 @@ impl KeyImport {
         Ok(())
     }
 
-    fn on_scan(&mut self, parts: &mut Parts, reply: &Bytes) -> Option<()> {
+    fn on_scan(&mut self, calls: &mut Calls, reply: &Bytes) -> Option<()> {
         let [cursor, keys] = RawReply(reply).elements()[..] else {
             return None;
         };
@@ -203,7 +208,7 @@ impl KeyImport {
             write_command(&mut commands, &[b"SCAN", cursor.text()?, b"COUNT", COUNT]);
         }
         if !commands.is_empty() {
-            parts.calls.send_encoded(self.call, commands.into());
+            calls.send_encoded(self.call, commands.into());
         }
         Some(())
     }

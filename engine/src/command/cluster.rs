@@ -20,7 +20,7 @@ use crate::data::waiting::timeout_milliseconds;
 use crate::exec::parts::{Server, condition};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, slot_ledger, transaction};
-use crate::moves::{self, rebalance, slot_orders};
+use crate::moves::{self, Context, rebalance, slot_orders};
 use crate::resp::Output;
 use crate::state::caller::Caller;
 use crate::value::number::parse_i64;
@@ -379,7 +379,8 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [_, _, _] => return Err(CommandError::SYNTAX),
         _ => return Err(CommandError::subcommand("CLUSTER", args[1])),
     };
-    if takeover && may_wait(s) && moves::takeover::postpone(s.parts, now, caller) {
+    if takeover && may_wait(s) && moves::takeover::postpone(&mut Context::of(s.parts), now, caller)
+    {
         s.session.blocked = Some(Box::new(Blocked::Cluster));
         return Ok(());
     }

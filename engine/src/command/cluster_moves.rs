@@ -18,7 +18,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server};
 use crate::exec::{permission, request};
 use crate::face::Now;
-use crate::moves::{self, import, rebalance};
+use crate::moves::{self, Context, rebalance, transfer};
 use crate::resp::Output;
 use crate::state::caller::Caller;
 use crate::state::move_orders::Order;
@@ -45,7 +45,7 @@ pub(super) fn must_be_alone(s: &Server<'_>) -> Outcome {
 pub(super) fn must_be_operator(s: &Server<'_>) -> Outcome {
     let (parts, session) = (&*s.parts, &*s.session);
     let words: [&[u8]; 4] = [b"CLUSTER", b"SETSLOT", b"0", b"STABLE"];
-    let setslot = request::resolve(parts, &words, parts.index.find_original(words[0]))?;
+    let setslot = request::resolve(&words, parts.index.find_original(words[0]))?;
     let has_all_keys = parts
         .acl
         .user(session.user)
@@ -138,7 +138,7 @@ pub(crate) fn migrateslots(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         wanted.push((slots, target));
     }
     for (slots, target) in wanted {
-        moves::order(s.parts, s.now, slots, source, target);
+        moves::order(&mut Context::of(s.parts), s.now, slots, source, target);
     }
     s.session.out.ok();
     Ok(())
@@ -261,7 +261,7 @@ fn cancel(parts: &mut Parts, now: Now, is_meant: impl Fn(&Report) -> bool) -> us
         .filter(|report| report.is_running() && is_meant(report));
     let ids: Vec<NodeId> = meant.map(|report| report.order.id).collect();
     ids.into_iter()
-        .filter(|id| moves::cancel(parts, now, *id))
+        .filter(|id| moves::cancel(&mut Context::of(parts), now, *id))
         .count()
 }
 
@@ -377,7 +377,7 @@ fn begin_import(s: &mut Server<'_>, target: NodeId, words: &[&[u8]]) -> Outcome 
     if let Some(slot) = s.parts.moves.reports.first_moving(&slots) {
         return Err(error(format!("overlapping import exists for slot {slot}")));
     }
-    let id = moves::order(s.parts, s.now, slots, source, target);
+    let id = moves::order(&mut Context::of(s.parts), s.now, slots, source, target);
     s.session.out.bulk(id.as_bytes());
     Ok(())
 }
@@ -438,7 +438,7 @@ pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     match args[2..] {
         [word, id, source, ranges] if is(word, "begin") => {
             let (id, source, slots) = (name(id)?, name(source)?, slots(ranges)?);
-            import::begin(
+            transfer::begin(
                 s,
                 Order {
                     id,
@@ -448,10 +448,12 @@ pub(crate) fn transfer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
                 },
             )
         }
-        [word, commands] if is(word, "data") => import::data(s, commands),
-        [word] if is(word, "prepare") => import::prepare(s),
-        [word] if is(word, "take") => import::take(s),
-        [word, id, ranges] if is(word, "outcome") => import::outcome(s, name(id)?, &slots(ranges)?),
+        [word, commands] if is(word, "data") => transfer::data(s, commands),
+        [word] if is(word, "prepare") => transfer::prepare(s),
+        [word] if is(word, "take") => transfer::take(s),
+        [word, id, ranges] if is(word, "outcome") => {
+            transfer::outcome(s, name(id)?, &slots(ranges)?)
+        }
         _ => Err(CommandError::SYNTAX),
     }
 }
@@ -473,7 +475,7 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             }
             let caller = Some(Caller::of(s.session));
             moves::start(
-                s.parts,
+                &mut Context::of(s.parts),
                 s.now,
                 Order {
                     id,

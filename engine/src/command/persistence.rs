@@ -173,7 +173,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     if abort {
-        let is_due = s.parts.pauses.held_signal.is_some() || retirement::is_waiting(s.parts);
+        let is_due = s.parts.pauses.held_signal.is_some() || retirement::is_waiting(&s.parts.moves);
         if !s.parts.pauses.shutting_down && !is_due {
             return Err(CommandError::fixed("ERR No shutdown in progress."));
         }

@@ -10,9 +10,8 @@ use crate::cluster::ledger;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
 use crate::exec::parts::Server;
-use crate::exec::{demotion, own_keys};
+use crate::exec::{demotion, own_keys, slot_ledger};
 use crate::face::{Effect, LogLevel};
-use crate::moves;
 use crate::persistence::Persistence;
 use crate::replication::{
     FailoverRequest, OTHER_NODE, ReplconfReply, Replication, Role, SyncReply, SyncRequest,
@@ -159,7 +158,7 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     if let Some(text) = ledger::text_of(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        moves::receive_ledger(parts, s.now, text);
+        slot_ledger::receive_ledger(parts, s.now, text);
         return Ok(());
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {

@@ -14,9 +14,10 @@ use crate::cluster::{
 };
 use crate::config::{self, Config};
 use crate::exec::parts::condition;
-use crate::exec::pubsub;
+use crate::exec::{pubsub, slot_ledger};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::forward;
+use crate::moves::Context;
 use crate::random::Random;
 use crate::{moves, scripting};
 
@@ -108,7 +109,7 @@ impl Engine {
         scripting::remember_slots(&mut self.parts);
         // Perform first what earlier commands of this turn asked for.
         self.run_cluster_actions(now);
-        let (view, data) = (self.parts.view(now), moves::data_state(&self.parts));
+        let (view, data) = (self.parts.view(now), slot_ledger::data_state(&self.parts));
         if let Some(cluster) = &mut self.parts.cluster {
             cluster.set_data_state(data);
             event(cluster, view);
@@ -231,7 +232,7 @@ impl Engine {
             }
             Decision::Promote => {
                 (parts.replication).unset_primary(now, &mut parts.keyspace.journal);
-                moves::report_left_over_keys(parts);
+                moves::report_left_over_keys(&mut Context::of(parts));
             }
             Decision::PauseWrites { until_ms } => {
                 parts.pauses.failover_pause_until_ms = Some(until_ms);
@@ -251,7 +252,9 @@ impl Engine {
                 let journal = &mut parts.keyspace.journal;
                 (parts.keyspace.effects).by_server(journal, Cause::Request, 0, &[b"FLUSHALL"]);
             }
-            Decision::DeleteSlotKeys { slots } => moves::trim(parts, slots.into_iter()),
+            Decision::DeleteSlotKeys { slots } => {
+                moves::trim(&mut Context::of(parts), slots.into_iter())
+            }
             // The command has taken effect even if a crash would undo it: a broken disk must not block clients.
             Decision::SaveFailed { message } => self.answer_config_waits(|_| true, Some(&message)),
             Decision::Saved { version } => self.release_config_waits(version),
@@ -356,7 +359,7 @@ impl Engine {
                 );
                 self.parts.log(LogLevel::Notice, text);
             }
-            moves::trim(&mut self.parts, foreign.iter().copied());
+            moves::trim(&mut Context::of(&mut self.parts), foreign.iter().copied());
         }
         // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
         let has_group = self.parts.config.min_replicas_to_ack > 0;

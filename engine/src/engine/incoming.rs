@@ -320,7 +320,7 @@ impl Engine {
         parts.keyspace.watches.touch_all();
         parts.replication.replace_stamp(incoming.stamp.as_deref());
         (parts.replication).set_unapplied_note(incoming.unapplied.as_deref());
-        crate::moves::receive_ledger(parts, now, &incoming.ledger);
+        crate::exec::slot_ledger::receive_ledger(parts, now, &incoming.ledger);
         let stream_db = incoming.facts.replication.selected_db;
         let stream_db = stream_db.and_then(|db| u32::try_from(db).ok());
         parts

@@ -9,12 +9,11 @@ use super::applier::{LoadRules, event_cost};
 use super::reload::Reload;
 use crate::cluster::ledger;
 use crate::config::Config;
-use crate::exec::execute;
 use crate::exec::parts::condition;
 use crate::exec::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
 use crate::exec::request::Request;
+use crate::exec::{execute, slot_ledger};
 use crate::face::Now;
-use crate::moves;
 use crate::persistence::LoadItem;
 use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
@@ -207,7 +206,7 @@ impl Engine {
     /// Handles the ledger of a cluster's shard, which a reload does not change, either.
     fn load_ledger(&mut self, text: &[u8]) {
         if self.reload.is_none() {
-            moves::load_ledger(&mut self.parts, text);
+            slot_ledger::load_ledger(&mut self.parts, text);
         }
     }
 

@@ -34,7 +34,7 @@ mod users;
 pub use timers::Timer;
 
 use crate::data::keyspace::Keyspace;
-use crate::exec::parts::{Debug, Logs, Pauses, PendingWork, Process, Running, Sessions, Suspended};
+use crate::exec::parts::{Debug, Logs, Pauses, PendingWork, Process, Running, Suspended};
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 
@@ -58,6 +58,7 @@ use crate::scripting;
 use crate::state::eviction::Pool;
 use crate::state::moves::Moves;
 use crate::state::requests::DeferredRequest;
+use crate::state::sessions::Sessions;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;

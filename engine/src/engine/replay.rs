@@ -59,8 +59,7 @@ impl Engine {
     pub fn apply(&mut self, now: Now, effect: &changes::Effect<'_>) -> Result<(), String> {
         let words = effect.words().map_err(|error| format!("{error}"))?;
         let found = self.parts.index.find_original(words[0]);
-        let (number, command) =
-            request::resolve(&self.parts, &words, found).map_err(|error| text(&error.0))?;
+        let (number, command) = request::resolve(&words, found).map_err(|error| text(&error.0))?;
         if effect.db >= self.parts.keyspace.store.databases().len() {
             return Err(format!("there is no database {}", effect.db));
         }
@@ -102,7 +101,7 @@ impl Engine {
             ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
             _ => SHOWING.split(' ').any(|showing| showing == name),
         };
-        match found.map(|_| request::resolve(parts, words, found)) {
+        match found.map(|_| request::resolve(words, found)) {
             _ if db >= parts.keyspace.store.databases().len() => {
                 session.out.error("ERR DB index is out of range");
             }

@@ -368,7 +368,7 @@ impl Engine {
         self.parts
             .log(LogLevel::Notice, "Shutdown manually aborted.");
         self.parts.pauses.held_signal = None;
-        if retirement::end(&mut self.parts).is_some() {
+        if retirement::end(&mut self.parts.moves, &mut self.parts.calls).is_some() {
             self.fail_waiting_clients();
         }
         if self.shutdown.is_some() {

@@ -142,7 +142,7 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
 fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     session.active_ms = now.mono_ms();
     let start = session.out.position();
-    let (number, command) = match resolve(parts, request.args, request.command) {
+    let (number, command) = match resolve(request.args, request.command) {
         Ok(found) => found,
         Err(error) => {
             if request.command.is_none() && super::http::is_http_request(request.args[0]) {

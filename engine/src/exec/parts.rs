@@ -6,11 +6,12 @@ pub use crate::state::logs::Logs;
 pub use crate::state::suspended::Suspended;
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::table::{Index, flag};
 use crate::acl::Acl;
-use crate::client::{Blocked, Channels, Clients, Session, Waiting, alert};
+use crate::client::{Blocked, Session, Waiting, alert};
 use crate::cluster::{Cluster, View};
 use crate::config::{Config, NotifyEvents};
 use crate::data::context::{Data, Overdue};
@@ -30,6 +31,7 @@ use crate::state::nested::Nested;
 use crate::state::own_keys::OwnKeys;
 use crate::state::requests::{DeferredRequest, Pause, PendingConfigChange};
 use crate::state::scripts::Scripts;
+pub use crate::state::sessions::Sessions;
 
 /// The whole state of the engine, divided by subject.
 pub struct Parts {
@@ -89,22 +91,6 @@ pub struct Parts {
     pub debug: Debug,
 }
 
-/// All client sessions, and which of them are blocked, monitor or subscribe.
-pub struct Sessions {
-    /// All client connections.
-    pub clients: Clients,
-    /// The session that executes our primary's replication stream, while there is one.
-    pub primary: Option<Box<Session>>,
-    /// Connections whose sessions are blocked on something other than keys.
-    pub blocked: Vec<ConnId>,
-    /// Clients that wait until nodes.conf is saved, with the version that it must contain.
-    pub config_waits: Vec<(ConnId, u64)>,
-    /// Connections in MONITOR mode.
-    pub monitors: Vec<ConnId>,
-    /// Subscriptions to channels and patterns.
-    pub channels: Channels,
-}
-
 /// State of the command that is being executed.
 pub struct Running {
     /// What the command is about to block on.
@@ -141,6 +127,14 @@ pub struct PendingWork {
     pub requests: VecDeque<DeferredRequest>,
     /// Configuration changes that the runtime has not confirmed yet, in order.
     pub config_changes: VecDeque<PendingConfigChange>,
+}
+
+impl PendingWork {
+    /// Writes a line to the log.
+    pub(crate) fn log(&mut self, config: &Config, level: LogLevel, text: impl Into<String>) {
+        let text = crate::resp::unmarked(text.into(), config.hide_user_data_from_log);
+        self.outbox.push_back(Effect::Log { level, text });
+    }
 }
 
 /// Facts about this process.
@@ -198,11 +192,8 @@ impl Parts {
     }
 
     /// Writes a line to the log.
-    pub fn log(&mut self, level: LogLevel, text: impl Into<alloc::string::String>) {
-        self.pending.outbox.push_back(Effect::Log {
-            level,
-            text: crate::resp::unmarked(text.into(), self.config.hide_user_data_from_log),
-        });
+    pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
+        self.pending.log(&self.config, level, text);
     }
 
     /// Whether this server follows a primary, or is a node of a cluster that will when its files are loaded.
@@ -239,26 +230,17 @@ impl Parts {
 
     /// Unblocks a session after its reply was written; it continues with its buffered requests.
     pub fn unblock(&mut self, conn: ConnId) {
-        if let Some(session) = self.sessions.clients.get_mut(conn) {
-            match session.blocked.take().as_deref() {
-                Some(Blocked::Keys(waiting)) => self.keyspace.watches.waits.remove(conn, waiting),
-                _ => {
-                    session.is_held_up = true;
-                    self.sessions.blocked.retain(|c| *c != conn);
-                }
-            }
-            self.sessions.clients.queue_output(conn);
-            self.sessions.clients.resume(conn);
-        }
+        (self.sessions).unblock(&mut self.keyspace.watches.waits, conn);
     }
 
     /// Unblocks a session with an error.
     pub fn fail(&mut self, conn: ConnId, error: impl AsRef<[u8]>) {
-        self.stats.error(&error);
-        if let Some(session) = self.sessions.clients.get_mut(conn) {
-            session.out.error(&error);
-        }
-        self.unblock(conn);
+        (self.sessions).fail(
+            &mut self.keyspace.watches.waits,
+            &mut self.stats,
+            conn,
+            error,
+        );
     }
 
     /// Ends CLIENT PAUSE if its time is over.
@@ -300,17 +282,7 @@ impl Parts {
 
     /// Unblocks all sessions that wait for `what`, after `answer` has written their reply.
     pub fn unblock_all(&mut self, what: &Blocked, answer: impl Fn(&mut Output)) {
-        // (Taken out, or each of many would be searched for among all.)
-        let mut others = core::mem::take(&mut self.sessions.blocked);
-        others.retain(|&conn| match self.sessions.clients.get_mut(conn) {
-            Some(session) if session.blocked.as_deref() == Some(what) => {
-                answer(&mut session.out);
-                self.unblock(conn);
-                false
-            }
-            _ => true,
-        });
-        self.sessions.blocked = others;
+        (self.sessions).unblock_all(&mut self.keyspace.watches.waits, what, answer);
     }
 
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.

@@ -45,7 +45,6 @@ impl Request<'_> {
 /// Unknown command or subcommand, or a wrong number of arguments; the text is Redis's.
 #[inline(always)]
 pub fn resolve(
-    _: &Parts,
     args: &[&[u8]],
     found: Option<(usize, &'static Command)>,
 ) -> Result<(usize, &'static Command), CommandError> {

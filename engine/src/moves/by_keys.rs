@@ -8,9 +8,8 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::context::{Context, Step};
 use super::reports::CANCELLED;
-use super::{Step, note};
-use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
 use crate::resp::{RawReply, write_command};
 use crate::state::calls::Peer;
@@ -26,7 +25,7 @@ const KEYS_AT_ONCE: &[u8] = b"100";
 
 impl ByKeys {
     pub(super) fn begin(
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         order: &Order,
         source: Peer,
@@ -35,8 +34,8 @@ impl ByKeys {
         let mut left: Vec<u16> = order.slots.iter().collect();
         left.reverse();
         let mut by_keys = ByKeys {
-            source: parts.call(source),
-            target: parts.call(target.clone()),
+            source: cx.call(source),
+            target: cx.call(target.clone()),
             target_address: target,
             left,
             open: Vec::new(),
@@ -45,7 +44,7 @@ impl ByKeys {
             replies: Vec::new(),
             heard_us: now.mono_us,
         };
-        by_keys.open_next(parts, order);
+        by_keys.open_next(cx, order);
         by_keys
     }
 
@@ -58,13 +57,13 @@ impl ByKeys {
 
     pub(super) fn advance(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         order: &Order,
         is_unwanted: bool,
     ) -> Result<Step, String> {
         let open: Vec<u16> = self.open.clone();
-        self.try_advance(parts, now, order, is_unwanted).map_err(|why| match (open.first(), open.last()) {
+        self.try_advance(cx, now, order, is_unwanted).map_err(|why| match (open.first(), open.last()) {
             (Some(first), Some(last)) if why != CANCELLED => {
                 format!("{why}. Slots from {first} to {last} may be left open: run redis-cli --cluster fix")
             }
@@ -74,15 +73,15 @@ impl ByKeys {
 
     fn try_advance(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         order: &Order,
         is_unwanted: bool,
     ) -> Result<Step, String> {
         while self.replies.len() < self.expected {
-            let Some(reply) = parts.calls.reply(self.call())? else {
+            let Some(reply) = cx.calls.reply(self.call())? else {
                 // (MIGRATE itself waits for so long.)
-                return match now.mono_us - self.heard_us > parts.patience_us().saturating_mul(2) {
+                return match now.mono_us - self.heard_us > cx.timeout_us().saturating_mul(2) {
                     true => Err("a node does not answer".into()),
                     false => Ok(Step::Running),
                 };
@@ -98,45 +97,40 @@ impl ByKeys {
             self.heard_us = now.mono_us;
             self.replies.push(reply);
         }
-        note(parts, now, order.id, Progress::MovingKeys);
+        cx.note(now, order.id, Progress::MovingKeys);
         let (replies, target) = (core::mem::take(&mut self.replies), order.target.as_bytes());
         match self.round {
-            Round::Importing => self.set_slots(parts, Round::Migrating, b"MIGRATING", target),
+            Round::Importing => self.set_slots(cx, Round::Migrating, b"MIGRATING", target),
             Round::Migrating | Round::Moving => {
-                self.for_each_slot(parts, Round::Listing, b"GETKEYSINSLOT", &[KEYS_AT_ONCE]);
+                self.for_each_slot(cx, Round::Listing, b"GETKEYSINSLOT", &[KEYS_AT_ONCE]);
             }
             Round::Listing => {
-                self.move_keys(parts, &replies);
+                self.move_keys(cx, &replies);
                 if self.expected == 0 {
-                    self.set_slots(parts, Round::TellingTarget, b"NODE", target);
+                    self.set_slots(cx, Round::TellingTarget, b"NODE", target);
                 }
             }
-            Round::TellingTarget => self.set_slots(parts, Round::TellingSource, b"NODE", target),
+            Round::TellingTarget => self.set_slots(cx, Round::TellingSource, b"NODE", target),
             Round::TellingSource if self.left.is_empty() => return Ok(Step::Done),
             Round::TellingSource if is_unwanted => return Err(CANCELLED.into()),
-            Round::TellingSource => self.open_next(parts, order),
+            Round::TellingSource => self.open_next(cx, order),
         }
         Ok(Step::Running)
     }
 
-    fn open_next(&mut self, parts: &mut Parts, order: &Order) {
+    fn open_next(&mut self, cx: &mut Context<'_>, order: &Order) {
         let from = self.left.len().saturating_sub(SLOTS_AT_ONCE);
         self.open = self.left.drain(from..).rev().collect();
-        self.set_slots(
-            parts,
-            Round::Importing,
-            b"IMPORTING",
-            order.source.as_bytes(),
-        );
+        self.set_slots(cx, Round::Importing, b"IMPORTING", order.source.as_bytes());
     }
 
-    fn set_slots(&mut self, parts: &mut Parts, round: Round, state: &[u8], node: &[u8]) {
-        self.for_each_slot(parts, round, b"SETSLOT", &[state, node]);
+    fn set_slots(&mut self, cx: &mut Context<'_>, round: Round, state: &[u8], node: &[u8]) {
+        self.for_each_slot(cx, round, b"SETSLOT", &[state, node]);
     }
 
     fn for_each_slot(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         round: Round,
         subcommand: &[u8],
         rest: &[&[u8]],
@@ -149,16 +143,16 @@ impl ByKeys {
             );
         }
         (self.round, self.expected) = (round, self.open.len());
-        parts.calls.send_encoded(self.call(), commands.into());
+        cx.calls.send_encoded(self.call(), commands.into());
     }
 
     /// Sends a MIGRATE for each list that has keys.
-    fn move_keys(&mut self, parts: &mut Parts, lists: &[Bytes]) {
+    fn move_keys(&mut self, cx: &mut Context<'_>, lists: &[Bytes]) {
         let (host, port) = (
             self.target_address.host.as_bytes(),
             self.target_address.port.to_string(),
         );
-        let timeout = (parts.patience_us() / 1000).to_string();
+        let timeout = (cx.timeout_us() / 1000).to_string();
         let mut words: Vec<&[u8]> = Vec::from([
             &b"MIGRATE"[..],
             host,
@@ -168,7 +162,7 @@ impl ByKeys {
             timeout.as_bytes(),
             b"REPLACE",
         ]);
-        match (&parts.config.masteruser[..], &parts.config.masterauth[..]) {
+        match (&cx.config.masteruser[..], &cx.config.masterauth[..]) {
             (_, []) => {}
             ([], password) => words.extend([b"AUTH", password]),
             (user, password) => words.extend([b"AUTH2", user, password]),
@@ -188,12 +182,12 @@ impl ByKeys {
             }
         }
         if self.expected > 0 {
-            parts.calls.send_encoded(self.source, commands.into());
+            cx.calls.send_encoded(self.source, commands.into());
         }
     }
 
-    pub(super) fn end(self, parts: &mut Parts) {
-        parts.calls.close(self.source);
-        parts.calls.close(self.target);
+    pub(super) fn end(self, cx: &mut Context<'_>) {
+        cx.calls.close(self.source);
+        cx.calls.close(self.target);
     }
 }

@@ -6,15 +6,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
+use super::context::{Context, Step, changes_keys};
+use super::records;
 use super::reports::CANCELLED;
-use super::{Step, is_primary, is_safe, note, records, waits_for_last_source, working};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
-use crate::exec::parts::Parts;
 use crate::exec::request;
-use crate::exec::slot_ledger::{journal_ledger, leads};
-use crate::exec::table::{flag, key};
+use crate::exec::table::key;
 use crate::face::Now;
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::snapshot::slots::SlotCopy;
@@ -22,6 +21,7 @@ use crate::state::calls::Peer;
 use crate::state::move_orders::Order;
 use crate::state::move_reports::Progress;
 use crate::state::moves::{Export, Message, Phase};
+use crate::store::Store;
 use crate::value::number::parse_i64;
 
 /// Bytes of keys in one batch: either side is busy with it for about a tenth of a millisecond. What clients have written
@@ -38,9 +38,9 @@ const LARGE_REPEATS_MAX: u32 = 20;
 const WINDOW: usize = 2;
 
 impl Export {
-    pub(super) fn begin(parts: &mut Parts, now: Now, order: &Order, target: Peer) -> Export {
+    pub(super) fn begin(cx: &mut Context<'_>, now: Now, order: &Order, target: Peer) -> Export {
         let mut export = Export {
-            call: parts.call(target),
+            call: cx.call(target),
             phase: Phase::Beginning,
             unanswered: VecDeque::new(),
             heard_us: now.mono_us,
@@ -57,13 +57,13 @@ impl Export {
             order.source.as_bytes(),
             slots.as_bytes(),
         ];
-        export.send(parts, now, Message::Begin, &words);
+        export.send(cx, now, Message::Begin, &words);
         export
     }
 
-    fn send(&mut self, parts: &mut Parts, now: Now, request: Message, words: &[&[u8]]) {
+    fn send(&mut self, cx: &mut Context<'_>, now: Now, request: Message, words: &[&[u8]]) {
         let words = [&[&b"CLUSTER"[..], b"TRANSFER"], words].concat();
-        parts.calls.send(self.call, &words);
+        cx.calls.send(self.call, &words);
         if self.unanswered.is_empty() {
             self.heard_us = now.mono_us;
         }
@@ -71,60 +71,65 @@ impl Export {
         self.sent_us = now.mono_us;
     }
 
-    pub(super) fn can_continue(&self, parts: &Parts) -> bool {
+    pub(super) fn can_continue(&self, store: &Store) -> bool {
         self.phase == Phase::Copying
             && self.unanswered.len() < WINDOW
-            && !self.copy.is_complete(&parts.keyspace.store)
+            && !self.copy.is_complete(store)
     }
 
     pub(super) fn advance(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         order: &Order,
         (is_unwanted, may_copy): (bool, bool),
     ) -> Result<Step, String> {
-        let heard = self.read_replies(parts, now, order);
+        let heard = self.read_replies(cx, now, order);
         if let Phase::HandingOver(since_us) = self.phase {
             if heard.is_ok() && !self.unanswered.is_empty() {
                 return Ok(Step::Running);
             }
             let taker = heard.ok().map(|()| order.target);
-            records::hand_over(parts, now, order.id, since_us, taker);
+            records::hand_over(cx, now, order.id, since_us, taker);
             return Ok(Step::HandedOver);
         }
         heard?;
         if is_unwanted {
             return Err(CANCELLED.into());
         }
-        check_slots(parts, order)?;
+        check_slots(cx, order)?;
         match self.phase {
             Phase::Beginning => return Ok(Step::Running),
             // A slot that the record lacks would be served here while the target takes it.
-            Phase::Preparing(_) if !is_offered_whole(parts, order) => {
+            Phase::Preparing(_) if !is_offered_whole(cx, order) => {
                 return Err("an operator has ended it".into());
             }
             _ => {}
         }
-        self.read_journal(parts)?;
+        self.read_journal(cx)?;
         if may_copy {
-            self.send_changes(parts, now);
+            self.send_changes(cx, now);
         }
-        if let Some(report) = parts.moves.reports.running(order.id) {
+        if let Some(report) = cx.moves.reports.running(order.id) {
             report.waiting_bytes = self.copy.waiting_bytes();
         }
-        if self.copy.is_complete(&parts.keyspace.store) {
-            self.on_complete(parts, now, order);
+        if self.copy.is_complete(&cx.keyspace.store) {
+            self.on_complete(cx, now, order);
         }
         Ok(Step::Running)
     }
 
-    fn read_replies(&mut self, parts: &mut Parts, now: Now, order: &Order) -> Result<(), String> {
-        while !self.unanswered.is_empty() && parts.calls.success(self.call)?.is_some() {
+    fn read_replies(
+        &mut self,
+        cx: &mut Context<'_>,
+        now: Now,
+        order: &Order,
+    ) -> Result<(), String> {
+        while !self.unanswered.is_empty() && cx.calls.success(self.call)?.is_some() {
             self.heard_us = now.mono_us;
             if self.unanswered.pop_front() == Some(Message::Begin) {
-                let keyspace = &mut parts.keyspace;
-                keyspace.effects.wanted = !parts.replication.following();
+                let keyspace = &mut cx.keyspace;
+                keyspace.effects.wanted = !cx.replication.following();
                 self.offset = keyspace.journal.end();
                 self.db = keyspace.journal.db().unwrap_or(0) as usize;
                 (self.phase, self.flushes) = (Phase::Copying, keyspace.store.flushes());
@@ -134,19 +139,19 @@ impl Export {
                 Phase::Preparing(_) => Progress::Preparing,
                 Phase::HandingOver(_) => Progress::HandingOver,
             };
-            note(parts, now, order.id, progress);
+            cx.note(now, order.id, progress);
         }
-        if !self.unanswered.is_empty() && now.mono_us - self.heard_us > parts.patience_us() {
+        if !self.unanswered.is_empty() && now.mono_us - self.heard_us > cx.timeout_us() {
             return Err("the target does not answer".into());
         }
         Ok(())
     }
 
     /// Passes the journal's new commands to the copy.
-    fn read_journal(&mut self, parts: &mut Parts) -> Result<(), String> {
-        let journal = &mut parts.keyspace.journal;
+    fn read_journal(&mut self, cx: &mut Context<'_>) -> Result<(), String> {
+        let journal = &mut cx.keyspace.journal;
         let is_kept = (journal.start()..=journal.end()).contains(&self.offset);
-        let is_flushed = parts.keyspace.store.flushes() != self.flushes;
+        let is_flushed = cx.keyspace.store.flushes() != self.flushes;
         if !is_kept || is_flushed {
             return Err("the source's data was flushed or reloaded".into());
         }
@@ -168,7 +173,7 @@ impl Export {
             decode(rest, &mut Partial::default(), &mut args, &limits)
         {
             let words: SmallVec<[&[u8]; 8]> = args.drain(..).map(|arg| arg.of(rest)).collect();
-            self.on_command(parts, &rest[..len], &words);
+            self.on_command(cx, &rest[..len], &words);
             rest = &rest[len..];
         }
         assert!(rest.is_empty(), "the journal consists of commands");
@@ -177,7 +182,7 @@ impl Export {
                 "a large key keeps changing by commands that also use keys which stay".into(),
             );
         }
-        let limit = parts.config.client_output_buffer_limit.replica.hard_bytes;
+        let limit = cx.config.client_output_buffer_limit.replica.hard_bytes;
         if limit > 0 && self.copy.waiting_bytes() as u64 > limit {
             return Err(
                 "the target does not keep up with the writes (client-output-buffer-limit replica)"
@@ -187,9 +192,9 @@ impl Export {
         Ok(())
     }
 
-    fn on_command(&mut self, parts: &Parts, bytes: &[u8], words: &[&[u8]]) {
-        let found = parts.index.find_original(words[0]);
-        let Ok((_, command)) = request::resolve(parts, words, found) else {
+    fn on_command(&mut self, cx: &Context<'_>, bytes: &[u8], words: &[&[u8]]) {
+        let found = cx.index.find_original(words[0]);
+        let Ok((_, command)) = request::resolve(words, found) else {
             return;
         };
         if command.name == "select" {
@@ -198,7 +203,7 @@ impl Export {
         if !changes_keys(command.name, command.flags) {
             return;
         }
-        let store = &parts.keyspace.store;
+        let store = &cx.keyspace.store;
         let (mut keys, mut changed) =
             (SmallVec::<[&[u8]; 4]>::new(), SmallVec::<[&[u8]; 4]>::new());
         // (A command with contradictory arguments is not journalled.)
@@ -228,7 +233,7 @@ impl Export {
     }
 
     /// Sends the next batch, if there is room for one.
-    fn send_changes(&mut self, parts: &mut Parts, now: Now) {
+    fn send_changes(&mut self, cx: &mut Context<'_>, now: Now) {
         // In the end one at a time: what is left for the pause is then what clients write in one round trip.
         let window = if self.phase == Phase::Copying {
             WINDOW
@@ -239,22 +244,22 @@ impl Export {
             return;
         }
         let bytes = BATCH_BYTES + self.copy.waiting_bytes().min(CHANGES_MAX_BYTES);
-        let batch = (self.copy).take(&mut parts.keyspace.store, &parts.config, bytes);
+        let batch = (self.copy).take(&mut cx.keyspace.store, cx.config, bytes);
         // (Each answer is followed by the next batch.)
-        let has_more = !batch.is_empty() || !self.copy.is_complete(&parts.keyspace.store);
+        let has_more = !batch.is_empty() || !self.copy.is_complete(&cx.keyspace.store);
         // (The target gives up on a source that is silent.)
-        if has_more || now.mono_us - self.sent_us > parts.patience_us() / 4 {
-            self.send(parts, now, Message::Data, &[b"DATA", &batch]);
+        if has_more || now.mono_us - self.sent_us > cx.timeout_us() / 4 {
+            self.send(cx, now, Message::Data, &[b"DATA", &batch]);
         }
     }
 
     /// The target is going to have the slots as they are now.
-    fn on_complete(&mut self, parts: &mut Parts, now: Now, order: &Order) {
+    fn on_complete(&mut self, cx: &mut Context<'_>, now: Now, order: &Order) {
         match self.phase {
-            Phase::Copying if parts.in_cluster().contender(&order.slots).is_some() => {}
+            Phase::Copying if cx.cluster.contender(&order.slots).is_some() => {}
             // (`min-replicas-to-write` is no reason to wait: the keys are safer on the target.)
-            Phase::Copying if leads(parts) => {
-                let cluster = parts.in_cluster_mut();
+            Phase::Copying if cx.leads() => {
+                let cluster = &mut *cx.cluster;
                 cluster.set_offer(order.id, Some(Offer::Open));
                 cluster.ledger_mut().add(Record {
                     id: order.id,
@@ -262,32 +267,30 @@ impl Export {
                     peer: order.target,
                     slots: order.slots.clone(),
                 });
-                self.phase = Phase::Preparing(journal_ledger(parts));
-                self.send(parts, now, Message::Prepare, &[b"PREPARE"]);
+                self.phase = Phase::Preparing(cx.journal_ledger());
+                self.send(cx, now, Message::Prepare, &[b"PREPARE"]);
             }
             Phase::Preparing(offset) => {
-                let is_offered = is_safe(parts, offset, true);
+                let is_offered = cx.is_safe(offset, true);
                 let has_caught_up = self.unanswered.iter().all(|r| *r == Message::Data)
                     && self.unanswered.len() <= 1;
-                if is_offered && has_caught_up && parts.in_cluster().is_settled(now) {
-                    parts
-                        .in_cluster_mut()
-                        .set_offer(order.id, Some(Offer::Undecided));
+                if is_offered && has_caught_up && cx.cluster.is_settled(now) {
+                    cx.cluster.set_offer(order.id, Some(Offer::Undecided));
                     self.phase = Phase::HandingOver(now.mono_us);
-                    self.send(parts, now, Message::Take, &[b"TAKE"]);
+                    self.send(cx, now, Message::Take, &[b"TAKE"]);
                 }
             }
             _ => {}
         }
     }
 
-    pub(super) fn end(mut self, parts: &mut Parts, id: NodeId) {
-        parts.calls.close(self.call);
-        self.copy.abandon(&mut parts.keyspace.store);
+    pub(super) fn end(mut self, cx: &mut Context<'_>, id: NodeId) {
+        cx.calls.close(self.call);
+        self.copy.abandon(&mut cx.keyspace.store);
         if let Phase::Preparing(_) = self.phase {
             // TAKE was never sent, and cannot be on another connection.
-            let is_ours = is_primary(parts);
-            let cluster = parts.in_cluster_mut();
+            let is_ours = cx.is_primary();
+            let cluster = &mut *cx.cluster;
             cluster.set_offer(id, None);
             if is_ours {
                 cluster.ledger_mut().remove(id);
@@ -296,33 +299,28 @@ impl Export {
     }
 }
 
-/// Whether a command of the journal changes keys. (PFCOUNT writes its cache.)
-pub(super) fn changes_keys(name: &str, flags: u32) -> bool {
-    flags & flag::WRITE != 0 || name == "pfcount"
-}
-
-fn is_offered_whole(parts: &Parts, order: &Order) -> bool {
-    let record = parts.in_cluster().ledger().get(order.id);
+fn is_offered_whole(cx: &Context<'_>, order: &Order) -> bool {
+    let record = cx.cluster.ledger().get(order.id);
     record.is_some_and(|record| order.slots.is_subset(&record.slots))
 }
 
 /// Checks that the slots can still move.
-fn check_slots(parts: &Parts, order: &Order) -> Result<(), String> {
-    working(parts, order.target)?;
-    let nodes = parts.in_cluster().nodes();
-    if !is_primary(parts) || !order.slots.is_subset(&nodes.me().slots) {
+fn check_slots(cx: &Context<'_>, order: &Order) -> Result<(), String> {
+    cx.working(order.target)?;
+    let nodes = cx.cluster.nodes();
+    if !cx.is_primary() || !order.slots.is_subset(&nodes.me().slots) {
         return Err("the source has lost the slots".into());
     }
     // (A slot that was offered to two targets would be taken by both.)
     let is_rival = |record: &&Record| record.stage == Stage::Offered && record.id != order.id;
-    let records = parts.in_cluster().ledger().records().iter();
+    let records = cx.cluster.ledger().records().iter();
     if let Some(rival) = records
         .filter(is_rival)
         .find(|record| record.slots.overlaps(&order.slots))
     {
         return Err(format!("migration {} has some of the slots", rival.id));
     }
-    waits_for_last_source(parts, order)?;
+    cx.waits_for_last_source(order)?;
     let mut open = nodes.slots.migrating.keys();
     match open.find(|slot| order.slots.contains(**slot)) {
         Some(slot) => Err(format!("slot {slot} is being moved by CLUSTER SETSLOT")),

@@ -6,26 +6,26 @@
 use alloc::collections::VecDeque;
 use alloc::format;
 
-use super::begin;
+use super::context::Context;
+use super::jobs::{begin, start};
 use super::reports;
 use crate::cluster::node::NodeId;
 use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
-use crate::exec::parts::Parts;
 use crate::face::Now;
 use crate::state::move_orders::{Order, Series, State};
 use crate::state::move_reports::Report;
 
 /// Orders a migration, and returns its name.
 pub(crate) fn order(
-    parts: &mut Parts,
+    cx: &mut Context<'_>,
     now: Now,
     slots: SlotSet,
     source: NodeId,
     target: NodeId,
 ) -> NodeId {
-    let remembered = parts.in_cluster().ledger().records().len() + parts.moves.jobs.len();
-    let orders = &mut parts.moves.orders;
+    let remembered = cx.cluster.ledger().records().len() + cx.moves.jobs.len();
+    let orders = &mut cx.moves.orders;
     let mut order = Order {
         id: NodeId::parse(&orders.random.hex40()).expect("40 hexadecimal digits"),
         slots,
@@ -33,7 +33,7 @@ pub(crate) fn order(
         target,
     };
     let waits = orders.append(&mut order);
-    if !waits && remembered >= parts.config.cluster_slot_migration_series_after as usize {
+    if !waits && remembered >= cx.config.cluster_slot_migration_series_after as usize {
         order.id = series::first(order.id);
         orders.series.push(Series {
             last: order.clone(),
@@ -43,32 +43,32 @@ pub(crate) fn order(
     }
     let id = order.id;
     match waits {
-        true => (parts.moves.reports).add(Report::new(order, now, None)),
-        false => super::start(parts, now, order, None),
+        true => (cx.moves.reports).add(Report::new(order, now, None)),
+        false => start(cx, now, order, None),
     }
     id
 }
 
 /// Begins the migrations whose turn it is, and forgets the series that are over.
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    for mut series in core::mem::take(&mut parts.moves.orders.series) {
+pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
+    for mut series in core::mem::take(&mut cx.moves.orders.series) {
         while !matches!(series.state, State::Running(_))
             && let Some(id) = series.waiting.pop_front()
         {
             if let State::Broken(earlier) = series.state {
                 let why = format!("it waited for migration {earlier}, which has not succeeded");
-                reports::finish(parts, now, id, Err(why));
-            } else if let Some(report) = parts.moves.reports.running(id) {
+                reports::finish(cx, now, id, Err(why));
+            } else if let Some(report) = cx.moves.reports.running(id) {
                 let order = report.order.clone();
-                begin(parts, order);
+                begin(cx, order);
                 series.state = State::Running(id);
             }
         }
         let goes_on = match series.state {
-            State::Ready => parts.in_cluster().ledger().get(series.last.id).is_some(),
+            State::Ready => cx.cluster.ledger().get(series.last.id).is_some(),
             State::Running(_) => true,
             State::Broken(_) => false,
         };
-        parts.moves.orders.series.extend(goes_on.then_some(series));
+        cx.moves.orders.series.extend(goes_on.then_some(series));
     }
 }

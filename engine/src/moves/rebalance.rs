@@ -11,8 +11,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::Write;
 
-use super::{is_primary, order};
-use crate::client::Scope;
+use super::context::Context;
+use super::order;
 use crate::cluster::balance::{self, Rules, Share};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::ledger::Stage;
@@ -20,14 +20,13 @@ use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{Cluster, SLOTS, State};
 use crate::config::ClusterRebalance as Mode;
 use crate::exec::parts::Parts;
-use crate::exec::pubsub;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
 use crate::state::moves::{Activity, Figures, Rebalancer};
 
 /// Where decisions are published, on all nodes.
-const CHANNEL: &[u8] = b"__cluster__:rebalance";
+pub(super) const CHANNEL: &[u8] = b"__cluster__:rebalance";
 
 const SECOND_US: u64 = 1_000_000;
 
@@ -92,57 +91,57 @@ fn parse_weights(text: &[u8]) -> Option<BTreeMap<u16, u64>> {
 }
 
 /// Does what is due.
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    let mut state = core::mem::take(&mut parts.moves.rebalancer);
+pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
+    let mut state = core::mem::take(&mut cx.moves.rebalancer);
     state.activity = match core::mem::take(&mut state.activity) {
-        Activity::None => state.begin(parts, now),
+        Activity::None => state.begin(cx, now),
         Activity::Weighing(calls, figures, since_us) => {
-            state.weigh(parts, now, calls, figures, since_us)
+            state.weigh(cx, now, calls, figures, since_us)
         }
-        Activity::Assigning(call, since_us) => match parts.calls.success(call) {
-            Ok(None) if now.mono_us - since_us < parts.patience_us() => {
+        Activity::Assigning(call, since_us) => match cx.calls.success(call) {
+            Ok(None) if now.mono_us - since_us < cx.timeout_us() => {
                 Activity::Assigning(call, since_us)
             }
             result => {
-                parts.calls.close(call);
-                state.pause(parts, now, result.err(), SECOND_US)
+                cx.calls.close(call);
+                state.pause(cx, now, result.err(), SECOND_US)
             }
         },
-        Activity::Moving(id) => match parts.moves.reports.get(id) {
+        Activity::Moving(id) => match cx.moves.reports.get(id) {
             Some(report) if report.is_running() => Activity::Moving(id),
             report => {
                 let error = report
                     .map(|report| report.error.clone())
                     .filter(|why| !why.is_empty());
                 // (Time for the new owner's claim to get here.)
-                state.pause(parts, now, error, SECOND_US / 20)
+                state.pause(cx, now, error, SECOND_US / 20)
             }
         },
     };
-    parts.moves.rebalancer = state;
+    cx.moves.rebalancer = state;
 }
 
 impl Rebalancer {
     /// Ends an activity.
     fn pause(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         error: Option<String>,
         pause_us: u64,
     ) -> Activity {
         let pause_us = if error.is_some() { WINDOW_US } else { pause_us };
         if let Some(why) = error {
-            announce(parts, now, &format!("pause {why}"));
+            announce(cx, format!("pause {why}"));
         }
         self.next_us = self.next_us.max(now.mono_us + pause_us);
         Activity::None
     }
 
-    fn begin(&mut self, parts: &mut Parts, now: Now) -> Activity {
-        let cluster = parts.in_cluster();
+    fn begin(&mut self, cx: &mut Context<'_>, now: Now) -> Activity {
+        let cluster = &*cx.cluster;
         let says = MessageFlags(MessageFlags::BALANCES.0 | MessageFlags::DRAINS.0);
-        if !cluster.nodes().me().has_said(says) || !decides(parts, now) {
+        if !cluster.nodes().me().has_said(says) || !decides(cx, now) {
             (self.empty_since_us, self.earlier) = (BTreeMap::new(), None);
             return Activity::None;
         }
@@ -161,24 +160,24 @@ impl Rebalancer {
             )
         };
         self.empty_since_us = empty.map(since).collect();
-        if now.mono_us < self.next_us || is_moving(parts) {
+        if now.mono_us < self.next_us || is_moving(cx) {
             return Activity::None;
         }
-        if let Some(activity) = self.assign_replica(parts, now) {
+        if let Some(activity) = self.assign_replica(cx, now) {
             return activity;
         }
-        let of_load = match parts.config.cluster_rebalance {
-            Mode::No | Mode::Slots => return self.decide(parts, now, None),
+        let of_load = match cx.config.cluster_rebalance {
+            Mode::No | Mode::Slots => return self.decide(cx, now, None),
             mode => mode == Mode::Load,
         };
         // Redis and Valkey cannot tell, and keep their slots.
         let nodes = self
-            .shards(parts, now)
+            .shards(cx, now)
             .filter(|node| node.has_said(MessageFlags::REPRISE));
         let peers: Vec<(NodeId, Peer)> = nodes.map(|node| (node.id, Peer::of(node))).collect();
         let ask = |(id, peer)| {
-            let (call, measure) = (parts.call(peer), if of_load { "LOAD" } else { "MEMORY" });
-            (parts.calls).send(call, &[b"CLUSTER", b"PEER", b"WEIGHTS", measure.as_bytes()]);
+            let (call, measure) = (cx.call(peer), if of_load { "LOAD" } else { "MEMORY" });
+            (cx.calls).send(call, &[b"CLUSTER", b"PEER", b"WEIGHTS", measure.as_bytes()]);
             (id, call)
         };
         Activity::Weighing(
@@ -189,28 +188,28 @@ impl Rebalancer {
     }
 
     /// The primaries that have slots or may get some.
-    fn shards<'a>(&self, parts: &'a Parts, now: Now) -> impl Iterator<Item = &'a Node> {
-        let balances = parts.config.cluster_rebalance != Mode::No;
+    fn shards<'a>(&self, cx: &'a Context<'_>, now: Now) -> impl Iterator<Item = &'a Node> {
+        let balances = cx.config.cluster_rebalance != Mode::No;
         let has_waited = move |since_us: &u64| balances && now.mono_us - since_us >= GRACE_US;
-        let nodes = parts.in_cluster().nodes().by_name();
+        let nodes = cx.cluster.nodes().by_name();
         nodes.filter(move |node| {
             node.votes() || self.empty_since_us.get(&node.id).is_some_and(has_waited)
         })
     }
 
     /// Makes an empty primary the replica of one that has fewer than `cluster-rebalance-replicas`.
-    fn assign_replica(&mut self, parts: &mut Parts, now: Now) -> Option<Activity> {
-        let nodes = parts.in_cluster().nodes();
+    fn assign_replica(&mut self, cx: &mut Context<'_>, now: Now) -> Option<Activity> {
+        let nodes = cx.cluster.nodes();
         let replicas = |node: &Node| {
             let replicas = node.replicas.iter().filter_map(|key| nodes.get(*key));
             replicas.filter(|replica| !replica.failed()).count()
         };
         let spare = self
-            .shards(parts, now)
+            .shards(cx, now)
             .filter(|node| !node.votes() && node.replicas.is_empty())
             .last()?;
-        let wanted = parts.config.cluster_rebalance_replicas as usize;
-        let lacking = (self.shards(parts, now)).filter(|node| {
+        let wanted = cx.config.cluster_rebalance_replicas as usize;
+        let lacking = (self.shards(cx, now)).filter(|node| {
             node.id != spare.id && replicas(node) < wanted && !node.has_said(MessageFlags::DRAINS)
         });
         let primary = lacking.min_by_key(|node| {
@@ -221,24 +220,24 @@ impl Rebalancer {
             )
         })?;
         let (primary, replica, peer) = (primary.id, spare.id, Peer::of(spare));
-        announce(parts, now, &format!("replicate {replica} {primary}"));
-        let call = parts.call(peer);
-        (parts.calls).send(call, &[b"CLUSTER", b"REPLICATE", primary.as_bytes()]);
+        announce(cx, format!("replicate {replica} {primary}"));
+        let call = cx.call(peer);
+        (cx.calls).send(call, &[b"CLUSTER", b"REPLICATE", primary.as_bytes()]);
         Some(Activity::Assigning(call, now.mono_us))
     }
 
     fn weigh(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         mut calls: Vec<(NodeId, ConnId)>,
         mut figures: Figures,
         since_us: u64,
     ) -> Activity {
         let mut error =
-            (now.mono_us - since_us > parts.patience_us()).then(|| "a node does not answer".into());
+            (now.mono_us - since_us > cx.timeout_us()).then(|| "a node does not answer".into());
         calls.retain(|(id, call)| {
-            let weights = match parts.calls.success(*call) {
+            let weights = match cx.calls.success(*call) {
                 Ok(None) => return true,
                 Ok(Some(reply)) => RawReply(&reply)
                     .text()
@@ -250,22 +249,22 @@ impl Rebalancer {
                 Ok(weights) => drop(figures.insert(*id, weights)),
                 Err(why) => error = Some(format!("node {id} does not tell its weights: {why}")),
             }
-            parts.calls.close(*call);
+            cx.calls.close(*call);
             false
         });
         if error.is_some() {
-            calls.iter().for_each(|(_, call)| parts.calls.close(*call));
+            calls.iter().for_each(|(_, call)| cx.calls.close(*call));
             self.earlier = None;
-            return self.pause(parts, now, error, 0);
+            return self.pause(cx, now, error, 0);
         }
         if !calls.is_empty() {
             return Activity::Weighing(calls, figures, since_us);
         }
-        if parts.config.cluster_rebalance != Mode::Load {
-            return self.decide(parts, now, Some(figures));
+        if cx.config.cluster_rebalance != Mode::Load {
+            return self.decide(cx, now, Some(figures));
         }
         let Some(earlier) = self.earlier.replace(figures.clone()) else {
-            return self.pause(parts, now, None, WINDOW_US);
+            return self.pause(cx, now, None, WINDOW_US);
         };
         for (id, times) in &mut figures {
             for (slot, time) in times {
@@ -273,17 +272,17 @@ impl Rebalancer {
                 *time = time.saturating_sub(before.copied().unwrap_or(0));
             }
         }
-        self.decide(parts, now, Some(figures))
+        self.decide(cx, now, Some(figures))
     }
 
     /// Orders the next migration, if one is needed. Without `figures` all slots weigh the same.
-    fn decide(&mut self, parts: &mut Parts, now: Now, figures: Option<Figures>) -> Activity {
-        let (base, tolerance_percent, name) = match (parts.config.cluster_rebalance, &figures) {
+    fn decide(&mut self, cx: &mut Context<'_>, now: Now, figures: Option<Figures>) -> Activity {
+        let (base, tolerance_percent, name) = match (cx.config.cluster_rebalance, &figures) {
             (Mode::Load, Some(_)) => (BASE_CPU_US, 25, "load"),
             (_, Some(_)) => (BASE_BYTES, 5, "memory"),
             (_, None) => (1, 0, "slots"),
         };
-        let rate = u64::from(parts.config.cluster_rebalance_rate);
+        let rate = u64::from(cx.config.cluster_rebalance_rate);
         let rules = Rules {
             tolerance_percent,
             heaviest_first: name == "load",
@@ -307,12 +306,12 @@ impl Rebalancer {
             Some((node.id, share))
         };
         let (ids, shares): (Vec<NodeId>, Vec<Share>) =
-            self.shards(parts, now).filter_map(share).unzip();
+            self.shards(cx, now).filter_map(share).unzip();
         // (Either may have changed while the weights were on their way.)
-        let may_begin = decides(parts, now) && !is_moving(parts);
+        let may_begin = decides(cx, now) && !is_moving(cx);
         let Some(next) = balance::next_move(&shares, rules).filter(|_| may_begin) else {
             return self.pause(
-                parts,
+                cx,
                 now,
                 None,
                 if figures.is_some() {
@@ -331,20 +330,20 @@ impl Rebalancer {
             to.weight(),
             next.slots.text()
         );
-        announce(parts, now, &text);
+        announce(cx, text);
         self.next_us = now.mono_us + u64::from(next.slots.len()) * SECOND_US / rate;
         self.earlier = None;
-        Activity::Moving(order(parts, now, next.slots, source, target))
+        Activity::Moving(order(cx, now, next.slots, source, target))
     }
 }
 
 /// Whether this node decides, and the cluster is healthy enough for that.
-fn decides(parts: &Parts, now: Now) -> bool {
-    let cluster = parts.in_cluster();
+fn decides(cx: &Context<'_>, now: Now) -> bool {
+    let cluster = &*cx.cluster;
     let nodes = cluster.nodes();
     let working = nodes.iter().filter(|(_, node)| !is_failing(node));
     let served: u32 = working.map(|(_, node)| u32::from(node.slots.len())).sum();
-    is_primary(parts)
+    cx.is_primary()
         && cluster.state(now) == State::Ok
         && served == u32::from(SLOTS)
         && nodes.slots.migrating.is_empty()
@@ -353,17 +352,15 @@ fn decides(parts: &Parts, now: Now) -> bool {
 }
 
 /// Whether this node has a part in a migration that is not decided yet.
-fn is_moving(parts: &Parts) -> bool {
-    let cluster = parts.in_cluster();
+fn is_moving(cx: &Context<'_>) -> bool {
+    let cluster = &*cx.cluster;
     let offered = cluster.ledger().slots_in(Stage::Offered);
-    parts.moves.reports.iter().any(|report| report.is_running())
+    cx.moves.reports.iter().any(|report| report.is_running())
         || offered.overlaps(cluster.shard_slots())
 }
 
-fn announce(parts: &mut Parts, now: Now, text: &str) {
-    parts.log(LogLevel::Notice, format!("Rebalancing: {text}"));
-    parts
-        .in_cluster_mut()
-        .publish(CHANNEL, text.as_bytes(), false);
-    pubsub::deliver(parts, None, now, Scope::Channel, CHANNEL, text.as_bytes());
+fn announce(cx: &mut Context<'_>, text: String) {
+    cx.log(LogLevel::Notice, format!("Rebalancing: {text}"));
+    cx.cluster.publish(CHANNEL, text.as_bytes(), false);
+    cx.moves.announcements.push(text);
 }

@@ -13,17 +13,14 @@
 
 use alloc::vec::Vec;
 
-use super::{has_group, import, is_primary, is_safe, reports, slots_of_rivals, trim};
-use crate::client::Blocked;
+use super::context::Context;
+use super::{import, reports, trim};
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::cluster::series;
 use crate::cluster::slots::SlotSet;
-use crate::exec::parts::{Parts, condition};
-use crate::exec::slot_ledger::{journal_ledger, leads};
 use crate::face::{LogLevel, Now};
-use crate::forward;
 use crate::resp::RawReply;
 use crate::state::calls::Peer;
 use crate::state::moves::Watch;
@@ -39,8 +36,8 @@ const CONFIRM_US: u64 = 1_000_000;
 const OWN_CLAIMS: u32 = 16;
 
 impl Watch {
-    fn new(parts: &Parts, now: Now, id: NodeId) -> Watch {
-        let is_own = parts.moves.imports.iter().any(|import| import.id == id);
+    fn new(cx: &Context<'_>, now: Now, id: NodeId) -> Watch {
+        let is_own = cx.moves.imports.iter().any(|import| import.id == id);
         Watch {
             since_us: now.mono_us,
             calm_since_us: None,
@@ -54,32 +51,21 @@ impl Watch {
         }
     }
 
-    /// Whether it waits for something other than time.
-    pub(super) fn waits(&self) -> bool {
-        self.unsafe_to.is_some() || self.question.is_some()
-    }
-
-    /// The source has asked for the outcome, so it still waits for our claim.
-    pub(super) fn on_question(&mut self) {
-        self.is_asked = true;
-    }
-
     /// Whether the map of slots has agreed with the record for so long that no election can undo that.
-    fn is_over(&mut self, parts: &Parts, now: Now, is_calm: bool) -> bool {
-        if !is_calm || !parts.in_cluster().is_settled(now) {
+    fn is_over(&mut self, cx: &Context<'_>, now: Now, is_calm: bool) -> bool {
+        if !is_calm || !cx.cluster.is_settled(now) {
             self.calm_since_us = None;
             return false;
         }
         let since_us = *self.calm_since_us.get_or_insert(now.mono_us);
-        now.mono_us - since_us > parts.patience_us().saturating_mul(2)
+        now.mono_us - since_us > cx.timeout_us().saturating_mul(2)
     }
 
     /// Claims the slots of a record `taken` that we do not own. Returns whether it is still needed.
-    fn claim(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
+    fn claim(&mut self, cx: &mut Context<'_>, now: Now, record: &Record) -> bool {
         let by_all = now.mono_us - self.since_us < REPLICA_WAIT_US;
-        self.unsafe_to
-            .take_if(|offset| is_safe(parts, *offset, by_all));
-        let cluster = parts.in_cluster();
+        self.unsafe_to.take_if(|offset| cx.is_safe(*offset, by_all));
+        let cluster = &*cx.cluster;
         let mut lacking = record.slots.clone();
         lacking.subtract(&cluster.nodes().me().slots);
         let offered = cluster.ledger().slots_in(Stage::Offered);
@@ -88,7 +74,7 @@ impl Watch {
             // Whoever has them now may have got them from us.
             lacking.subtract(&offered);
             self.own_claims = None;
-        } else if lacking.is_empty() && has_group(parts) && cluster.is_settled(now) {
+        } else if lacking.is_empty() && cx.has_group() && cluster.is_settled(now) {
             self.own_claims.get_or_insert(OWN_CLAIMS);
         }
         self.is_asked &= !lacking.is_empty();
@@ -104,48 +90,48 @@ impl Watch {
             if self.unsafe_to.is_none() && cluster.is_settled(now) {
                 self.own_claims = self.own_claims.map(|left| left.saturating_sub(1));
                 self.is_asked = false;
-                parts.in_cluster_mut().take_slots(now, &lacking);
-                trim::hide(parts);
-                import::advance(parts, now);
+                cx.cluster.take_slots(now, &lacking);
+                trim::hide(cx);
+                import::advance(cx, now);
             }
-            return !self.is_over(parts, now, false);
+            return !self.is_over(cx, now, false);
         }
         // (The source may have had the slots from any shard.)
-        let is_awaited = has_group(parts) && !record.slots.is_empty() && !cluster.hears_all();
+        let is_awaited = cx.has_group() && !record.slots.is_empty() && !cluster.hears_all();
         // The silence of a source that cannot ask does not show that the record is outdated.
         let may_ask_later = cluster.has_owner_that_may_ask(&lacking);
         let is_calm = cluster.hears_shard_of(record.peer) && !is_awaited && !may_ask_later;
-        if self.is_over(parts, now, is_calm && !is_offered) {
-            trim(parts, lacking.iter());
+        if self.is_over(cx, now, is_calm && !is_offered) {
+            trim(cx, lacking.iter());
             return false;
         }
         true
     }
 
     /// Finds out what has become of a record `offered`. Returns whether it is still needed.
-    fn resolve(&mut self, parts: &mut Parts, now: Now, record: &Record) -> bool {
+    fn resolve(&mut self, cx: &mut Context<'_>, now: Now, record: &Record) -> bool {
         // Slots that we have just taken may have been lost to their old owner's claim, not to the target's. Those of a rival
         // may become ours.
-        let mut ours = parts.in_cluster().ledger().slots_in(Stage::Taken);
-        ours.unite(&parts.in_cluster().nodes().me().slots);
-        ours.unite(&slots_of_rivals(parts));
+        let mut ours = cx.cluster.ledger().slots_in(Stage::Taken);
+        ours.unite(&cx.cluster.nodes().me().slots);
+        ours.unite(&cx.slots_of_rivals());
         self.is_at_rest = !record.slots.overlaps(&ours);
         if self.is_at_rest {
-            self.end_question(parts, now);
+            self.end_question(cx, now);
             if self.calm_since_us.is_none() {
-                trim(parts, record.slots.iter());
-                self.finish(parts, now, record);
+                trim(cx, record.slots.iter());
+                self.finish(cx, now, record);
             }
             // A member that takes over fetches the record before it serves the slots.
-            let cluster = parts.in_cluster();
-            let is_awaited = has_group(parts)
+            let cluster = &*cx.cluster;
+            let is_awaited = cx.has_group()
                 && !record.slots.is_empty()
                 && !cluster.hears_shard_of(cluster.my_id());
-            let is_calm = !is_awaited && !record.slots.overlaps(&parts.moves.trimming);
-            return !self.is_over(parts, now, is_calm);
+            let is_calm = !is_awaited && !record.slots.overlaps(&cx.moves.trimming);
+            return !self.is_over(cx, now, is_calm);
         }
         self.calm_since_us = None;
-        let pause_us = parts
+        let pause_us = cx
             .config
             .cluster_slot_migration_write_pause_timeout
             .saturating_mul(1000);
@@ -156,20 +142,20 @@ impl Watch {
                 record.slots.text(),
                 record.peer
             );
-            parts.log(LogLevel::Warning, text);
-            self.set_offer(parts, now, record.id, Offer::Overdue);
+            cx.log(LogLevel::Warning, text);
+            self.set_offer(cx, now, record.id, Offer::Overdue);
         }
         // A target that has lost the end of a series has some of its slots, and will never claim the others.
         let mut slots = record.slots.clone();
         if series::has(record.id) {
             slots.intersect(&ours);
         }
-        match self.ask(parts, now, record, &slots) {
-            Some(Some(taker)) => self.set_offer(parts, now, record.id, Offer::Taken(taker)),
+        match self.ask(cx, now, record, &slots) {
+            Some(Some(taker)) => self.set_offer(cx, now, record.id, Offer::Taken(taker)),
             Some(None) => {
-                self.set_offer(parts, now, record.id, Offer::Open);
+                self.set_offer(cx, now, record.id, Offer::Open);
                 let why = "the target has not taken the slots".into();
-                reports::finish(parts, now, record.id, Err(why));
+                reports::finish(cx, now, record.id, Err(why));
                 return false;
             }
             None => {}
@@ -178,26 +164,26 @@ impl Watch {
     }
 
     /// The slots of a record `offered` have another owner.
-    fn finish(&mut self, parts: &mut Parts, now: Now, record: &Record) {
-        let target = parts.in_cluster().successor_of(record.peer);
+    fn finish(&mut self, cx: &mut Context<'_>, now: Now, record: &Record) {
+        let target = cx.cluster.successor_of(record.peer);
         let result = match target.is_some_and(|node| record.slots.overlaps(&node.slots)) {
             true => Ok(()),
             false if matches!(self.offer, Offer::Taken(_)) => Ok(()),
             false => Err("the source has lost the slots".into()),
         };
-        self.set_offer(parts, now, record.id, Offer::Taken(record.peer));
-        reports::finish(parts, now, record.id, result);
+        self.set_offer(cx, now, record.id, Offer::Taken(record.peer));
+        reports::finish(cx, now, record.id, result);
     }
 
     /// Asks the target's shard, from time to time. When there is an answer: who has taken the slots, if anybody has.
     fn ask(
         &mut self,
-        parts: &mut Parts,
+        cx: &mut Context<'_>,
         now: Now,
         record: &Record,
         slots: &SlotSet,
     ) -> Option<Option<NodeId>> {
-        let cluster = parts.in_cluster();
+        let cluster = &*cx.cluster;
         let me = cluster.nodes().me().id;
         let Some(target) = cluster
             .successor_of(record.peer)
@@ -214,7 +200,7 @@ impl Watch {
                 ASK_AGAIN_US
             };
             if waited_us >= pause_us {
-                let (call, slots) = (parts.call(peer), slots.text());
+                let (call, slots) = (cx.call(peer), slots.text());
                 let words: [&[u8]; 5] = [
                     b"CLUSTER",
                     b"TRANSFER",
@@ -222,16 +208,16 @@ impl Watch {
                     record.id.as_bytes(),
                     slots.as_bytes(),
                 ];
-                parts.calls.send(call, &words);
+                cx.calls.send(call, &words);
                 (self.question, self.asked_us) = (Some((call, id)), Some(now.mono_us));
             }
             return None;
         };
-        let reply = parts.calls.success(call);
-        if reply == Ok(None) && asked == id && waited_us < parts.patience_us() {
+        let reply = cx.calls.success(call);
+        if reply == Ok(None) && asked == id && waited_us < cx.timeout_us() {
             return None;
         }
-        self.end_question(parts, now);
+        self.end_question(cx, now);
         let is_unknown = |why: &alloc::string::String| why.starts_with("ERR unknown subcommand");
         match &reply {
             Ok(Some(reply)) if RawReply(reply).text() == Some(b"TAKEN") => Some(Some(asked)),
@@ -242,124 +228,120 @@ impl Watch {
         }
     }
 
-    fn end_question(&mut self, parts: &mut Parts, now: Now) {
+    fn end_question(&mut self, cx: &mut Context<'_>, now: Now) {
         if let Some((call, _)) = self.question.take() {
-            parts.calls.close(call);
+            cx.calls.close(call);
             self.asked_us = Some(now.mono_us);
         }
     }
 
     /// Changes what happens to commands on the slots, also to those that have waited.
-    fn set_offer(&mut self, parts: &mut Parts, now: Now, id: NodeId, offer: Offer) {
+    fn set_offer(&mut self, cx: &mut Context<'_>, now: Now, id: NodeId, offer: Offer) {
         if let Offer::Taken(_) = offer {
-            parts.in_cluster_mut().ledger_mut().pass_on(id);
+            cx.cluster.ledger_mut().pass_on(id);
         }
         let before = core::mem::replace(&mut self.offer, offer);
         if before == offer {
             return;
         }
-        if let Some(report) = parts.moves.reports.running(id)
+        if let Some(report) = cx.moves.reports.running(id)
             && matches!(before, Offer::Undecided | Offer::Overdue)
         {
             report.paused_us = now.mono_us - self.since_us;
         }
-        parts.in_cluster_mut().set_offer(id, Some(offer));
-        release_clients(parts, now);
+        cx.cluster.set_offer(id, Some(offer));
+        release_clients(cx);
     }
 }
 
-/// Lets commands try again that wait for slots.
-fn release_clients(parts: &mut Parts, now: Now) {
-    parts.unblock_all(&Blocked::Paused, |_| {});
-    forward::redirect_moved(parts, now);
-    parts.keyspace.watches.waits.touch_database(None);
+/// Lets commands try again that wait for slots, and has those looked at that are blocked on keys.
+fn release_clients(cx: &mut Context<'_>) {
+    cx.retry_commands();
+    cx.moves.has_changed_offers = true;
 }
 
 /// Commands also wait for an offer that nobody watches, on a primary that does not lead its replication group yet. It ends
 /// when this node loses the slots, or fetches a newer ledger.
-pub(super) fn notice_ended_offers(parts: &mut Parts) {
-    let cluster = parts.in_cluster();
-    if cluster.ledger().records().is_empty() && parts.moves.offered.is_empty() {
+pub(super) fn notice_ended_offers(cx: &mut Context<'_>) {
+    let cluster = &*cx.cluster;
+    if cluster.ledger().records().is_empty() && cx.moves.offered.is_empty() {
         return;
     }
     let mut offered = cluster.ledger().slots_in(Stage::Offered);
     offered.intersect(&cluster.nodes().me().slots);
-    if !parts.moves.offered.is_subset(&offered) {
-        parts.unblock_all(&Blocked::Paused, |_| {});
+    if !cx.moves.offered.is_subset(&offered) {
+        cx.retry_commands();
     }
-    parts.moves.offered = offered;
+    cx.moves.offered = offered;
 }
 
 /// An export has sent TAKE at `since_us`, and ends. `taker` has answered it, if anybody has.
 pub(super) fn hand_over(
-    parts: &mut Parts,
+    cx: &mut Context<'_>,
     now: Now,
     id: NodeId,
     since_us: u64,
     taker: Option<NodeId>,
 ) {
-    let mut watch = Watch::new(parts, now, id);
+    let mut watch = Watch::new(cx, now, id);
     watch.since_us = since_us;
     if let Some(taker) = taker {
-        watch.set_offer(parts, now, id, Offer::Taken(taker));
+        watch.set_offer(cx, now, id, Offer::Taken(taker));
         watch.asked_us = Some(now.mono_us);
     }
-    parts.moves.watches.insert(id, watch);
-    parts.moves.look_at_records();
+    cx.moves.watches.insert(id, watch);
+    cx.moves.look_at_records();
 }
 
 /// Does what the records ask for.
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    let mut watches = core::mem::take(&mut parts.moves.watches);
-    if is_primary(parts) {
-        if !leads(parts) {
+pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
+    let mut watches = core::mem::take(&mut cx.moves.watches);
+    if cx.is_primary() {
+        if !cx.leads() {
             // A primary that does not lead its replication group yet may have an outdated ledger.
-            parts.moves.watches = watches;
-            return end_moves_if_replaced(parts, now);
+            cx.moves.watches = watches;
+            return end_moves_if_replaced(cx, now);
         }
-        let records: Vec<Record> = parts.in_cluster().ledger().records().into();
+        let records: Vec<Record> = cx.cluster.ledger().records().into();
         for record in &records {
             let mut watch = watches.remove(&record.id);
-            if !advance_record(parts, now, record, &mut watch) {
-                parts.in_cluster_mut().ledger_mut().remove(record.id);
+            if !advance_record(cx, now, record, &mut watch) {
+                cx.cluster.ledger_mut().remove(record.id);
                 watches.extend(watch.take().map(|watch| (record.id, watch)));
             }
-            (parts.moves.watches).extend(watch.map(|watch| (record.id, watch)));
+            (cx.moves.watches).extend(watch.map(|watch| (record.id, watch)));
         }
-        join_series(parts);
-        advance_marks(parts, now);
-        trim::trim_split_shard(parts, now);
-        journal_ledger(parts);
+        join_series(cx);
+        advance_marks(cx, now);
+        trim::trim_split_shard(cx, now);
+        cx.journal_ledger();
     } else {
-        parts.moves.trimming = SlotSet::new();
+        cx.moves.trimming = SlotSet::new();
     }
     // The rest has no record any more, or is our primary's business.
     for (id, mut watch) in watches {
-        watch.end_question(parts, now);
-        let report = parts.moves.reports.get(id).map(|report| &report.order);
-        let target =
-            report.and_then(|order| Some((parts.in_cluster().successor_of(order.target)?, order)));
+        watch.end_question(cx, now);
+        let report = cx.moves.reports.get(id).map(|report| &report.order);
+        let target = report.and_then(|order| Some((cx.cluster.successor_of(order.target)?, order)));
         let result = match target.is_some_and(|(node, order)| order.slots.overlaps(&node.slots)) {
             true => Ok(()),
             false => Err("this node no longer has a say in it".into()),
         };
-        reports::finish(parts, now, id, result);
-        parts.in_cluster_mut().set_offer(id, None);
-        release_clients(parts, now);
+        reports::finish(cx, now, id, result);
+        cx.cluster.set_offer(id, None);
+        release_clients(cx);
     }
-    if !parts.moves.watches.values().any(Watch::waits)
-        && parts.moves.jobs.is_empty()
-        && parts.moves.imports.is_empty()
+    if !cx.moves.watches.values().any(Watch::waits)
+        && cx.moves.jobs.is_empty()
+        && cx.moves.imports.is_empty()
     {
-        parts.persistence.hurry_to(0);
+        cx.persistence.hurry_to(0);
     }
 }
 
 /// Joins the records that are at rest. The watch of the last one goes on, as if all their slots had just moved.
-fn join_series(parts: &mut Parts) {
-    let (Some(cluster), watches) = (&mut parts.cluster, &mut parts.moves.watches) else {
-        return;
-    };
+fn join_series(cx: &mut Context<'_>) {
+    let (cluster, watches) = (&mut *cx.cluster, &mut cx.moves.watches);
     let at_rest = |record: &Record| {
         watches
             .get(&record.id)
@@ -372,59 +354,59 @@ fn join_series(parts: &mut Parts) {
     }
 }
 
-fn end_moves_if_replaced(parts: &mut Parts, now: Now) {
-    if !parts.is(condition::LOADING)
-        && let Some(cluster) = &mut parts.cluster
-    {
-        let store = &parts.keyspace.store;
-        cluster.end_moves_if_replaced(now, |slot| store.slot_size(slot) == 0);
+fn end_moves_if_replaced(cx: &mut Context<'_>, now: Now) {
+    if !cx.is_loading {
+        let store = &cx.keyspace.store;
+        (cx.cluster).end_moves_if_replaced(now, |slot| store.slot_size(slot) == 0);
     }
 }
 
 /// Tends the slots that move key by key. Like a record, a mark stays until no election can undo its move.
-fn advance_marks(parts: &mut Parts, now: Now) {
-    let leads_group = has_group(parts);
-    let cluster = parts.in_cluster_mut();
+fn advance_marks(cx: &mut Context<'_>, now: Now) {
+    let leads_group = cx.has_group();
+    let cluster = &mut *cx.cluster;
     let is_calm = cluster.tend_open_slots(now, leads_group)
         && cluster.is_settled(now)
         && (!leads_group || cluster.hears_all());
     let version = cluster.ledger().version();
-    let since_us = match parts.moves.old_marks {
+    let since_us = match cx.moves.old_marks {
         Some((seen, since_us)) if seen == version => since_us,
         _ => now.mono_us,
     };
-    parts.moves.old_marks = is_calm.then_some((version, since_us));
-    if is_calm && now.mono_us - since_us > parts.patience_us().saturating_mul(2) {
-        parts.in_cluster_mut().forget_old_marks();
+    cx.moves.old_marks = is_calm.then_some((version, since_us));
+    if is_calm && now.mono_us - since_us > cx.timeout_us().saturating_mul(2) {
+        cx.cluster.forget_old_marks();
     }
 }
 
 /// Returns whether the record is still needed.
-fn advance_record(parts: &mut Parts, now: Now, record: &Record, watch: &mut Option<Watch>) -> bool {
-    let (id, moves) = (record.id, &parts.moves);
+fn advance_record(
+    cx: &mut Context<'_>,
+    now: Now,
+    record: &Record,
+    watch: &mut Option<Watch>,
+) -> bool {
+    let (id, moves) = (record.id, &cx.moves);
     match record.stage {
         Stage::Importing if moves.imports.iter().any(|import| import.id == id) => true,
         Stage::Offered if moves.jobs.iter().any(|job| job.order.id == id) => true,
         Stage::Importing | Stage::Dropped => {
             if record.stage == Stage::Importing {
-                parts
-                    .in_cluster_mut()
-                    .ledger_mut()
-                    .set_stage(id, Stage::Dropped);
+                cx.cluster.ledger_mut().set_stage(id, Stage::Dropped);
             }
-            trim(parts, record.slots.iter());
-            record.slots.overlaps(&parts.moves.trimming)
+            trim(cx, record.slots.iter());
+            record.slots.overlaps(&cx.moves.trimming)
         }
         Stage::Taken => {
             let watch = watch.get_or_insert_with(|| Watch {
-                unsafe_to: Some(parts.keyspace.journal.data_end()),
-                ..Watch::new(parts, now, id)
+                unsafe_to: Some(cx.keyspace.journal.data_end()),
+                ..Watch::new(cx, now, id)
             });
-            watch.claim(parts, now, record)
+            watch.claim(cx, now, record)
         }
         Stage::Offered => {
-            let watch = watch.get_or_insert_with(|| Watch::new(parts, now, id));
-            watch.resolve(parts, now, record)
+            let watch = watch.get_or_insert_with(|| Watch::new(cx, now, id));
+            watch.resolve(cx, now, record)
         }
     }
 }

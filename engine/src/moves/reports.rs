@@ -3,9 +3,8 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::OK;
+use super::context::{Context, OK};
 use crate::cluster::node::NodeId;
-use crate::exec::parts::Parts;
 use crate::face::{LogLevel, Now};
 use crate::state::move_reports::Progress;
 
@@ -13,8 +12,8 @@ use crate::state::move_reports::Progress;
 pub(super) const CANCELLED: &str = "it was cancelled";
 
 /// A migration has ended, as far as this node is concerned.
-pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(), String>) {
-    let Some(report) = parts.moves.reports.running(id) else {
+pub(super) fn finish(cx: &mut Context<'_>, now: Now, id: NodeId, result: Result<(), String>) {
+    let Some(report) = cx.moves.reports.running(id) else {
         return;
     };
     report.changed_ms = now.unix_ms();
@@ -42,14 +41,14 @@ pub(super) fn finish(parts: &mut Parts, now: Now, id: NodeId, result: Result<(),
         ),
     };
     report.error = result.clone().err().unwrap_or_default();
-    parts.moves.orders.on_end(id, result.is_ok());
-    parts.log(level, format!("Migration {id} {text}"));
+    cx.moves.orders.on_end(id, result.is_ok());
+    cx.log(level, format!("Migration {id} {text}"));
     if let Some(caller) = caller {
-        caller.answer(
-            parts,
+        cx.answer(
+            caller,
             result.as_ref().map_or_else(|why| Err(&why[..]), |()| OK),
         );
     }
-    let most = parts.config.cluster_slot_migration_log_max_len.max(1);
-    parts.moves.reports.on_end(id, most);
+    let most = cx.config.cluster_slot_migration_log_max_len.max(1);
+    cx.moves.reports.on_end(id, most);
 }

@@ -6,13 +6,14 @@
 use alloc::format;
 use alloc::string::String;
 
+use super::context::Context;
 use crate::cluster::Cluster;
 use crate::cluster::node::{Flags, Node};
 use crate::config::{ShutdownFlags, SlotHandover};
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, LogLevel, Now};
-use crate::state::calls::Peer;
-use crate::state::moves::Retirement;
+use crate::state::calls::{Calls, Peer};
+use crate::state::moves::{Moves, Retirement};
 
 /// How long a replica's victory may take to be heard after its time limit, in milliseconds.
 const GRACE_MS: u64 = 1000;
@@ -30,7 +31,7 @@ pub(crate) fn begin(
     }
     let running = (parts.moves.retirement.take()).and_then(|earlier| earlier.failover);
     let failover = match running {
-        None if handover.failover => ask_replica(parts, now),
+        None if handover.failover => ask_replica(&mut Context::of(parts), now),
         running => running,
     };
     parts.moves.retirement = Some(Retirement {
@@ -43,15 +44,15 @@ pub(crate) fn begin(
 }
 
 /// Whether a shutdown waits here.
-pub(crate) fn is_waiting(parts: &Parts) -> bool {
-    parts.moves.retirement.is_some()
+pub(crate) fn is_waiting(moves: &Moves) -> bool {
+    moves.retirement.is_some()
 }
 
 /// Ends the wait, and returns the shutdown. A failover that has begun goes on.
-pub(crate) fn end(parts: &mut Parts) -> Option<Retirement> {
-    let retirement = parts.moves.retirement.take()?;
+pub(crate) fn end(moves: &mut Moves, calls: &mut Calls) -> Option<Retirement> {
+    let retirement = moves.retirement.take()?;
     if let Some((call, _)) = retirement.failover {
-        parts.calls.close(call);
+        calls.close(call);
     }
     Some(retirement)
 }
@@ -69,7 +70,7 @@ pub(crate) fn poll(parts: &mut Parts, now: Now) -> Option<Result<Retirement, &'s
         let text = format!("The replica has not taken over before the shutdown: {why}");
         parts.log(LogLevel::Warning, text);
     }
-    let retirement = end(parts)?;
+    let retirement = end(&mut parts.moves, &mut parts.calls)?;
     Some(
         match owns_slots && retirement.is_safe && !retirement.flags.force {
             true => Err(
@@ -84,18 +85,18 @@ fn has_slots(cluster: &Cluster) -> bool {
     cluster.nodes().me().votes()
 }
 
-fn ask_replica(parts: &mut Parts, now: Now) -> Option<(ConnId, u64)> {
-    let cluster = parts.in_cluster();
+fn ask_replica(cx: &mut Context<'_>, now: Now) -> Option<(ConnId, u64)> {
+    let cluster = &*cx.cluster;
     let limit_ms = (cluster.settings().manual_failover_timeout_ms).saturating_add(GRACE_MS);
     let Some((id, peer)) = best_replica(cluster).map(|node| (node.id, Peer::of(node))) else {
         let text = "No replica can take over before the shutdown";
-        parts.log(LogLevel::Warning, text);
+        cx.log(LogLevel::Warning, text);
         return None;
     };
     let text = format!("Asking replica {id} to take over before the shutdown");
-    parts.log(LogLevel::Notice, text);
-    let call = parts.call(peer);
-    parts.calls.send(call, &[b"CLUSTER", b"FAILOVER"]);
+    cx.log(LogLevel::Notice, text);
+    let call = cx.call(peer);
+    cx.calls.send(call, &[b"CLUSTER", b"FAILOVER"]);
     let until_us = now.mono_us.saturating_add(limit_ms.saturating_mul(1000));
     Some((call, until_us))
 }

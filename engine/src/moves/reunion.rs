@@ -8,10 +8,9 @@ use alloc::format;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
-use super::{has_group, is_primary};
+use super::context::Context;
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::node::{Node, NodeId};
-use crate::exec::parts::Parts;
 use crate::face::{LogLevel, Now};
 use crate::replication::GROUP_QUESTION;
 use crate::resp::RawReply;
@@ -19,15 +18,15 @@ use crate::state::calls::Peer;
 use crate::state::moves::Rival;
 
 /// Asks each rival that has stayed for a node timeout. (Most follow their successor as soon as they hear of it.)
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    let (ids, due_us) = (rivals(parts, now), next_due_us(parts, now));
-    let mut rivals = core::mem::take(&mut parts.moves.rivals);
+pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
+    let (ids, due_us) = (rivals(cx, now), next_due_us(cx, now));
+    let mut rivals = core::mem::take(&mut cx.moves.rivals);
     for mut gone in rivals.extract_if(.., |rival| !ids.contains(&rival.id)) {
-        gone.end_question(parts, now);
+        gone.end_question(cx, now);
     }
     for id in ids {
         match rivals.iter_mut().find(|rival| rival.id == id) {
-            Some(rival) => rival.advance(parts, now),
+            Some(rival) => rival.advance(cx, now),
             None => rivals.push(Rival {
                 id,
                 due_us,
@@ -35,13 +34,13 @@ pub(super) fn advance(parts: &mut Parts, now: Now) {
             }),
         }
     }
-    parts.moves.rivals = rivals;
+    cx.moves.rivals = rivals;
 }
 
 /// The primaries of our shard that will not follow us by themselves, if our map of slots is up to date.
-fn rivals(parts: &Parts, now: Now) -> Vec<NodeId> {
-    let cluster = parts.in_cluster();
-    if !has_group(parts) || !is_primary(parts) || !cluster.is_settled(now) {
+fn rivals(cx: &Context<'_>, now: Now) -> Vec<NodeId> {
+    let cluster = &*cx.cluster;
+    if !cx.has_group() || !cx.is_primary() || !cluster.is_settled(now) {
         return Vec::new();
     }
     let stays = |node: &&Node| {
@@ -52,33 +51,33 @@ fn rivals(parts: &Parts, now: Now) -> Vec<NodeId> {
     siblings.filter(stays).map(|node| node.id).collect()
 }
 
-fn next_due_us(parts: &Parts, now: Now) -> u64 {
-    now.mono_us.saturating_add(parts.patience_us())
+fn next_due_us(cx: &Context<'_>, now: Now) -> u64 {
+    now.mono_us.saturating_add(cx.timeout_us())
 }
 
 impl Rival {
-    fn advance(&mut self, parts: &mut Parts, now: Now) {
+    fn advance(&mut self, cx: &mut Context<'_>, now: Now) {
         let is_due = now.mono_us >= self.due_us;
         let Some(call) = self.question else {
-            let node = parts.in_cluster().node_named(self.id);
+            let node = cx.cluster.node_named(self.id);
             if let Some(peer) = node.filter(|_| is_due).map(Peer::of) {
-                let call = parts.call(peer);
-                parts.calls.send(call, &GROUP_QUESTION);
-                (self.question, self.due_us) = (Some(call), next_due_us(parts, now));
+                let call = cx.call(peer);
+                cx.calls.send(call, &GROUP_QUESTION);
+                (self.question, self.due_us) = (Some(call), next_due_us(cx, now));
             }
             return;
         };
-        match parts.calls.success(call) {
+        match cx.calls.success(call) {
             Ok(None) if !is_due => return,
-            Ok(Some(reply)) => self.on_answer(parts, now, RawReply(&reply)),
+            Ok(Some(reply)) => self.on_answer(cx, now, RawReply(&reply)),
             Ok(None) | Err(_) => {}
         }
-        self.end_question(parts, now);
+        self.end_question(cx, now);
     }
 
-    fn on_answer(&self, parts: &mut Parts, now: Now, reply: RawReply<'_>) {
-        let cluster = parts.in_cluster();
-        let ours = (reply.text()).and_then(|text| parts.replication.compare_with_member(text));
+    fn on_answer(&self, cx: &mut Context<'_>, now: Now, reply: RawReply<'_>) {
+        let cluster = &*cx.cluster;
+        let ours = (reply.text()).and_then(|text| cx.replication.compare_with_member(text));
         let prevails = ours.map(|ours| ours.then(self.id.cmp(&cluster.nodes().me().id)));
         let Some(node) = cluster.node_named(self.id) else {
             return;
@@ -94,14 +93,14 @@ impl Rival {
             self.id,
             slots.len()
         );
-        parts.log(LogLevel::Warning, text);
-        parts.in_cluster_mut().take_slots(now, &slots);
+        cx.log(LogLevel::Warning, text);
+        cx.cluster.take_slots(now, &slots);
     }
 
-    fn end_question(&mut self, parts: &mut Parts, now: Now) {
+    fn end_question(&mut self, cx: &mut Context<'_>, now: Now) {
         if let Some(call) = self.question.take() {
-            parts.calls.close(call);
-            self.due_us = next_due_us(parts, now);
+            cx.calls.close(call);
+            self.due_us = next_due_us(cx, now);
         }
     }
 }

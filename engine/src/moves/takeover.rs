@@ -5,9 +5,8 @@
 
 use alloc::string::String;
 
-use super::{OK, has_group};
+use super::context::{Context, OK};
 use crate::cluster::Refused;
-use crate::exec::parts::{Parts, condition};
 use crate::face::{LogLevel, Now};
 use crate::state::caller::Caller;
 use crate::state::moves::Takeover;
@@ -19,33 +18,33 @@ const UNHEARD: &str =
     "Some owners of slots do not answer: the map of slots for this takeover may be old";
 
 /// Puts an order off if the map may be old; whether it was.
-pub(crate) fn postpone(parts: &mut Parts, now: Now, caller: Caller) -> bool {
-    let waits = has_group(parts) && parts.in_cluster_mut().ask_unheard_owners(now);
+pub(crate) fn postpone(cx: &mut Context<'_>, now: Now, caller: Caller) -> bool {
+    let waits = cx.has_group() && cx.cluster.ask_unheard_owners(now);
     let until_us = now.mono_us + OWNER_WAIT_US;
-    (parts.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
+    (cx.moves.takeovers).extend(waits.then_some(Takeover { caller, until_us }));
     waits
 }
 
 /// Carries out the orders that have waited long enough.
-pub(super) fn advance(parts: &mut Parts, now: Now) {
-    while let Some(&Takeover { caller, until_us }) = parts.moves.takeovers.front() {
+pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
+    while let Some(&Takeover { caller, until_us }) = cx.moves.takeovers.front() {
         // (Loading may take minutes, and the order would surprise everybody then.)
-        let outcome = if parts.is(condition::LOADING) {
+        let outcome = if cx.is_loading {
             Err(Refused("ERR The replica has begun to load its data".into()))
         } else {
-            let is_unheard = parts.in_cluster_mut().ask_unheard_owners(now);
+            let is_unheard = cx.cluster.ask_unheard_owners(now);
             if is_unheard && now.mono_us < until_us {
                 return;
             }
             if is_unheard {
-                parts.log(LogLevel::Warning, UNHEARD);
+                cx.log(LogLevel::Warning, UNHEARD);
             }
-            parts.in_cluster_mut().failover(now, true, true)
+            cx.cluster.failover(now, true, true)
         };
-        parts.moves.takeovers.pop_front();
+        cx.moves.takeovers.pop_front();
         match outcome {
-            Ok(()) => caller.answer(parts, OK),
-            Err(refused) => caller.answer(parts, Err(&String::from_utf8_lossy(&refused.0))),
+            Ok(()) => cx.answer(caller, OK),
+            Err(refused) => cx.answer(caller, Err(&String::from_utf8_lossy(&refused.0))),
         }
     }
 }

@@ -1,6 +1,10 @@
 //! A client that waits for work that involves other servers.
 
-use crate::client::{Blocked, Clients, Session};
+use alloc::format;
+
+use super::sessions::Sessions;
+use crate::client::{Blocked, Clients, Session, Waits};
+use crate::data::stats::Stats;
 use crate::face::ConnId;
 
 /// A client that waits for a reply.
@@ -25,5 +29,28 @@ impl Caller {
     /// Whether this is its session, and still blocked.
     pub fn waits_in(self, session: &Session) -> bool {
         session.id == self.id && session.blocked.as_deref() == Some(&Blocked::Cluster)
+    }
+
+    /// Answers the command for which it is [blocked](Blocked::Cluster), with a reply in RESP or an error.
+    pub fn answer(
+        self,
+        sessions: &mut Sessions,
+        waits: &mut Waits,
+        stats: &mut Stats,
+        reply: Result<&[u8], &str>,
+    ) {
+        let session = sessions.clients.get_mut(self.conn);
+        match (session.filter(|session| self.waits_in(session)), reply) {
+            (None, _) => {}
+            (Some(session), Ok(reply)) => {
+                session.out.raw(reply);
+                sessions.unblock(waits, self.conn);
+            }
+            (Some(_), Err(why)) => {
+                // (It may be another node's error.)
+                let why = why.strip_prefix("ERR ").unwrap_or(why);
+                sessions.fail(waits, stats, self.conn, format!("ERR {why}"));
+            }
+        }
     }
 }

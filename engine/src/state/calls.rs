@@ -75,6 +75,11 @@ impl Greeting {
     }
 }
 
+/// The time, in microseconds, for which another server may leave a command unanswered.
+pub(crate) fn reply_timeout_us(config: &Config) -> u64 {
+    (config.cluster_node_timeout.max(2000)).saturating_mul(1000)
+}
+
 /// Why a connection has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Ended {

@@ -22,6 +22,7 @@ pub mod own_keys;
 pub mod requests;
 pub mod script_cache;
 pub mod scripts;
+pub mod sessions;
 pub mod slowlog;
 pub mod suspended;
 pub mod transaction;

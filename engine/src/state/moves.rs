@@ -43,6 +43,10 @@ pub struct Moves {
     pub(crate) old_marks: Option<(u64, u64)>,
     pub(crate) next_period_us: u64,
     pub(crate) orders: Orders,
+    /// Commands that are blocked on keys may have to be redirected now, or can be served again.
+    pub(crate) has_changed_offers: bool,
+    /// Decisions of the rebalancer that this node's subscribers have yet to get.
+    pub(crate) announcements: Vec<String>,
 }
 
 impl Moves {
@@ -63,6 +67,8 @@ impl Moves {
             old_marks: None,
             next_period_us: 0,
             orders: Orders::new(seed),
+            has_changed_offers: false,
+            announcements: Vec::new(),
         }
     }
 
@@ -219,6 +225,18 @@ pub(crate) struct Watch {
     pub offer: Offer,
     pub question: Option<(ConnId, NodeId)>,
     pub asked_us: Option<u64>,
+}
+
+impl Watch {
+    /// Whether it waits for something other than time.
+    pub fn waits(&self) -> bool {
+        self.unsafe_to.is_some() || self.question.is_some()
+    }
+
+    /// The source has asked for the outcome, so it still waits for our claim.
+    pub fn on_question(&mut self) {
+        self.is_asked = true;
+    }
 }
 
 /// Another primary of this shard.

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::pair::{MIGRATION, OTHER, Pair, Says, claim, pong};
 use crate::face::ConnId;
 use crate::moves;
+use crate::moves::Context;
 
 const OK: &[u8] = b"+OK\r\n";
 
@@ -78,7 +79,10 @@ fn a_slot_is_not_imported_over_keys_that_are_being_deleted() {
     let mut pair = Pair::new("");
     assert_eq!(pair.node.run("SET {b} 1"), "+OK");
     assert_eq!(pair.node.run("CLUSTER DELSLOTS 3300"), "+OK");
-    moves::trim(&mut pair.node.engine.parts, [3300].into_iter());
+    moves::trim(
+        &mut Context::of(&mut pair.node.engine.parts),
+        [3300].into_iter(),
+    );
     let order = format!("CLUSTER SETSLOT 3300 IMPORTING {OTHER}");
     let reply = pair.node.run(&order);
     assert!(reply.contains("still have a copy"), "{reply}");

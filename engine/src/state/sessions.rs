@@ -1,0 +1,77 @@
+//! All client sessions, and how those that wait go on.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use crate::client::{Blocked, Channels, Clients, Session, Waits};
+use crate::data::stats::Stats;
+use crate::face::ConnId;
+use crate::resp::Output;
+
+/// All client sessions, and which of them are blocked, monitor or subscribe.
+pub struct Sessions {
+    /// All client connections.
+    pub clients: Clients,
+    /// The session that executes our primary's replication stream, while there is one.
+    pub primary: Option<Box<Session>>,
+    /// Connections whose sessions are blocked on something other than keys.
+    pub blocked: Vec<ConnId>,
+    /// Clients that wait until nodes.conf is saved, with the version that it must contain.
+    pub config_waits: Vec<(ConnId, u64)>,
+    /// Connections in MONITOR mode.
+    pub monitors: Vec<ConnId>,
+    /// Subscriptions to channels and patterns.
+    pub channels: Channels,
+}
+
+impl Sessions {
+    /// Unblocks a session after its reply was written; it continues with its buffered requests.
+    pub(crate) fn unblock(&mut self, waits: &mut Waits, conn: ConnId) {
+        if let Some(session) = self.clients.get_mut(conn) {
+            match session.blocked.take().as_deref() {
+                Some(Blocked::Keys(waiting)) => waits.remove(conn, waiting),
+                _ => {
+                    session.is_held_up = true;
+                    self.blocked.retain(|c| *c != conn);
+                }
+            }
+            self.clients.queue_output(conn);
+            self.clients.resume(conn);
+        }
+    }
+
+    /// Unblocks a session with an error.
+    pub(crate) fn fail(
+        &mut self,
+        waits: &mut Waits,
+        stats: &mut Stats,
+        conn: ConnId,
+        error: impl AsRef<[u8]>,
+    ) {
+        stats.error(&error);
+        if let Some(session) = self.clients.get_mut(conn) {
+            session.out.error(&error);
+        }
+        self.unblock(waits, conn);
+    }
+
+    /// Unblocks all sessions that wait for `what`, after `answer` has written their reply.
+    pub(crate) fn unblock_all(
+        &mut self,
+        waits: &mut Waits,
+        what: &Blocked,
+        answer: impl Fn(&mut Output),
+    ) {
+        // (Taken out, or each of many would be searched for among all.)
+        let mut others = core::mem::take(&mut self.blocked);
+        others.retain(|&conn| match self.clients.get_mut(conn) {
+            Some(session) if session.blocked.as_deref() == Some(what) => {
+                answer(&mut session.out);
+                self.unblock(waits, conn);
+                false
+            }
+            _ => true,
+        });
+        self.blocked = others;
+    }
+}
