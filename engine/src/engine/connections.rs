@@ -238,7 +238,11 @@ impl Engine {
         crate::exec::execute::discard(&mut self.parts, &mut session);
         crate::exec::blocking::forget(&mut self.parts, &mut session);
         crate::exec::long::forget(&mut self.parts, session.conn);
-        crate::forward::forget(&mut self.parts, session.conn);
+        crate::forward::forget(
+            &mut self.parts.forwarding,
+            &mut self.parts.calls,
+            session.conn,
+        );
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
         crate::exec::monitor::forget(&mut self.parts, &mut session);
         crate::exec::tracking::forget(&mut self.parts, &mut session);

@@ -10,14 +10,16 @@ mod request;
 
 use alloc::boxed::Box;
 
-use crate::client::{Blocked, Session};
+use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
 use crate::exec::table::Command;
 use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
-use crate::state::forwarding::Request;
+use crate::state::calls::Calls;
+use crate::state::forwarding::{Forwarding, Request};
 pub(crate) use blocked::redirect_moved;
+use request::Context;
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
@@ -67,9 +69,9 @@ fn begin(
 }
 
 /// A client has left. Its connections to other nodes are closed, which ends a command that blocks there.
-pub(crate) fn forget(parts: &mut Parts, conn: ConnId) {
-    if let Some(request) = parts.forwarding.requests.remove(&conn) {
-        request.abandon(parts);
+pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnId) {
+    if let Some(request) = forwarding.requests.remove(&conn) {
+        request.abandon(forwarding, calls);
     }
 }
 
@@ -89,9 +91,16 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
         let Some(mut request) = parts.forwarding.requests.remove(&conn) else {
             continue;
         };
-        if let Some(reply) = request.advance(parts, now, conn) {
-            request.abandon(parts);
-            answer(parts, conn, &reply);
+        let cx = &mut Context {
+            forwarding: &mut parts.forwarding,
+            calls: &mut parts.calls,
+            cluster: parts.cluster.as_deref().expect("cluster mode"),
+            config: &parts.config,
+            random: &mut parts.keyspace.random,
+        };
+        if let Some(reply) = request.advance(cx, now, conn) {
+            request.abandon(cx.forwarding, cx.calls);
+            answer(&mut parts.sessions.clients, conn, &reply);
             continue;
         }
         let forwarding = &mut parts.forwarding;
@@ -104,8 +113,8 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
     }
 }
 
-fn answer(parts: &mut Parts, conn: ConnId, reply: &bytes::Bytes) {
-    let Some(mut session) = parts.sessions.clients.take(conn) else {
+fn answer(clients: &mut Clients, conn: ConnId, reply: &bytes::Bytes) {
+    let Some(mut session) = clients.take(conn) else {
         return;
     };
     let start = session.out.position();
@@ -115,7 +124,7 @@ fn answer(parts: &mut Parts, conn: ConnId, reply: &bytes::Bytes) {
     }
     session.blocked = None;
     replies::finish_at_once(&mut session, start);
-    parts.sessions.clients.put(session);
-    parts.sessions.clients.queue_output(conn);
-    parts.sessions.clients.resume(conn);
+    clients.put(session);
+    clients.queue_output(conn);
+    clients.resume(conn);
 }

@@ -14,8 +14,10 @@ use crate::exec::forwardable::{
 };
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, category, flag};
+use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
 use crate::script;
+use crate::state::cursors::Cursors;
 use crate::state::forwarding::{Merge, Part, Target};
 
 #[derive(Clone, Debug)]
@@ -235,7 +237,12 @@ fn array(elements: &[&[u8]]) -> Vec<u8> {
 }
 
 /// The client's reply; `None` if those of the nodes are not what they should be.
-pub(super) fn merge(parts: &mut Parts, merge: &Merge, replies: &[Bytes]) -> Option<Bytes> {
+pub(super) fn merge(
+    cursors: &mut Cursors,
+    random: &mut Random,
+    merge: &Merge,
+    replies: &[Bytes],
+) -> Option<Bytes> {
     let raw = || replies.iter().map(|reply| RawReply(reply));
     if let Some(error) = raw().position(|reply| reply.error().is_some()) {
         return Some(replies[error].clone());
@@ -262,8 +269,8 @@ pub(super) fn merge(parts: &mut Parts, merge: &Merge, replies: &[Bytes]) -> Opti
             let [cursor, keys] = raw().next()?.elements()[..] else {
                 return None;
             };
-            let word = parts.keyspace.random.word();
-            let number = parts.forwarding.cursors.number(cursor.text()?, word);
+            let word = random.word();
+            let number = cursors.number(cursor.text()?, word);
             let mut cursor = Vec::new();
             write_word(&mut cursor, format!("{number}").as_bytes());
             array(&[&cursor, keys.0])

@@ -10,11 +10,13 @@ use super::plan::{self, Plan};
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
+use crate::config::Config;
 use crate::exec::parts::Parts;
 use crate::face::{ConnId, Now};
+use crate::random::Random;
 use crate::resp::RawReply;
-use crate::state::calls::{Ended, Peer};
-use crate::state::forwarding::{Leg, Merge, Request, State, Target, Watch};
+use crate::state::calls::{Calls, Ended, Peer};
+use crate::state::forwarding::{Forwarding, Leg, Merge, Request, State, Target, Watch};
 use crate::state::forwarding_pool::{Identity, Lease};
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
@@ -43,6 +45,15 @@ const PASSING: [&[u8]; 6] = [
 
 const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
 const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
+
+/// What requests borrow of the server's state.
+pub(super) struct Context<'a> {
+    pub forwarding: &'a mut Forwarding,
+    pub calls: &'a mut Calls,
+    pub cluster: &'a Cluster,
+    pub config: &'a Config,
+    pub random: &'a mut Random,
+}
 
 fn error(text: &str) -> Bytes {
     format!("-{}\r\n", crate::resp::one_line(text)).into()
@@ -75,7 +86,7 @@ impl Request {
             pause_us: FIRST_PAUSE_US,
             sent_us: 0,
             next_us: Some(0),
-            deadline_us: deadline_us(parts, now),
+            deadline_us: deadline_us(&parts.config, now),
             is_watched: watch.is_some(),
             watch: watch.and_then(|watch| watch.lease),
             obstacle: String::new(),
@@ -88,17 +99,22 @@ impl Request {
     }
 
     /// Closes its connections.
-    pub(super) fn abandon(self, parts: &mut Parts) {
+    pub(super) fn abandon(self, forwarding: &mut Forwarding, calls: &mut Calls) {
         let leases = self.legs.into_iter().map(|leg| leg.lease);
         for lease in leases.chain(self.watch) {
-            parts.forwarding.owners.remove(&lease.call);
-            parts.calls.close(lease.call);
+            forwarding.owners.remove(&lease.call);
+            calls.close(lease.call);
         }
     }
 
     /// Does what can be done now; returns the client's reply in the end.
-    pub(super) fn advance(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
-        let reply = self.advance_parts(parts, now, client)?;
+    pub(super) fn advance(
+        &mut self,
+        cx: &mut Context<'_>,
+        now: Now,
+        client: ConnId,
+    ) -> Option<Bytes> {
+        let reply = self.advance_parts(cx, now, client)?;
         Some(match RawReply(&reply).error() {
             // On its own, a refusal would say that nothing has changed.
             Some(why) if self.may_have_written() => error(&format!(
@@ -116,22 +132,22 @@ impl Request {
             && (!self.legs.is_empty() || replies.any(|reply| RawReply(reply).error().is_none()))
     }
 
-    fn advance_parts(&mut self, parts: &mut Parts, now: Now, client: ConnId) -> Option<Bytes> {
+    fn advance_parts(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) -> Option<Bytes> {
         if self.merge == Merge::Abort {
             return Some(plan::aborted(self.identity.resp3));
         }
         let mut legs = core::mem::take(&mut self.legs).into_iter();
         while let Some(mut leg) = legs.next() {
-            let result = self.read(parts, now, &mut leg);
+            let result = self.read(cx, now, &mut leg);
             if result.is_ok() && !leg.waiting.is_empty() {
                 self.legs.push(leg);
                 continue;
             }
-            parts.forwarding.owners.remove(&leg.lease.call);
+            cx.forwarding.owners.remove(&leg.lease.call);
             match result {
-                Ok(()) => self.release(parts, now, client, leg.lease),
+                Ok(()) => self.release(cx, now, client, leg.lease),
                 Err(ended) => {
-                    parts.calls.close(leg.lease.call);
+                    cx.calls.close(leg.lease.call);
                     if let Some(reply) = self.on_ended(&leg, ended) {
                         // For `abandon` to close.
                         self.legs.extend(legs);
@@ -145,11 +161,11 @@ impl Request {
         }
         let replies = self.states.iter().map(|state| state.reply.clone());
         if let Some(replies) = replies.collect::<Option<Vec<Bytes>>>() {
-            let reply = plan::merge(parts, &self.merge, &replies);
+            let reply = plan::merge(&mut cx.forwarding.cursors, cx.random, &self.merge, &replies);
             return Some(reply.unwrap_or_else(|| error("ERR A node's reply is not valid")));
         }
         if self.is_watched && self.rounds > 0 {
-            return Some(self.lose_watch(parts, client));
+            return Some(self.lose_watch(cx, client));
         }
         if now.mono_us >= self.deadline_us {
             let why = &self.obstacle;
@@ -158,12 +174,12 @@ impl Request {
             )));
         }
         if now.mono_us >= self.next_round_us(now) {
-            self.send_round(parts, now, client);
+            self.send_round(cx, now, client);
             if self.legs.is_empty() {
                 self.next_round_us(now);
             }
         }
-        (self.is_watched && self.legs.is_empty()).then(|| self.lose_watch(parts, client))
+        (self.is_watched && self.legs.is_empty()).then(|| self.lose_watch(cx, client))
     }
 
     /// A round is over: when the next one begins. A pause counts from the round's end, so a slow node gets it, too.
@@ -182,19 +198,18 @@ impl Request {
 
     /// The keys that the client has watched are elsewhere now, or the connection that watches them is gone or no longer
     /// fits the client: its transaction must fail.
-    fn lose_watch(&mut self, parts: &mut Parts, client: ConnId) -> Bytes {
+    fn lose_watch(&mut self, cx: &mut Context<'_>, client: ConnId) -> Bytes {
         let (Merge::Watch, Target::Slot(slot)) = (&self.merge, self.states[0].part.target) else {
             return plan::aborted(self.identity.resp3);
         };
-        parts
-            .forwarding
+        cx.forwarding
             .watches
             .insert(client, Watch { slot, lease: None });
         Bytes::from_static(b"+OK\r\n")
     }
 
     /// A connection has all its replies.
-    fn release(&mut self, parts: &mut Parts, now: Now, client: ConnId, lease: Lease) {
+    fn release(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId, lease: Lease) {
         let state = &self.states[0];
         let is_ok = state
             .reply
@@ -205,21 +220,18 @@ impl Request {
                 if is_ok || self.is_watched && state.reply.is_some() =>
             {
                 let lease = Some(lease);
-                parts
-                    .forwarding
-                    .watches
-                    .insert(client, Watch { slot, lease });
+                cx.forwarding.watches.insert(client, Watch { slot, lease });
             }
             // (After an error it may still watch keys.)
-            _ if self.is_watched && !is_ok || parts.calls.has_ended(lease.call) => {
-                parts.calls.close(lease.call)
+            _ if self.is_watched && !is_ok || cx.calls.has_ended(lease.call) => {
+                cx.calls.close(lease.call)
             }
-            _ => parts.forwarding.pool.give_back(lease, now),
+            _ => cx.forwarding.pool.give_back(lease, now),
         }
     }
 
-    fn send_round(&mut self, parts: &mut Parts, now: Now, client: ConnId) {
-        parts.forwarding.retries += u64::from(self.rounds > 0);
+    fn send_round(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) {
+        cx.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;
         self.holds += u32::from(core::mem::take(&mut self.is_held));
         (self.sent_us, self.next_us) = (now.mono_us, None);
@@ -230,7 +242,7 @@ impl Request {
             .enumerate()
             .filter(|(_, s)| s.reply.is_none())
         {
-            match destination(parts.in_cluster(), state) {
+            match destination(cx.cluster, state) {
                 Some(node) => by_node
                     .entry((node.id, Peer::of(node)))
                     .or_default()
@@ -243,33 +255,26 @@ impl Request {
         }
         for ((node, peer), indexes) in by_node {
             let is_usable = |lease: &mut Lease| {
-                lease.fits(&peer, &self.identity) && !parts.calls.has_ended(lease.call)
+                lease.fits(&peer, &self.identity) && !cx.calls.has_ended(lease.call)
             };
             let lease = match self.watch.take_if(is_usable) {
                 Some(lease) => lease,
                 None if self.is_watched => return,
-                None => (parts.forwarding.pool).lease(
-                    &mut parts.calls,
-                    &parts.config,
-                    peer,
-                    &self.identity,
-                ),
+                None => (cx.forwarding.pool).lease(cx.calls, cx.config, peer, &self.identity),
             };
             let mut waiting = VecDeque::new();
             for index in indexes {
                 let state = &mut self.states[index];
                 let asks = state.redirect.take().is_some_and(|(_, asks)| asks);
                 if asks {
-                    parts
-                        .calls
+                    cx.calls
                         .send_encoded(lease.call, Bytes::from_static(ASKING));
                 }
-                parts
-                    .calls
+                cx.calls
                     .send_encoded(lease.call, state.part.commands.clone());
                 waiting.push_back((index, state.part.count + usize::from(asks)));
             }
-            parts.forwarding.owners.insert(lease.call, client);
+            cx.forwarding.owners.insert(lease.call, client);
             self.legs.push(Leg {
                 lease,
                 node,
@@ -281,10 +286,10 @@ impl Request {
     }
 
     /// Reads the replies that have arrived on a connection.
-    fn read(&mut self, parts: &mut Parts, now: Now, leg: &mut Leg) -> Result<(), Ended> {
+    fn read(&mut self, cx: &mut Context<'_>, now: Now, leg: &mut Leg) -> Result<(), Ended> {
         while let Some((index, lacking)) = leg.waiting.front_mut() {
-            let Some(reply) = parts.calls.reply(leg.lease.call)? else {
-                return self.check_patience(parts, now, leg);
+            let Some(reply) = cx.calls.reply(leg.lease.call)? else {
+                return self.check_patience(cx, now, leg);
             };
             *lacking -= 1;
             if *lacking > 0 {
@@ -312,20 +317,20 @@ impl Request {
                 }
                 early => early.unwrap_or(reply),
             };
-            self.on_reply(parts, index, reply);
+            self.on_reply(cx, index, reply);
         }
         Ok(())
     }
 
     /// Gives up on a node that has failed, or does not answer in time.
-    fn check_patience(&mut self, parts: &Parts, now: Now, leg: &Leg) -> Result<(), Ended> {
-        let has_sent = parts.calls.has_sent(leg.lease.call);
+    fn check_patience(&mut self, cx: &Context<'_>, now: Now, leg: &Leg) -> Result<(), Ended> {
+        let has_sent = cx.calls.has_sent(leg.lease.call);
         let may_wait = self.blocks && has_sent;
         if may_wait && now.mono_us >= self.sent_us + HELD_US && self.holds < MOST_HOLDS {
-            (self.deadline_us, self.is_held) = (deadline_us(parts, now), true);
+            (self.deadline_us, self.is_held) = (deadline_us(cx.config, now), true);
             (self.quick_rounds, self.pause_us) = (QUICK_ROUNDS, FIRST_PAUSE_US);
         }
-        let why = match parts.in_cluster().node_named(leg.node) {
+        let why = match cx.cluster.node_named(leg.node) {
             Some(node) if node.failed() => "the node has failed",
             _ if !may_wait && now.mono_us >= self.deadline_us => "the node does not answer",
             _ => return Ok(()),
@@ -337,7 +342,7 @@ impl Request {
         })
     }
 
-    fn on_reply(&mut self, parts: &Parts, index: usize, reply: Bytes) {
+    fn on_reply(&mut self, cx: &Context<'_>, index: usize, reply: Bytes) {
         let state = &mut self.states[index];
         let error = RawReply(&reply).error().unwrap_or_default();
         if error.starts_with(b"NOSCRIPT ")
@@ -359,7 +364,7 @@ impl Request {
             return;
         }
         self.obstacle = String::from_utf8_lossy(reason).into();
-        state.redirect = redirection(parts.in_cluster(), &self.obstacle);
+        state.redirect = redirection(cx.cluster, &self.obstacle);
         if state.redirect.is_none() {
             self.quick_rounds = 0;
         }
@@ -383,8 +388,8 @@ impl Request {
     }
 }
 
-fn deadline_us(parts: &Parts, now: Now) -> u64 {
-    now.mono_us + u64::from(parts.config.cluster_forward_timeout) * 1000
+fn deadline_us(config: &Config, now: Now) -> u64 {
+    now.mono_us + u64::from(config.cluster_forward_timeout) * 1000
 }
 
 /// The node to which a part is to be sent now.

@@ -2,11 +2,12 @@
 
 use alloc::format;
 
-use super::{Call, Command, Stop};
+use super::call::{Call, Stop};
 use crate::client::Session;
 use crate::data::item;
 use crate::exec::execute;
 use crate::exec::parts::{Parts, condition};
+use crate::exec::request::Request as Command;
 use crate::face::Now;
 use crate::memcached::{Mode, Request};
 

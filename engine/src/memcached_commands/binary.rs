@@ -2,8 +2,8 @@
 
 use alloc::format;
 
+use super::call::{Call, Stop};
 use super::text::{self, stands_for, write_string};
-use super::{Call, Stop};
 use crate::client::alert;
 use crate::data::context::Data;
 use crate::data::item::{self, Unchanged, Write};

@@ -10,9 +10,9 @@ use alloc::vec::Vec;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
+use super::call::{Call, Stop, write_number};
 use super::meta::idle_s;
 use super::rights::Right;
-use super::{Call, Stop, write_number};
 use crate::acl::Denied;
 use crate::client::alert;
 use crate::data::context::{Data, Text};

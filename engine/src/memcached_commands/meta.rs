@@ -2,8 +2,8 @@
 
 use alloc::format;
 
+use super::call::{Call, Stop, reply, reply_for, write_number};
 use super::text::{self, stands_for, write_value};
-use super::{Call, Stop, reply, reply_for, write_number};
 use crate::data::access;
 use crate::data::context::Data;
 use crate::data::item::{self, Unchanged, Write};

@@ -6,6 +6,7 @@
 
 mod admin;
 mod binary;
+mod call;
 mod dump;
 mod meta;
 mod rights;
@@ -15,19 +16,14 @@ mod tests;
 mod text;
 
 use alloc::format;
-use alloc::string::String;
 
 use crate::client::{Blocked, Session, alert};
-use crate::data::context::Data;
-use crate::data::item::Unchanged;
-use crate::exec::gates::{self, Verdict};
 use crate::exec::parts::{Parts, condition};
-use crate::exec::request::Request as Command;
 use crate::exec::{execute, replies};
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
-use crate::value::number::ItoaBuffer;
+use call::{Call, Stop, reply};
 
 /// For so long after the start requests wait for the files instead of failing, in microseconds: memcached's clients
 /// expect a server that listens to serve.
@@ -39,26 +35,6 @@ pub(crate) fn housekeeping(parts: &mut Parts, now: Now) {
         parts.unblock_all(&Blocked::Paused, |_| {});
     }
     admin::flush_if_due(parts, now);
-}
-
-/// A request that is being executed.
-struct Call<'a> {
-    parts: &'a mut Parts,
-    session: &'a mut Session,
-    now: Now,
-    /// It has done a step, and is to be executed again in the next turn.
-    goes_on: bool,
-}
-
-/// Why a request was not executed. Its reply is written.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stop {
-    /// The session is blocked.
-    Later,
-    /// There is no memory for a value.
-    Full,
-    /// For any other reason.
-    Refused,
 }
 
 /// Executes or refuses the request in `bytes`. Like [`execute::process`], it may block the session instead.
@@ -207,123 +183,6 @@ impl Call<'_> {
         self.parts.stats.items.store_too_large += 1;
         self.refuse("SERVER_ERROR object too large for cache")
     }
-
-    /// A value that could not be stored was to replace another one, which is out of date therefore: deletes that, as
-    /// memcached does. Adds nothing to the reply.
-    fn forget_replaced(&mut self, key: Option<&[u8]>) -> Result<(), Stop> {
-        let Some(key) = key else {
-            return Ok(());
-        };
-        let end = self.session.out.position();
-        let outcome = self.delete(key);
-        self.session.out.truncate(end);
-        outcome.or_else(|stop| {
-            if stop == Stop::Later {
-                Err(stop)
-            } else {
-                Ok(())
-            }
-        })
-    }
-
-    /// Passes the gates of the Redis command with these words, and runs `body` in its place.
-    fn run(
-        &mut self,
-        words: &[&[u8]],
-        first_hash: Option<u64>,
-        body: impl FnOnce(&mut Data<'_>),
-    ) -> Result<(), Stop> {
-        let command = self.admit(words)?;
-        self.run_admitted(
-            Command {
-                first_hash,
-                ..command
-            },
-            body,
-        );
-        Ok(())
-    }
-
-    /// Passes the gates of the Redis command with these words.
-    fn admit<'w>(&mut self, words: &'w [&'w [u8]]) -> Result<Command<'w>, Stop> {
-        let Some(found) = self.parts.index.find(words[0]) else {
-            let name = words[0].escape_ascii();
-            return self.refuse(&format!("CLIENT_ERROR not allowed: {name} is disabled"));
-        };
-        let command = Command {
-            args: words,
-            raw: None,
-            command: Some(found),
-            first_hash: None,
-        };
-        let error = match gates::check(self.parts, self.session, self.now, found, &command) {
-            Verdict::Pass => return Ok(command),
-            Verdict::Later => {
-                replies::wait_for_pause(self.parts, self.session);
-                return Err(Stop::Later);
-            }
-            Verdict::Refuse(error) | Verdict::Redirect(error) => error,
-            Verdict::Forward => return self.refuse("SERVER_ERROR another node has the key"),
-        };
-        Err(self.reject(found.0, &error.0))
-    }
-
-    /// Counts that the command with this number was refused, and replies with the error.
-    fn reject(&mut self, number: usize, error: &[u8]) -> Stop {
-        self.parts.stats.commands[number].rejected += 1;
-        self.parts.stats.error(error);
-        self.translate_error(error)
-    }
-
-    /// Leaves the request to be executed again after the next round of periodic work.
-    fn wait(&mut self) -> Result<(), Stop> {
-        self.parts.memcached.has_waiting = true;
-        replies::wait_for_pause(self.parts, self.session);
-        Err(Stop::Later)
-    }
-
-    fn run_admitted(&mut self, command: Command<'_>, body: impl FnOnce(&mut Data<'_>)) {
-        execute::call_in_place(self.parts, self.session, self.now, &command, body);
-    }
-
-    /// Replies with an error of Redis's.
-    fn translate_error(&mut self, error: &[u8]) -> Stop {
-        let out = &mut self.session.out;
-        if error.starts_with(b"OOM") {
-            reply(out, "SERVER_ERROR out of memory storing object");
-            return Stop::Full;
-        }
-        let blame = if error.starts_with(b"NOPERM") {
-            "CLIENT"
-        } else {
-            "SERVER"
-        };
-        let text = String::from_utf8_lossy(error);
-        reply(
-            out,
-            &format!("{blame}_ERROR {}", text.replace(['\r', '\n'], " ")),
-        );
-        Stop::Refused
-    }
-
-    fn next_version(&mut self) -> u64 {
-        self.parts.memcached.versions.next(self.now)
-    }
-
-    fn answer(&mut self, line: &str) -> Result<(), Stop> {
-        reply(&mut self.session.out, line);
-        Ok(())
-    }
-
-    fn refuse<T>(&mut self, line: &str) -> Result<T, Stop> {
-        reply(&mut self.session.out, line);
-        Err(Stop::Refused)
-    }
-
-    fn close(&mut self, line: &str) -> Result<(), Stop> {
-        self.session.set(alert::CLOSING, true);
-        self.refuse(line)
-    }
 }
 
 /// The key whose value a request replaces in any case.
@@ -342,30 +201,5 @@ fn replaced_key<'a>(request: &'a Request<'_>) -> Option<&'a [u8]> {
             Some(&meta.key)
         }
         _ => None,
-    }
-}
-
-fn reply(out: &mut Output, line: &str) {
-    out.raw(line.as_bytes());
-    out.raw(b"\r\n");
-}
-
-/// Appends a prefix and a number.
-fn write_number(out: &mut Output, prefix: &str, number: u64) {
-    out.raw(prefix.as_bytes());
-    match i64::try_from(number) {
-        Ok(number) => out.raw(&ItoaBuffer::new(number)),
-        Err(_) => out.raw(format!("{number}").as_bytes()),
-    }
-}
-
-/// The reply of the text protocol.
-fn reply_for(why: Unchanged) -> &'static str {
-    match why {
-        Unchanged::NotStored => "NOT_STORED",
-        Unchanged::Exists => "EXISTS",
-        Unchanged::NotFound => "NOT_FOUND",
-        Unchanged::NotNumeric => "CLIENT_ERROR cannot increment or decrement non-numeric value",
-        Unchanged::WrongType => "CLIENT_ERROR the key holds a value that is not a string",
     }
 }

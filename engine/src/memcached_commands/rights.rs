@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::{Call, Stop};
+use super::call::{Call, Stop};
 use crate::acl::{Context, Denied};
 use crate::client::{Session, alert};
 use crate::exec::parts::Parts;

@@ -5,8 +5,8 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
+use super::call::{Call, Stop, reply};
 use super::rights::Right;
-use super::{Call, Stop, reply};
 use crate::config::{MaxmemoryPolicy, MemcachedProtocol};
 use crate::data::stats::{ItemStats, Outcomes};
 use crate::exec::parts::Parts;

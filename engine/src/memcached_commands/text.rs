@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::{Call, Stop, reply, reply_for, write_number};
+use super::call::{Call, Stop, reply, reply_for, write_number};
 use crate::data::context::{Data, Text};
 use crate::data::item::{self, Unchanged, Write};
 use crate::memcached::{Mode, Words};
@@ -118,6 +118,24 @@ impl Call<'_> {
         self.run(&[b"getex", key], None, |d| {
             let found = touch(d, d.key(key), time.into());
             reply(d.out, found.map_or("NOT_FOUND", |_| "TOUCHED"));
+        })
+    }
+
+    /// A value that could not be stored was to replace another one, which is out of date therefore: deletes that, as
+    /// memcached does. Adds nothing to the reply.
+    pub(super) fn forget_replaced(&mut self, key: Option<&[u8]>) -> Result<(), Stop> {
+        let Some(key) = key else {
+            return Ok(());
+        };
+        let end = self.session.out.position();
+        let outcome = self.delete(key);
+        self.session.out.truncate(end);
+        outcome.or_else(|stop| {
+            if stop == Stop::Later {
+                Err(stop)
+            } else {
+                Ok(())
+            }
         })
     }
 }

@@ -5,23 +5,21 @@
 //! next debugger command, which comes as an ordinary request, or until the client is gone.
 
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 
+use super::call::{end_script, number_of_keys, remember_client, start};
 use super::drive::{Driven, drive};
 use super::parked::{finish_parked, park};
-use super::permit::{Refusal, check_script};
-use super::{Call, end_script, number_of_keys, remember_client, rollback, start};
-use crate::client::{Blocked, Scope, Session, alert};
+use super::permit::{Call, check_script};
+use super::rollback;
+use crate::client::{Blocked, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server, condition};
 use crate::exec::request::Request;
-use crate::exec::table::Command;
 use crate::exec::{execute, replies};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
 use crate::state::scripts::{Debug, Running};
-use crate::value::number::write_i64;
 
 /// Most sessions with rollback at the same time.
 const ROLLBACK_SESSIONS_MAX: usize = 64;
@@ -319,42 +317,4 @@ pub fn advance(parts: &mut Parts, now: Now) {
         }
         parts.scripts.with_rollback.push(running);
     }
-}
-
-/// Prepares a script's command to be rolled back, if the script's changes are; fails if that is impossible.
-pub(super) fn prepare_command(
-    parts: &mut Parts,
-    running: &mut Running,
-    found: (usize, &'static Command),
-    args: &[&[u8]],
-) -> Result<(usize, &'static Command), Refusal> {
-    let db = running.session.db;
-    if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
-        let admitted = rollback.prepare(parts, db, found.1, args);
-        admitted.map_err(|why| (Some(found.0), why.as_bytes().to_vec()))?;
-    }
-    Ok(found)
-}
-
-/// Hides the changes that will be rolled back from other clients, after the script's commands.
-pub(super) fn hide_changes(parts: &mut Parts, running: &mut Running) {
-    if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
-        rollback.hide(parts);
-    }
-}
-
-/// The reply to PUBLISH in a session with rollback: the number of subscribers; nothing is sent.
-pub(super) fn count_listeners(
-    parts: &Parts,
-    command: &Command,
-    args: &[&[u8]],
-    reply: &mut Vec<u8>,
-) {
-    let scope = match command.name {
-        "spublish" => Scope::Shard,
-        _ => Scope::Channel,
-    };
-    reply.push(b':');
-    write_i64(reply, parts.sessions.channels.count(scope, args[1]) as i64);
-    reply.extend_from_slice(b"\r\n");
 }

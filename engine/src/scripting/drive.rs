@@ -5,7 +5,7 @@ use alloc::string::String;
 use smallvec::SmallVec;
 
 use super::permit::{acl_check_cmd, check_command};
-use super::{debugging, rollback};
+use super::rollback;
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::long::inner;
@@ -83,7 +83,7 @@ pub fn drive(
         event = vm.go_on();
     };
     running.vm = Some(vm);
-    debugging::hide_changes(parts, running);
+    rollback::hide_changes(parts, running);
     driven
 }
 
@@ -108,7 +108,7 @@ fn command(
         None => {
             show(&|d| d.show_command(args.iter().copied()));
             let found = check_command(parts, running, caller, &args);
-            found.and_then(|found| debugging::prepare_command(parts, running, found, &args))
+            found.and_then(|found| rollback::prepare_command(parts, running, found, &args))
         }
     };
     // (Debugged scripts are not measured.)
@@ -116,7 +116,7 @@ fn command(
     let mut step_ends = timed && parts.running.nested.needs_own_step();
     match found {
         Ok((_, command)) if running.rolls_back() && rollback::is_message(command) => {
-            debugging::count_listeners(parts, command, &args, &mut reply);
+            rollback::count_listeners(parts, command, &args, &mut reply);
             show(&|d| d.show_reply(&reply));
         }
         Ok((number, command))

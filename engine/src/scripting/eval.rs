@@ -2,7 +2,8 @@
 
 use alloc::rc::Rc;
 
-use super::{Call, debugging};
+use super::permit::Call;
+use super::{call, debugging};
 use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -40,7 +41,7 @@ fn eval_source(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     if s.session.is(alert::DEBUGS) {
         return debugging::begin(s, args, read_only);
     }
-    let keys = scripting::number_of_keys(args[2], args.len() - 3)?;
+    let keys = call::number_of_keys(args[2], args.len() - 3)?;
     let last = s.parts.scripts.last.as_ref();
     let (sha, script) = match last.filter(|(_, script)| *script.body == *args[1]) {
         Some((sha, script)) => (*sha, Rc::clone(script)),
@@ -65,7 +66,7 @@ fn eval_sha(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
             "ERR Please use EVAL instead of EVALSHA for debugging",
         ));
     }
-    let keys = scripting::number_of_keys(args[2], args.len() - 3)?;
+    let keys = call::number_of_keys(args[2], args.len() - 3)?;
     let script = Rc::clone(s.parts.scripts.cache.get(&sha).ok_or(NO_SCRIPT)?);
     run(s, args, (&sha, &script), keys, read_only)
 }

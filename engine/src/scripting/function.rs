@@ -2,8 +2,9 @@
 
 use alloc::rc::Rc;
 
-use super::Call;
+use super::call;
 use super::libraries::{self, Policy};
+use super::permit::Call;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::monitor;
@@ -33,7 +34,7 @@ fn call(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     if parse_i64(args[2]).is_none() {
         return Err(CommandError::fixed("ERR Bad number of keys provided"));
     }
-    let keys = scripting::number_of_keys(args[2], args.len() - 3)?;
+    let keys = call::number_of_keys(args[2], args.len() - 3)?;
     let call = Call {
         kind: Kind::Functions,
         function: function.function,

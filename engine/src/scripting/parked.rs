@@ -6,8 +6,9 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::call::{end_script, journal_writes, return_interpreter};
+use super::debugging;
 use super::drive::{Driven, drive};
-use super::{debugging, end_script, journal_writes, return_interpreter};
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::exec::logs::Ended;

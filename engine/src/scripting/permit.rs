@@ -4,7 +4,6 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::Call;
 use crate::acl;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
@@ -18,7 +17,7 @@ use crate::exec::table::{Command, flag};
 use crate::exec::{compatibility, evict, permission};
 use crate::exec::{demotion, request};
 use crate::face::Now;
-use crate::script::{self, Vm};
+use crate::script::{self, Kind, Vm};
 use crate::state::scripts::Running;
 
 /// Checks whether a script may run; returns whether memory is above `maxmemory`.
@@ -255,4 +254,24 @@ pub(super) fn acl_check_cmd(parts: &Parts, running: &Running, vm: &Vm) {
         Some(_) => b":1\r\n",
         None => b"-ERR Invalid command passed to redis.acl_check_cmd()\r\n",
     });
+}
+
+/// A call of a script or function.
+pub struct Call<'a> {
+    /// The interpreter.
+    pub kind: Kind,
+    /// The function's number in the interpreter.
+    pub function: u32,
+    /// The script's SHA-1, or the function's name.
+    pub name: &'a [u8],
+    /// See [`script::flag`].
+    pub flags: u32,
+    /// Called by a read-only command (EVAL_RO, …).
+    pub read_only: bool,
+    /// How many of `words` are keys.
+    pub keys: usize,
+    /// The keys and arguments.
+    pub words: &'a [&'a [u8]],
+    /// All words of the command.
+    pub all: &'a [&'a [u8]],
 }

@@ -10,11 +10,13 @@
 
 use alloc::vec::Vec;
 
+use super::permit::Refusal;
+use crate::client::Scope;
 use crate::exec::parts::{Parts, condition};
 use crate::exec::table::{Command, flag};
-use crate::state::scripts::{Aside, Debug, Rollback, Versions};
+use crate::state::scripts::{Aside, Debug, Rollback, Running, Versions};
 use crate::store::{OwnedValue, Parts as Version, Store};
-use crate::value::number::parse_i64;
+use crate::value::number::{parse_i64, write_i64};
 
 /// Most keys that a session may change.
 const KEYS_MAX: usize = 10_000;
@@ -165,4 +167,42 @@ fn put(store: &mut Store, db: usize, name: &[u8], version: Option<Version>) {
     let (value, deadline) = (version.value.as_value(), version.deadline);
     let place = store.insert(db, key, value, deadline, version.access);
     store.restore_properties(db, key, place, &version);
+}
+
+/// Prepares a script's command to be rolled back, if the script's changes are; fails if that is impossible.
+pub(super) fn prepare_command(
+    parts: &mut Parts,
+    running: &mut Running,
+    found: (usize, &'static Command),
+    args: &[&[u8]],
+) -> Result<(usize, &'static Command), Refusal> {
+    let db = running.session.db;
+    if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
+        let admitted = rollback.prepare(parts, db, found.1, args);
+        admitted.map_err(|why| (Some(found.0), why.as_bytes().to_vec()))?;
+    }
+    Ok(found)
+}
+
+/// Hides the changes that will be rolled back from other clients, after the script's commands.
+pub(super) fn hide_changes(parts: &mut Parts, running: &mut Running) {
+    if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
+        rollback.hide(parts);
+    }
+}
+
+/// The reply to PUBLISH in a session with rollback: the number of subscribers; nothing is sent.
+pub(super) fn count_listeners(
+    parts: &Parts,
+    command: &Command,
+    args: &[&[u8]],
+    reply: &mut Vec<u8>,
+) {
+    let scope = match command.name {
+        "spublish" => Scope::Shard,
+        _ => Scope::Channel,
+    };
+    reply.push(b':');
+    write_i64(reply, parts.sessions.channels.count(scope, args[1]) as i64);
+    reply.extend_from_slice(b"\r\n");
 }
