@@ -1,13 +1,14 @@
-# shellcheck shell=sh
-# Commands to servers and sentinels, with the passwords and certificates of the flattened $config.
+# shellcheck shell=sh disable=SC2154 # Other scripts set some of its variables.
+# Commands to servers and sentinels, with the passwords and certificates that `read_config` has read.
+. "$lib/common.sh"
+. "$lib/environment.sh"
 
-# Sets $config to that of the server in this container; to nothing if the entrypoint has not started it.
+# Reads the configuration of the server in this container. $conf is empty if the entrypoint has not started it.
 read_running_config() {
     running=$(config_directories | while read -r directory; do
         if [ -r "$directory/running.conf" ]; then echo "$directory/running.conf" && break; fi
     done)
-    config=
-    if [ -n "$running" ]; then config=$(flatten "$running"); fi
+    read_config "${running:-/dev/null}"
 }
 
 # call PASSWORD yes|no [ARGUMENT]...: runs the client, with TLS or without. Prints errors among the replies.
@@ -17,17 +18,15 @@ call() (
     tls=$2
     shift 2
     if [ "$tls" = yes ]; then
-        setting dir .
-        cd "$value" || exit
+        cd "${conf_dir:-.}" || exit
         # Like the servers among themselves, it checks who has signed a certificate, but not the names in it.
         set -- --tls --no-verify-hostname "$@"
-        setting tls-auth-clients yes
-        if [ "$value" != no ]; then
-            setting tls-cert-file && setting tls-client-cert-file "$value" && set -- --cert "$value" "$@"
-            setting tls-key-file && setting tls-client-key-file "$value" && set -- --key "$value" "$@"
+        if [ "$conf_tls_auth_clients" != no ]; then
+            set -- --cert "${conf_tls_client_cert_file:-$conf_tls_cert_file}" "$@"
+            set -- --key "${conf_tls_client_key_file:-$conf_tls_key_file}" "$@"
         fi
-        setting tls-ca-cert-file && if [ -n "$value" ]; then set -- --cacert "$value" "$@"; fi
-        setting tls-ca-cert-dir && if [ -n "$value" ]; then set -- --cacertdir "$value" "$@"; fi
+        if [ -n "$conf_tls_ca_cert_file" ]; then set -- --cacert "$conf_tls_ca_cert_file" "$@"; fi
+        if [ -n "$conf_tls_ca_cert_dir" ]; then set -- --cacertdir "$conf_tls_ca_cert_dir" "$@"; fi
     fi
     # shellcheck disable=SC2086 # It is a command with its argument, or nothing.
     ${time_limit-} reprise-cli -t 3 --raw "$@" 2>&1 | tr -d '\r'
@@ -37,18 +36,15 @@ call() (
 call_peer() (
     password=$1 address=$2
     shift 2
-    setting tls-replication no
-    call "$password" "$value" -h "${address%:*}" -p "${address##*:}" "$@"
+    call "$password" "$conf_tls_replication" -h "${address%:*}" -p "${address##*:}" "$@"
 )
 
 # ask_server HOST:PORT COMMAND...
 ask_server() (
     address=$1
     shift
-    setting masteruser
-    if [ -n "$value" ]; then set -- --user "$value" "$@"; fi
-    setting masterauth
-    call_peer "$value" "$address" "$@"
+    if [ -n "$conf_masteruser" ]; then set -- --user "$conf_masteruser" "$@"; fi
+    call_peer "$conf_masterauth" "$address" "$@"
 )
 
 # ask_sentinel HOST:PORT COMMAND...
@@ -60,28 +56,22 @@ ask_sentinel() (
 # ask_here COMMAND...: asks the server or sentinel in this container, at `own_address`.
 ask_here() (
     own_address
-    setting requirepass
-    case $own_port in
-        /*) call "$value" no -s "$own_port" "$@" ;;
-        *) if [ "$own_tls" = yes ]; then set -- --insecure "$@"; fi && call "$value" "$own_tls" -h "$own_host" -p "$own_port" "$@" ;;
-    esac
+    if [ "$own_tls" = yes ]; then set -- --insecure "$@"; fi
+    case $own_port in /*) set -- -s "$own_port" "$@" ;; *) set -- -h "$own_host" -p "$own_port" "$@" ;; esac
+    call "$conf_requirepass" "$own_tls" "$@"
 )
 
 # Sets $own_host, $own_port (or the path of a socket) and $own_tls.
 own_address() {
-    setting bind '*'
-    own_host=${value#-} own_tls=no
-    setting port
-    own_port=$value
-    if [ -z "$own_port" ]; then
+    own_host=${conf_bind%% *} own_port=$conf_port own_tls=no
+    own_host=${own_host#-}
+    if ! is_set port; then
         # The default, or set where these scripts do not see it: the title of the process has it.
         title=$(ps -o args | awk '$1 ~ /(reprise|-server|-sentinel)$/ && $2 ~ /:[0-9]+$/ { print $2; exit }')
         title=${title:-$own_host:6379}
         own_host=${title%:*} own_port=${title##*:}
     elif [ "$own_port" = 0 ]; then
-        setting tls-port 0
-        if [ "$value" = 0 ]; then setting unixsocket; else own_tls=yes; fi
-        own_port=$value
+        if [ "$conf_tls_port" = 0 ]; then own_port=$conf_unixsocket; else own_port=$conf_tls_port own_tls=yes; fi
     fi
     case $own_host in '*' | 0.0.0.0) own_host=127.0.0.1 ;; '::*' | ::) own_host=::1 ;; esac
 }

@@ -4,7 +4,6 @@
 
 newline='
 '
-words_awk=$(cat "$lib/words.awk")
 
 log() { printf 'reprise: %s\n' "$*" >&2; }
 
@@ -34,30 +33,17 @@ get() {
     return 1
 }
 
-# words PROGRAM [ARGUMENT]...: awk, with the functions of words.awk.
-words() {
-    program=$1
-    shift
-    LC_ALL=C awk "$words_awk$newline$program" "$@"
+quote() {
+    case $1 in '' | *[!A-Za-z0-9_./-]*) printf %s "$1" | reprise image-config quote ;; *) printf '%s\n' "$1" ;; esac
 }
 
-quote() { TEXT=$1 words 'BEGIN { print quote(ENVIRON["TEXT"]) }'; }
+# read_config FILE: sets $conf to its lines and those that it includes, and such a variable for each directive.
+conf='' conf_appenddirname='' conf_appendonly='' conf_dbfilename='' conf_dir='' conf_port='' conf_replica_announce_ip=''
+conf_replica_announce_port='' conf_tls_key_file_pass='' conf_tls_port='' conf_tls_replication=''
+read_config() { eval "$(reprise image-config variables "$1" </dev/null || echo exit 1)"; }
 
-flatten() { FILE=$1 words "$(cat "$lib/flatten.awk")"; }
-
-# setting NAME [DEFAULT]: sets $value to the first value of the last such directive in the flattened $config.
-setting() {
-    value="$newline$config$newline"
-    case $value in
-        *"$newline$1 "*) value=${value##*"$newline$1 "} && value=${value%%[ "$newline"]*} ;;
-        *) value=${2-} && return ;;
-    esac
-    case $value in \"*)
-        value=$(TEXT=$value words 'BEGIN { print unquote(ENVIRON["TEXT"]) "." }')
-        value=${value%.}
-        ;;
-    esac
-}
+# is_set DIRECTIVE: whether $conf has a line for it.
+is_set() { case $newline$conf in *"$newline$1 "*) ;; *) false ;; esac; }
 
 # Prints the directory for the data: as the environment says, or a volume where Bitnami's images have it, or this one.
 data_directory() {

@@ -1,10 +1,10 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2154 # Other scripts set some of its variables.
 # Writes the configuration for the entrypoint, from its $mode, $file, $settings (the environment) and $options.
 #
 # In $config_dir, for a server (a sentinel's files begin with `sentinel`):
 #   server-given.conf   defaults, the file, the environment and the options. Written anew at each start
 #   server-given.last   the same, flattened: the next start compares with it
-#   server.conf         what the server is started with, and what CONFIG REWRITE changes; see merge.awk
+#   server.conf         what the server is started with, and what CONFIG REWRITE changes
 #   running.conf        leads the health check to the configuration in use
 
 enter_directories() {
@@ -59,13 +59,10 @@ defaults() {
 
 # For a file that the server can rewrite. Options override it, so $default_options has only what the file leaves open.
 configure_in_place() {
-    config=$(flatten "$file")
-    default_options=$(defaults | while read -r name default; do
-        setting "$name"
-        if [ -z "$value" ]; then echo "--$name $default"; fi
-    done)
+    read_config "$file"
+    default_options=$(defaults | while read -r name default; do is_set "$name" || echo "--$name $default"; done)
     printf 'include %s\n%s\n' "$(quote "$file")" "$options" | store running.conf
-    config=$(flatten "$config_dir/running.conf")
+    read_config "$config_dir/running.conf"
     check_password
     cd "$data_dir" || exit
 }
@@ -74,7 +71,7 @@ configure_on_volume() {
     given=$config_dir/$mode-given.conf
     lines=$(set -e && given_lines)
     printf '%s\n' "$lines" | store "$mode-given.conf"
-    config=$(flatten "$given")
+    read_config "$given"
     check_password
     check_acl_file
 
@@ -84,9 +81,12 @@ configure_on_volume() {
     elif get SENTINEL_HOST && [ ! -s "$config_dir/sentinel.conf" ]; then
         find_with find-group
     fi
-    merged=$(set -e && merge)
+    merged=$(
+        if [ "$mode" = server ]; then printf 'include %s\n' "$(quote "$given")"; fi
+        printf %s "$conf" | reprise image-config merge "$mode" "$config_dir" "$found"
+    )
     printf '%s\n' "$merged" | store "$mode.conf"
-    printf '%s\n' "$config" | store "$mode-given.last"
+    printf '%s\n' "$conf" | store "$mode-given.last"
     printf 'include %s\n' "$(quote "$config_dir/$mode.conf")" | store running.conf
 }
 
@@ -106,17 +106,7 @@ given_lines() {
     if [ "$mode" = server ] && ! { get MASTER_HOST && ! get SENTINEL_HOST; }; then from PASSWORD text masterauth; fi
     if [ -n "$file" ]; then printf 'include %s\n' "$(quote "$file")"; fi
     printf '%s\n' "$settings" "$options"
-    if [ -n "$file" ]; then default_user; fi
-}
-
-# A file that a server has once rewritten declares the default user, which would cancel a password given beside it.
-default_user() {
-    config=$settings$newline$options
-    setting requirepass
-    [ -n "$value" ] || return 0
-    flatten "$file" | PASSWORD=$value words '
-        $1 == "user" && $2 == "default" { line = $0 }
-        END { if (line != "") print with_password(line, ENVIRON["PASSWORD"]) }'
+    if [ -n "$file" ]; then printf '%s\n' "$settings" "$options" | reprise image-config default-user "$file"; fi
 }
 
 check_password() {
@@ -126,30 +116,13 @@ check_password() {
         [Nn]o | NO | [Ff]alse | FALSE | 0) ;;
         *) value=$ALLOW_EMPTY_PASSWORD && wrong 'yes or no' ;;
     esac
-    for name in requirepass aclfile user; do
-        setting $name
-        if [ -n "$value" ]; then return; fi
-    done
-    fail "ALLOW_EMPTY_PASSWORD is $ALLOW_EMPTY_PASSWORD, but no password is set"
+    [ -n "$conf_requirepass$conf_aclfile" ] || is_set user ||
+        fail "ALLOW_EMPTY_PASSWORD is $ALLOW_EMPTY_PASSWORD, but no password is set"
 }
 
 # With an ACL file the server ignores `requirepass`, and would let everybody in.
 check_acl_file() (
-    get PASSWORD || exit 0
-    setting dir && cd "$value" && setting aclfile
-    [ -z "$value" ] || grep -Eq '^[[:space:]]*user[[:space:]]+default[[:space:]]' "$value" ||
-        fail "$variable has no effect beside the ACL file $value: declare the user 'default' in that file"
+    if ! get PASSWORD || [ -z "$conf_aclfile" ]; then exit 0; fi
+    (cd "$conf_dir" && grep -Eq '^[[:space:]]*user[[:space:]]+default[[:space:]]' "$conf_aclfile") ||
+        fail "$variable has no effect beside the ACL file $conf_aclfile: declare the user 'default' in that file"
 )
-
-merge() {
-    if [ "$mode" = server ]; then printf 'include %s\n' "$(quote "$given")"; fi
-    before='' saved=''
-    if [ -f "$config_dir/$mode.conf" ] && [ -f "$config_dir/$mode-given.last" ]; then
-        before=$(cat "$config_dir/$mode-given.last")
-        saved=$(sed '/^include /d' "$config_dir/$mode.conf" | flatten /dev/stdin)
-    fi
-    { part before "$before" && part given "$config" && part saved "$saved" && part found "$found"; } |
-        MODE=$mode words "$(cat "$lib/merge.awk")"
-}
-
-part() { printf '%s\n' "$2" | sed "/^\$/d; s/^/$1 /"; }

@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=sh disable=SC2154 # Other scripts set some of its variables.
 # Turns environment variables into configuration lines. docs/containers.md lists them.
 
 # checked KIND NAME: like `get`, but a value of another kind is an error. A flag becomes yes or no.
@@ -208,6 +208,6 @@ tls_environment() {
 }
 
 # options_as_lines SOURCE TEXT
-options_as_lines() { SOURCE=$1 TEXT=$2 words "$(cat "$lib/options.awk")"; }
+options_as_lines() { printf %s "$2" | reprise image-config options "$1"; }
 
 arguments_as_lines() { options_as_lines 'the arguments' "$(for word; do quote "$word"; done)"; }

@@ -61,7 +61,7 @@ fn invalid(file: Option<&str>, reason: String) -> LoadError {
 }
 
 /// Files that are included more deeply than this include each other endlessly.
-const MAX_INCLUDE_DEPTH: usize = 64;
+pub const MAX_INCLUDE_DEPTH: usize = 64;
 
 /// Name, release and machine of the operating system, as `uname -srm` shows them.
 fn operating_system() -> String {
@@ -225,13 +225,7 @@ pub fn enter_directory(config: &Config) -> Result<(), LoadError> {
 
 /// Loads a file, or all files that match a pattern, in order (no match is no error).
 fn load_files(loader: &mut Loader, pattern: &str, depth: usize) -> Result<(), LoadError> {
-    let dir = &loader.config().dir.0;
-    let paths = if pattern.contains(['*', '?', '[']) {
-        matching_files(dir, pattern)
-    } else {
-        vec![Path::new(dir).join(pattern)]
-    };
-    for path in paths {
+    for path in included_files(&loader.config().dir.0, pattern) {
         let name = path.display().to_string();
         let text = fs::read(&path).map_err(|error| {
             LoadError::Unreadable(format!(
@@ -284,8 +278,12 @@ fn load_text(loader: &mut Loader, file: &str, text: &[u8], depth: usize) -> Resu
     Ok(())
 }
 
-/// The files that match a glob pattern, relative to `dir`, in order. Directories are ignored, as in Redis.
-fn matching_files(dir: &str, pattern: &str) -> Vec<PathBuf> {
+/// The file with this name, or those that match this glob pattern, relative to `dir`, in order. A pattern ignores
+/// directories, as in Redis.
+pub fn included_files(dir: &str, pattern: &str) -> Vec<PathBuf> {
+    if !pattern.contains(['*', '?', '[']) {
+        return vec![Path::new(dir).join(pattern)];
+    }
     let mut whole = String::new();
     if !pattern.starts_with('/') && !dir.is_empty() {
         for c in dir.chars() {

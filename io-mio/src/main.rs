@@ -18,6 +18,7 @@ mod directives;
 mod disk;
 mod gateways;
 mod gather;
+mod image_config;
 mod limits;
 mod listen;
 mod log;
@@ -84,6 +85,7 @@ fn main() -> ExitCode {
         Tool::CheckAof => reprise_cli::aof::run(&words, &mut stdin.lock(), &mut stdout.lock()),
         Tool::CheckRdb => reprise_cli::rdb::run(&words, &mut stdout.lock()),
         Tool::Cli => reprise_client::cli::run(args),
+        Tool::ImageConfig => image_config::run(&words),
         Tool::Memcached => perform(program, Task::of_memcached(args)),
         Tool::Replay => {
             sys::allow_huge_pages(true);

@@ -17,6 +17,8 @@ pub enum Tool {
     CheckRdb,
     /// `reprise cli`.
     Cli,
+    /// `reprise image-config`.
+    ImageConfig,
     /// `reprise memcached`.
     Memcached,
     /// `reprise replay`.
@@ -28,11 +30,12 @@ pub enum Tool {
 }
 
 /// The subcommand of each tool. With hyphens it ends the tool's own name: `reprise-check-rdb`, `redis-check-rdb`.
-const SUBCOMMANDS: [(Tool, &[&str]); 8] = [
+const SUBCOMMANDS: [(Tool, &[&str]); 9] = [
     (Tool::Benchmark, &["benchmark"]),
     (Tool::CheckAof, &["check", "aof"]),
     (Tool::CheckRdb, &["check", "rdb"]),
     (Tool::Cli, &["cli"]),
+    (Tool::ImageConfig, &["image-config"]),
     (Tool::Memcached, &["memcached"]),
     (Tool::Replay, &["replay"]),
     (Tool::Sentinel, &["sentinel"]),

@@ -217,7 +217,7 @@ fn files_with_passwords_keep_their_permissions() {
 
 /// Runs `deploy/docker-entrypoint.sh` with the server under test in its PATH.
 fn docker_entrypoint(dir: &Path, args: &[&str]) -> Command {
-    for name in ["reprise-server", "redis-server"] {
+    for name in ["reprise", "reprise-server", "redis-server"] {
         let link = dir.join(name);
         if !link.exists() {
             symlink(subject_path(), &link).expect("a link");

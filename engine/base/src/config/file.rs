@@ -369,6 +369,21 @@ impl Loader {
     }
 }
 
+/// The words of a line without its comment, and with the usual name in place of an alias. `None` if a quote is open.
+#[doc(hidden)]
+pub fn canonical_words(line: &[u8]) -> Option<Vec<Vec<u8>>> {
+    let line = Some(trimmed(line)).filter(|line| !line.starts_with(b"#"));
+    let (mut words, _) = split_line(line.unwrap_or_default())?;
+    if let [name, values @ ..] = &mut words[..] {
+        let directive = Directive::find(name).or_else(|| find_ssl_alias(name));
+        *name = directive.map_or(name.to_ascii_lowercase(), |it| it.name.into());
+        if let (b"sentinel", [option, ..]) = (&name[..], values) {
+            *option = sentinel_lines::canonical(option);
+        }
+    }
+    Some(words)
+}
+
 /// Finds `tls-…` for `ssl-…`: the prefix in older builds of Redis with third-party TLS support.
 fn find_ssl_alias(name: &[u8]) -> Option<&'static Directive> {
     let (prefix, rest) = name.split_at_checked(4)?;
