@@ -73,13 +73,14 @@ class Linters(Case):
             services = json.loads(run(*command, env=os.environ | {"REPRISE_PASSWORD": "a"}))["services"].values()
             self.assertEqual({port["host_ip"] for service in services for port in service["ports"]}, {"127.0.0.1"})
 
-    @needs("kubeconform")
+    @needs("kubernetes-validate")
     @needs("helm")
-    def test_kubeconform(self):
-        if not (schemas := os.environ.get("KUBECONFORM_SCHEMAS")):
-            self.skipTest("needs KUBECONFORM_SCHEMAS, a local schema location: tests have no network")
+    def test_objects_match_the_schemas_of_kubernetes(self):
         for manifest in [(DEPLOY / "kubernetes.yaml").read_text(), *map(template, ARCHITECTURES)]:
-            run("kubeconform", "-strict", "-skip=ServiceMonitor,PrometheusRule", "-schema-location", schemas, input=manifest)
+            report = run("kubernetes-validate", "--strict", directory({"all.yaml": manifest}) / "all.yaml")
+            # An object of an unknown kind only gets a warning.
+            built_in = [kind for kind, _ in parse(manifest) if kind not in ["ServiceMonitor", "PrometheusRule"]]
+            self.assertEqual(report.count(" passed for "), len(built_in), report)
 
 
 class KubernetesApi(http.server.BaseHTTPRequestHandler):
