@@ -18,6 +18,8 @@ from image import SCRATCH, run
 
 # A bound for each wait, generous for a loaded machine.
 WAIT_SECONDS = 75
+# By default a primary waits five seconds for more replicas before each full synchronisation.
+NO_SYNC_DELAY = {"REDIS_EXTRA_FLAGS": "--repl-diskless-sync-delay 0"}
 HOSTS = SCRATCH / "hosts"
 addresses = (f"10.0.{n // 250}.{n % 250 + 2}" for n in itertools.count())
 names = {}
@@ -25,7 +27,7 @@ names = {}
 
 def eventually(what, attempt):
     """Returns the first true result of `attempt`."""
-    deadline = time.monotonic() + WAIT_SECONDS
+    deadline, pause = time.monotonic() + WAIT_SECONDS, 0.02
     while True:
         try:
             if last := attempt():
@@ -33,7 +35,9 @@ def eventually(what, attempt):
         except (OSError, resp.Error) as error:
             last = error
         assert time.monotonic() < deadline, f"never: {what} (last: {last!r})"
-        time.sleep(0.2)
+        time.sleep(pause)
+        # Most waits are short. In a long one, attempts must leave time to the containers.
+        pause = min(pause * 1.5, 0.4)
 
 
 def directory(files=None, owner=0):

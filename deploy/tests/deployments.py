@@ -8,7 +8,7 @@ import signal
 import unittest
 
 import yaml
-from containers import Container, Host, certificates, directory, volume
+from containers import NO_SYNC_DELAY, Container, Host, certificates, directory, volume
 from image import DEPLOY, run
 
 CHART = DEPLOY / "helm/reprise"
@@ -51,7 +51,7 @@ class Service(Member):
 
     def create(self):
         env = {name: self.expand(value) for name, value in self.spec["environment"].items()}
-        return [Container(self.host, map(self.expand, self.spec.get("command", [])), env, self.mounts)]
+        return [Container(self.host, map(self.expand, self.spec.get("command", [])), NO_SYNC_DELAY | env, self.mounts)]
 
 
 def compose(name, **variables):
@@ -91,7 +91,7 @@ class Pod(Member):
         for variable in spec["env"]:
             env[variable["name"]] = self.value(variable, env)
         mounts = {mount["mountPath"] + volumes[mount["name"]][0]: volumes[mount["name"]][1] for mount in spec["volumeMounts"]}
-        return Container(self.host, spec["args"], env, mounts, spec["securityContext"]["readOnlyRootFilesystem"])
+        return Container(self.host, spec["args"], NO_SYNC_DELAY | env, mounts, spec["securityContext"]["readOnlyRootFilesystem"])
 
     def value(self, variable, env):
         match variable:

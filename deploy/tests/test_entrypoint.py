@@ -5,7 +5,7 @@ import signal
 import socket
 
 import resp
-from containers import Case, Container, Host, certificates, directory, eventually, names, publish_names, volume
+from containers import NO_SYNC_DELAY, Case, Container, Host, certificates, directory, eventually, names, publish_names, volume
 from deployments import PASSWORD
 from image import PATH
 
@@ -171,7 +171,7 @@ class Environment(Case):
 
     def test_replica_over_tls(self):
         tls = {f"REDIS_TLS_{name}": value for name, value in TLS.items()} | {"mounts": {"/tls:ro": certificates()}}
-        primary = serve(REDIS_REPLICATION_MODE="master", REDIS_PASSWORD=PASSWORD, REDIS_TLS_PORT_NUMBER="7000", **tls)
+        primary = serve(REDIS_REPLICATION_MODE="master", REDIS_PASSWORD=PASSWORD, REDIS_TLS_PORT_NUMBER="7000", **NO_SYNC_DELAY, **tls)
         self.assertEqual(primary.client(PASSWORD, 7000, tls=True).config("port"), "0")
         env = {"REPLICATION_MODE": "replica", "PRIMARY_HOST": primary.host.name, "PRIMARY_PORT_NUMBER": "7000"}
         env |= {"PRIMARY_PASSWORD": PASSWORD, "REPLICA_IP": "outside", "REPLICA_PORT": "1234", "PORT_NUMBER": "6380"}
@@ -251,8 +251,8 @@ class Restarts(Case):
         self.assertRaisesRegex(resp.Error, "WRONGPASS", server.client("old"), "PING")
 
     def test_roles_stay(self):
-        first = serve()
-        second = serve(REDIS_REPLICATION_MODE="slave", REDIS_MASTER_HOST=first.host.name)
+        first = serve(**NO_SYNC_DELAY)
+        second = serve(REDIS_REPLICATION_MODE="slave", REDIS_MASTER_HOST=first.host.name, **NO_SYNC_DELAY)
         for server, primary in [(second, ["NO", "ONE"]), (first, [second.host.name, 6379])]:
             server.client()("REPLICAOF", *primary)
             server.client()("CONFIG", "REWRITE")

@@ -8,7 +8,7 @@ import re
 import threading
 
 import yaml
-from containers import Case, Container, Host, bridge, certificates, directory, eventually
+from containers import NO_SYNC_DELAY, Case, Container, Host, bridge, certificates, directory, eventually
 from deployments import CHART, needs, parse, template
 from image import DEPLOY, run
 
@@ -33,7 +33,7 @@ def check_rules(groups):
 
 class Monitoring(Case):
     def test_servers_export_every_metric(self):
-        primary = Container(Host("primary"), ["--appendonly yes", "--min-replicas-to-ack 1"]).healthy()
+        primary = Container(Host("primary"), ["--appendonly yes", "--min-replicas-to-ack 1"], NO_SYNC_DELAY).healthy()
         replica = Container(Host("replica"), ["--replicaof primary 6379"]).healthy()
         tls = ["--tls-port 6380", "--tls-cert-file /tls/tls.crt", "--tls-key-file /tls/tls.key", "--tls-auth-clients no"]
         node = Container(Host("node"), ["--cluster-enabled yes", *tls], mounts={"/tls:ro": certificates()}).healthy()
