@@ -10,7 +10,9 @@ import subprocess
 import tempfile
 import time
 import unittest
+from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
+from typing import ClassVar, Self, TypeVar
 
 import image
 import resp
@@ -22,25 +24,27 @@ WAIT_SECONDS = 75
 NO_SYNC_DELAY = {"REDIS_EXTRA_FLAGS": "--repl-diskless-sync-delay 0"}
 HOSTS = SCRATCH / "hosts"
 addresses = (f"10.0.{n // 250}.{n % 250 + 2}" for n in itertools.count())
-names = {}
+names: dict[str, str] = {}
+T = TypeVar("T")
 
 
-def eventually(what, attempt):
+def eventually(what: str, attempt: Callable[[], T | None]) -> T:
     """Returns the first true result of `attempt`."""
     deadline, pause = time.monotonic() + WAIT_SECONDS, 0.02
     while True:
         try:
-            if last := attempt():
-                return last
+            if result := attempt():
+                return result
+            last = repr(result)
         except (OSError, resp.Error) as error:
-            last = error
-        assert time.monotonic() < deadline, f"never: {what} (last: {last!r})"
+            last = repr(error)
+        assert time.monotonic() < deadline, f"never: {what} (last: {last})"
         time.sleep(pause)
         # Most waits are short. In a long one, attempts must leave time to the containers.
         pause = min(pause * 1.5, 0.4)
 
 
-def directory(files=None, owner=0):
+def directory(files: dict[str, str] | None = None, owner: int = 0) -> Path:
     """A new directory, to be mounted."""
     path = Path(tempfile.mkdtemp(dir=SCRATCH))
     path.chmod(0o755)
@@ -51,12 +55,12 @@ def directory(files=None, owner=0):
     return path
 
 
-def volume(files=None):
+def volume(files: dict[str, str] | None = None) -> Path:
     return directory(files, owner=999)
 
 
 @functools.cache
-def certificates():
+def certificates() -> Path:
     """The files of a TLS secret. The certificate names no host."""
     path = directory()
     new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2"]
@@ -68,7 +72,7 @@ def certificates():
 
 
 @functools.cache
-def bridge():
+def bridge() -> str:
     assert os.getpid() == 1, "run deploy/test: it makes the namespaces"
     commands = "link set lo up\nlink add bridge0 type bridge\naddress add 10.0.0.1/16 dev bridge0\nlink set bridge0 up\n"
     run("ip", "-batch", "-", input=commands)
@@ -78,7 +82,7 @@ def bridge():
     return "bridge0"
 
 
-def publish_names():
+def publish_names() -> None:
     """In one write of a fixed length: containers have this file mounted, and may be reading it."""
     text = "127.0.0.1 localhost\n" + "".join(f"{address} {name}\n" for name, address in names.items())
     with HOSTS.open("r+b", buffering=0) as file:
@@ -88,7 +92,7 @@ def publish_names():
 class Host:
     """A network namespace with a new address: that of a Compose service, or of a pod."""
 
-    def __init__(self, name):
+    def __init__(self, name: str) -> None:
         self.name, self.address = name, next(addresses)
         self.namespace = directory() / "net"
         self.namespace.touch()
@@ -101,7 +105,7 @@ class Host:
         names[name] = self.address
         publish_names()
 
-    def remove(self):
+    def remove(self) -> None:
         if names.get(self.name) == self.address:
             del names[self.name]
             publish_names()
@@ -111,22 +115,28 @@ class Host:
 class Container:
     """`mounts` maps paths in the container to paths outside; those that end in `:ro` are read-only."""
 
-    started = []
+    started: ClassVar[list["Container"]] = []
 
-    def __init__(self, host, args=(), env=None, mounts=None, read_only=False):
+    def __init__(
+        self,
+        host: Host,
+        args: Iterable[str] = (),
+        env: dict[str, str] | None = None,
+        mounts: dict[str, Path] | None = None,
+        read_only: bool = False,
+    ) -> None:
         self.host, self.image = host, image.build()
         self.args, self.env, self.read_only = list(args), dict(env or {}), read_only
         self.mounts = {"/data": volume()} | (mounts or {})
         self.home = directory()
         self.root = self.home / "root"
         run("cp", "-al", self.image.root, self.root)
-        self.process = None
         self.start()
         Container.started.append(self)
 
-    def start(self):
+    def start(self) -> None:
         mounts = self.mounts | {"/etc/hosts": HOSTS}
-        script = [["hostname", self.host.name.split(".")[0]], ["mount", "--bind", self.root, self.root]]
+        script: list[list[object]] = [["hostname", self.host.name.split(".")[0]], ["mount", "--bind", self.root, self.root]]
         for target, source in mounts.items():
             point = self.root / target.removesuffix(":ro").lstrip("/")
             point.parent.mkdir(parents=True, exist_ok=True)
@@ -141,20 +151,20 @@ class Container:
         (self.home / "start").write_text("".join(shlex.join(map(str, line)) + "\n" for line in script))
         isolate = ["nsenter", f"--net={self.host.namespace}", "unshare", "--mount", "--uts", "--pid", "--fork"]
         with (self.home / "log").open("a") as log:
-            command = [*isolate, "sh", "-e", self.home / "start"]
+            command = [*isolate, "sh", "-e", str(self.home / "start")]
             self.process = subprocess.Popen(command, env=self.image.env | self.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
 
-    def enter(self, command):
+    def enter(self, command: Sequence[str]) -> list[str]:
         change_directory = ["/bin/sh", "-c", f'cd {self.image.workdir} && exec "$@"', "sh"]
-        return ["chroot", f"--userspec={self.image.user}", self.root, *change_directory, *command]
+        return ["chroot", f"--userspec={self.image.user}", str(self.root), *change_directory, *command]
 
-    def pid(self):
+    def pid(self) -> int | None:
         """Process 1 of the container, or None if it has ended."""
         children = Path(f"/proc/{self.process.pid}/task/{self.process.pid}/children")
-        found = eventually("it starts", lambda: self.process.poll() is not None or children.read_text().split())
-        return None if found is True else int(found[0])
+        found = eventually("it starts", lambda: ["0"] if self.process.poll() is not None else children.read_text().split())
+        return int(found[0]) or None
 
-    def stop(self, how=signal.SIGKILL):
+    def stop(self, how: signal.Signals = signal.SIGKILL) -> int:
         if pid := self.pid():
             try:
                 os.kill(pid, how)
@@ -162,37 +172,37 @@ class Container:
                 pass
         return self.wait()
 
-    def wait(self):
+    def wait(self) -> int:
         return self.process.wait(WAIT_SECONDS)
 
-    def restart(self, **env):
+    def restart(self, **env: str) -> Self:
         self.stop(signal.SIGTERM)
         self.env |= env
         self.start()
         return self.healthy()
 
-    def exec(self, *command):
+    def exec(self, *command: str) -> subprocess.CompletedProcess[str]:
         assert (pid := self.pid()), f"{self.host.name} has ended"
         enter = ["nsenter", "--target", str(pid), "--net", "--mount", "--uts", "--pid", *self.enter(command)]
         env = self.image.env | self.env
         return subprocess.run(enter, env=env, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=WAIT_SECONDS)
 
-    def has_started(self):
+    def has_started(self) -> bool:
         assert (pid := self.pid()), f"{self.host.name} has ended"
         return os.readlink(f"/proc/{pid}/exe").endswith("/reprise")
 
-    def healthy(self, probe=None):
+    def healthy(self, probe: Sequence[str] = ()) -> Self:
         eventually(f"the server of {self.host.name} starts", self.has_started)
         eventually(f"{self.host.name} is healthy", lambda: self.exec(*(probe or self.image.healthcheck)).returncode == 0)
         return self
 
-    def log(self):
+    def log(self) -> str:
         return (self.home / "log").read_text(errors="replace")
 
-    def client(self, password=None, port=6379, tls=False):
+    def client(self, password: str | None = None, port: int = 6379, tls: bool = False) -> resp.Client:
         return resp.Client(self.host.address, port, password, certificates() if tls else None)
 
-    def metrics(self, port=9121):
+    def metrics(self, port: int = 9121) -> str:
         with socket.create_connection((self.host.address, port), WAIT_SECONDS) as connection:
             connection.sendall(b"GET /metrics HTTP/1.1\r\n\r\n")
             return connection.makefile().read()
@@ -201,7 +211,8 @@ class Container:
 class Case(unittest.TestCase):
     """Ends the containers of each test, and shows their logs if it has failed."""
 
-    def run(self, result=None):
+    def run(self, result: unittest.TestResult | None = None) -> None:
+        assert result is not None
         before = len(result.failures + result.errors)
         super().run(result)
         while Container.started:

@@ -1,12 +1,18 @@
 """Starts the containers of Compose files and Kubernetes manifests. A member is a Compose service or a pod."""
 
+import abc
 import base64
 import json
 import re
 import shutil
 import signal
+import subprocess
 import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, TypeVar
 
+import resp
 import yaml
 from containers import NO_SYNC_DELAY, Container, Host, certificates, directory, volume
 from image import DEPLOY, run
@@ -14,53 +20,65 @@ from image import DEPLOY, run
 CHART = DEPLOY / "helm/reprise"
 PASSWORD = "it's \"a\" $HOME $(POD_NAME) `id` \\n \\ # é\nsecond line "
 
+# A part of a YAML document.
+Spec = dict[str, Any]
+# Kubernetes objects by kind and name.
+Objects = dict[tuple[str, str], Spec]
+T = TypeVar("T", bound=Callable[..., object])
 
-def needs(tool):
+
+def needs(tool: str) -> Callable[[T], T]:
     return unittest.skipUnless(shutil.which(tool), f"needs {tool}")
 
 
-class Member:
-    def start(self):
+class Member(abc.ABC):
+    name: str
+    probes: list[list[str]]
+
+    @abc.abstractmethod
+    def create(self) -> list[Container]: ...
+
+    def start(self) -> None:
         """With a new address, as after `docker compose down` or a deleted pod."""
         self.host = Host(self.name)
         self.containers = self.create()
         self.main = self.containers[0]
 
-    def remove(self, how=signal.SIGKILL):
+    def remove(self, how: signal.Signals = signal.SIGKILL) -> None:
         for container in self.containers:
             container.stop(how)
         self.host.remove()
 
-    def ready(self):
+    def ready(self) -> None:
         for container, probe in zip(self.containers, self.probes, strict=False):
             container.healthy(probe)
 
-    def client(self, port=6379):
+    def client(self, port: int = 6379) -> resp.Client:
         return self.main.client(PASSWORD, port, tls="REPRISE_TLS_ENABLED" in self.main.env)
 
 
 class Service(Member):
-    def __init__(self, name, spec, variables):
+    def __init__(self, name: str, spec: Spec, variables: dict[str, str]) -> None:
         self.name, self.spec, self.variables = name, spec, variables
         self.mounts = {mount.split(":")[1]: volume() for mount in spec["volumes"]}
         self.probes = [spec.get("healthcheck", {}).get("test", [])[1:]]
         self.start()
 
-    def expand(self, text):
+    def expand(self, text: str) -> str:
         return re.sub(r"\$\{(\w+)(?::-([^}]*)|:\?[^}]*)?\}", lambda m: self.variables.get(m[1], m[2]), text)
 
-    def create(self):
+    def create(self) -> list[Container]:
         env = {name: self.expand(value) for name, value in self.spec["environment"].items()}
         return [Container(self.host, map(self.expand, self.spec.get("command", [])), NO_SYNC_DELAY | env, self.mounts)]
 
 
-def compose(name, **variables):
+def compose(name: str, **variables: str) -> list[Service]:
     services = yaml.safe_load((DEPLOY / "compose" / name).read_text())["services"]
     return [Service(name, spec, variables | {"REPRISE_PASSWORD": PASSWORD}) for name, spec in services.items()]
 
 
 class Pod(Member):
-    def __init__(self, stateful_set, index, objects):
+    def __init__(self, stateful_set: Spec, index: int, objects: Objects) -> None:
         spec = stateful_set["spec"]
         self.pod_name = f"{stateful_set['metadata']['name']}-{index}"
         self.name = f"{self.pod_name}.{spec['serviceName']}.default.svc.cluster.local"
@@ -73,10 +91,10 @@ class Pod(Member):
         assert self.spec["securityContext"]["runAsUser"] == 999
         self.start()
 
-    def is_selected(self, service):
-        return service["selector"].items() <= self.labels.items()
+    def is_selected(self, service: Spec) -> bool:
+        return bool(service["selector"].items() <= self.labels.items())
 
-    def create(self):
+    def create(self) -> list[Container]:
         volumes = {name: ("", path) for name, path in self.claims.items()}
         for spec in self.spec["volumes"]:
             if "configMap" in spec:
@@ -85,15 +103,15 @@ class Pod(Member):
                 volumes[spec["name"]] = (":ro", certificates()) if "secret" in spec else ("", volume())
         return [self.container(spec, volumes) for spec in self.spec["containers"]]
 
-    def container(self, spec, volumes):
+    def container(self, spec: Spec, volumes: dict[str, tuple[str, Path]]) -> Container:
         assert "command" not in spec
-        env = {}
+        env: dict[str, str] = {}
         for variable in spec["env"]:
             env[variable["name"]] = self.value(variable, env)
         mounts = {mount["mountPath"] + volumes[mount["name"]][0]: volumes[mount["name"]][1] for mount in spec["volumeMounts"]}
         return Container(self.host, spec["args"], NO_SYNC_DELAY | env, mounts, spec["securityContext"]["readOnlyRootFilesystem"])
 
-    def value(self, variable, env):
+    def value(self, variable: Spec, env: dict[str, str]) -> str:
         match variable:
             case {"value": text}:
                 return re.sub(r"\$\((\w+)\)", lambda m: env[m[1]], text)
@@ -103,27 +121,27 @@ class Pod(Member):
                 return base64.b64decode(self.objects["Secret", name]["data"][key]).decode()
         raise AssertionError(variable)
 
-    def pre_stop(self):
+    def pre_stop(self) -> subprocess.CompletedProcess[str]:
         return self.main.exec(*self.spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
 
 
-def parse(manifest):
+def parse(manifest: str) -> Objects:
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(manifest) if item}
 
 
-def secret(name, key):
+def secret(name: str, key: str) -> Objects:
     return {("Secret", name): {"data": {key: base64.b64encode(PASSWORD.encode())}}}
 
 
-def template(values, *options):
+def template(values: Spec, *options: str) -> str:
     return run("helm", "template", "r", CHART, "--namespace=default", "--values=-", *options, input=json.dumps(values))
 
 
-def apply(objects, skip=0):
+def apply(objects: Objects, skip: int = 0) -> list[Pod]:
     """Starts the pods, except for the first `skip` of each set."""
     sets = [item for (kind, _), item in objects.items() if kind == "StatefulSet"]
     return [Pod(item, index, objects) for item in sets for index in range(skip, item["spec"]["replicas"])]
 
 
-def install(skip=0, **values):
+def install(skip: int = 0, **values: Any) -> list[Pod]:
     return apply(parse(template({"auth": {"password": PASSWORD}} | values)) | secret("mine", "key"), skip)

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 DEPLOY = Path(__file__).resolve().parent.parent
 SCRATCH = Path(os.environ["DEPLOY_SCRATCH"])
@@ -17,26 +18,26 @@ PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 @dataclass
 class Image:
     root: Path
-    env: dict = field(default_factory=lambda: {"PATH": PATH})
+    env: dict[str, str] = field(default_factory=lambda: {"PATH": PATH})
     user: str = "0:0"
     workdir: str = "/"
-    entrypoint: list = field(default_factory=list)
-    healthcheck: list = field(default_factory=list)
+    entrypoint: list[str] = field(default_factory=list)
+    healthcheck: list[str] = field(default_factory=list)
 
 
-def run(*command, **options):
+def run(*command: object, **options: Any) -> str:
     done = subprocess.run(list(map(str, command)), capture_output=True, text=True, **options)
     assert done.returncode == 0, f"{command}:\n{done.stdout}{done.stderr}"
-    return done.stdout
+    return str(done.stdout)
 
 
-def copy(source, root, target):
-    target = root / str(target).lstrip("/")
-    target.parent.mkdir(parents=True, exist_ok=True)
-    (shutil.copytree if Path(source).is_dir() else shutil.copy)(source, target)
+def copy(source: str | Path, root: Path, target: str) -> None:
+    path = root / target.lstrip("/")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    (shutil.copytree if Path(source).is_dir() else shutil.copy)(source, path)
 
 
-def copy_program(source, root, target):
+def copy_program(source: str, root: Path, target: str) -> None:
     """The image's binaries are static. Those of a test may need libraries."""
     copy(source, root, target)
     libraries = subprocess.run(["ldd", source], capture_output=True, text=True).stdout
@@ -44,8 +45,8 @@ def copy_program(source, root, target):
         copy(library, root, library)
 
 
-def busybox_base(root):
-    copy_program(shutil.which("busybox"), root, "/bin/busybox")
+def busybox_base(root: Path) -> None:
+    copy_program(str(shutil.which("busybox")), root, "/bin/busybox")
     for applet in set(run("busybox", "--list").split()) - {"busybox"}:
         os.link(root / "bin/busybox", root / "bin" / applet)
     for name in ["etc", "tmp", "proc", "dev"]:
@@ -55,7 +56,7 @@ def busybox_base(root):
 
 
 @functools.cache
-def build():
+def build() -> Image:
     os.umask(0o022)
     image = Image(SCRATCH / "image")
     busybox_base(image.root)

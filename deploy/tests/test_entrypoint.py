@@ -3,6 +3,8 @@
 import itertools
 import signal
 import socket
+from pathlib import Path
+from typing import Any
 
 import resp
 from containers import NO_SYNC_DELAY, Case, Container, Host, certificates, directory, eventually, names, publish_names, volume
@@ -13,21 +15,21 @@ numbers = itertools.count()
 TLS = {"ENABLED": "yes", "CERT_FILE": "/tls/tls.crt", "KEY_FILE": "/tls/tls.key", "CA_FILE": "/tls/ca.crt"}
 
 
-def start(*args, mounts=None, host=None, read_only=False, **env):
+def start(*args: str, mounts: dict[str, Path] | None = None, host: Host | None = None, read_only: bool = False, **env: str) -> Container:
     return Container(host or Host(f"host-{next(numbers)}"), args, env, mounts, read_only)
 
 
-def serve(*args, **options):
+def serve(*args: str, **options: Any) -> Container:
     return start(*args, **options).healthy()
 
 
-def assert_config(client, expected):
+def assert_config(client: resp.Client, expected: dict[str, str]) -> None:
     found = {name: client.config(name) for name in expected}
     assert found == expected, found
 
 
 class Arguments(Case):
-    def test_defaults(self):
+    def test_defaults(self) -> None:
         server = serve()
         assert_config(server.client(), {"dir": "/data", "appendonly": "no", "protected-mode": "no"})
         self.assertIn("redis_up 1", server.metrics())
@@ -39,7 +41,7 @@ class Arguments(Case):
             self.assertEqual(server.exec(f"{family}-check-rdb", "dump.rdb").returncode, 0)
             self.assertEqual(server.exec(f"{family}-cli", "GET", "key").stdout, "kept\n")
 
-    def test_options_in_every_form(self):
+    def test_options_in_every_form(self) -> None:
         options = ["--maxmemory 128mb", "--save", "--requirepass", PASSWORD, "--port", "7000", "--masterauth", "--dashes"]
         for program in [[], ["redis-server"], ["/usr/local/bin/valkey-server"], ["reprise", "server"]]:
             server = serve(*program, *options)
@@ -70,33 +72,33 @@ class Arguments(Case):
             for line in [b"maxbytes 103809024", b"maxconns 77", b"evictions off", b"item_size_max 2097152"]:
                 self.assertIn(line, settings)
 
-    def test_other_programs(self):
+    def test_other_programs(self) -> None:
         for args, output in [(["echo", "hello"], "hello"), (["--version"], "Reprise"), (["redis-server", "-v"], "Reprise")]:
             container = start(*args)
             self.assertEqual(container.wait(), 0)
             self.assertIn(output, container.log())
         self.assertEqual(serve("sh", "-c", "exec redis-server --port 7001 --requirepass a").client("a", 7001)("PING"), "PONG")
 
-    def test_servers_that_a_shell_starts_are_open_to_other_containers(self):
+    def test_servers_that_a_shell_starts_are_open_to_other_containers(self) -> None:
         for shell, program in [("sh", "redis-server"), ("/bin/bash", "redis-stack-server")]:
             self.assertEqual(serve(shell, "-c", f"exec {program} --appendonly yes").client()("PING"), "PONG")
         closed = serve("sh", "-c", "exec redis-server --protected-mode yes")
         self.assertRaisesRegex(resp.Error, "DENIED", closed.client(), "PING")
 
-    def test_commands_of_other_images(self):
+    def test_commands_of_other_images(self) -> None:
         mounts = {"/redis-stack.conf:ro": directory({"f": "timeout 4\n"}) / "f"}
         for program in [["/run.sh"], ["/entrypoint.sh"], ["redis-stack-server"], ["redis-server", ""]]:
             server = serve(*program, "--hz", "20", mounts=mounts, REDIS_ARGS="--requirepass it's")
             assert_config(server.client("it's"), {"timeout": "4", "hz": "20"})
 
-    def test_variables_of_bitnamis_cluster(self):
+    def test_variables_of_bitnamis_cluster(self) -> None:
         env = {"REDIS_NODES": "a;b;c", "REDIS_CLUSTER_ANNOUNCE_TLS_PORT": "7001", "REDIS_TLS_PORT": "7000"}
         env |= {f"REDIS_TLS_{name}": value for name, value in TLS.items()}
         server = serve(mounts={"/tls:ro": certificates()}, REDIS_PORT_NUMBER="6379", **env)
         expected = {"cluster-seeds": "a:7000 b:7000 c:7000", "cluster-announce-tls-port": "7001", "tls-port": "7000"}
         assert_config(server.client(), expected)
 
-    def test_file_then_environment_then_options(self):
+    def test_file_then_environment_then_options(self) -> None:
         text = "\ufefftimeout 1\r\nport 1\r\ninclude /etc/redis/more/*.conf\r\nmetrics-port 9000\r\nsave 1 1\r\n"
         files = directory({"redis.conf": text, "more/a b.conf": "databases 3\nrequirepass 'from \\'a\\' file'\n"})
         env = {"REDIS_PORT_NUMBER": "7000", "REDIS_ARGS": "--timeout 2 --maxclients 50", "REDIS_RDB_POLICY": "9#1 3#10"}
@@ -109,7 +111,7 @@ class Arguments(Case):
         server.exec("kill", "-HUP", "1")
         eventually("it reads the file again", lambda: client.config("maxmemory") == "1000000000")
 
-    def test_writable_file_is_rewritten_in_place(self):
+    def test_writable_file_is_rewritten_in_place(self) -> None:
         files = volume({"redis.conf": "port 7000\n", "sentinel.conf": "sentinel monitor m 127.0.0.1 1 2\n"})
         server = serve("/etc/redis/redis.conf", "--timeout", "7", mounts={"/etc/redis": files})
         server.client(port=7000)("CONFIG", "REWRITE")
@@ -121,23 +123,23 @@ class Arguments(Case):
         self.assertRaisesRegex(resp.Error, "NOAUTH", server.client(port=7000), "PING")
         self.assertEqual(server.client(PASSWORD, 7000)("PING"), "PONG")
 
-    def test_file_that_is_mounted_alone(self):
+    def test_file_that_is_mounted_alone(self) -> None:
         server = serve("redis.conf", mounts={"/data": volume({"redis.conf": ""}), "/data/redis.conf": volume({"f": "timeout 4\n"}) / "f"})
         self.assertEqual(server.client()("CONFIG", "REWRITE"), "OK")
 
-    def test_nothing_is_writable(self):
+    def test_nothing_is_writable(self) -> None:
         server = serve("--save", "", mounts={"/data": directory()}, read_only=True, REDIS_PASSWORD="a")
         self.assertEqual(server.client("a")("SET", "key", 1), "OK")
         self.assertIn("may be lost", server.log())
         self.assertIn("nothing can be saved: change its owner", server.log())
 
-    def test_two_servers_in_one_network(self):
+    def test_two_servers_in_one_network(self) -> None:
         first = serve()
         self.assertIn("9121 is in use", serve("--port", "7000", host=first.host).log())
 
 
 class Environment(Case):
-    def test_passwords_stay_data(self):
+    def test_passwords_stay_data(self) -> None:
         mounts = {"/run/secrets:ro": directory({"password": PASSWORD + "\n"})}
         for env in [{"REDIS_PASSWORD": PASSWORD}, {"VALKEY_PASSWORD_FILE": "/run/secrets/password"}]:
             server = serve("--set-proc-title", "no", mounts=mounts, ALLOW_EMPTY_PASSWORD="no", **env)
@@ -146,7 +148,7 @@ class Environment(Case):
             self.assertNotIn("second line", server.exec("ps", "-o", "args").stdout + server.log())
             self.assertEqual(server.exec("find", "reprise-config", "-perm", "+077").stdout, "")
 
-    def test_settings(self):
+    def test_settings(self) -> None:
         server = serve(
             mounts={"/acl:ro": directory({"users": "user default on >b ~* +@all\nuser app on >c\n"})},
             REDIS_ACLFILE="/acl/users",
@@ -163,24 +165,25 @@ class Environment(Case):
         self.assertEqual(sorted(client("ACL", "USERS")), ["app", "default"])
         self.assertRaisesRegex(resp.Error, "unknown command", client, "FLUSHDB")
 
-    def test_paths_of_bitnami(self):
+    def test_paths_of_bitnami(self) -> None:
         files, data = directory({"redis.conf": "timeout 1\ndatabases 2\n", "overrides.conf": "timeout 2\n"}), volume()
         mounts = {"/bitnami/redis/data": data, "/opt/bitnami/redis/mounted-etc:ro": files}
         server = serve("/opt/bitnami/scripts/redis/run.sh", mounts=mounts, ALLOW_EMPTY_PASSWORD="yes")
         assert_config(server.client(), {"dir": "/bitnami/redis/data", "appendonly": "yes", "timeout": "2", "databases": "2"})
 
-    def test_replica_over_tls(self):
-        tls = {f"REDIS_TLS_{name}": value for name, value in TLS.items()} | {"mounts": {"/tls:ro": certificates()}}
+    def test_replica_over_tls(self) -> None:
+        tls: dict[str, Any] = {f"REDIS_TLS_{name}": value for name, value in TLS.items()} | {"mounts": {"/tls:ro": certificates()}}
         primary = serve(REDIS_REPLICATION_MODE="master", REDIS_PASSWORD=PASSWORD, REDIS_TLS_PORT_NUMBER="7000", **NO_SYNC_DELAY, **tls)
         self.assertEqual(primary.client(PASSWORD, 7000, tls=True).config("port"), "0")
         env = {"REPLICATION_MODE": "replica", "PRIMARY_HOST": primary.host.name, "PRIMARY_PORT_NUMBER": "7000"}
         env |= {"PRIMARY_PASSWORD": PASSWORD, "REPLICA_IP": "outside", "REPLICA_PORT": "1234", "PORT_NUMBER": "6380"}
-        replica = start(**{f"VALKEY_{name}": value for name, value in env.items()}, **tls)
+        options: dict[str, Any] = {f"VALKEY_{name}": value for name, value in env.items()}
+        replica = start(**options, **tls)
         replica.healthy(["reprise-healthcheck", "ready"])
         self.assertEqual(replica.client(port=6380).info()["master_link_status"], "up")
         self.assertIn("ip=outside,port=1234", primary.client(PASSWORD, 7000, tls=True).info()["slave0"])
 
-    def test_wrong_values_are_errors(self):
+    def test_wrong_values_are_errors(self) -> None:
         host, mounts = Host("wrong"), {"/acl:ro": directory({"users": "user app on >c\n", "empty": ""})}
         for env, message in [
             ({"REDIS_PORT_NUMBER": "65536"}, "REDIS_PORT_NUMBER must be a port"),
@@ -203,11 +206,11 @@ class Environment(Case):
             ({"REDIS_NODES": "a b c", "REDIS_CLUSTER_CREATOR": "yes"}, "need 6 hosts"),
         ]:
             with self.subTest(env):
-                container = start(host=host, mounts=mounts, **env)
+                container = Container(host, env=env, mounts=mounts)
                 self.assertEqual(container.wait(), 1)
                 self.assertIn(message, container.log())
 
-    def test_health_check(self):
+    def test_health_check(self) -> None:
         serve("--port", "0", "--unixsocket", "/tmp/socket")
         replica = serve("--replicaof", "127.0.0.1", "1", "--bind", "127.0.0.2")
         self.assertIn("has not reached its primary", replica.exec("reprise-healthcheck", "ready").stderr)
@@ -221,7 +224,7 @@ class Environment(Case):
 
 
 class Restarts(Case):
-    def test_rewritten_settings_stay_until_they_are_given_anew(self):
+    def test_rewritten_settings_stay_until_they_are_given_anew(self) -> None:
         files = directory({"redis.conf": "timeout 1\nmaxclients 100\nhash-max-ziplist-entries 1\nsave 9 9\n"})
         server = serve("/etc/redis/redis.conf", mounts={"/etc/redis:ro": files}, REDIS_PASSWORD="old")
         changes = {"timeout": "2", "maxclients": "200", "hash-max-listpack-entries": "2", "save": "8 8"}
@@ -242,7 +245,7 @@ class Restarts(Case):
         self.assertEqual(server.restart().client(PASSWORD)("PING"), "PONG")
         self.assertEqual(server.restart(REDIS_PASSWORD="").client()("PING"), "PONG")
 
-    def test_password_changes_in_an_included_file(self):
+    def test_password_changes_in_an_included_file(self) -> None:
         files = directory({"redis.conf": "include /etc/redis/secret\n", "secret": "requirepass old\n"})
         server = serve("/etc/redis/redis.conf", mounts={"/etc/redis:ro": files})
         server.client("old")("CONFIG", "REWRITE")
@@ -250,17 +253,17 @@ class Restarts(Case):
         self.assertEqual(server.restart().client('new "one"')("PING"), "PONG")
         self.assertRaisesRegex(resp.Error, "WRONGPASS", server.client("old"), "PING")
 
-    def test_roles_stay(self):
+    def test_roles_stay(self) -> None:
         first = serve(**NO_SYNC_DELAY)
         second = serve(REDIS_REPLICATION_MODE="slave", REDIS_MASTER_HOST=first.host.name, **NO_SYNC_DELAY)
-        for server, primary in [(second, ["NO", "ONE"]), (first, [second.host.name, 6379])]:
+        for server, primary in [(second, ["NO", "ONE"]), (first, [second.host.name, "6379"])]:
             server.client()("REPLICAOF", *primary)
             server.client()("CONFIG", "REWRITE")
         self.assertEqual(second.restart().client().info()["role"], "master")
         self.assertEqual(first.restart().client().info()["master_host"], second.host.name)
         self.assertEqual(second.restart(REDIS_MASTER_HOST="other").client().info()["master_host"], "other")
 
-    def test_sentinel_keeps_its_state_and_takes_changes(self):
+    def test_sentinel_keeps_its_state_and_takes_changes(self) -> None:
         text = "sentinel monitor m 127.0.0.1 %d %d\nsentinel down-after-milliseconds m %d\n"
         files = directory({"s.conf": text % (1, 2, 40000)})
         sentinel = serve("redis-sentinel", "/etc/redis/s.conf", mounts={"/etc/redis:ro": files})
@@ -279,7 +282,7 @@ class Restarts(Case):
         self.assertEqual([group[1] for group in client("SENTINEL", "MASTERS")], ["other"])
         self.assertEqual(client("SENTINEL", "MYID"), name)
 
-    def test_sentinel_from_the_environment(self):
+    def test_sentinel_from_the_environment(self) -> None:
         primary = serve(REDIS_PASSWORD=PASSWORD)
         env = {"REDIS_MASTER_SET": "m", "REDIS_MASTER_HOST": primary.host.name, "REDIS_MASTER_PASSWORD": "wrong"}
         sentinel = serve(REDIS_SENTINEL_PORT_NUMBER="7000", REDIS_SENTINEL_PASSWORD="old", **env)
@@ -291,7 +294,7 @@ class Restarts(Case):
                         REDIS_SENTINEL_MASTER_NAME="m", REDIS_SENTINEL_PASSWORD=PASSWORD)
         self.assertEqual(replica.client().info()["master_host"], primary.host.address)
 
-    def test_primary_knows_itself_by_another_name(self):
+    def test_primary_knows_itself_by_another_name(self) -> None:
         sentinel = serve("redis-sentinel", REDIS_MASTER_HOST="alias", REDIS_SENTINEL_ANNOUNCE_HOSTNAMES="yes")
         host = Host("container")
         names["alias"] = host.address
@@ -313,14 +316,14 @@ class RoleOfAnEmptyPrimary(Case):
     esac
     """
 
-    def check(self, replicas, full):
+    def check(self, replicas: str, full: str) -> None:
         programs = directory({"reprise-cli": self.CLIENT % (replicas, full)})
         (programs / "reprise-cli").chmod(0o755)
         server = start(mounts={"/played:ro": programs}, PATH=f"/played:{PATH}", REDIS_SENTINEL_HOST="sentinel", REDIS_REPLICA_IP="old")
         self.assertEqual(eventually("it answers", lambda: server.client().info()).get("master_host"), "full")
 
-    def test_failover_between_two_questions(self):
+    def test_failover_between_two_questions(self) -> None:
         self.check(r"touch /tmp/promoted && printf 'name\n%s:6379\n' empty old", "echo role:master")
 
-    def test_replica_with_data_answers_late(self):
+    def test_replica_with_data_answers_late(self) -> None:
         self.check(r"printf 'name\n%s:6379\n' empty full", "touch /tmp/promoted && echo 'Error: timed out'")

@@ -9,12 +9,12 @@ import threading
 
 import yaml
 from containers import NO_SYNC_DELAY, Case, Container, Host, bridge, certificates, directory, eventually
-from deployments import CHART, needs, parse, template
+from deployments import CHART, Spec, needs, parse, template
 from image import DEPLOY, run
 
 MONITORING = DEPLOY / "monitoring"
 METRICS = {"enabled": True, "serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}}
-ARCHITECTURES = [
+ARCHITECTURES: list[Spec] = [
     {},
     {"architecture": "replication"},
     {"architecture": "replication", "sentinel": {"enabled": True}, "metrics": METRICS},
@@ -22,24 +22,24 @@ ARCHITECTURES = [
 ]
 
 
-def dashboard_queries():
+def dashboard_queries() -> list[str]:
     panels = json.loads((MONITORING / "dashboard.json").read_text())["panels"]
     return [target["expr"] for panel in panels for target in panel.get("targets", [])]
 
 
-def check_rules(groups):
+def check_rules(groups: list[Spec]) -> None:
     run("promtool", "check", "rules", "--lint=none", directory({"rules": json.dumps({"groups": groups})}) / "rules")
 
 
 class Monitoring(Case):
-    def test_servers_export_every_metric(self):
+    def test_servers_export_every_metric(self) -> None:
         primary = Container(Host("primary"), ["--appendonly yes", "--min-replicas-to-ack 1"], NO_SYNC_DELAY).healthy()
         replica = Container(Host("replica"), ["--replicaof primary 6379"]).healthy()
         tls = ["--tls-port 6380", "--tls-cert-file /tls/tls.crt", "--tls-key-file /tls/tls.key", "--tls-auth-clients no"]
         node = Container(Host("node"), ["--cluster-enabled yes", *tls], mounts={"/tls:ro": certificates()}).healthy()
         eventually("a write", lambda: primary.client()("SET", "key", 1))
         primary.exec("reprise-cli", "NO-SUCH-COMMAND")
-        exported = {}
+        exported: dict[str, set[str]] = {}
         for name, labels in re.findall(r"^(redis_\w+)(\{.*\})? ", "".join(s.metrics() for s in [primary, replica, node]), re.M):
             exported.setdefault(name, {"job", "instance"}).update(re.findall(r'(\w+)="', labels))
         text = (MONITORING / "dashboard.json").read_text() + (MONITORING / "alerts.yaml").read_text()
@@ -50,24 +50,24 @@ class Monitoring(Case):
             self.assertLessEqual(set(re.findall(r"(\w+)[=!]", labels)), exported[name], name)
 
     @needs("promtool")
-    def test_alerts_fire(self):
+    def test_alerts_fire(self) -> None:
         run("promtool", "check", "rules", MONITORING / "alerts.yaml")
         run("promtool", "test", "rules", DEPLOY / "tests/alerts.yaml")
 
     @needs("promtool")
-    def test_dashboard_queries_parse(self):
+    def test_dashboard_queries_parse(self) -> None:
         rules = [{"record": "r", "expr": query.replace("$__rate_interval", "1m")} for query in dashboard_queries()]
         check_rules([{"name": "dashboard", "rules": rules}])
 
 
 class Linters(Case):
     @needs("shellcheck")
-    def test_shellcheck(self):
+    def test_shellcheck(self) -> None:
         scripts = [path for path in (DEPLOY / "image").iterdir() if path.read_text().startswith("#!/bin/sh")]
         run("shellcheck", "--external-sources", "--check-sourced", DEPLOY / "docker-entrypoint.sh", *scripts)
 
     @needs("docker-compose")
-    def test_compose_files(self):
+    def test_compose_files(self) -> None:
         for path in (DEPLOY / "compose").glob("*.yaml"):
             command = ["docker-compose", "--file", path, "config", "--format", "json"]
             services = json.loads(run(*command, env=os.environ | {"REPRISE_PASSWORD": "a"}))["services"].values()
@@ -75,7 +75,7 @@ class Linters(Case):
 
     @needs("kubernetes-validate")
     @needs("helm")
-    def test_objects_match_the_schemas_of_kubernetes(self):
+    def test_objects_match_the_schemas_of_kubernetes(self) -> None:
         for manifest in [(DEPLOY / "kubernetes.yaml").read_text(), *map(template, ARCHITECTURES)]:
             report = run("kubernetes-validate", "--strict", directory({"all.yaml": manifest}) / "all.yaml")
             # An object of an unknown kind only gets a warning.
@@ -107,24 +107,24 @@ class KubernetesApi(http.server.BaseHTTPRequestHandler):
         },
     }
 
-    def do_GET(self):
+    def do_GET(self) -> None:
         reply = self.REPLIES.get(self.path.split("?")[0])
         self.send_response(200 if reply else 404)
         self.send_header("Content-Type", "application/json")
         self.end_headers()
         self.wfile.write(json.dumps(reply).encode())
 
-    def log_message(self, *_):
+    def log_message(self, format: str, *args: object) -> None:
         pass
 
 
 @needs("helm")
 class Chart(Case):
-    def test_lint(self):
+    def test_lint(self) -> None:
         for values in ARCHITECTURES:
             run("helm", "lint", "--strict", CHART, "--values", directory({"values": json.dumps(values)}) / "values")
 
-    def test_wrong_values_are_refused(self):
+    def test_wrong_values_are_refused(self) -> None:
         for values, message in [
             ({"architecture": "ring"}, "architecture"),
             ({"master": {"persistance": {}}}, "persistance"),
@@ -134,7 +134,7 @@ class Chart(Case):
         ]:
             self.assertRaisesRegex(AssertionError, f"(?s)Error.*{message}", template, values)
 
-    def test_values_reach_the_pods(self):
+    def test_values_reach_the_pods(self) -> None:
         scheduling = {"nodeSelector": {"a": "b"}, "tolerations": [{"key": "c"}], "priorityClassName": "high"}
         replica = {"persistence": {"size": "1Gi", "storageClass": "-"}, "resources": {"limits": {"memory": "1Gi"}}}
         values = {"architecture": "replication", "replica": replica, "master": {"persistence": {"enabled": False}}}
@@ -147,8 +147,8 @@ class Chart(Case):
         self.assertEqual(pod["containers"][0]["resources"], replica["resources"])
         self.assertEqual(pod["containers"][0]["image"], "example.com/reprise:1")
 
-    def test_generated_password_is_kept(self):
-        def password(values, *options):
+    def test_generated_password_is_kept(self) -> None:
+        def password(values: Spec, *options: str) -> bytes:
             objects = parse(template(values | {"pdb": {"create": False}}, *options))
             return base64.b64decode(objects["Secret", "r-reprise"]["data"]["redis-password"])
 
@@ -164,7 +164,7 @@ class Chart(Case):
             self.assertEqual(password({"auth": {"password": "new"}}, *online), b"new")
 
     @needs("promtool")
-    def test_rules_are_limited_to_the_release(self):
+    def test_rules_are_limited_to_the_release(self) -> None:
         groups = parse(template({"metrics": METRICS}))["PrometheusRule", "r-reprise"]["spec"]["groups"]
         check_rules(groups)
         rules = yaml.safe_load((MONITORING / "alerts.yaml").read_text())["groups"][0]["rules"]
