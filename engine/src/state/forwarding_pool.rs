@@ -1,11 +1,11 @@
 //! The connections for forwarded commands. Each serves one request at a time, so none waits behind another's.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
 use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use super::calls::{Calls, Greeting, Peer};
+use super::connection_pool::{ConnectionPool, Idle};
 use crate::acl::Acl;
 use crate::client::{Session, alert};
 use crate::config::Config;
@@ -65,10 +65,7 @@ impl Lease {
 
 /// The connections that are idle.
 #[derive(Debug, Default)]
-pub(crate) struct Pool {
-    /// With since when, in monotonic microseconds; the latest last.
-    idle: BTreeMap<(Peer, Identity), Vec<(ConnId, u64)>>,
-}
+pub(crate) struct Pool(ConnectionPool<(Peer, Identity)>);
 
 impl Pool {
     /// An idle connection, or a new one.
@@ -80,10 +77,10 @@ impl Pool {
         identity: &Identity,
     ) -> Lease {
         let key = (peer, identity.clone());
-        let idle = self.idle.get_mut(&key).and_then(Vec::pop);
+        let idle = self.0.take_latest(&key);
         let (peer, identity) = key;
         let call = match idle {
-            Some((call, _)) => call,
+            Some(idle) => idle.conn,
             None => calls.open(peer.clone(), identity.greeting(config)),
         };
         Lease {
@@ -95,8 +92,8 @@ impl Pool {
 
     /// Keeps a connection whose replies have all been read.
     pub fn give_back(&mut self, lease: Lease, now: Now) {
-        let idle = self.idle.entry((lease.peer, lease.identity)).or_default();
-        idle.push((lease.call, now.mono_us));
+        let key = (lease.peer, lease.identity);
+        self.0.put(key, lease.call, (), now.mono_us + IDLE_US);
     }
 
     /// Closes those of these connections that are idle and have ended.
@@ -107,20 +104,18 @@ impl Pool {
             .filter(|call| calls.has_ended(*call))
             .collect();
         if !ended.is_empty() {
-            self.drop_where(calls, |call, _| ended.contains(&call));
+            self.drop_where(calls, |idle| ended.contains(&idle.conn));
         }
     }
 
     /// Closes the connections that have been idle for long.
     pub fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
-        self.drop_where(calls, |_, since_us| now.mono_us - since_us > IDLE_US);
+        self.drop_where(calls, |idle| idle.until_us < now.mono_us);
     }
 
-    fn drop_where(&mut self, calls: &mut Calls, is_meant: impl Fn(ConnId, u64) -> bool) {
-        self.idle.retain(|_, idle| {
-            let meant = idle.extract_if(.., |(call, since_us)| is_meant(*call, *since_us));
-            meant.for_each(|(call, _)| calls.close(call));
-            !idle.is_empty()
-        });
+    fn drop_where(&mut self, calls: &mut Calls, is_meant: impl Fn(&Idle<()>) -> bool) {
+        for idle in self.0.take_where(is_meant) {
+            calls.close(idle.conn);
+        }
     }
 }

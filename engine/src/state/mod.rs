@@ -3,6 +3,7 @@
 
 pub mod caller;
 pub mod calls;
+mod connection_pool;
 pub mod cursors;
 pub mod eviction;
 pub mod forwarding;

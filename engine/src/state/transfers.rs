@@ -19,6 +19,8 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::calls::Peer;
+use super::connection_pool::{ConnectionPool, Idle};
 use crate::face::{ConnId, Now};
 
 /// Most idle connections.
@@ -54,6 +56,13 @@ pub struct MigrateOptions {
     pub replace: bool,
     /// The AUTH command to send, if any.
     pub auth: Vec<Vec<u8>>,
+}
+
+impl MigrateOptions {
+    fn target(&self) -> Peer {
+        let (host, port) = (self.host.clone(), self.port);
+        Peer { host, port }
+    }
 }
 
 /// The result of a transfer.
@@ -107,17 +116,6 @@ struct Transfer {
     retried: bool,
 }
 
-/// An open connection that the next MIGRATE to the same target can use.
-#[derive(Debug)]
-struct Idle {
-    conn: ConnId,
-    host: String,
-    port: u16,
-    /// The database that is selected on the target, if known.
-    selected: Option<i64>,
-    until_us: u64,
-}
-
 /// What a transfer needs next from the engine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
@@ -160,8 +158,8 @@ pub struct Transfers {
     connections_in_use: BTreeMap<ConnId, u64>,
     /// What transfers need, in order.
     needs: VecDeque<Need>,
-    /// Idle connections, the oldest first.
-    idle: Vec<Idle>,
+    /// Idle connections, each with the database that is selected on its target, if known.
+    idle: ConnectionPool<Peer, Option<i64>>,
     /// Locked keys, with their databases.
     locked: BTreeSet<(Vec<u8>, usize)>,
     /// Transfers that have ended, in order. Their keys stay locked until [`Transfers::next_ended`].
@@ -230,7 +228,7 @@ impl Transfers {
     /// Whether there is nothing to do, not even for idle connections.
     #[inline]
     pub fn is_quiet(&self) -> bool {
-        self.is_empty() && self.idle.is_empty() && self.to_close.is_empty()
+        self.is_empty() && self.idle.len() == 0 && self.to_close.is_empty()
     }
 
     /// The number of open connections, used and idle.
@@ -358,7 +356,7 @@ impl Transfers {
 
     /// A connection was closed.
     pub fn closed(&mut self, conn: ConnId) {
-        self.idle.retain(|idle| idle.conn != conn);
+        drop(self.idle.take_where(|idle| idle.conn == conn));
         self.connection_failed(conn, FailedStep::Reading, true);
     }
 
@@ -451,33 +449,30 @@ impl Transfers {
         let Some(transfer) = self.under_way.get(&ticket) else {
             return;
         };
-        let (host, port) = (&transfer.options.host, transfer.options.port);
-        let kept = (self.idle.iter()).position(|i| i.port == port && i.host == *host);
-        let kept = kept
-            .filter(|_| !transfer.retried)
-            .map(|i| self.idle.remove(i));
-        let need = match kept {
+        let target = transfer.options.target();
+        let kept = (!transfer.retried).then(|| self.idle.take_oldest(&target));
+        let need = match kept.flatten() {
             Some(idle) => {
                 self.connections_in_use.insert(idle.conn, ticket);
                 Need::Commands {
                     ticket,
                     conn: idle.conn,
-                    selected: idle.selected,
+                    selected: idle.state,
                 }
             }
             None => Need::Connection {
                 ticket,
-                host: host.clone(),
-                port,
+                host: target.host,
+                port: target.port,
             },
         };
         self.needs.push_back(need);
     }
 
-    fn drop_idle(&mut self, which: impl Fn(&Idle) -> bool) {
-        for idle in self.idle.extract_if(.., |idle| which(idle)) {
-            self.to_close.push(idle.conn);
-        }
+    fn drop_idle(&mut self, which: impl Fn(&Idle<Option<i64>>) -> bool) {
+        let mut dropped = self.idle.take_where(which);
+        dropped.sort_by_key(|idle| idle.serial);
+        self.to_close.extend(dropped.iter().map(|idle| idle.conn));
     }
 
     /// If all replies were received: ends the transfer, and keeps its connection for the next one.
@@ -493,18 +488,14 @@ impl Transfers {
         if conversation.setup_commands > 0 || conversation.answered < conversation.sent.len() {
             return;
         }
-        let idle = Idle {
-            conn: conversation.conn,
-            host: options.host.clone(),
-            port: options.port,
-            selected: conversation.error.is_none().then_some(options.target_db),
-            until_us: now.mono_us.saturating_add(IDLE_US),
-        };
+        let selected = conversation.error.is_none().then_some(options.target_db);
+        let until_us = now.mono_us.saturating_add(IDLE_US);
         self.connections_in_use.remove(&conversation.conn);
-        if self.idle.len() >= IDLE_MAX {
-            self.to_close.push(self.idle.remove(0).conn);
+        (self.idle).put(options.target(), conversation.conn, selected, until_us);
+        if self.idle.len() > IDLE_MAX {
+            let oldest = self.idle.iter().map(|idle| idle.serial).min();
+            self.drop_idle(|idle| Some(idle.serial) == oldest);
         }
-        self.idle.push(idle);
         self.end(ticket, None);
     }
 
@@ -725,6 +716,24 @@ mod tests {
         transfers.end_timed_out(at(10_010), |_| false);
         assert_eq!(transfers.next_to_close(), Some(conn));
         assert_eq!(transfers.connections(), 0);
+    }
+
+    #[test]
+    fn the_oldest_idle_connection_makes_room() {
+        let mut transfers = Transfers::default();
+        let conns: Vec<_> = (0..=IDLE_MAX as u64)
+            .map(|n| begun(&mut transfers, n, &["a"], at(0)))
+            .collect();
+        for &conn in conns.iter().rev() {
+            transfers.receive(conn, b"+OK\r\n+OK\r\n", at(1));
+        }
+        assert_eq!(transfers.connections(), IDLE_MAX);
+        assert_eq!(transfers.next_to_close(), Some(conns[IDLE_MAX]));
+        assert_eq!(transfers.next_to_close(), None);
+        assert_eq!(
+            begun(&mut transfers, 99, &["b"], at(2)),
+            conns[IDLE_MAX - 1]
+        );
     }
 
     #[test]
