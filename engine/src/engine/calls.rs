@@ -2,7 +2,7 @@
 
 use super::Engine;
 use super::links::LinkKind;
-use crate::face::{Effect, Now};
+use crate::face::Now;
 use crate::state::calls::Want;
 use crate::{forward, key_import, moves};
 
@@ -22,13 +22,7 @@ impl Engine {
         while let Some(want) = self.parts.calls.next_want() {
             match want {
                 Want::Connect(conn, peer) => {
-                    self.links.add(conn, LinkKind::Call);
-                    self.parts.pending.outbox.push_back(Effect::Connect {
-                        conn,
-                        host: peer.host,
-                        port: peer.port,
-                        tls: self.parts.config.tls_cluster,
-                    });
+                    self.connect(conn, peer.host, peer.port, LinkKind::Call)
                 }
                 Want::Send(conn, bytes) => self.links.send(conn, bytes),
                 Want::Close(conn) if self.is_link(conn) => self.close(conn),

@@ -15,7 +15,14 @@ const HALF_CLOSED_MS: u64 = 5000;
 impl Engine {
     /// Opens a connection.
     pub(super) fn open_link(&mut self, host: String, port: u16, kind: LinkKind) -> ConnId {
-        let conn = self.links.name(kind);
+        let conn = self.links.next_id();
+        self.connect(conn, host, port, kind);
+        conn
+    }
+
+    /// Opens a connection whose ID its user has chosen.
+    pub(super) fn connect(&mut self, conn: ConnId, host: String, port: u16, kind: LinkKind) {
+        self.links.add(conn, kind);
         let config = &self.parts.config;
         let tls = match kind {
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Sentinel => {
@@ -30,7 +37,6 @@ impl Engine {
             port,
             tls,
         });
-        conn
     }
 
     /// Closes a connection of any kind, at once.

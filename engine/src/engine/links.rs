@@ -42,12 +42,10 @@ pub(crate) struct Links {
 }
 
 impl Links {
-    /// Registers a connection that we are about to open, and returns its ID.
-    pub fn name(&mut self, kind: LinkKind) -> ConnId {
+    /// The ID for a connection that we are about to open.
+    pub fn next_id(&mut self) -> ConnId {
         self.opened += 1;
-        let conn = ConnId::outgoing(self.opened);
-        self.add(conn, kind);
-        conn
+        ConnId::outgoing(self.opened)
     }
 
     /// Registers a connection with a given ID.

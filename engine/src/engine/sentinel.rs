@@ -91,14 +91,7 @@ impl Engine {
             any = true;
             match action {
                 Action::Connect { conn, host, port } => {
-                    self.links.add(conn, LinkKind::Sentinel);
-                    let tls = self.parts.config.tls_replication;
-                    self.parts.pending.outbox.push_back(Effect::Connect {
-                        conn,
-                        host,
-                        port,
-                        tls,
-                    });
+                    self.connect(conn, host, port, LinkKind::Sentinel)
                 }
                 Action::Close { conn } => self.close(conn),
                 Action::Send { conn, bytes } => self.links.send(conn, bytes),
