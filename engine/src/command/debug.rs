@@ -25,7 +25,7 @@ use crate::resp::Output;
 use crate::snapshot::digest;
 use crate::snapshot::digest::Digest;
 use crate::state::requests::{DeferredRequest, ReloadSource};
-use crate::store::{Deadline, EntryRef, Object, Value, ValueRef};
+use crate::store::{Deadline, EntryRef, Object, Signal, Value, ValueRef};
 
 /// The largest QUICKLIST-PACKED-THRESHOLD.
 const MAX_PACKED_THRESHOLD: u64 = (1 << 32) - (1 << 20);
@@ -298,11 +298,9 @@ fn populate(s: &mut Server<'_>, keys: &[u8], rest: &[&[u8]]) -> Outcome {
         if size > 0 {
             value.resize(size, 0);
         }
-        parts
-            .keyspace
-            .store
-            .set(db, key, Value::Bytes(&value), Deadline::Clear, access);
-        parts.keyspace.watches.touch(db, &name);
+        parts.keyspace.write(Signal::All, |store| {
+            store.set(db, key, Value::Bytes(&value), Deadline::Clear, access)
+        });
         if let Some(log) = &mut parts.keyspace.effects.log {
             log.add(db, Cause::Request, &[b"SET", &name, &value], None);
         }

@@ -18,7 +18,7 @@ use crate::replication::{
     mark_text, meant_node,
 };
 use crate::resp::is_host;
-use crate::store::ItemMeta;
+use crate::store::{ItemMeta, Signal};
 use crate::value::number::parse_i64;
 
 /// `REPLICAOF host port | NO ONE`. <https://redis.io/commands/replicaof/>
@@ -162,7 +162,9 @@ pub(crate) fn replconf(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     if let Some((key, item)) = ItemMeta::of_command(args).filter(|_| s.session.is(alert::TRUSTED)) {
-        (parts.keyspace.store).set_item_by_name(s.session.db, key, item);
+        parts.keyspace.write(Signal::None, |store| {
+            store.set_item_by_name(s.session.db, key, item);
+        });
         parts.keyspace.effects.log_only(s.session.db, args);
         parts.keyspace.changes += 1;
         return Ok(());

@@ -19,6 +19,7 @@ use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::forward;
 use crate::moves::Context;
 use crate::random::Random;
+use crate::store::Signal;
 use crate::{moves, scripting};
 
 /// Connection numbers of the cluster begin here; replication uses those below.
@@ -243,10 +244,9 @@ impl Engine {
             Decision::FlushAll => {
                 // First, so that no file has the group's stamp without its data.
                 (parts.replication).reset_group(now, &mut parts.keyspace.journal);
-                for db in 0..parts.keyspace.store.databases().len() {
-                    parts.keyspace.store.flush(db);
-                }
-                parts.keyspace.watches.touch_all();
+                parts.keyspace.write(Signal::All, |store| {
+                    (0..store.databases().len()).for_each(|db| store.flush(db));
+                });
                 // This node was a replica, which journals nothing of its own, until now.
                 parts.keyspace.effects.wanted = true;
                 let journal = &mut parts.keyspace.journal;

@@ -5,7 +5,7 @@ use super::Engine;
 use crate::config::ReplDisklessLoad;
 use crate::face::{LogLevel, Now};
 use crate::scripting::libraries;
-use crate::store::Store;
+use crate::store::{Signal, Store};
 
 /// Items that are freed in one turn.
 const FREED_IN_STEP: usize = 1024;
@@ -27,12 +27,12 @@ impl Engine {
             LogLevel::Notice,
             "MASTER <-> REPLICA sync: Flushing old data",
         );
-        let store = &mut parts.keyspace.store;
-        store.replace(Store::new(store.databases().len(), *store.hasher()));
+        parts.keyspace.write(Signal::All, |store| {
+            store.replace(Store::new(store.databases().len(), *store.hasher()));
+        });
         parts.keyspace.effects.data_replaced();
         parts.own_keys.clear();
         libraries::refresh(parts);
-        parts.keyspace.watches.touch_all();
         (parts.replication).data_dropped(now, &mut parts.keyspace.journal);
         // If the transfer fails, what is written from then on must not follow the old data in the files.
         parts.persistence.abort_save();

@@ -17,6 +17,7 @@ use crate::face::Now;
 use crate::persistence::LoadItem;
 use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
+use crate::store::Signal;
 use smallvec::SmallVec;
 
 /// Items of a file that are applied in one step.
@@ -149,9 +150,9 @@ impl Engine {
         }
         let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
         let before = self.applier.expired.len();
-        let outcome = self
-            .applier
-            .insert_plain_keys(&mut parts.keyspace.store, &keys, &rules);
+        let outcome = parts.keyspace.write(Signal::None, |store| {
+            self.applier.insert_plain_keys(store, &keys, &rules)
+        });
         drop(keys);
         self.handle_outcome(outcome, before);
         count
@@ -173,7 +174,9 @@ impl Engine {
         let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
         let before = self.applier.expired.len();
         let is_fatal = matches!(event, Event::SelectDb(_));
-        let mut outcome = self.applier.apply(&mut parts.keyspace.store, event, &rules);
+        let mut outcome = parts.keyspace.write(Signal::None, |store| {
+            self.applier.apply(store, event, &rules)
+        });
         if is_fatal {
             outcome = outcome.map_err(|why| format!("FATAL: {why}. Exiting"));
         }

@@ -17,7 +17,7 @@ use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
 use crate::scripting::libraries;
 use crate::state::requests::ReloadSource;
-use crate::store::Store;
+use crate::store::{Signal, Store};
 
 /// A reload in progress.
 pub(crate) struct Reload {
@@ -142,10 +142,10 @@ impl Engine {
             ReloadSource::AppendOnly => (Source::AppendOnly, true),
             ReloadSource::Snapshot { flush, .. } => (Source::Snapshot, flush),
         };
-        let store = &mut self.parts.keyspace.store;
         if flush {
-            let empty = Store::new(store.databases().len(), *store.hasher());
-            reload.old = Some(mem::replace(store, empty));
+            reload.old = Some(self.parts.keyspace.write(Signal::None, |store| {
+                store.exchange(Store::new(store.databases().len(), *store.hasher()))
+            }));
         }
         self.parts.persistence.begin_load(now, from);
     }
@@ -154,12 +154,14 @@ impl Engine {
     pub(super) fn reloaded(&mut self) {
         let parts = &mut self.parts;
         if let Some(old) = self.reload.as_mut().and_then(|reload| reload.old.take()) {
-            // Put the old store back and replace it: `replace` frees the old data in steps.
-            let new = mem::replace(&mut parts.keyspace.store, old);
-            parts.keyspace.store.replace(new);
+            parts.keyspace.write(Signal::None, |store| {
+                // Put the old store back and replace it: `replace` frees the old data in steps.
+                let new = store.exchange(old);
+                store.replace(new);
+            });
         }
         libraries::refresh(parts);
-        parts.keyspace.watches.touch_all();
+        parts.keyspace.write(Signal::All, Store::announce_all);
         self.end_reload(None);
     }
 
@@ -173,8 +175,10 @@ impl Engine {
             ReloadSource::Snapshot { .. } => "ERR Error trying to load the RDB dump",
         };
         if let Some(old) = reload.old.take() {
-            let partial = mem::replace(&mut self.parts.keyspace.store, old);
-            self.parts.keyspace.store.discard_all(partial);
+            self.parts.keyspace.write(Signal::None, |store| {
+                let partial = store.exchange(old);
+                store.discard_all(partial);
+            });
         }
         libraries::refresh(&mut self.parts);
         self.end_reload(Some(why));

@@ -31,6 +31,7 @@ pub(crate) fn begin(parts: &mut Parts, session: &mut Session, number: usize, arg
         (waiting.request, waiting.args) = keep(args);
     }
     parts.keyspace.watches.waits.add(session.conn, &waiting);
+    parts.keyspace.update_listeners();
     session.blocked = Some(Box::new(Blocked::Keys(waiting)));
 }
 

@@ -477,7 +477,7 @@ fn with_effects(
     }
 }
 
-/// Replies with a handler's error, and journals what it did. Its reply begins at `start`, and it began in the database `db`.
+/// Replies with a handler's error, and passes on what it did. Its reply begins at `start`, and it began in the database `db`.
 #[inline(always)]
 fn after_handler(
     parts: &mut Parts,
@@ -495,6 +495,7 @@ fn after_handler(
         parts.stats.error(&error.0);
         session.out.error(&error.0);
     }
+    parts.keyspace.deliver_notices();
     (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = parts.keyspace.journal.end();

@@ -7,7 +7,7 @@ use crate::changes::Cause;
 use crate::config::NotifyEvents;
 use crate::data::keyspace::Keyspace;
 use crate::face::Now;
-use crate::store::Place;
+use crate::store::{Place, Signal};
 use crate::value::hash::Hash;
 
 /// Deletes up to `most` expired fields of a hash, and journals this; returns how many were deleted.
@@ -21,12 +21,16 @@ pub(crate) fn expire_fields(
 ) -> usize {
     let key = parts.keyspace.store.hasher().key(name);
     let mut due = Vec::new();
-    let left = parts.keyspace.store.modify(db, key, place, |object| {
-        let hash = <Hash as crate::store::Collection>::of_mut(object)?;
-        due = hash.take_due(now.unix_ms(), most);
-        Some(hash.len())
+    let is_deleted = parts.keyspace.write(Signal::ByServer, |store| {
+        let is_empty = store.modify_collection(db, key, place, |hash: &mut Hash| {
+            due = hash.take_due(now.unix_ms(), most);
+            hash.is_empty()
+        });
+        if is_empty {
+            store.delete(db, key, place);
+        }
+        is_empty
     });
-    parts.keyspace.watches.touch_by_server(db, key.bytes);
     parts.keyspace.changes += due.len() as u64;
     parts.notify(NotifyEvents::HASH, db, "hexpired", key.bytes);
     parts.stats.expired_fields += due.len() as u64;
@@ -37,8 +41,7 @@ pub(crate) fn expire_fields(
         } = &mut parts.keyspace;
         effects.by_server(journal, Cause::Expiry, db, &[b"HDEL", key.bytes, field]);
     }
-    if left.flatten() == Some(0) {
-        parts.keyspace.store.delete(db, key, place);
+    if is_deleted {
         parts.notify(NotifyEvents::GENERIC, db, "del", key.bytes);
     }
     due.len()

@@ -11,6 +11,7 @@ impl Parts {
     pub fn quick_invariants(&self) {
         let (sessions, keyspace) = (&self.sessions, &self.keyspace);
         sessions.clients.invariants();
+        keyspace.check_notices();
         keyspace.watches.waits.invariants();
         // A transaction whose client has left keeps the session, and all that it holds.
         let gone = (self.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());

@@ -10,6 +10,7 @@ use crate::changes::Cause;
 use crate::client::{Session, alert};
 use crate::config::NotifyEvents;
 use crate::face::{LogLevel, Now};
+use crate::store::Signal;
 
 /// After a write on a replica: records which of the command's keys have a deadline.
 #[cold]
@@ -64,8 +65,7 @@ pub(crate) fn expire(parts: &mut Parts, now: Now, most: usize) -> bool {
         let later = deadline.filter(|at| *at >= now.unix_ms());
         parts.own_keys.set(db, &name, later);
         if let Some(place) = place.filter(|_| deadline.is_some() && later.is_none()) {
-            parts.keyspace.store.delete(db, key, place);
-            parts.keyspace.watches.touch(db, &name);
+            (parts.keyspace).write(Signal::All, |store| store.delete(db, key, place));
             parts.notify(NotifyEvents::EXPIRED, db, "expired", &name);
             parts.stats.expired += 1;
             if let Some(log) = &mut parts.keyspace.effects.log {

@@ -80,6 +80,7 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             }
             let tracking = &mut s.parts.keyspace.watches.tracking;
             tracking.add_client(s.session.id, prefixes);
+            s.parts.keyspace.update_listeners();
             s.session.tracking = Some(Box::new(mode));
         }
         b"off" => forget(s.parts, s.session),

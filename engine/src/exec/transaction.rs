@@ -332,7 +332,7 @@ pub(crate) fn watch(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         let watched = Watched {
             db,
             key: key.to_vec(),
-            version: s.parts.keyspace.watches.watch(db, key),
+            version: s.parts.keyspace.watch(db, key),
             was_expired: found == KeyState::Overdue,
             was_absent: found == KeyState::Absent,
         };

@@ -96,7 +96,7 @@ fn get(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(), 
             won: true,
             ..item::meta(d, place)
         };
-        d.keyspace.store.set_item(d.db, key, place, won);
+        d.quietly(|d| d.keyspace.store.set_item(d.db, key, place, won));
     }
     d.out.raw(b"\r\n");
     if with_value {

@@ -33,6 +33,7 @@ use crate::exec::table::Command;
 use crate::face::Now;
 use crate::resp::write_command;
 use crate::snapshot::dump;
+use crate::store::Signal;
 use crate::value::number::{ItoaBuffer, parse_i64};
 
 /// The timeout in milliseconds, if the command gives 0 or less.
@@ -341,8 +342,7 @@ pub(crate) fn delete_moved(parts: &mut Parts, db: usize, keys: &[Vec<u8>]) {
     for name in keys {
         let key = parts.keyspace.store.hasher().key(name);
         if let Some(place) = parts.keyspace.store.find(db, key) {
-            parts.keyspace.store.delete(db, key, place);
-            parts.keyspace.watches.touch(db, name);
+            (parts.keyspace).write(Signal::All, |store| store.delete(db, key, place));
             parts.notify(NotifyEvents::GENERIC, db, "del", name);
         }
     }

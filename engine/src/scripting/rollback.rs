@@ -102,6 +102,7 @@ impl Rollback {
             log: parts.keyspace.effects.log.take(),
             changes: parts.keyspace.changes,
         });
+        parts.keyspace.deliver_notices();
     }
 
     /// Restores the real state.
@@ -116,7 +117,10 @@ impl Rollback {
             self.bytes += name.len() + own.as_ref().map_or(0, bytes);
             self.own.insert((db, name), own);
         }
+        // Clients have seen nothing of the session's versions, and hear nothing of their removal.
+        parts.keyspace.deliver_notices();
         parts.keyspace.watches = aside.watches;
+        parts.keyspace.update_listeners();
         parts.keyspace.events = aside.events;
         parts.sessions.monitors = aside.monitors;
         parts.own_keys = aside.own_keys;

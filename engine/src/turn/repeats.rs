@@ -93,6 +93,7 @@ fn execute_all<const SIGNS: bool>(
         if outcome.is_err() {
             break (bytes, hash, reply_from, outcome, None);
         }
+        data.keyspace.deliver_notices();
         let is_over = leaves_nothing(&data, bytes.len(), reply_from)
             && !(is_new_author && data.keyspace.effects.may_need_signature());
         let Some(next) = rest.next().filter(|next| next.repeats && is_over) else {

@@ -1,11 +1,12 @@
-//! WATCH: each watched key has a version that increases with every change, and EXEC compares it. Blocked clients
-//! ([`Waits`]) and client-side caches ([`Tracking`]) are informed of changes from here, too.
+//! WATCH: each watched key has a version that increases with every change, and EXEC compares it. Changes come as the
+//! store's notices, which are passed on from here to blocked clients ([`Waits`]) and client-side caches ([`Tracking`]).
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use super::tracking::Tracking;
 use super::waits::Waits;
+use crate::store::{Notice, Signal, Store};
 
 /// A key that one session watches.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,6 +62,14 @@ impl Watched {
 struct Version {
     version: u64,
     watchers: usize,
+    /// The key's [`expiry`] as of the last notice: when its database is replaced, it is too late to look.
+    expiry: Option<u64>,
+}
+
+/// When a key expires, in Unix milliseconds; `u64::MAX` for never. `None` if it does not exist.
+fn expiry(store: &Store, db: usize, key: &[u8]) -> Option<u64> {
+    let (_, entry) = store.find_entry(db, store.hasher().key(key))?;
+    Some(entry.deadline().unwrap_or(u64::MAX))
 }
 
 /// All keys whose changes matter to some session.
@@ -82,6 +91,15 @@ impl Watches {
         entry.version
     }
 
+    /// Like [`Watches::watch`], for a key of this store.
+    pub(crate) fn watch_in(&mut self, store: &Store, db: usize, key: &[u8]) -> u64 {
+        let version = self.watch(db, key);
+        if let Some(entry) = self.keys.get_mut(&(db, key.to_vec())) {
+            entry.expiry = expiry(store, db, key);
+        }
+        version
+    }
+
     /// Stops watching a key; true if it is unchanged.
     pub fn unwatch(&mut self, watched: &Watched) -> bool {
         let key = (watched.db, watched.key.clone());
@@ -101,44 +119,97 @@ impl Watches {
         self.keys.get(&(db, key.to_vec())).map_or(0, |v| v.version)
     }
 
-    /// A key changed.
-    #[inline]
-    pub fn touch(&mut self, db: usize, key: &[u8]) {
-        self.touch_watchers(db, key);
-        self.waits.touch(db, key);
+    /// Whether any client watches, caches or waits for keys.
+    pub(crate) fn need_notices(&self) -> bool {
+        !self.keys.is_empty() || !self.waits.is_empty() || self.tracking.is_on()
     }
 
-    /// A key changed in a way that cannot unblock a client.
-    #[inline]
-    pub fn touch_watchers(&mut self, db: usize, key: &[u8]) {
-        self.touch_in_database(db, key);
-        self.tracking.touch(key);
-    }
-
-    #[doc(hidden)]
-    #[deprecated = "use `touch_by_server`"]
-    pub fn touch_by_nobody(&mut self, db: usize, key: &[u8]) {
-        self.touch_by_server(db, key);
-    }
-
-    /// A key was deleted by the server itself: it expired or was evicted.
-    #[inline]
-    pub fn touch_by_server(&mut self, db: usize, key: &[u8]) {
-        self.touch_in_database(db, key);
-        self.waits.touch(db, key);
-        self.tracking.touch_by_server(key);
-    }
-
-    /// A key changed together with its whole database; blocked clients and caches are informed separately.
-    #[inline]
-    pub fn touch_in_database(&mut self, db: usize, key: &[u8]) {
-        if !self.keys.is_empty() {
-            self.touch_slow(db, key);
+    /// Reads the store's queued notices. Keys with an expiry before `due_before` count as expired.
+    pub(crate) fn read_notices(&mut self, store: &Store, due_before: u64) {
+        let mut is_flushed = false;
+        for (notice, signal) in store.notices() {
+            match notice {
+                Notice::KeyWritten { db, key } | Notice::KeyRemoved { db, key } => {
+                    self.key_changed(db, key, signal, || expiry(store, db, key));
+                }
+                Notice::DatabaseReplaced { db } => {
+                    self.database_replaced(store, db, due_before);
+                    is_flushed = true;
+                }
+                Notice::AllReplaced => {
+                    for ((db, key), entry) in &mut self.keys {
+                        entry.expiry = expiry(store, *db, key);
+                    }
+                    if signal != Signal::None {
+                        self.touch_all();
+                    }
+                }
+            }
+        }
+        // One message for all databases of a command. (Redis sends none at SWAPDB, and leaves stale caches.)
+        if is_flushed {
+            self.tracking.touch_all();
         }
     }
 
-    #[cold]
-    fn touch_slow(&mut self, db: usize, key: &[u8]) {
+    fn key_changed(
+        &mut self,
+        db: usize,
+        key: &[u8],
+        signal: Signal,
+        expiry: impl FnOnce() -> Option<u64>,
+    ) {
+        if !self.keys.is_empty()
+            && let Some(entry) = self.keys.get_mut(&(db, key.to_vec()))
+        {
+            entry.version += u64::from(!matches!(signal, Signal::Blocked | Signal::None));
+            entry.expiry = expiry();
+        }
+        if !matches!(signal, Signal::Watchers | Signal::None) {
+            self.waits.touch(db, key);
+        }
+        match signal {
+            Signal::All | Signal::Watchers => self.tracking.touch(key),
+            Signal::ByServer => self.tracking.touch_by_server(key),
+            Signal::Blocked | Signal::None => {}
+        }
+    }
+
+    fn database_replaced(&mut self, store: &Store, db: usize, due_before: u64) {
+        self.waits.touch_database(Some(db));
+        for ((_, key), entry) in self.keys.range_mut((db, Vec::new())..(db + 1, Vec::new())) {
+            let (old, new) = (entry.expiry, expiry(store, db, key));
+            // An absent or expired key is unchanged if there is an expired one in its place.
+            let is_same = match new {
+                Some(new) => new < due_before && old.is_none_or(|old| old < due_before),
+                None => old.is_none(),
+            };
+            entry.version += u64::from(!is_same);
+            entry.expiry = new;
+        }
+    }
+
+    /// A key changed.
+    #[deprecated = "the store gives notice of its changes"]
+    pub fn touch(&mut self, db: usize, key: &[u8]) {
+        self.key_changed(db, key, Signal::All, || None);
+    }
+
+    /// A key changed in a way that cannot unblock a client.
+    #[deprecated = "the store gives notice of its changes"]
+    pub fn touch_watchers(&mut self, db: usize, key: &[u8]) {
+        self.key_changed(db, key, Signal::Watchers, || None);
+    }
+
+    /// A key was deleted by the server itself: it expired or was evicted.
+    #[deprecated = "the store gives notice of its changes"]
+    pub fn touch_by_nobody(&mut self, db: usize, key: &[u8]) {
+        self.key_changed(db, key, Signal::ByServer, || None);
+    }
+
+    /// A key changed together with its whole database; blocked clients and caches are not informed.
+    #[deprecated = "the store gives notice of its changes"]
+    pub fn touch_in_database(&mut self, db: usize, key: &[u8]) {
         if let Some(entry) = self.keys.get_mut(&(db, key.to_vec())) {
             entry.version += 1;
         }
@@ -151,7 +222,7 @@ impl Watches {
         self.tracking.touch_all();
     }
 
-    /// The watched keys of a database, needed before it is flushed or swapped.
+    /// The watched keys of a database.
     pub fn in_database(&self, db: usize) -> Vec<Vec<u8>> {
         self.keys
             .range((db, Vec::new())..(db + 1, Vec::new()))

@@ -9,7 +9,7 @@ use super::context::{Data, Text};
 use super::error::{CommandError, Outcome};
 use super::long;
 use super::pace::{BYTES_PER_UNIT, Pace, TO_FRESH_MEMORY};
-use super::string::{edit_without_notifying, integer};
+use super::string::{edit, integer};
 use crate::config::NotifyEvents;
 use crate::store::{Deadline, INLINE_MAX, Key, Object, Place, Value, ValueRef};
 use crate::value::bitmap::{self, Field, Operation, Overflow};
@@ -68,13 +68,12 @@ pub fn setbit(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if !long::own_string(d, key, found) {
             return Ok(());
         }
-        edit_without_notifying(d, key, found, byte + 1, byte..byte + 1, |bytes| {
+        edit(d, key, found, byte + 1, byte..byte + 1, |bytes| {
             bitmap::set_bit(bytes, offset, on);
         });
-        d.changed(key.bytes);
         d.notify(NotifyEvents::STRING, "setbit", key.bytes);
     } else if found.is_some_and(|place| !is_raw(d, place)) {
-        edit_without_notifying(d, key, found, 0, 0..0, |_| {});
+        d.quietly(|d| edit(d, key, found, 0, 0..0, |_| {}));
     }
     d.out.int(i64::from(old));
     Ok(())
@@ -298,7 +297,6 @@ pub fn bitop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.key(args[2]);
     if len > 0 {
         put_raw(d, key, result);
-        d.changed(key.bytes);
         d.notify(NotifyEvents::STRING, "set", key.bytes);
     } else {
         d.clear_destination(key);
@@ -330,17 +328,11 @@ async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pa
 fn put_raw(d: &mut Data<'_>, key: Key<'_>, bytes: Vec<u8>) {
     d.notify_if_new(d.db, key);
     let access = d.access();
-    let place = if bytes.len() <= INLINE_MAX {
-        let value = Value::Bytes(&bytes);
-        d.keyspace
-            .store
-            .set(d.db, key, value, Deadline::Clear, access)
-    } else {
-        let value = Value::Object(Object::Str(bytes.into()));
-        d.keyspace
-            .store
-            .set(d.db, key, value, Deadline::Clear, access)
+    let value = match bytes.len() <= INLINE_MAX {
+        true => Value::Bytes(&bytes),
+        false => Value::Object(Object::Str(bytes.into())),
     };
+    let place = d.set((key, None), value, Deadline::Clear, access);
     d.keyspace.store.set_raw(d.db, place);
 }
 
@@ -494,18 +486,17 @@ fn execute_subcommands(d: &mut Data<'_>, args: &[&[u8]], read_only: bool) -> Out
     let needed = (last / 8) as usize + 1;
     let (grown, fields) = (needed > len, (first / 8) as usize..needed);
     let (mut replies, mut changes) = (Vec::with_capacity(steps.len()), 0);
-    edit_without_notifying(d, key, found, needed, fields, |bytes| {
-        for step in &steps {
-            let (reply, changed) = step.write(bytes);
-            let stored = reply.is_some() && !matches!(step.action, Action::Get);
-            changes += u64::from(changed || (grown && stored));
-            replies.push(reply);
-        }
+    d.counted(|d| {
+        edit(d, key, found, needed, fields, |bytes| {
+            for step in &steps {
+                let (reply, changed) = step.write(bytes);
+                let stored = reply.is_some() && !matches!(step.action, Action::Get);
+                changes += usize::from(changed || (grown && stored));
+                replies.push(reply);
+            }
+        });
+        ((), changes.max(grown.into()))
     });
-    if changes > 0 || grown {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += changes.saturating_sub(1);
-    }
     if changes > 0 {
         d.notify(NotifyEvents::STRING, "setbit", key.bytes);
     }

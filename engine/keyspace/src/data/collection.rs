@@ -1,6 +1,7 @@
 //! Access to the collection at a key, for all collection types: look it up, change it, delete it when it is empty.
 
 use super::context::Data;
+use super::effects::Effects;
 use super::error::CommandError;
 use super::keyspace::Keyspace;
 use crate::random::Random;
@@ -81,7 +82,35 @@ pub(crate) fn edit<C: Collection, R>(
         put(d, key, collection);
         return result;
     };
+    d.keyspace.effects.dirty += 1;
     d.keyspace.store.modify_collection(d.db, key, place, change)
+}
+
+/// Like [`edit`], where `change` returns its number of changes: see [`Data::counted`].
+#[inline]
+pub(crate) fn edit_counted<C: Collection>(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    found: Option<Place>,
+    change: impl FnOnce(&mut C) -> usize,
+) -> usize {
+    d.counted(|d| {
+        let changes = edit(d, key, found, change);
+        (changes, changes)
+    })
+}
+
+/// Like [`edit`], for an existing key, where `change` also writes the reply or the effects.
+#[inline]
+pub(crate) fn edit_and_reply<C: Collection, R>(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    place: Place,
+    change: impl FnOnce(&mut C, &mut Output, &mut Effects) -> R,
+) -> R {
+    let Keyspace { store, effects, .. } = &mut *d.keyspace;
+    effects.dirty += 1;
+    store.modify_collection(d.db, key, place, |value| change(value, d.out, effects))
 }
 
 /// Overwrites a key with a collection. If the collection is empty, nothing is done.
@@ -92,9 +121,7 @@ pub(crate) fn put<C: Collection>(d: &mut Data<'_>, key: Key<'_>, collection: C) 
     d.notify_if_new(d.db, key);
     let access = d.access();
     let value = Value::Object(collection.into_object());
-    d.keyspace
-        .store
-        .set(d.db, key, value, Deadline::Clear, access);
+    d.set((key, None), value, Deadline::Clear, access);
 }
 
 /// Deletes a key if its collection is empty, with the keyspace event `del`.

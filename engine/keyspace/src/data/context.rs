@@ -273,40 +273,6 @@ impl Data<'_> {
             .remove(counted, db, key, place, DeletionCause::Expired);
     }
 
-    /// Deletes a key on behalf of the command.
-    pub fn delete(&mut self, key: Key<'_>, place: Place) {
-        self.changed(key.bytes);
-        self.delete_emptied(key, place);
-    }
-
-    /// Deletes a key whose value has become empty, after [`Data::changed`] was called.
-    pub fn delete_emptied(&mut self, key: Key<'_>, place: Place) {
-        self.keyspace.store.delete(self.db, key, place);
-        self.notify(NotifyEvents::GENERIC, "del", key.bytes);
-    }
-
-    /// Marks a key as changed, created or deleted: the command is journalled, watchers and blocked clients are
-    /// notified.
-    #[inline]
-    pub fn changed(&mut self, key: &[u8]) {
-        self.changed_in(self.db, key);
-    }
-
-    /// Like [`Data::changed`], in another database.
-    #[inline]
-    pub fn changed_in(&mut self, db: usize, key: &[u8]) {
-        self.keyspace.effects.dirty += 1;
-        self.keyspace.watches.touch(db, key);
-    }
-
-    /// Deletes the destination of a command whose result is empty, even if the key has expired: as a deletion by the
-    /// command, not as an expiry.
-    pub fn clear_destination(&mut self, key: Key<'_>) {
-        if let Some(place) = self.keyspace.store.find(self.db, key) {
-            self.delete(key, place);
-        }
-    }
-
     /// Publishes a keyspace event for a key of the selected database.
     #[inline]
     pub fn notify(&mut self, class: NotifyEvents, name: &'static str, key: &[u8]) {

@@ -47,14 +47,12 @@ fn store(
         d.notify_if_new(d.db, key);
     }
     let access = d.access_at(found);
-    let store = &mut d.keyspace.store;
-    match (found, deadline) {
-        (Some(place), _) => store.set_at(d.db, key, place, value, deadline, access),
+    let deadline = match (found, deadline) {
         // (On a replica, an expired key may be hidden here.)
-        (None, Deadline::Keep) => store.set(d.db, key, value, Deadline::Clear, access),
-        (None, _) => store.set(d.db, key, value, deadline, access),
+        (None, Deadline::Keep) => Deadline::Clear,
+        _ => deadline,
     };
-    d.changed(key.bytes);
+    d.set((key, found), value, deadline, access);
     d.notify(NotifyEvents::STRING, event, key.bytes);
 }
 

@@ -92,6 +92,7 @@ pub(crate) fn in_place<C: Collection, R>(
         random,
         pace: Pace::endless(),
     };
+    writing.effects.dirty += 1;
     store.modify_collection(d.db, key, place, |collection| {
         at_once(change(collection, &mut writing))
     })
@@ -162,6 +163,7 @@ fn commit_any(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Box<dyn Any>> {
         let key = store.hasher().key(key);
         let place = store.find(d.db, key).expect("its view shows it");
         store.replace_object(d.db, key, place, new);
+        d.keyspace.effects.dirty += 1;
     }
     d.out.append(draft.out);
     d.keyspace.effects.adopt(draft.effects);

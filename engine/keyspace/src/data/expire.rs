@@ -92,15 +92,12 @@ fn set_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str)
     }
     // On a replica, and while a file is loaded, only the primary's DEL deletes expired keys.
     if at <= d.now.unix_ms() as i64 && d.obeys_past_deadlines() {
-        d.keyspace.store.delete(d.db, key, place);
+        d.delete(key, place);
         let verb = deletion(d.config.lazyfree_lazy_expire);
         d.keyspace.effects.instead(d.db, &[verb, args[1]]);
-        d.notify(NotifyEvents::GENERIC, "del", args[1]);
     } else {
         let ms = at.max(0);
-        d.keyspace
-            .store
-            .set_deadline(d.db, key, place, Some(ms as u64));
+        d.set_deadline(key, place, Some(ms as u64));
         d.notify(NotifyEvents::GENERIC, "expire", args[1]);
         if unit != PXAT {
             let digits = ItoaBuffer::new(ms);
@@ -110,7 +107,6 @@ fn set_deadline(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str)
             d.keyspace.effects.instead(d.db, &words);
         }
     }
-    d.changed(args[1]);
     d.out.int(1);
     Ok(())
 }
@@ -187,8 +183,7 @@ pub fn persist(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .lookup_write(key)
         .filter(|&place| d.keyspace.store.entry(d.db, place).deadline().is_some());
     if let Some(place) = expiring {
-        d.keyspace.store.set_deadline(d.db, key, place, None);
-        d.changed(args[1]);
+        d.set_deadline(key, place, None);
         d.notify(NotifyEvents::GENERIC, "persist", args[1]);
     }
     d.out.int(i64::from(expiring.is_some()));

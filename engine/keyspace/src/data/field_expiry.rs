@@ -16,7 +16,7 @@ use super::limits::hash_limits;
 use super::string_options::{EX, EXAT, PX, PXAT, TimeUnit};
 use crate::changes::Cause;
 use crate::config::NotifyEvents;
-use crate::store::{Key, Place};
+use crate::store::{Key, Place, Signal};
 use crate::value::hash::Hash;
 use crate::value::number::ItoaBuffer;
 
@@ -51,18 +51,8 @@ struct Changes<'a> {
 }
 
 impl<'a> Changes<'a> {
-    fn is_empty(&self) -> bool {
-        self.timed.is_empty() && self.kept.is_empty() && self.deleted.is_empty()
-    }
-
     /// Journals the changes, and publishes their keyspace events; `at` is the new time.
     fn publish(&self, d: &mut Data<'_>, key: Key<'_>, place: Place, at: u64) {
-        if self.is_empty() {
-            return;
-        }
-        d.changed(key.bytes);
-        let count = self.timed.len() + self.kept.len() + self.deleted.len();
-        d.keyspace.effects.dirty += count as u64 - 1;
         journal_expiry(d, key, at, self.condition, &self.timed);
         if !self.kept.is_empty() {
             journal_fields(d, &[b"HPERSIST", key.bytes], &self.kept);
@@ -145,7 +135,9 @@ fn expire(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str) -> Ou
         condition: o.condition_word,
         ..Changes::default()
     };
-    let answers = edit(d, key, place, |hash, hash_key| -> Vec<i64> {
+    let hash_key = d.keyspace.store.hasher().keys();
+    let mut answers = Vec::new();
+    collection::edit_counted(d, key, found, |hash: &mut Hash| {
         hash.expect_times(hash_key);
         let mut one = |field: &&'_ [u8]| {
             if hash.at(before).get(field).is_none() {
@@ -161,7 +153,9 @@ fn expire(d: &mut Data<'_>, args: &[&[u8]], unit: TimeUnit, command: &str) -> Ou
             hash.set_time(field, Some(at), hash_key);
             reply_code::DONE
         };
-        fields.iter().map(&mut one).collect()
+        answers.extend(fields.iter().map(&mut one));
+        let is_change = |code: &&i64| matches!(**code, reply_code::DONE | reply_code::DELETED);
+        answers.iter().filter(is_change).count()
     });
     for (field, reply_code) in fields.iter().zip(answers) {
         d.out.int(reply_code);
@@ -322,7 +316,7 @@ pub fn hgetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut changes = Changes::default();
     let mut at = 0;
     if let Some(NewExpiry::At(_) | NewExpiry::None) = o.time {
-        edit(d, key, place, |hash, hash_key| hash.expect_times(hash_key));
+        d.quietly(|d| edit(d, key, place, Hash::expect_times));
     }
     for field in o.fields {
         if !reply_field(d, place, field, before) {
@@ -331,10 +325,12 @@ pub fn hgetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         match o.time {
             None | Some(NewExpiry::Keep) => {}
             Some(NewExpiry::None) => {
-                let timed = edit(d, key, place, |hash, key| {
-                    let timed = hash.time(field).is_some();
-                    hash.set_time(field, None, key);
-                    timed
+                let timed = d.counted(|d| {
+                    edit(d, key, place, |hash, key| {
+                        let timed = hash.time(field).is_some();
+                        hash.set_time(field, None, key);
+                        (timed, timed.into())
+                    })
                 });
                 changes.kept.extend(timed.then_some(*field));
             }
@@ -396,12 +392,12 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
     });
     d.out.int(1);
-    let pairs = o.fields.len() as u64 / 2;
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += pairs - 1;
+    d.count_as(o.fields.len() / 2);
     let names: Vec<&[u8]> = o.fields.iter().step_by(2).copied().collect();
     let Some(place) = d.keyspace.store.find(d.db, key) else {
-        // The new time is past, so the key was not even created; publish the events of its creation and deletion.
+        // The new time is past, so the key was not even created; clients hear of its creation and deletion.
+        d.keyspace.store.announce(d.db, key.bytes);
+        d.keyspace.effects.dirty += 1;
         d.notify_new(d.db, key);
         d.notify(NotifyEvents::HASH, "hset", key.bytes);
         d.notify(NotifyEvents::HASH, "hdel", key.bytes);
@@ -475,10 +471,15 @@ pub(crate) fn delete_expired_fields<'a>(
     if due.is_empty() {
         return found;
     }
-    edit(d, key, place, |hash, _| {
-        for field in &due {
-            hash.remove(field);
-        }
+    d.write_as(|d| {
+        edit(d, key, place, |hash, _| {
+            for field in &due {
+                hash.remove(field);
+            }
+        });
+        d.notify(NotifyEvents::HASH, "hexpired", key.bytes);
+        collection::delete_if_empty::<Hash>(d, key, place);
+        ((), 0, Signal::ByServer)
     });
     for field in &due {
         d.keyspace
@@ -486,8 +487,5 @@ pub(crate) fn delete_expired_fields<'a>(
             .also_because(Cause::Expiry, d.db, &[b"HDEL", key.bytes, field]);
     }
     d.stats.expired_fields += due.len() as u64;
-    d.keyspace.watches.touch_by_server(d.db, key.bytes);
-    d.notify(NotifyEvents::HASH, "hexpired", key.bytes);
-    collection::delete_if_empty::<Hash>(d, key, place);
     d.keyspace.store.find(d.db, key)
 }

@@ -128,6 +128,7 @@ fn insert_entry(d: &mut Data<'_>, db: usize, key: Key<'_>, parts: &Parts) {
         .store
         .set(db, key, parts.value.as_value(), deadline, access);
     d.keyspace.store.restore_properties(db, key, place, parts);
+    d.keyspace.effects.dirty += 1;
 }
 
 /// Moves a key to another name or database, and publishes one event for the source and one for the destination. The
@@ -139,8 +140,6 @@ fn move_entry(d: &mut Data<'_>, from: Key<'_>, db: usize, to: Key<'_>, events: [
     };
     let parts = d.keyspace.store.remove(d.db, from, place);
     insert_entry(d, db, to, &parts);
-    d.keyspace.watches.touch(d.db, from.bytes);
-    d.changed_in(db, to.bytes);
     d.notify(NotifyEvents::GENERIC, events[0], from.bytes);
     d.notify_in(db, NotifyEvents::GENERIC, events[1], to.bytes);
 }
@@ -245,7 +244,6 @@ pub fn copy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         // Both keys share large values until one of them changes.
         let parts = d.keyspace.store.entry(d.db, place).to_parts();
         insert_entry(d, db, to, &parts);
-        d.changed_in(db, to.bytes);
         d.notify_in(db, NotifyEvents::GENERIC, "copy_to", to.bytes);
     }
     d.out.int(i64::from(copies));
@@ -258,28 +256,6 @@ pub fn dbsize(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-/// Notifies the watchers of a database that is about to be emptied, or replaced by database `by`.
-fn touch_database(d: &mut Data<'_>, db: usize, by: Option<usize>) {
-    d.keyspace.watches.waits.touch_database(Some(db));
-    for name in d.keyspace.watches.in_database(db) {
-        let key = d.key(&name);
-        // `None` if the key does not exist, else whether it has expired.
-        let found = |db| {
-            let place = d.keyspace.store.find(db, key)?;
-            let deadline = d.keyspace.store.entry(db, place).deadline();
-            Some(deadline.is_some_and(|at| at < d.now.unix_ms()))
-        };
-        // An absent or expired key is unchanged if there is an expired one in its place.
-        let same = match (found(db), by.and_then(found)) {
-            (None, None | Some(true)) | (Some(true), Some(true)) => true,
-            (_, Some(false)) | (Some(_), None) | (Some(false), Some(true)) => false,
-        };
-        if !same {
-            d.keyspace.watches.touch_in_database(db, &name);
-        }
-    }
-}
-
 /// FLUSHALL frees a database of up to so many bytes itself, so that nothing is left to be done later.
 const SMALL_BYTES: usize = 128 << 10;
 
@@ -290,9 +266,7 @@ pub fn flush(d: &mut Data<'_>, args: &[&[u8]], databases: core::ops::Range<usize
         [_, mode] if mode.eq_ignore_ascii_case(b"sync") || mode.eq_ignore_ascii_case(b"async") => {}
         _ => return Err(CommandError::SYNTAX),
     }
-    d.keyspace.watches.tracking.touch_all();
     for db in databases {
-        touch_database(d, db, None);
         d.keyspace.effects.dirty += d.keyspace.store.database(db).len() as u64;
         d.keyspace.store.flush(db);
     }
@@ -332,11 +306,8 @@ pub fn swapdb(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         parse_i32(args[2]).map_err(|_| CommandError::fixed("ERR invalid second DB index"))?;
     let (first, second) = (database(d, first)?, database(d, second)?);
     if first != second {
-        touch_database(d, first, Some(second));
-        touch_database(d, second, Some(first));
         d.keyspace.store.swap(first, second);
-        // (Redis sends no invalidations here, and leaves stale caches: it does not track databases separately.)
-        d.keyspace.watches.tracking.touch_all();
+        d.keyspace.deliver_notices_at(d.now.unix_ms());
     }
     d.keyspace.effects.dirty += 1;
     d.out.ok();

@@ -92,9 +92,8 @@ fn set_all(d: &mut Data<'_>, args: &[&[u8]], command: &str) -> Result<usize, Com
         };
         pairs.chunks_exact(2).filter(set).count()
     });
-    d.changed(key.bytes);
     d.notify(NotifyEvents::HASH, "hset", key.bytes);
-    d.keyspace.effects.dirty += pairs.len() as u64 / 2 - 1;
+    d.count_as(pairs.len() / 2);
     Ok(created)
 }
 
@@ -122,7 +121,6 @@ pub fn hsetnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         edit(d, key, found, |hash, limits| {
             hash.set(args[2], args[3], limits)
         });
-        d.changed(key.bytes);
         d.notify(NotifyEvents::HASH, "hset", key.bytes);
     }
     d.out.int(i64::from(absent));
@@ -168,10 +166,9 @@ pub fn hdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let removed = edit(d, key, found, |hash, _| {
         args[2..].iter().filter(|f| hash.remove(f)).count()
     });
-    d.changed(key.bytes);
     d.notify(NotifyEvents::HASH, "hdel", key.bytes);
     collection::delete_if_empty::<Hash>(d, key, place);
-    d.keyspace.effects.dirty += (removed as u64).saturating_sub(1);
+    d.count_as(removed);
     d.out.int(removed as i64);
     Ok(())
 }
@@ -265,7 +262,6 @@ pub fn hincrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
-    d.changed(key.bytes);
     d.notify(NotifyEvents::HASH, "hincrby", key.bytes);
     d.out.int(new);
     Ok(())
@@ -298,7 +294,6 @@ pub fn hincrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
-    d.changed(key.bytes);
     d.notify(NotifyEvents::HASH, "hincrbyfloat", key.bytes);
     d.keyspace
         .effects

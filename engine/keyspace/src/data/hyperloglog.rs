@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::context::{Data, Overdue};
 use super::error::{CommandError, Outcome};
-use super::string::edit_without_notifying;
+use super::string;
 use crate::config::NotifyEvents;
 use crate::store::{Key, Place};
 use crate::value::hll::{self, Encoding, REGISTERS};
@@ -20,22 +20,24 @@ fn encoding(d: &Data<'_>, place: Place) -> Result<Encoding, CommandError> {
     ))
 }
 
-/// Calls `change` with the HyperLogLog at a key, which is created if absent.
-fn edit<R>(
+/// Calls `change` with the HyperLogLog at a key, which is created if absent. It returns its number of changes.
+fn edit(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,
-    change: impl FnOnce(&mut Vec<u8>) -> Result<R, hll::Corrupt>,
-) -> Result<R, hll::Corrupt> {
-    let mut result = Err(hll::Corrupt);
-    edit_without_notifying(d, key, found, 0, 0..usize::MAX, |text| {
-        let bytes = text.whole();
-        if bytes.is_empty() {
-            *bytes = hll::empty();
-        }
-        result = change(bytes);
-    });
-    result
+    change: impl FnOnce(&mut Vec<u8>) -> Result<usize, hll::Corrupt>,
+) -> Result<usize, hll::Corrupt> {
+    let mut changes = None;
+    d.counted(|d| {
+        string::edit(d, key, found, 0, 0..usize::MAX, |text| {
+            let bytes = text.whole();
+            if bytes.is_empty() {
+                *bytes = hll::empty();
+            }
+            changes = change(bytes).ok();
+        });
+        (changes.ok_or(hll::Corrupt), changes.unwrap_or(0))
+    })
 }
 
 /// `PFADD key [element …]`. <https://redis.io/commands/pfadd/>
@@ -51,25 +53,22 @@ pub fn pfadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let updates = edit(d, key, found, |bytes| {
         // If one of several elements fails, none is added.
         let copy = (sparse && elements.len() > 1).then(|| bytes.clone());
-        let mut updates = 0;
+        let mut updates = usize::from(found.is_none());
         for element in elements {
             match hll::add(bytes, element, most) {
-                Ok(updated) => updates += u64::from(updated),
+                Ok(updated) => updates += usize::from(updated),
                 Err(error) => {
                     *bytes = copy.unwrap_or_else(|| core::mem::take(bytes));
                     return Err(error);
                 }
             }
         }
-        if updates > 0 || found.is_none() {
+        if updates > 0 {
             hll::forget_count(bytes);
         }
         Ok(updates)
     })?;
-    let updates = updates + u64::from(found.is_none());
     if updates > 0 {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += updates - 1;
         d.notify(NotifyEvents::STRING, "pfadd", key.bytes);
     }
     d.out.int(i64::from(updates > 0));
@@ -95,13 +94,13 @@ pub fn pfcount(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Some(count) => count,
         None => {
             let count = hll::count(&text)?;
+            // A replica caches the estimate for itself: its journal is its primary's stream.
+            let is_change = d.overdue != Overdue::Hide;
             edit(d, key, found, |bytes| {
                 hll::keep_count(bytes, count);
-                Ok(())
+                Ok(is_change.into())
             })?;
-            // A replica caches the estimate for itself: its journal is its primary's stream.
-            if d.overdue != Overdue::Hide {
-                d.changed(key.bytes);
+            if is_change {
                 d.keyspace.effects.instead(d.db, &[b"PFCOUNT", key.bytes]);
             }
             count
@@ -139,9 +138,8 @@ pub fn pfmerge(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         }
         hll::raise_all(bytes, &registers, most)?;
         hll::forget_count(bytes);
-        Ok(())
+        Ok(1)
     })?;
-    d.changed(key.bytes);
     d.notify(NotifyEvents::STRING, "pfadd", key.bytes);
     d.out.ok();
     Ok(())
@@ -177,17 +175,15 @@ pub fn pfdebug(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let text = hll::describe(&d.string(place)?);
         d.out.bulk(text.as_bytes());
     } else if is("getreg") || is("todense") {
-        let registers = edit(d, key, found, |bytes| {
+        edit(d, key, found, |bytes| {
             hll::to_dense(bytes)?;
-            Ok(hll::registers(bytes))
+            Ok(usize::from(form == Encoding::Sparse))
         })?;
-        if form == Encoding::Sparse {
-            d.changed(key.bytes);
-        }
         if is("todense") {
             d.out.int(i64::from(form == Encoding::Sparse));
             return Ok(());
         }
+        let registers = hll::registers(&d.string(place)?);
         d.out.array(REGISTERS);
         registers.iter().for_each(|n| d.out.int(i64::from(*n)));
     } else {

@@ -297,7 +297,7 @@ pub fn set_meta(d: &mut Data<'_>, key: Key<'_>, place: Place, meta: ItemMeta) {
         let text = meta.text();
         (d.keyspace.effects).instead(d.db, &ItemMeta::command(&text, key.bytes));
     }
-    d.changed(key.bytes);
+    d.keyspace.effects.dirty += 1;
 }
 
 /// Changes a key's expiry.
@@ -305,13 +305,12 @@ pub fn touch(d: &mut Data<'_>, key: Key<'_>, place: Place, deadline: Option<u64>
     if deadline == deadline_at(d, place) {
         return;
     }
-    d.keyspace.store.set_deadline(d.db, key, place, deadline);
+    d.set_deadline(key, place, deadline);
     let (effects, at) = (&mut d.keyspace.effects, deadline.map(|at| at as i64));
     match at {
         Some(at) => effects.instead(d.db, &[b"PEXPIREAT", key.bytes, &ItoaBuffer::new(at)]),
         None => effects.instead(d.db, &[b"PERSIST", key.bytes]),
     }
-    d.changed(key.bytes);
     let event = if at.is_some() { "expire" } else { "persist" };
     d.notify(NotifyEvents::GENERIC, event, key.bytes);
 }

@@ -1,5 +1,10 @@
-//! The dataset, with all that is notified when a key changes: the journal, WATCH, blocked clients, client-side caching
-//! and keyspace notifications.
+//! The dataset, with all that follows its changes. WATCH, blocked clients, client-side caching and other
+//! [readers](NoticeReader) get the store's notices. The journal and keyspace notifications need to know what a command
+//! meant, and get that from the command.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::any::Any;
 
 use super::effects::Effects;
 use super::long::Handover;
@@ -10,7 +15,7 @@ use crate::config::{Config, NotifyEvents};
 use crate::face::Now;
 use crate::journal::Journal;
 use crate::random::Random;
-use crate::store::{Key, Place, Store};
+use crate::store::{Key, Notice, Place, Signal, Store};
 
 /// The dataset, and all that is notified of its changes.
 pub struct Keyspace {
@@ -33,6 +38,14 @@ pub struct Keyspace {
     pub capped_changes: u64,
     /// What a long command has left to do, or has prepared.
     pub long: Handover,
+    readers: Vec<Box<dyn NoticeReader>>,
+}
+
+/// Something that is derived from the data, such as an index, and follows it by the store's notices.
+#[doc(hidden)]
+pub trait NoticeReader: Any {
+    /// Called for each notice in order, when the command or step that left it has ended.
+    fn read(&mut self, notice: Notice<'_>, store: &Store);
 }
 
 /// Why the server itself deletes a key.
@@ -90,7 +103,80 @@ impl Keyspace {
             changes: 0,
             capped_changes: 0,
             long: Handover::default(),
+            readers: Vec::new(),
         }
+    }
+
+    /// Passes the store's notices to all that listen. To be called after each command; [`Keyspace::write`] does it for
+    /// other writes.
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn deliver_notices(&mut self) {
+        if self.store.queued_notices() > 0 {
+            self.deliver_notices_at(0);
+        }
+    }
+
+    /// Like [`Keyspace::deliver_notices`], where keys that have expired before this time may have been swapped in.
+    #[cold]
+    pub(crate) fn deliver_notices_at(&mut self, due_before: u64) {
+        self.watches.read_notices(&self.store, due_before);
+        for reader in &mut self.readers {
+            (self.store.notices()).for_each(|(notice, _)| reader.read(notice, &self.store));
+        }
+        self.store.clear_notices();
+        self.update_listeners();
+    }
+
+    /// Has the store give notices if anybody listens. To be called when a client begins to wait for keys or to cache
+    /// them; that the last has stopped is found out at the next write.
+    #[doc(hidden)]
+    pub fn update_listeners(&mut self) {
+        self.store.want_notices(self.has_listeners());
+    }
+
+    fn has_listeners(&self) -> bool {
+        self.watches.need_notices() || !self.readers.is_empty()
+    }
+
+    /// Starts to watch a key; returns its version.
+    #[doc(hidden)]
+    pub fn watch(&mut self, db: usize, key: &[u8]) -> u64 {
+        self.store.want_notices(true);
+        self.watches.watch_in(&self.store, db, key)
+    }
+
+    /// Adds a reader. Its first notice is [`Notice::AllReplaced`].
+    #[doc(hidden)]
+    pub fn add_reader(&mut self, mut reader: Box<dyn NoticeReader>) {
+        reader.read(Notice::AllReplaced, &self.store);
+        self.readers.push(reader);
+        self.update_listeners();
+    }
+
+    /// The reader of this type.
+    #[doc(hidden)]
+    pub fn reader<R: NoticeReader>(&self) -> Option<&R> {
+        (self.readers.iter()).find_map(|reader| (&**reader as &dyn Any).downcast_ref())
+    }
+
+    /// Changes the store outside of a command on data, and delivers the notices with this signal.
+    #[doc(hidden)]
+    pub fn write<R>(&mut self, signal: Signal, write: impl FnOnce(&mut Store) -> R) -> R {
+        let result = self.store.with_signal(signal, write);
+        self.deliver_notices();
+        result
+    }
+
+    /// Checks, between two events, that no notice is lost or late.
+    ///
+    /// # Panics
+    /// One is.
+    #[doc(hidden)]
+    pub fn check_notices(&self) {
+        assert_eq!(self.store.queued_notices(), 0, "notices are delivered");
+        let is_heard = self.store.wants_notices() || !self.has_listeners();
+        assert!(is_heard, "listeners get notices");
     }
 
     /// Counts the changes of the command that has run, and journals them: see [`Effects::end`].
@@ -112,7 +198,7 @@ impl Keyspace {
         place: Place,
         cause: DeletionCause,
     ) {
-        self.store.delete(db, key, place);
+        (self.store).with_signal(Signal::ByServer, |store| store.delete(db, key, place));
         let verb = cause.verb(counted.0);
         self.split().1.notify(counted, db, key.bytes, cause);
         self.effects
@@ -128,7 +214,7 @@ impl Keyspace {
         place: Place,
         cause: DeletionCause,
     ) {
-        self.store.delete(db, key, place);
+        self.write(Signal::ByServer, |store| store.delete(db, key, place));
         self.split()
             .1
             .notify_and_journal(counted, db, key.bytes, cause);
@@ -143,16 +229,20 @@ impl Keyspace {
         most: usize,
     ) -> usize {
         let (store, mut observers) = self.split();
-        store.delete_due(db, now.unix_ms(), most, |key| {
+        let expired = |key: &[u8]| {
             observers.notify_and_journal((config, &mut *stats), db, key, DeletionCause::Expired);
-        })
+        };
+        let count = store.with_signal(Signal::ByServer, |store| {
+            store.delete_due(db, now.unix_ms(), most, expired)
+        });
+        self.deliver_notices();
+        count
     }
 
     fn split(&mut self) -> (&mut Store, Observers<'_>) {
         let observers = Observers {
             journal: &mut self.journal,
             effects: &mut self.effects,
-            watches: &mut self.watches,
             events: &mut self.events,
             changes: &mut self.changes,
         };
@@ -160,11 +250,10 @@ impl Keyspace {
     }
 }
 
-/// All that is notified of deletions.
+/// All that needs to know why a key is deleted.
 struct Observers<'a> {
     journal: &'a mut Journal,
     effects: &'a mut Effects,
-    watches: &'a mut Watches,
     events: &'a mut KeyEvents,
     changes: &'a mut u64,
 }
@@ -178,7 +267,6 @@ impl Observers<'_> {
         cause: DeletionCause,
     ) {
         let (class, name) = cause.event();
-        self.watches.touch_by_server(db, key);
         (self.events).note(config.notify_keyspace_events, class, db, name, key);
         match cause {
             DeletionCause::Expired => stats.expired += 1,

@@ -10,7 +10,7 @@ use super::pace::{BYTES_PER_UNIT, Pace};
 use super::string::integer;
 use crate::config::NotifyEvents;
 use crate::resp::Output;
-use crate::store::{Key, Place};
+use crate::store::{Key, Place, Signal};
 use crate::value::list::{End, Limits, List};
 use crate::value::listpack::Entry;
 
@@ -73,8 +73,7 @@ fn push(d: &mut Data<'_>, args: &[&[u8]], end: End, only_existing: bool) -> Outc
         list.len()
     });
     d.out.int(len as i64);
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += elements.len() as u64 - 1;
+    d.count_as(elements.len());
     d.notify(NotifyEvents::LIST, end.push_event(), key.bytes);
     Ok(())
 }
@@ -200,9 +199,8 @@ pub(super) fn make_room_for(d: &mut Data<'_>, key: Key<'_>, place: Place, elemen
     let limits = list_limits(d.config);
     let lacks_room = |list: &List| list.lacks_room(1, element.len(), &limits);
     if of::<List>(d.value(place)).is_ok_and(lacks_room) {
-        edit::<List, _>(d, key, Some(place), |list| {
-            list.make_room(1, element.len(), &limits);
-        });
+        let make_room = |list: &mut List| list.make_room(1, element.len(), &limits);
+        d.quietly(|d| edit(d, key, Some(place), make_room));
     }
 }
 
@@ -218,7 +216,6 @@ pub fn lset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         list.set(index, args[3], &limits);
         list.shrink(&limits);
     });
-    d.changed(key.bytes);
     d.notify(NotifyEvents::LIST, "lset", key.bytes);
     d.out.ok();
     Ok(())
@@ -256,6 +253,7 @@ pub fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if count == 0 {
         // Deleted as a whole, so that a long list is freed in steps.
         d.keyspace.store.delete(d.db, key, place);
+        d.keyspace.effects.dirty += len as u64;
     } else if count < len || of::<List>(d.value(place))?.as_chunk().is_none() {
         let limits = list_limits(d.config);
         let is_long = removal_units(of(d.value(place))?, len - count) > d.write_units();
@@ -264,13 +262,17 @@ pub fn ltrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             cut(list, End::Front, count, &limits, pace).await;
             list.shrink(&limits);
         };
-        if !long::edit(d, key, place, is_long, trim) {
+        let is_done = d.write_as(|d| {
+            let is_done = long::edit(d, key, place, is_long, trim);
+            (is_done, if is_done { len - count } else { 0 }, Signal::All)
+        });
+        if !is_done {
             return Ok(());
         }
+    } else {
+        // As in Redis, clients hear of it even if nothing was removed; the journal gets only real changes.
+        d.keyspace.store.announce(d.db, key.bytes);
     }
-    // As in Redis, watchers are notified even if nothing was removed; the journal gets only real changes.
-    d.keyspace.watches.touch(d.db, key.bytes);
-    d.keyspace.effects.dirty += (len - count) as u64;
     d.notify(NotifyEvents::LIST, "ltrim", key.bytes);
     if count == 0 {
         d.notify(NotifyEvents::GENERIC, "del", key.bytes);

@@ -167,26 +167,26 @@ pub(crate) fn move_elements(
             End::Back => (moved.iter()).for_each(|text| list.push(m.to, text, &limits)),
         }
     };
-    if source.bytes == destination.bytes {
-        edit::<List, _>(d, source, Some(place), |list| {
-            list.pop(m.from, count, &limits);
-            push(list);
-            list.shrink(&limits);
-        });
-    } else {
-        edit::<List, _>(d, destination, found, push);
-        // The insertion may have invalidated the place.
-        if let Some(place) = d.keyspace.store.find(d.db, source) {
+    d.counted(|d| {
+        if source.bytes == destination.bytes {
             edit::<List, _>(d, source, Some(place), |list| {
                 list.pop(m.from, count, &limits);
+                push(list);
                 list.shrink(&limits);
             });
+        } else {
+            edit::<List, _>(d, destination, found, push);
+            // The insertion may have invalidated the place.
+            if let Some(place) = d.keyspace.store.find(d.db, source) {
+                edit::<List, _>(d, source, Some(place), |list| {
+                    list.pop(m.from, count, &limits);
+                    list.shrink(&limits);
+                });
+            }
         }
-    }
-    d.changed(destination.bytes);
-    d.keyspace.effects.dirty += count as u64 - 1;
+        ((), count)
+    });
     d.notify(NotifyEvents::LIST, m.to.push_event(), destination.bytes);
-    d.keyspace.watches.touch(d.db, source.bytes);
     d.notify(NotifyEvents::LIST, m.from.pop_event(), source.bytes);
     if let Some(place) = d.keyspace.store.find(d.db, source) {
         delete_if_empty::<List>(d, source, place);

@@ -1,6 +1,6 @@
 //! Commands that pop elements from a list without blocking.
 
-use super::collection::{find, of};
+use super::collection::{edit_and_reply, find, of};
 use super::context::Data;
 use super::error::{CommandError, Outcome};
 use super::limits::list_limits;
@@ -30,20 +30,20 @@ fn take(
         }
     }
     begin(d);
-    let (limits, out) = (list_limits(d.config), &mut *d.out);
-    let is_empty = d
-        .keyspace
-        .store
-        .modify_collection(d.db, key, place, |list: &mut List| {
-            list.visit(0, count, end, |entry| {
-                reply(out, entry);
-                true
-            });
-            list.pop(end, count, &limits);
-            list.shrink(&limits);
-            list.is_empty()
+    let limits = list_limits(d.config);
+    let is_empty = edit_and_reply(d, key, place, |list: &mut List, out, _| {
+        list.visit(0, count, end, |entry| {
+            reply(out, entry);
+            true
         });
-    popped(d, key, place, end, count, is_empty);
+        list.pop(end, count, &limits);
+        list.shrink(&limits);
+        list.is_empty()
+    });
+    popped(d, key, end, count);
+    if is_empty {
+        d.delete_emptied(key, place);
+    }
     Ok(())
 }
 
@@ -68,21 +68,20 @@ fn take_in_steps(
         return Ok(());
     }
     begin(d);
-    popped(d, key, place, end, count, keep == 0);
+    popped(d, key, end, count);
+    if keep == 0 {
+        d.delete(key, place);
+    }
     long::reply_from_view(d, before, async move |list: &List, out, pace| {
         visit(list, 0..count, end, pace, |entry| reply(out, entry)).await;
     })
 }
 
-/// Counts and publishes a pop, and deletes the key if it has taken `all`.
+/// Counts and publishes a pop.
 #[inline]
-fn popped(d: &mut Data<'_>, key: Key<'_>, place: Place, end: End, count: usize, all: bool) {
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += count as u64 - 1;
+fn popped(d: &mut Data<'_>, key: Key<'_>, end: End, count: usize) {
+    d.count_as(count);
     d.notify(NotifyEvents::LIST, end.pop_event(), key.bytes);
-    if all {
-        d.delete_emptied(key, place);
-    }
 }
 
 fn pop(d: &mut Data<'_>, args: &[&[u8]], end: End) -> Outcome {

@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::collection::{Reading, delete_if_empty, edit, find, of, read};
+use super::collection::{Reading, delete_if_empty, edit, edit_counted, find, of, read};
 use super::context::Data;
 use super::draw::negatable_integer;
 use super::error::{CommandError, Outcome};
@@ -13,6 +13,7 @@ use super::long;
 use super::pace::{BYTES_PER_UNIT, Pace, at_once};
 use crate::config::NotifyEvents;
 use crate::resp::Output;
+use crate::store::{Key, Place};
 use crate::value::list::chunk::Needle;
 use crate::value::list::{End, List, Sweep};
 
@@ -137,6 +138,21 @@ fn budget(units: usize) -> usize {
     units.saturating_mul(COMPARED_PER_UNIT)
 }
 
+/// A [long edit](long::edit) that adds or removes elements; returns how many, or `None` if it has to be prepared.
+fn resize_in_steps(
+    d: &mut Data<'_>,
+    key: Key<'_>,
+    place: Place,
+    change: impl AsyncFnOnce(&mut List, &mut Pace) + 'static,
+) -> Option<usize> {
+    let before = len(d, place);
+    d.counted(|d| {
+        let is_done = long::edit(d, key, place, true, change);
+        let changes = len(d, place).abs_diff(before);
+        (is_done.then_some(changes), changes)
+    })
+}
+
 /// `LINSERT key BEFORE|AFTER pivot element`. <https://redis.io/commands/linsert/>
 pub fn linsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let behind = args[2].eq_ignore_ascii_case(b"after");
@@ -151,11 +167,11 @@ pub fn linsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     make_room_for(d, key, place, args[4]);
     let (search, limits) = (Search::first(1, End::Front), list_limits(d.config));
     let list = of::<List>(d.value(place))?;
-    let (before, mut at, mut pivot) = (list.len(), Progress::default(), None);
+    let (mut at, mut pivot) = (Progress::default(), None);
     let budget = budget(d.write_units());
     let is_short = !long::is_prepared(d)
         && search.go_on((list, args[3]), &mut at, budget, |i| pivot = Some(i));
-    if !is_short {
+    let is_inserted = if !is_short {
         let (wanted, element): (Box<[u8]>, Box<[u8]>) = (args[3].into(), args[4].into());
         let insert = async move |list: &mut List, pace: &mut Pace| {
             let found = |index| pivot = Some(index);
@@ -164,21 +180,24 @@ pub fn linsert(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 list.insert(index + usize::from(behind), &element, &limits);
             }
         };
-        if !long::edit(d, key, place, true, insert) {
+        let Some(inserted) = resize_in_steps(d, key, place, insert) else {
             return Ok(());
-        }
+        };
+        inserted > 0
     } else if let Some(index) = pivot {
         edit::<List, _>(d, key, Some(place), |list| {
             list.insert(index + usize::from(behind), args[4], &limits);
         });
-    }
-    if len(d, place) == before {
+        true
+    } else {
+        false
+    };
+    if !is_inserted {
         d.out.int(-1);
         return Ok(());
     }
-    d.changed(key.bytes);
     d.notify(NotifyEvents::LIST, "linsert", key.bytes);
-    d.out.int(before as i64 + 1);
+    d.out.int(len(d, place) as i64);
     Ok(())
 }
 
@@ -202,7 +221,7 @@ pub fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let at = &mut Progress::default();
         count != 0 && Search::first(most, end).go_on((list, args[3]), at, budget, |_| {})
     };
-    if long::is_prepared(d) || before * weight(list) > budget && !ends_soon() {
+    let removed = if long::is_prepared(d) || before * weight(list) > budget && !ends_soon() {
         let element: Box<[u8]> = args[3].into();
         let remove = async move |list: &mut List, pace: &mut Pace| {
             let mut sweep = Sweep::new(most);
@@ -212,19 +231,18 @@ pub fn lrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             }
             list.shrink(&limits);
         };
-        if !long::edit(d, key, place, true, remove) {
+        let Some(removed) = resize_in_steps(d, key, place, remove) else {
             return Ok(());
-        }
+        };
+        removed
     } else {
-        edit::<List, _>(d, key, Some(place), |list| {
+        edit_counted(d, key, Some(place), |list: &mut List| {
             list.remove_equal(args[3], end, most, &limits);
             list.shrink(&limits);
-        });
-    }
-    let removed = before - len(d, place);
+            before - list.len()
+        })
+    };
     if removed > 0 {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += removed as u64 - 1;
         d.notify(NotifyEvents::LIST, "lrem", key.bytes);
         delete_if_empty::<List>(d, key, place);
     }

@@ -28,7 +28,9 @@ use super::lookups::Lookups;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, TO_FRESH_MEMORY, at_once, step};
 use super::waiting::keep;
 use crate::resp::{Arg, Output};
-use crate::store::{Collection, Key, ListingId, Object, OwnedValue, Place, Store, ValueRef};
+use crate::store::{
+    Collection, Key, ListingId, Object, OwnedValue, Place, Signal, Store, ValueRef,
+};
 
 /// The values of a command's keys; `None` for those that do not exist.
 pub(crate) type Values<'a> = [Option<&'a Object>];
@@ -470,12 +472,13 @@ fn copy_string(d: &mut Data<'_>, key: Key<'_>, place: Place, units: usize) -> bo
     /// A copy of so many steps is made at once: writers would rather not queue up behind other long writes.
     const STEPS_AT_ONCE: usize = 4;
     if let Some(copy) = prepared_string(d, &[key.bytes]) {
-        let store = &mut d.keyspace.store;
-        let item = store.entry(d.db, place).item();
-        store.replace_object(d.db, key, place, Object::Str(copy.into()));
-        if let Some(item) = item {
-            store.set_item(d.db, key, place, item);
-        }
+        d.keyspace.store.with_signal(Signal::None, |store| {
+            let item = store.entry(d.db, place).item();
+            store.replace_object(d.db, key, place, Object::Str(copy.into()));
+            if let Some(item) = item {
+                store.set_item(d.db, key, place, item);
+            }
+        });
         return true;
     }
     let copy = async |sources: &[&[u8]], pace: &mut Pace| {
@@ -536,7 +539,8 @@ pub(crate) fn edit<C: Collection + 'static>(
     };
     match result {
         Ok(Ok(Product::Value(OwnedValue::Object(new)))) => {
-            d.keyspace.store.replace_object(d.db, key, place, new)
+            d.keyspace.effects.dirty += 1;
+            d.keyspace.store.replace_object(d.db, key, place, new);
         }
         Ok(_) => unreachable!("the task of an edit ends with its clone"),
         Err(change) => collection::edit(d, key, Some(place), |collection| {

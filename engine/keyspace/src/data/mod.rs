@@ -44,6 +44,7 @@ pub(crate) mod string_options;
 pub(crate) mod texts;
 pub mod vector;
 pub mod waiting;
+mod writes;
 pub mod zset;
 
 pub use crate::resp::command_error as error;

@@ -59,26 +59,19 @@ pub fn sadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let found = find::<Set>(d, key)?;
     let limits = limits(d.config, &d.keyspace.store);
     let members = &args[2..];
-    let mut added = 0;
-    let mut add = |set: &mut Set| {
+    let added = collection::edit_counted(d, key, found, |set: &mut Set| {
+        match found {
+            Some(_) => set.make_room(members.len(), &limits),
+            None => *set = Set::for_members(members[0], members.len(), &limits),
+        }
+        let mut added = 0;
         for_each_prefetched(set, members, |set, member| {
-            added += u64::from(set.insert(member, &limits));
+            added += usize::from(set.insert(member, &limits));
         });
-    };
-    if found.is_some() {
-        collection::edit(d, key, found, |set: &mut Set| {
-            set.make_room(members.len(), &limits);
-            add(set);
-        });
-    } else {
-        let mut set = Set::for_members(members[0], members.len(), &limits);
-        add(&mut set);
-        collection::put(d, key, set);
-    }
+        added
+    });
     if added > 0 {
-        d.changed(key.bytes);
         d.notify(NotifyEvents::SET, "sadd", key.bytes);
-        d.keyspace.effects.dirty += added - 1;
     }
     d.out.int(added as i64);
     Ok(())
@@ -97,16 +90,15 @@ pub fn srem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
-    let mut removed = 0u64;
-    collection::edit(d, key, found, |set: &mut Set| {
+    let removed = collection::edit_counted(d, key, found, |set: &mut Set| {
+        let mut removed = 0;
         for_each_prefetched(set, &args[2..], |set, member| {
-            removed += u64::from(set.remove(member));
+            removed += usize::from(set.remove(member));
         });
+        removed
     });
     if removed > 0 {
-        d.changed(key.bytes);
         d.notify(NotifyEvents::SET, "srem", key.bytes);
-        d.keyspace.effects.dirty += removed - 1;
         collection::delete_if_empty::<Set>(d, key, place);
     }
     d.out.int(removed as i64);
@@ -179,12 +171,10 @@ pub fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     collection::edit(d, source, Some(from), |set: &mut Set| set.remove(member));
-    d.changed(source.bytes);
     d.notify(NotifyEvents::SET, "srem", source.bytes);
     collection::delete_if_empty::<Set>(d, source, from);
     let to = to.and_then(|_| d.keyspace.store.find(d.db, destination));
     if add_one(d, destination, to, member) {
-        d.changed(destination.bytes);
         d.notify(NotifyEvents::SET, "sadd", destination.bytes);
     }
     d.out.int(1);
@@ -194,13 +184,13 @@ pub fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// Adds a member to the set at a key, which is created if absent; returns whether it is new.
 fn add_one(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>, member: &[u8]) -> bool {
     let limits = limits(d.config, &d.keyspace.store);
-    if found.is_some() {
-        return collection::edit(d, key, found, |set: &mut Set| set.insert(member, &limits));
-    }
-    let mut set = Set::for_members(member, 1, &limits);
-    set.insert(member, &limits);
-    collection::put(d, key, set);
-    true
+    let added = collection::edit_counted(d, key, found, |set: &mut Set| {
+        if found.is_none() {
+            *set = Set::for_members(member, 1, &limits);
+        }
+        set.insert(member, &limits).into()
+    });
+    added > 0
 }
 
 /// Most members in one journalled SREM.
@@ -229,7 +219,6 @@ fn pop_one(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let member = taken.get(0);
     collection::edit(d, key, found, |set: &mut Set| set.remove(member));
     d.out.bulk(member);
-    d.changed(key.bytes);
     d.notify(NotifyEvents::SET, "spop", key.bytes);
     d.keyspace
         .effects
@@ -260,10 +249,9 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             set.iter().for_each(|member| reply(out, member));
         }
         let before = is_long.then(|| long::view(d, key.bytes));
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += len as u64 - 1;
         d.notify(NotifyEvents::SET, "spop", key.bytes);
-        d.delete_emptied(key, place);
+        d.delete(key, place);
+        d.count_as(len);
         let verb = deletion(d.config.lazyfree_lazy_server_del);
         d.keyspace.effects.instead(d.db, &[verb, key.bytes]);
         return before.map_or(Ok(()), |before| {
@@ -276,8 +264,7 @@ fn pop_many(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let pop =
         async move |set: &mut Set, w: &mut Writing<'_>| pop_some(set, count, &limits, w).await;
     if draft::edit(d, args, (key, place), units, pop).is_some() {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += count as u64 - 1;
+        d.count_as(count);
         d.notify(NotifyEvents::SET, "spop", key.bytes);
     }
     Ok(())

@@ -211,7 +211,6 @@ fn store(
     let len = set.len();
     if len > 0 {
         collection::put(d, key, set);
-        d.changed(key.bytes);
         d.notify(NotifyEvents::SET, event, key.bytes);
     } else {
         d.clear_destination(key);

@@ -258,9 +258,8 @@ fn enlarge_sorted_set(d: &mut Data<'_>, key: &[u8]) {
         .filter(|place| is_small(*place));
     if found.is_some() {
         let limits = zset_limits(d.config, &d.keyspace.store);
-        edit(d, key, found, |set: &mut ZSet| {
-            set.make_room(0, usize::MAX, &limits);
-        });
+        let enlarge = |set: &mut ZSet| set.make_room(0, usize::MAX, &limits);
+        d.quietly(|d| edit(d, key, found, enlarge));
     }
 }
 
@@ -446,8 +445,7 @@ fn store(d: &mut Data<'_>, key: &[u8], mut list: List) {
     let len = list.len();
     if len > 0 {
         collection::put(d, key, list);
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += len as u64 - 1;
+        d.count_as(len);
         d.notify(NotifyEvents::LIST, "sortstore", key.bytes);
     } else {
         d.clear_destination(key);

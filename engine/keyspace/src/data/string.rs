@@ -133,8 +133,7 @@ fn write(d: &mut Data<'_>, key: Key<'_>, value: &[u8], deadline: Deadline) {
         Some(text) => Value::Object(Object::Str(text)),
         None => encoded(value),
     };
-    d.keyspace.store.set(d.db, key, value, deadline, access);
-    d.changed(key.bytes);
+    d.set((key, None), value, deadline, access);
 }
 
 /// Like SET: sets a key to a string, and publishes the keyspace event.
@@ -233,17 +232,15 @@ pub fn getex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             d.keyspace.effects.instead(d.db, &[verb, args[1]]);
         }
         Some(at) => {
-            d.keyspace.store.set_deadline(d.db, key, place, Some(at));
+            d.set_deadline(key, place, Some(at));
             d.keyspace
                 .effects
                 .instead(d.db, &[b"PEXPIREAT", args[1], &ItoaBuffer::new(at as i64)]);
-            d.changed(args[1]);
             d.notify(NotifyEvents::GENERIC, "expire", args[1]);
         }
         None if o.persist && d.keyspace.store.entry(d.db, place).deadline().is_some() => {
-            d.keyspace.store.set_deadline(d.db, key, place, None);
+            d.set_deadline(key, place, None);
             d.keyspace.effects.instead(d.db, &[b"PERSIST", args[1]]);
-            d.changed(args[1]);
             d.notify(NotifyEvents::GENERIC, "persist", args[1]);
         }
         None => {}
@@ -383,7 +380,9 @@ fn check_length(d: &Data<'_>, len: u64) -> Outcome {
 /// Extends the string at a key with zeros to at least `len` bytes, and calls `change` with its bytes. `change` may
 /// append, but modify existing bytes only in `changed`. The key is created if absent, and keeps its deadline. Returns
 /// the new length.
-fn edit(
+///
+/// An item of memcached that stays the same keeps its flags and version: replicas may not hear of such an edit.
+pub(super) fn edit(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,
@@ -391,8 +390,11 @@ fn edit(
     changed: Range<usize>,
     change: impl FnOnce(&mut TextMut<'_>),
 ) -> usize {
-    let len = edit_without_notifying(d, key, found, len, changed, change);
-    d.changed(key.bytes);
+    let before = found.and_then(|place| item::Before::edit(d, place, changed.clone()));
+    let len = edit_bytes(d, key, found, len, changed, change);
+    if let Some(before) = before {
+        before.restore_if_unchanged(d, key);
+    }
     len
 }
 
@@ -418,25 +420,6 @@ fn reserve(bytes: &mut TextMut<'_>, len: usize) {
     }
 }
 
-/// Like [`edit`], but the caller reports the change.
-///
-/// An item of memcached that stays the same keeps its flags and version: replicas may not hear of such an edit.
-pub(crate) fn edit_without_notifying(
-    d: &mut Data<'_>,
-    key: Key<'_>,
-    found: Option<Place>,
-    len: usize,
-    changed: Range<usize>,
-    change: impl FnOnce(&mut TextMut<'_>),
-) -> usize {
-    let before = found.and_then(|place| item::Before::edit(d, place, changed.clone()));
-    let len = edit_bytes(d, key, found, len, changed, change);
-    if let Some(before) = before {
-        before.restore_if_unchanged(d, key);
-    }
-    len
-}
-
 fn edit_bytes(
     d: &mut Data<'_>,
     key: Key<'_>,
@@ -453,6 +436,7 @@ fn edit_bytes(
     if let Some(place) = found
         && let ValueRef::Object(Object::Str(_)) = d.value(place)
     {
+        d.keyspace.effects.dirty += 1;
         let edited = d.keyspace.store.modify(d.db, key, place, |object| {
             let Object::Str(text) = object else {
                 unreachable!("the value is a string");
@@ -484,16 +468,8 @@ fn edit_bytes(
     } else {
         Value::Object(Object::Str(bytes.into()))
     };
-    let place = match found {
-        Some(place) => d
-            .keyspace
-            .store
-            .set_at(d.db, key, place, value, Deadline::Keep, access),
-        None => d
-            .keyspace
-            .store
-            .set(d.db, key, value, Deadline::Clear, access),
-    };
+    let deadline = found.map_or(Deadline::Clear, |_| Deadline::Keep);
+    let place = d.set((key, found), value, deadline, access);
     d.keyspace.store.set_raw(d.db, place);
     len
 }

@@ -34,16 +34,16 @@ use crate::value::zset::{Updated, ZSet};
 /// The longest member: the encoding has 32-bit offsets.
 const MAX_MEMBER_LEN: usize = u32::MAX as usize / 2;
 
-/// Calls `change` with the sorted set at a key, which is created if absent.
+/// Calls `change` with the sorted set at a key, which is created if absent. It returns its number of changes.
 #[inline]
-fn edit<R>(
+fn edit(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,
-    change: impl FnOnce(&mut ZSet, &Limits) -> R,
-) -> R {
+    change: impl FnOnce(&mut ZSet, &Limits) -> usize,
+) -> usize {
     let limits = zset_limits(d.config, &d.keyspace.store);
-    collection::edit(d, key, found, |set| change(set, &limits))
+    collection::edit_counted(d, key, found, |set| change(set, &limits))
 }
 
 /// The sorted set at a place that [`find`] returned.
@@ -144,7 +144,6 @@ fn store(d: &mut Data<'_>, key: &[u8], set: ZSet, event: &'static str) {
     let len = set.len();
     if len > 0 {
         collection::put(d, key, set);
-        d.changed(key.bytes);
         d.notify(NotifyEvents::ZSET, event, key.bytes);
     } else {
         d.clear_destination(key);
@@ -292,9 +291,10 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
                 result = c.decide(old, *score);
                 result.filter(|score| !score.is_nan())
             });
-            added += u64::from(updated == Updated::Added);
-            changed += u64::from(updated == Updated::Changed);
+            added += usize::from(updated == Updated::Added);
+            changed += usize::from(updated == Updated::Changed);
         }
+        added + changed
     });
     if c.increment && result.is_some_and(f64::is_nan) {
         return Err(CommandError::fixed(
@@ -302,8 +302,6 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
         ));
     }
     if added + changed > 0 {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += added + changed - 1;
         let event = if c.increment { "zincr" } else { "zadd" };
         d.notify(NotifyEvents::ZSET, event, key.bytes);
     }
@@ -347,8 +345,6 @@ pub fn zrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         members.iter().filter(|m| set.remove(m).is_some()).count()
     });
     if removed > 0 {
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += removed as u64 - 1;
         d.notify(NotifyEvents::ZSET, "zrem", key.bytes);
         collection::delete_if_empty::<ZSet>(d, key, place);
     }

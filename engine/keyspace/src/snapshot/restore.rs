@@ -144,7 +144,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 b"DEL"
             };
             d.keyspace.effects.instead(d.db, &[verb, args[1]]);
-            d.changed(key.bytes);
+            d.keyspace.effects.dirty += 1;
             d.notify(NotifyEvents::GENERIC, "del", key.bytes);
         }
         d.out.ok();
@@ -157,8 +157,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         other => other.as_value(),
     };
     let deadline = at.map_or(Deadline::Clear, Deadline::At);
-    d.keyspace.store.set(d.db, key, value, deadline, access);
-    d.changed(key.bytes);
+    d.set((key, None), value, deadline, access);
     d.notify(NotifyEvents::GENERIC, "restore", key.bytes);
     if let (Some(at), false) = (at, o.absolute) {
         let at = ItoaBuffer::new(at as i64);

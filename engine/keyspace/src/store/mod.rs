@@ -9,6 +9,7 @@ mod garbage;
 mod item;
 mod key;
 mod listing;
+mod notices;
 mod old_values;
 mod operations;
 mod sizes;
@@ -24,6 +25,7 @@ pub use entry::{
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
 pub(crate) use listing::{ListingId, Page};
+pub use notices::{Notice, Signal};
 pub(crate) use old_values::{Found, KeyPattern, OldValues};
 pub use operations::{Deadline, Store};
 pub use sizes::Sizes;

@@ -1,5 +1,5 @@
 //! The store: finds and changes keys in all databases. All writes go through this module, which keeps memory accounting
-//! and expiry indexes up to date and preserves entries for a running snapshot.
+//! and expiry indexes up to date, preserves entries for a running snapshot, and leaves [notices](super::notices).
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -13,6 +13,7 @@ use super::garbage::Garbage;
 use super::item::ItemMeta;
 use super::key::{Hasher, Key};
 use super::listing::Listings;
+use super::notices::{Notices, Write};
 use super::sizes::Bin;
 use super::slots::SlotBits;
 use super::snapshot::Walk;
@@ -38,6 +39,7 @@ pub struct Store {
     hints: table::Hints,
     pub(super) walk: Option<Walk>,
     pub(super) listings: Listings,
+    pub(super) notices: Notices,
     pub(super) garbage: Garbage,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
@@ -66,6 +68,7 @@ impl Store {
             hints: table::Hints::default(),
             walk: None,
             listings: Listings::default(),
+            notices: Notices::default(),
             garbage: Garbage::default(),
             hidden: None,
             templates: Templates::default(),
@@ -248,9 +251,13 @@ impl Store {
         self.databases[db].table.entry_mut(place).set_raw();
     }
 
-    /// Must be called before an entry is changed or removed, for snapshots and listings that have not reached it.
+    /// Must be called before an entry is changed or removed: for snapshots and listings that have not reached it, and for
+    /// the notice.
     #[inline(always)]
-    fn before_write(&mut self, db: usize, hash: u64, place: Place) {
+    fn before_write(&mut self, db: usize, hash: u64, place: Place, write: Write) {
+        if self.notices.are_wanted {
+            self.add_notice(db, place, write);
+        }
         if self.databases[db]
             .walk_from
             .is_some_and(|from| hash >= from)
@@ -262,6 +269,12 @@ impl Store {
             let bytes = entry.key();
             self.listings.settle(db, Key { bytes, hash }, Some(entry));
         }
+    }
+
+    #[cold]
+    fn add_notice(&mut self, db: usize, place: Place, write: Write) {
+        let key = self.databases[db].table.entry(place).key();
+        self.notices.add_key(db, key, write);
     }
 
     #[cold]
@@ -308,7 +321,7 @@ impl Store {
         deadline: Deadline,
         access: u32,
     ) -> Place {
-        self.before_write(db, key.hash, place);
+        self.before_write(db, key.hash, place, Write::Set);
         let database = &mut self.databases[db];
         let mut entry = database.table.entry_mut(place);
         (database.sizes).change(Bin::of(entry.value()), Bin::of_new(&value));
@@ -386,6 +399,9 @@ impl Store {
         deadline: Option<u64>,
         access: u32,
     ) -> Place {
+        if self.notices.are_wanted {
+            self.notices.add_key(db, key.bytes, Write::Set);
+        }
         if !self.listings.is_empty() {
             self.listings.settle(db, key, None);
         }
@@ -415,7 +431,7 @@ impl Store {
 
     /// Changes a key's expiry.
     pub fn set_deadline(&mut self, db: usize, key: Key<'_>, place: Place, deadline: Option<u64>) {
-        self.before_write(db, key.hash, place);
+        self.before_write(db, key.hash, place, Write::Set);
         let mut entry = self.databases[db].table.entry_mut(place);
         let old = entry.deadline();
         if !entry.overwrite_deadline(deadline) {
@@ -431,7 +447,7 @@ impl Store {
         if matches!(value, ValueRef::Object(object) if !matches!(object, Object::Str(_))) {
             return;
         }
-        self.before_write(db, key.hash, place);
+        self.before_write(db, key.hash, place, Write::Set);
         let mut entry = self.databases[db].table.entry_mut(place);
         if !entry.overwrite_item(item) {
             let fresh = entry.rebuilt(entry.deadline(), Some(item));
@@ -481,7 +497,8 @@ impl Store {
 
     /// Like [`Store::modify`], for a value that has the type `C`.
     #[inline]
-    pub(crate) fn modify_collection<C: Collection, R>(
+    #[doc(hidden)]
+    pub fn modify_collection<C: Collection, R>(
         &mut self,
         db: usize,
         key: Key<'_>,
@@ -509,7 +526,7 @@ impl Store {
         measure: impl Fn(&Object) -> Measures,
         change: impl FnOnce(&mut Object) -> R,
     ) -> Option<R> {
-        self.before_write(db, key.hash, place);
+        self.before_write(db, key.hash, place, Write::Set);
         let database = &mut self.databases[db];
         let mut entry = database.table.entry_mut(place);
         let object = entry.object_mut()?;
@@ -558,7 +575,7 @@ impl Store {
 
     /// Removes the entry at a place, given the key's hash.
     pub(super) fn take(&mut self, db: usize, hash: u64, place: Place) -> Entry {
-        self.before_write(db, hash, place);
+        self.before_write(db, hash, place, Write::Remove);
         let database = &mut self.databases[db];
         let entry = database.table.remove(place);
         let memory = entry.view().memory();
@@ -577,6 +594,7 @@ impl Store {
 
     /// Empties a database; its table is freed in steps.
     pub fn flush(&mut self, db: usize) {
+        self.notices.add_database(Some(db));
         self.flushes += 1;
         let database = core::mem::replace(&mut self.databases[db], Database::new());
         self.listings.complete(db, &database.table, &self.hasher);
@@ -596,6 +614,8 @@ impl Store {
 
     /// Swaps two databases.
     pub fn swap(&mut self, a: usize, b: usize) {
+        self.notices.add_database(Some(a));
+        self.notices.add_database(Some(b));
         self.databases.swap(a, b);
         self.listings.swapped(a, b);
         if let Some(walk) = &mut self.walk {
@@ -614,6 +634,7 @@ impl Store {
             function_bytes,
             ..
         } = other;
+        self.announce_all();
         let old = core::mem::replace(&mut self.databases, databases);
         for (db, database) in old.iter().enumerate() {
             self.listings.complete(db, &database.table, &self.hasher);

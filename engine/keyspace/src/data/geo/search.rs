@@ -490,8 +490,7 @@ fn store(d: &mut Data<'_>, key: &[u8], set: ZSet, event: &'static str) {
     let len = set.len();
     if len > 0 {
         collection::put(d, key, set);
-        d.changed(key.bytes);
-        d.keyspace.effects.dirty += len as u64 - 1;
+        d.count_as(len);
         d.notify(NotifyEvents::ZSET, event, key.bytes);
     } else {
         d.clear_destination(key);

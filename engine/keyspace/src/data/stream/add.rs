@@ -2,16 +2,16 @@
 
 use alloc::vec::Vec;
 
-use super::idempotency;
 use super::long_trim::{Progress, remove_many_blocks};
 use super::{edit, journal_forgotten, journal_ids, limits, parse_references, reply_id, strict_id};
+use super::{edit_for, idempotency};
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
-use crate::store::{Key, Place};
+use crate::store::{Key, Place, Signal};
 use crate::value::listpack::SAFE_BYTES;
 use crate::value::number::ItoaBuffer;
 use crate::value::stream::{
@@ -446,7 +446,6 @@ pub fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         )
     });
     reply_id(d.out, id);
-    d.changed(key.bytes);
     d.notify(NotifyEvents::STREAM, "xadd", key.bytes);
     if trimming.count > 0 {
         d.notify(NotifyEvents::STREAM, "xtrim", key.bytes);
@@ -491,15 +490,13 @@ pub fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Some(progress) = remove_many_blocks(d, args, (key, place), (trim, o.references()))? else {
         return Ok(());
     };
-    let (trimming, counters) = edit(d, key, place, |stream, _, _| {
-        (
-            Trimming::run(stream, &o, progress),
-            Counters::of(&stream.entries),
-        )
+    let (trimming, counters) = edit_for(d, (key, place), Signal::Watchers, |stream, _, _| {
+        let trimming = Trimming::run(stream, &o, progress);
+        let removed = trimming.count as usize;
+        ((trimming, Counters::of(&stream.entries)), removed)
     });
     if trimming.count > 0 {
         d.notify(NotifyEvents::STREAM, "xtrim", key.bytes);
-        entries_removed(d, key.bytes, trimming.count);
         if trimming.apart.is_some() {
             trimming.journal_apart(d, key.bytes, counters);
         } else if trimming.exact.is_some() || o.references.is_some() {
@@ -510,12 +507,6 @@ pub fn xtrim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     d.out.int(trimming.count as i64);
     Ok(())
-}
-
-/// After entries were removed: notifies watchers, but not blocked readers, who wait for new entries.
-fn entries_removed(d: &mut Data<'_>, key: &[u8], entries: u64) {
-    d.keyspace.effects.dirty += entries;
-    d.keyspace.watches.touch_watchers(d.db, key);
 }
 
 /// `XSETID key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]`.

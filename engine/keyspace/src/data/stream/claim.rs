@@ -342,7 +342,7 @@ pub fn xautoclaim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let change = async move |stream: &mut Stream, w: &mut Writing<'_>| {
         with_group(stream, w.args[2], w, claim_all).await
     };
-    match draft::edit(d, args, (key, place), units, change) {
+    match d.quietly(|d| draft::edit(d, args, (key, place), units, change)) {
         Some(done) => finish_claim(d, args[1], done),
         None => d.uncount_hits(1),
     }

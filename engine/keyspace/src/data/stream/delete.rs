@@ -3,12 +3,13 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::{edit, journal_forgotten, journal_ids, parse_references, strict_id};
+use super::{edit_for, journal_forgotten, journal_ids, parse_references, strict_id};
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::store::Signal;
 use crate::value::number::parse_i64;
 use crate::value::stream::{Name, References, Stream, StreamId};
 
@@ -31,22 +32,18 @@ pub fn xdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let stream = collection::of::<Stream>(d.value(place))?;
     // If no entry exists, the stream is not modified, since that could copy a shared one.
     let deleted = if ids.iter().any(|id| stream.entries.get(*id).is_some()) {
-        edit(d, key, place, |stream, _, _| stream.entries.delete(&ids))
+        edit_for(d, (key, place), Signal::Watchers, |stream, _, _| {
+            let deleted = stream.entries.delete(&ids);
+            (deleted, deleted as usize)
+        })
     } else {
         0
     };
-    entries_deleted(d, key.bytes, deleted);
+    if deleted > 0 {
+        d.notify(NotifyEvents::STREAM, "xdel", key.bytes);
+    }
     d.out.int(deleted as i64);
     Ok(())
-}
-
-/// After entries were deleted: notifies watchers, but not blocked readers, who wait for new entries.
-fn entries_deleted(d: &mut Data<'_>, key: &[u8], entries: u64) {
-    if entries > 0 {
-        d.notify(NotifyEvents::STREAM, "xdel", key);
-        d.keyspace.effects.dirty += entries;
-        d.keyspace.watches.touch_watchers(d.db, key);
-    }
 }
 
 /// Parses `[KEEPREF|DELREF|ACKED] IDS numids id [id …]`, in any order.
@@ -154,7 +151,7 @@ fn delete_each(
     };
     let ids: Result<Vec<_>, _> = ids.iter().map(|arg| strict_id(arg)).collect();
     let (ids, db) = (ids?, d.db);
-    let deleted = edit(d, key, place, |stream, out, effects| {
+    let deleted = edit_for(d, (key, place), Signal::Watchers, |stream, out, effects| {
         let mut deleted = Deleted::new(stream, &ids, references);
         out.array(ids.len());
         for id in ids {
@@ -164,10 +161,13 @@ fn delete_each(
         effects.nothing();
         journal_forgotten(effects, db, key.bytes, &deleted.forgotten);
         journal_ids(effects, db, &[b"XDEL", key.bytes], &deleted.entries);
-        deleted
+        let entries = deleted.entries.len();
+        (deleted, entries)
     });
     d.keyspace.effects.dirty += deleted.forgotten.len() as u64;
-    entries_deleted(d, key.bytes, deleted.entries.len() as u64);
+    if !deleted.entries.is_empty() {
+        d.notify(NotifyEvents::STREAM, "xdel", key.bytes);
+    }
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! XGROUP: consumer groups and their consumers.
 
-use super::{CREATED_CONSUMER, edit, no_group_for_key, now_ms, strict_id, with_group};
+use super::{CREATED_CONSUMER, edit, edit_for, no_group_for_key, now_ms, strict_id, with_group};
 use crate::config::NotifyEvents;
 use crate::data::collection;
 use crate::data::collection::find;
@@ -10,7 +10,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
-use crate::store::Place;
+use crate::store::{Place, Signal};
 use crate::value::stream::{Group, IdText, Stream, StreamId, UNKNOWN};
 
 const NO_KEY: CommandError = CommandError::fixed(
@@ -91,17 +91,17 @@ pub fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         None => 0,
     };
     let group = Group::new(last_id, o.entries_read.min(added as i64));
-    let added =
-        collection::edit::<Stream, _>(d, key, found, |stream| stream.groups.add(args[3], group));
+    let add = |stream: &mut Stream| stream.groups.add(args[3], group);
+    let signal = found.map_or(Signal::All, |_| Signal::None);
+    let added = d.write_as(|d| {
+        let added = collection::edit(d, key, found, add);
+        (added, added.into(), signal)
+    });
     if !added {
         return Err(CommandError::fixed(
             "BUSYGROUP Consumer Group name already exists",
         ));
     }
-    if found.is_none() {
-        d.keyspace.watches.touch(d.db, key.bytes);
-    }
-    d.keyspace.effects.dirty += 1;
     d.notify(NotifyEvents::STREAM, "xgroup-create", key.bytes);
     d.out.ok();
     Ok(())
@@ -142,7 +142,10 @@ pub fn destroy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     }
-    let group = edit(d, key, place, |stream, _, _| stream.groups.remove(args[3]));
+    // Wakes the clients that are blocked on the group: they get an error.
+    let group = edit_for(d, (key, place), Signal::Blocked, |stream, _, _| {
+        (stream.groups.remove(args[3]), 1)
+    });
     if let Some(group) = group {
         // The group may be large: it is moved to an otherwise empty stream, which the store frees in steps.
         let mut rest = Stream::new();
@@ -151,10 +154,7 @@ pub fn destroy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             .store
             .discard_object(crate::store::Collection::into_object(rest));
     }
-    d.keyspace.effects.dirty += 1;
     d.notify(NotifyEvents::STREAM, "xgroup-destroy", key.bytes);
-    // Wakes the clients that are blocked on the group: they get an error.
-    d.keyspace.watches.waits.touch(d.db, key.bytes);
     d.out.int(1);
     Ok(())
 }
@@ -192,7 +192,7 @@ pub fn delconsumer(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         })
         .await
     };
-    let Some(pending) = draft::edit(d, args, (key, place), units, delete) else {
+    let Some(pending) = d.quietly(|d| draft::edit(d, args, (key, place), units, delete)) else {
         return Ok(());
     };
     let pending = pending.flatten();

@@ -23,7 +23,8 @@ pub(super) struct Progress {
     pub next_block: Option<StreamId>,
 }
 
-/// Removes the whole blocks of a long trimming; `None` if that has to be [prepared](long::edit).
+/// Removes the whole blocks of a long trimming; `None` if that has to be [prepared](long::edit). The command counts them
+/// with the rest.
 pub(super) fn remove_many_blocks(
     d: &mut Data<'_>,
     args: &[&[u8]],
@@ -35,7 +36,8 @@ pub(super) fn remove_many_blocks(
         let is_long =
             |units| stream.looks_at_more_than(&trim, references, units / entry_units(stream));
         if !draft::threshold(d).is_some_and(is_long) {
-            return Ok(Some(draft::commit(d, &[key.bytes]).unwrap_or_default()));
+            let drafted = d.quietly(|d| draft::commit(d, &[key.bytes]));
+            return Ok(Some(drafted.unwrap_or_default()));
         }
         draft::begin(
             d,
@@ -63,7 +65,7 @@ pub(super) fn remove_many_blocks(
             pace.spend(REMOVED_BLOCK).await;
         }
     };
-    if !long::edit(d, key, place, true, remove) {
+    if !d.quietly(|d| long::edit(d, key, place, true, remove)) {
         return Ok(None);
     }
     Ok(Some(Progress {

@@ -18,9 +18,9 @@ use super::error::{CommandError, Outcome};
 use super::long;
 use super::pace::{Pace, at_once};
 use crate::config::Config;
-use crate::data::keyspace::Keyspace;
+use crate::data::collection::edit_and_reply;
 use crate::resp::Output;
-use crate::store::{Key, Place};
+use crate::store::{Key, Place, Signal};
 use crate::value::listpack::Entry;
 use crate::value::stream::{
     Entries, Group, IdText, Item, Limits, Name, Pending, References, Stream, StreamId,
@@ -174,16 +174,28 @@ fn reply_items<'a>(out: &mut Output, items: impl Iterator<Item = Item<'a>>, most
     })
 }
 
-/// Calls `change` with the stream at `place`, the output and the effects. The caller has checked the type.
+/// Calls `change` with the stream at `place`, the output and the effects. The caller has checked the type, and counts the
+/// changes. As in Redis, clients hear nothing of most changes that add no entry.
 fn edit<R>(
     d: &mut Data<'_>,
     key: Key<'_>,
     place: Place,
     change: impl FnOnce(&mut Stream, &mut Output, &mut Effects) -> R,
 ) -> R {
-    let Keyspace { store, effects, .. } = &mut *d.keyspace;
-    let (out, db) = (&mut *d.out, &d.db);
-    store.modify_collection(*db, key, place, |stream| change(stream, out, effects))
+    d.quietly(|d| edit_and_reply(d, key, place, change))
+}
+
+/// Like [`edit`], where `change` also returns a number of changes. If there are any, these clients hear of them.
+fn edit_for<R>(
+    d: &mut Data<'_>,
+    (key, place): (Key<'_>, Place),
+    signal: Signal,
+    change: impl FnOnce(&mut Stream, &mut Output, &mut Effects) -> (R, usize),
+) -> R {
+    d.write_as(|d| match edit_and_reply(d, key, place, change) {
+        (result, 0) => (result, 0, Signal::None),
+        (result, changes) => (result, changes, signal),
+    })
 }
 
 /// Units of work of making an entry pending, with its reply and its effect.

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::{
-    edit, no_group, now_ms, range_end, range_start, reply_from_group, reply_id, strict_id,
+    edit, edit_for, no_group, now_ms, range_end, range_start, reply_from_group, reply_id, strict_id,
 };
 use crate::data::collection;
 use crate::data::collection::{Reading, read};
@@ -12,6 +12,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::{LOOKUP, Pace, at_once};
 use crate::data::string::integer;
 use crate::resp::Output;
+use crate::store::Signal;
 use crate::value::number::parse_i64;
 use crate::value::stream::{Group, Name, Stream, StreamId};
 
@@ -134,8 +135,9 @@ pub fn xnack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     ))?;
     let ids: Result<Vec<_>, _> = ids.iter().map(|arg| strict_id(arg)).collect();
     let ids = ids?;
-    let released = edit(d, key, place, |stream, _, _| {
-        stream.with_group(args[2], |entries, group| {
+    // Wakes the clients that wait for entries to claim.
+    let released = edit_for(d, (key, place), Signal::Blocked, |stream, _, _| {
+        let released = stream.with_group(args[2], |entries, group| {
             let mut released = 0;
             for &id in &ids {
                 let known = group.pending().get(&id).map(|pending| pending.deliveries);
@@ -151,15 +153,10 @@ pub fn xnack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 group.release(id, deliveries);
                 released += 1;
             }
-            released
-        })
+            (released, released)
+        });
+        released.unwrap_or_default()
     });
-    let released: u64 = released.unwrap_or(0);
-    if released > 0 {
-        d.keyspace.effects.dirty += released;
-        // Wakes the clients that wait for entries to claim.
-        d.keyspace.watches.waits.touch(d.db, key.bytes);
-    }
     d.out.int(released as i64);
     Ok(())
 }

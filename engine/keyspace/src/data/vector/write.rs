@@ -120,7 +120,7 @@ pub fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if let (Some(projection), Some(reduced)) = (&projection, reduced) {
         vector = projection.apply(&vector, reduced);
     }
-    let change = edit(d, key, found, |set: &mut VectorSet| {
+    let add = |set: &mut VectorSet| {
         if set.is_empty() {
             *set = VectorSet::new(Shape {
                 dim: vector.len(),
@@ -129,11 +129,10 @@ pub fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 projection,
             });
         }
-        set.add(name, &vector, o.effort, o.attributes)
-    });
-    if change != Change::None {
-        d.changed(key.bytes);
-    }
+        let change = set.add(name, &vector, o.effort, o.attributes);
+        (change, usize::from(change != Change::None))
+    };
+    let change = d.counted(|d| edit(d, key, found, add));
     d.out.boolean(change == Change::Added);
     Ok(())
 }
@@ -148,7 +147,6 @@ pub fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         removed = edit(d, key, Some(place), |set: &mut VectorSet| {
             set.remove(args[2])
         });
-        d.changed(key.bytes);
         if of::<VectorSet>(d.value(place))?.is_empty() {
             // Without an event, as in Redis.
             d.keyspace.store.delete(d.db, key, place);
@@ -170,7 +168,6 @@ pub fn vsetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         edit(d, key, place, |set: &mut VectorSet| {
             set.describe(element, args[3]);
         });
-        d.changed(key.bytes);
     }
     d.out.boolean(element.is_some());
     Ok(())

@@ -1,10 +1,10 @@
 //! Commands that pop the members with the lowest or highest scores, blocking or not.
 
 use super::range::remove_ranks;
-use super::{edit, reply};
+use super::reply;
 use crate::client::{Null, WaitKind};
 use crate::config::NotifyEvents;
-use crate::data::collection::{find, of};
+use crate::data::collection::{self, find, of};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::long;
@@ -116,7 +116,7 @@ fn take(
         shape.reply(d.out, pair);
     }
     if count < len {
-        edit(d, key, Some(place), |set, _| {
+        collection::edit(d, key, Some(place), |set: &mut ZSet| {
             set.remove_range(ranks.start, count)
         });
     }
@@ -127,11 +127,10 @@ fn take(
 /// Counts and publishes a pop, and deletes the key if it has taken `all`.
 #[inline]
 fn popped(d: &mut Data<'_>, key: Key<'_>, place: Place, end: End, count: usize, all: bool) {
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += (count as u64).saturating_sub(1);
+    d.count_as(count.max(1));
     d.notify(NotifyEvents::ZSET, end.event(), key.bytes);
     if all {
-        d.delete_emptied(key, place);
+        d.delete(key, place);
     }
 }
 

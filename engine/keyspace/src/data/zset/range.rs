@@ -334,12 +334,11 @@ fn remove(d: &mut Data<'_>, args: &[&[u8]], by: By, event: &'static str) -> Outc
     if removed < len && !remove_ranks(d, key, place, ranks) {
         return Ok(());
     }
-    d.changed(key.bytes);
-    d.keyspace.effects.dirty += removed as u64 - 1;
+    d.count_as(removed);
     d.notify(NotifyEvents::ZSET, event, key.bytes);
     if removed == len {
         // Deleted as a whole, so that a large set is freed in steps.
-        d.delete_emptied(key, place);
+        d.delete(key, place);
     }
     d.out.int(removed as i64);
     Ok(())

@@ -87,14 +87,16 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         });
         return Ok(());
     }
-    let drafted: Option<Vec<Delivered>> = draft::commit(d, r.keys);
+    let drafted: Option<Vec<Delivered>> = d.quietly(|d| draft::commit(d, r.keys));
     let mut round = Round::new(&r, now_ms, d.out);
     for (key, from) in r.keys.iter().zip(&from) {
         // (Redis counts a second hit.)
         let key = d.key(key);
         if let (Some(place), None) = (d.lookup_read(key), &drafted) {
-            draft::in_place(d, args, (key, place), async |stream, w| {
-                round.deliver(stream, *from, w).await
+            d.quietly(|d| {
+                draft::in_place(d, args, (key, place), async |stream, w| {
+                    round.deliver(stream, *from, w).await
+                });
             });
         }
     }
