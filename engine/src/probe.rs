@@ -1,5 +1,7 @@
 //! What the simulator's checkers read, and the one fault that it cannot inject from outside. Only with the feature `verify`.
 
+mod mirror;
+
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use xxhash_rust::xxh3::xxh3_128_with_seed;

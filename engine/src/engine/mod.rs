@@ -693,6 +693,8 @@ impl Engine {
     pub fn invariants(&self) {
         self.quick_invariants();
         self.parts.keyspace.store.invariants();
+        #[cfg(feature = "verify")]
+        self.check_mirror();
         if let Some(cluster) = &self.parts.cluster {
             cluster.invariants();
         }

@@ -15,6 +15,7 @@ mod long_writes;
 mod migration;
 mod mixed_moves;
 mod node;
+mod notices;
 mod pair;
 mod propagation;
 mod renamed;

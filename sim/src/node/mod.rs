@@ -273,6 +273,10 @@ impl Node {
                 self.recording = config.record.then(rng).map(Recording::new).map(Box::new);
                 let mut engine = Box::new(Engine::new(config, seed, local));
                 engine.log_changes(self.replays);
+                // Only some: a mirror always listens, and the store also has to begin and stop giving notices.
+                if seed[3].is_multiple_of(2) {
+                    engine.keep_mirror();
+                }
                 Process::Engine(engine)
             }
         });
