@@ -17,29 +17,35 @@
 //! engine.deadline()                    when the next Input::Tick is due
 //! ```
 //!
-//! # The layers
+//! Start with [`Engine`], [`Input`] and [`Effect`].
 //!
-//! From the lowest to the highest; a module imports only lower ones: [`value`], [`resp`], [`memcached`], [`acl`],
-//! [`config`], [`store`], [`journal`] and [`changes`], [`rdb`], then the siblings [`persistence`], [`replication`], [`cluster`], [`sentinel`] and
-//! [`script`] (none imports another), [`client`], [`data`], [`snapshot`], [`exec`], [`command`], and at the top the
-//! engine itself.
+//! # Modules
+//!
+//! A runtime needs [`config`] besides. Tools read what a server has stored with [`rdb`] (snapshots), [`persistence`]
+//! (append-only files) and [`changes`] (recordings); [`resp`] quotes words and writes requests.
+//!
+//! The other modules are the engine's inside, and hidden here. Programs that use them go on working.
 #![no_std]
 
 extern crate alloc;
 
+#[doc(hidden)]
 pub mod command;
 #[cfg(test)]
 mod data_tests;
 mod engine;
+#[doc(hidden)]
 pub mod exec;
 mod forward;
 #[cfg(any(test, feature = "fuzz"))]
+#[doc(hidden)]
 pub mod fuzz;
 mod key_import;
 mod memcached_commands;
 mod migrate;
 mod moves;
 #[cfg(feature = "verify")]
+#[doc(hidden)]
 pub mod probe;
 mod scripting;
 mod state;
@@ -47,13 +53,21 @@ mod state;
 mod testing;
 mod turn;
 
-pub use reprise_base::{acl, changes, config, journal, memcached, planted, rdb, resp, value};
+#[doc(hidden)]
+pub use reprise_base::{acl, journal, memcached, planted, value};
 use reprise_base::{certificates, face, random, saver};
+pub use reprise_base::{changes, config, rdb, resp};
+#[doc(hidden)]
 pub use reprise_cluster as cluster;
+#[doc(hidden)]
 pub use reprise_keyspace::{client, data, snapshot, store};
+#[doc(inline)]
 pub use reprise_persistence as persistence;
+#[doc(hidden)]
 pub use reprise_replication as replication;
+#[doc(hidden)]
 pub use reprise_script as script;
+#[doc(hidden)]
 pub use reprise_sentinel as sentinel;
 
 pub use certificates::{CertificateReport, CertificatesReport};
