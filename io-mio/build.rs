@@ -11,7 +11,11 @@ fn main() {
     let include = env::var_os("DEP_MIMALLOC_INCLUDE_DIR")
         .expect("libmimalloc-sys says where its sources are");
     let include = PathBuf::from(include);
-    cc::Build::new()
+    let mut build = cc::Build::new();
+    if env::var_os("CARGO_FEATURE_VALGRIND").is_some() {
+        build.define("MI_TRACK_VALGRIND", "1");
+    }
+    build
         .file(include.with_file_name("src").join("static.c"))
         .include(&include)
         .define("MI_MAX_ALIGN_SIZE", "8")
