@@ -116,7 +116,7 @@ pub enum Address {
     Unix(String),
 }
 
-/// An event for the engine. (Received bytes are passed to [`crate::Engine::receive`].)
+/// An event for the engine. (Received bytes are passed to `Engine::receive`.)
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Input {
     /// A peer connected to one of our listeners.
@@ -167,7 +167,7 @@ pub enum Input {
         /// names follows, and the runtime has to restore the previous state.
         refused: Option<Refusal>,
     },
-    /// A timer has expired: see [`crate::Engine::deadline`]. Harmless at any other time.
+    /// A timer has expired: see `Engine::deadline`. Harmless at any other time.
     Tick,
     /// The configuration was read again (SIGHUP). Differences are applied like CONFIG SET, if they can change at run
     /// time. At least one [`Effect::Reconfigured`] follows, perhaps without names.
@@ -188,7 +188,7 @@ pub enum Input {
     Memory(MemoryReport),
     /// Figures on I/O threads, only shown in INFO.
     Threads(ThreadsReport),
-    /// A program of [`crate::Engine::poll_program`] has started or ended.
+    /// A program of `Engine::poll_program` has started or ended.
     Program {
         /// Its number.
         id: u64,
@@ -290,7 +290,7 @@ pub struct MemoryReport {
     pub turns: TurnReport,
 }
 
-/// How defragmentation goes: see [`Engine::defragment`](crate::Engine::defragment). Only for display.
+/// How defragmentation goes: see `Engine::defragment`. Only for display.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DefragReport {
     /// The share of the engine's thread that it may take, in percent; 0 if the pass has ended.
@@ -314,7 +314,7 @@ pub struct RecordingReport {
     pub error: String,
 }
 
-/// What a step of a checkpoint gives: see [`Engine::checkpoint_step`](crate::Engine::checkpoint_step).
+/// What a step of a checkpoint gives: see `Engine::checkpoint_step`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[must_use]
 pub enum Checkpoint {

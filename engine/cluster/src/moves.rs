@@ -276,7 +276,7 @@ impl Cluster {
         self.moves.released = released.map(|record| record.id).collect();
     }
 
-    /// See [`Ledger::join`]. The source has to release the slots of such a record anew.
+    /// See `Ledger::join`. The source has to release the slots of such a record anew.
     pub fn join_records(&mut self, at_rest: impl Fn(&Record) -> bool) -> Vec<NodeId> {
         let joined = self.moves.ledger.join(at_rest);
         self.moves.released.retain(|id| !joined.contains(id));

@@ -120,19 +120,19 @@ impl Settings {
 pub enum Action {
     /// The requested or running snapshot is not needed any more. Report nothing about it.
     CancelSnapshot,
-    /// Close a connection and forget its client, without calling [`Replication::closed`].
+    /// Close a connection and forget its client, without calling [`crate::Replication::closed`].
     Close {
         /// The connection.
         conn: ConnId,
     },
-    /// Open a connection to the primary; answer with [`Replication::connecting`] at once.
+    /// Open a connection to the primary; answer with [`crate::Replication::connecting`] at once.
     Connect {
         /// Host name or address.
         host: String,
         /// TCP port.
         port: u16,
     },
-    /// Open a second connection to the primary, for its snapshot; answer with [`Replication::connecting`] at once.
+    /// Open a second connection to the primary, for its snapshot; answer with [`crate::Replication::connecting`] at once.
     ConnectForSnapshot {
         /// Host name or address.
         host: String,
@@ -152,7 +152,7 @@ pub enum Action {
     },
     /// A replica exceeded `client-output-buffer-limit`: log it with the client's description ("Client … scheduled to
     /// be closed ASAP for overcoming of output buffer limits."), close the connection and forget its client, without
-    /// calling [`Replication::closed`].
+    /// calling [`crate::Replication::closed`].
     Overrun {
         /// The connection.
         conn: ConnId,
@@ -166,8 +166,8 @@ pub enum Action {
         /// Its length in bytes, if the primary sent it.
         size: Option<u64>,
     },
-    /// The snapshot is complete. Check and load it, then call [`Replication::loaded`] or
-    /// [`Replication::load_failed`].
+    /// The snapshot is complete. Check and load it, then call [`crate::Replication::loaded`] or
+    /// [`crate::Replication::load_failed`].
     PayloadEnd {
         /// Its replication ID.
         replid: ReplId,
@@ -196,8 +196,8 @@ pub enum Action {
     },
     /// The stream has ended after its link was lost: drop what is left of it.
     StreamEnd,
-    /// Start a snapshot for replicas; call [`Replication::snapshot_began`], or
-    /// [`Replication::snapshot_ended`]`(false)` if that is impossible.
+    /// Start a snapshot for replicas; call [`crate::Replication::snapshot_began`], or
+    /// [`crate::Replication::snapshot_ended`]`(false)` if that is impossible.
     WantSnapshot {
         /// Stream it while it is written; otherwise write it to a file first, to know its length.
         diskless: bool,

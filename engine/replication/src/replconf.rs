@@ -40,7 +40,7 @@ pub(super) const GROUP_DATA: &[u8] = b"group-data";
 pub(super) const MEANS_NODE: &str = "node=";
 /// Likewise with the replica's own name, by which it is known when it returns at another address.
 pub(super) const FROM_NODE: &str = "from=";
-/// See [`MEANS_NODE`].
+/// See `MEANS_NODE`.
 pub const OTHER_NODE: &str = "NOMASTERLINK Another node has this address now";
 
 /// The name of the cluster's node that a replica's REPLCONF is meant for, if it says so.

@@ -61,7 +61,7 @@ pub struct Parts {
     pub pool: Pool,
     /// Scripts and functions.
     pub scripts: Scripts,
-    /// On a writable replica: its own keys with a TTL, see [`crate::exec::own_keys`].
+    /// On a writable replica: its own keys with a TTL, see `exec::own_keys`.
     pub own_keys: OwnKeys,
     /// What goes on after the turn in which it began.
     pub suspended: Suspended,

@@ -1,6 +1,6 @@
 //! Connections on which this node is a client of another server: to move slots, to forward commands, to import keys.
 //!
-//! Their owners send commands and poll for replies; the engine carries out what is [wanted](Want) of the network.
+//! Their owners send commands and poll for replies; the engine carries out what is wanted of the network.
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;

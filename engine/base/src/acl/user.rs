@@ -178,7 +178,7 @@ impl User {
         (!keeps).then_some(left)
     }
 
-    /// Applies an ACL rule. A selector in parentheses must be one word, see [`super::rule::merge_selectors`].
+    /// Applies an ACL rule. A selector in parentheses must be one word, see `rule::merge_selectors`.
     ///
     /// # Errors
     /// The rule is invalid; the user is unchanged.

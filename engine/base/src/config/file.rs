@@ -57,7 +57,7 @@ impl core::fmt::Display for FileError {
 
 impl core::error::Error for FileError {}
 
-/// A `sentinel` line, which only [`crate::sentinel`] understands.
+/// A `sentinel` line, which only `sentinel` understands.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SentinelLine {
     /// The line number, from 1.

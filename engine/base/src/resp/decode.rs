@@ -281,7 +281,7 @@ fn decode_short(buf: &[u8], args: &mut Vec<Arg>, limits: &Limits) -> Option<usiz
     decode_after_name(buf, (count, name), args, limits)
 }
 
-/// Like [`decode_short`], for a request whose number of words and first word are known, and valid.
+/// Like `decode_short`, for a request whose number of words and first word are known, and valid.
 #[inline(always)]
 pub fn decode_after_name(
     buf: &[u8],

@@ -25,7 +25,7 @@ pub fn c_string(word: &[u8]) -> &[u8] {
     &word[..memchr::memchr(0, word).unwrap_or(word.len())]
 }
 
-/// The word as a C string of at most [`SHOWN`] bytes.
+/// The word as a C string of at most `SHOWN` bytes.
 pub fn shown(word: &[u8]) -> &[u8] {
     c_string(&word[..word.len().min(SHOWN)])
 }

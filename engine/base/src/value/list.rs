@@ -1,4 +1,4 @@
-//! Lists: a `listpack` is a single [`Chunk`], a `quicklist` a counted tree of nodes ([`tree`]).
+//! Lists: a `listpack` is a single [`Chunk`], a `quicklist` a counted tree of nodes (`tree`).
 //!
 //! Nodes are limited like in Redis's quicklist, by bytes or elements (`list-max-listpack-size`), and may be compressed
 //! away from the ends (`list-compress-depth`); otherwise they are [factored] there. Pushing and popping at

@@ -149,7 +149,7 @@ pub struct Stats {
     pub errors: BTreeMap<Vec<u8>, u64>,
     /// All error replies.
     pub error_replies: u64,
-    /// Errors of commands from our primary or from the append-only file: see [`crate::exec::propagated`].
+    /// Errors of commands from our primary or from the append-only file: see `exec::propagated`.
     pub unexpected_errors: u64,
     /// Commands executed.
     pub processed: u64,
@@ -193,7 +193,7 @@ pub struct Stats {
     pub reads: u64,
     /// Turns of the event loop with such reads.
     pub turns_with_reads: u64,
-    /// See [`crate::Engine::pipelines`].
+    /// See `Engine::pipelines`.
     pub pipelines: u64,
     /// Writes to the network.
     pub writes: u64,

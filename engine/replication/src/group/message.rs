@@ -17,7 +17,7 @@ use core::str::FromStr;
 /// The option of REPLCONF that carries a report.
 pub const GROUP: &[u8] = b"group";
 
-/// Asks a primary for its [`Answer`], and promises nothing.
+/// Asks a primary for its `Answer`, and promises nothing.
 pub const GROUP_QUESTION: [&[u8]; 3] = [b"REPLCONF", GROUP, b"-"];
 
 /// The status that answers a report if there is no group.

@@ -9,10 +9,10 @@
 //!
 //! Each word is an entry of the listpack. `ms` and `seq` are relative to the block's id (modulo 2⁶⁴), which is the id
 //! of its first entry and stored outside of the block. The field names at the start are those of the first entry;
-//! entries with the same names have the flag [`SAME_FIELDS`] and omit them. `pieces` is the number of preceding words
+//! entries with the same names have the flag `SAME_FIELDS` and omit them. `pieces` is the number of preceding words
 //! of the entry, for backward iteration; the 0 before the first entry ends it.
 //!
-//! Deleted entries remain with the flag [`DELETED`]. `live` and `deleted` count the entries of each kind.
+//! Deleted entries remain with the flag `DELETED`. `live` and `deleted` count the entries of each kind.
 
 use super::id::StreamId;
 use crate::value::listpack::{Entry, Iter, Listpack, Malformed, Pos};

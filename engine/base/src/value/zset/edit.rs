@@ -16,7 +16,7 @@ fn room(children: usize) -> usize {
     children.next_multiple_of(4)
 }
 
-/// The result of [`Tree::update`].
+/// The result of `Tree::update`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Updated {
     /// The member was added.
