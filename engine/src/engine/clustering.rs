@@ -188,14 +188,7 @@ impl Engine {
             any = true;
             match action {
                 Action::Connect { conn, host, port } => {
-                    self.links.add(conn, LinkKind::Bus);
-                    let tls = self.parts.config.tls_cluster;
-                    self.parts.pending.outbox.push_back(Effect::Connect {
-                        conn,
-                        host,
-                        port,
-                        tls,
-                    });
+                    self.connect(conn, host, port, LinkKind::Bus)
                 }
                 Action::Close { conn } => self.close(conn),
                 Action::Send { conn, bytes } => self.links.send(conn, bytes),
