@@ -22,6 +22,7 @@ use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
 use crate::rdb::{self, Decoder, Event};
+use crate::registry::TYPES;
 use crate::resp::{self, Decoded, Limits, Partial, RawReply, ReplyFramer};
 use crate::{Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine};
 use crate::{Input, Listener, Now, OpenMode};
@@ -169,21 +170,21 @@ pub fn rdb(data: &[u8]) {
     for payload in [data, &sealed(data, 11)] {
         let in_pieces = unpack(payload, usize::MAX);
         assert_eq!(unpack(payload, 13), in_pieces);
-        assert!(in_pieces.is_ok() || rdb::dump::restore(payload).is_err());
+        assert!(in_pieces.is_ok() || rdb::dump::restore_with(payload, TYPES).is_err());
     }
     let _ = rdb::lzf::decompress(data, data.len() * 4);
 }
 
 /// Verifies and decodes a payload as RESTORE does, so many bytes at a time.
 fn unpack(payload: &[u8], step: usize) -> Result<(), DumpError> {
-    let mut unpacking = Unpacking::new(payload)?;
+    let mut unpacking = Unpacking::new(payload, TYPES)?;
     while !unpacking.verify(step)? {}
     while !matches!(unpacking.next(step)?, Part::Last(_)) {}
     Ok(())
 }
 
 fn events(data: &[u8], step: usize) -> (Vec<Event>, Option<rdb::RdbErrorKind>) {
-    let mut decoder = Decoder::new(Some(data.len() as u64), false);
+    let mut decoder = Decoder::new(Some(data.len() as u64), false).with_types(TYPES);
     let mut found = Vec::new();
     for piece in data.chunks(step) {
         decoder.feed(piece);

@@ -272,7 +272,7 @@ impl KeyImport {
 /// Whether a value is the one in a payload of DUMP.
 fn holds(parts: &Parts, value: ValueRef<'_>, payload: &[u8]) -> bool {
     let limits = Limits::new(&parts.config, &parts.keyspace.store);
-    let dumped = rdb::dump::restore(payload).ok();
+    let dumped = rdb::dump::restore_with(payload, crate::registry::TYPES).ok();
     let dumped = dumped.and_then(|dumped| decode_value(dumped, &limits).ok());
     dumped.is_some_and(|dumped| digest::are_equal([value, dumped.view()]))
 }

@@ -47,6 +47,8 @@ mod moves;
 #[cfg(feature = "verify")]
 #[doc(hidden)]
 pub mod probe;
+#[doc(hidden)]
+pub mod registry;
 mod scripting;
 mod state;
 #[cfg(test)]

@@ -10,7 +10,7 @@ use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
 use crate::exec::parts::condition;
 use crate::face::{ConnId, Now};
-use crate::store::{ItemMeta, Object, ValueRef};
+use crate::store::{ItemMeta, Object, Registered, ValueRef};
 
 /// A node's role and replication state. Cheap to get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -336,19 +336,16 @@ fn digest(value: ValueRef<'_>) -> [u8; 20] {
             }
             sum
         }
-        ValueRef::Object(Object::Vectors(set)) => {
-            let mut sum = of_parts(b"vectors", []);
-            for (number, element) in (0..set.len() as u32).map(|n| (n, set.element(n))) {
-                let attributes = element.attributes.as_deref().unwrap_or_default();
-                let (vector, norm) = (set.code(number).to_bytes(), element.norm.to_le_bytes());
-                sum = of_parts(&sum, [&element.name[..], attributes, &vector, &norm]);
-                // The links, too, are the same on replicas.
-                for level in 0..=set.graph().level(number) {
-                    let links = set.graph().links(number, level).iter();
-                    let links: Vec<u8> = links.flat_map(|id| id.to_le_bytes()).collect();
-                    sum = of_parts(&sum, [&links[..]]);
-                }
-            }
+        ValueRef::Object(Registered(value)) => {
+            let mut sum = of_parts(value.info().name.as_bytes(), []);
+            let mut add = |parts: &[&[u8]]| {
+                let sequence = (parts.iter()).fold([0; 20], |sum, part| of_parts(&sum, [*part]));
+                sum.iter_mut()
+                    .zip(sequence)
+                    .for_each(|(sum, byte)| *sum ^= byte);
+            };
+            value.digest(&mut add);
+            value.digest_structure(&mut add);
             sum
         }
         ValueRef::Object(Object::ZSet(set)) => {

@@ -26,6 +26,7 @@ const LAYERS: &[&[&str]] = &[
     &["client"],
     &["data"],
     &["snapshot"],
+    &["registry"],
     &["exec"],
     &["command"],
     &["turn", "engine"],

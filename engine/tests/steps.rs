@@ -7,6 +7,7 @@
 
 use core::net::SocketAddr;
 use reprise_engine::config::Config;
+use reprise_engine::registry::{MODULE_TYPES, TYPES};
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
     Listener, Now,
@@ -148,12 +149,8 @@ impl World {
 
     /// Makes a large value.
     fn fill(&mut self, key: &str, kind: &str) {
-        if kind == "vector set" {
-            for n in 0..3000 {
-                let (x, y) = (n % 97, n % 89 + 1);
-                self.run(&format!("VADD {key} VALUES 2 {x} {y} {n} EF 4 M 4"));
-            }
-            return;
+        if let Some((_, kind)) = MODULE_TYPES.iter().find(|(_, it)| it.info.name == kind) {
+            return (0..kind.large).for_each(|n| drop(self.run(&(kind.grow)(key, n))));
         }
         let (command, head, each): (&str, &[&str], &dyn Fn(usize) -> Vec<String>) = match kind {
             "hash" => ("HSET", &[], &|n| {
@@ -288,7 +285,12 @@ fn loses(world: &mut World, kind: &str, way: &str) {
         (all, ticks) = (all + freed, ticks + 1);
         assert!(ticks < 10_000, "{way} of a {kind}: it never ends");
     }
-    assert!(all > 500, "{way} of a {kind}: only {all} were freed");
+    // (A registered type may have few, large allocations.)
+    let is_registered = TYPES.iter().any(|info| info.name == kind);
+    assert!(
+        all > if is_registered { 0 } else { 500 },
+        "{way} of a {kind}: only {all} were freed"
+    );
     assert!(world.info("lazyfreed_objects") > 0, "{way} of a {kind}");
 }
 
@@ -330,8 +332,8 @@ fn large_zsets_go_in_steps() {
 }
 
 #[test]
-fn large_vector_sets_go_in_steps() {
-    loses_in_all_ways("vector set");
+fn large_values_of_registered_types_go_in_steps() {
+    TYPES.iter().for_each(|info| loses_in_all_ways(info.name));
 }
 
 /// A million keys of which each has a deadline: neither they nor the index of their times go at once.

@@ -10,9 +10,22 @@
 //! | `\(` | this character |
 
 use crate::rng::Rng;
+use reprise_engine::registry::MODULE_TYPES;
+use std::sync::LazyLock;
 
-/// The letters of keys: strings, numbers, HyperLogLogs, lists, hashes, sets, sorted sets, places, streams, vector sets.
-const TYPES: [char; 10] = ['s', 'n', 'p', 'l', 'h', 't', 'z', 'g', 'x', 'v'];
+/// The letters of keys: strings, numbers, HyperLogLogs, lists, hashes, sets, sorted sets, places, streams; then the
+/// registered types.
+static TYPES: LazyLock<Vec<char>> = LazyLock::new(|| {
+    let mut letters = Vec::from_iter("snplhtzgx".chars());
+    for (_, kind) in MODULE_TYPES {
+        assert!(
+            !letters.contains(&kind.key_letter),
+            "{kind:?}: its letter is taken"
+        );
+        letters.push(kind.key_letter);
+    }
+    letters
+});
 const KEYS_OF_A_TYPE: u64 = 2;
 
 /// A time to live that no world reaches, whatever its clocks do: some hundred days.
@@ -27,7 +40,7 @@ const RESTORE: &str = "local value = redis.call('DUMP', KEYS[1]) \
 /// All keys with this prefix.
 pub fn keys(prefix: &str) -> impl Iterator<Item = String> {
     let of_type = move |letter| (0..KEYS_OF_A_TYPE).map(move |n| format!("{prefix}{letter}{n}"));
-    TYPES.into_iter().flat_map(of_type)
+    TYPES.iter().flat_map(of_type)
 }
 
 /// Draws commands on the keys with one prefix.

@@ -9,6 +9,7 @@ pub mod acl;
 pub mod certificates;
 pub mod changes;
 pub mod config;
+pub mod data_type;
 pub mod face;
 pub mod journal;
 pub mod memcached;

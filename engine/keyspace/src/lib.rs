@@ -6,7 +6,9 @@
 extern crate alloc;
 
 pub mod client;
+pub mod command_spec;
 pub mod data;
+pub mod module;
 pub mod snapshot;
 pub mod store;
 

@@ -56,6 +56,7 @@ use bytes::Bytes;
 use core::mem;
 use load::Load;
 use outbox::{Outbox, Ticket};
+use reprise_base::data_type::{RELEASED_TYPES, Types};
 use reprise_base::face::{DiskError, DiskReply, Now};
 use reprise_base::journal::Journal;
 use reprise_base::rdb::{LoadedReplication, PLAIN_KEYS, Plain};
@@ -243,6 +244,8 @@ impl WriteGate {
 #[derive(Debug)]
 pub struct Persistence {
     settings: Settings,
+    /// The registered types that it loads.
+    types: Types,
     /// The directory that the append-only file was last moved to.
     aof_dir: String,
     outbox: Outbox,
@@ -274,7 +277,14 @@ impl Persistence {
             requested_ms: None,
             aof_dir: settings.dir.clone(),
             settings,
+            types: RELEASED_TYPES,
         }
+    }
+
+    /// Loads the values of these registered types.
+    #[doc(hidden)]
+    pub fn with_types(self, types: Types) -> Persistence {
+        Persistence { types, ..self }
     }
 
     /// The next action, in order. Drain it after every call.
@@ -362,7 +372,13 @@ impl Persistence {
 
     /// Starts loading. Nothing else may be running.
     pub fn begin_load(&mut self, now: Now, source: Source) {
-        self.load = Some(Load::start(now, source, &self.settings, &mut self.outbox));
+        self.load = Some(Load::start(
+            now,
+            source,
+            self.types,
+            &self.settings,
+            &mut self.outbox,
+        ));
     }
 
     /// The next item to apply; `None` while waiting for the disk. Call it after each

@@ -35,6 +35,7 @@ use super::{Settings, aof, file, lock};
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
+use reprise_base::data_type::Types;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now, OpenMode};
 use reprise_base::rdb::{Decoder, Event, Facts};
 use tail::Tail;
@@ -96,6 +97,7 @@ pub(super) struct Figures {
 
 #[derive(Debug)]
 pub(super) struct Load {
+    types: Types,
     pub figures: Figures,
     pub facts: Facts,
     /// The manifest on disk. The owner takes it when loading ends.
@@ -219,7 +221,13 @@ enum Found {
 }
 
 impl Load {
-    pub fn start(now: Now, source: Source, settings: &Settings, outbox: &mut Outbox) -> Load {
+    pub fn start(
+        now: Now,
+        source: Source,
+        types: Types,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) -> Load {
         let mut load = Load {
             figures: Figures {
                 started_s: now.unix_us / 1_000_000,
@@ -240,6 +248,7 @@ impl Load {
                 Source::AppendOnly => true,
             },
             source,
+            types,
             snapshot_fallback: false,
             files: Vec::new(),
             current: 0,

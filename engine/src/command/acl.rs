@@ -10,9 +10,9 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server};
-use crate::exec::table::category;
 use crate::exec::{permission, request, revocation};
 use crate::face::LogLevel;
+use crate::registry::CATEGORIES;
 use crate::resp::{Output, c_string, shown};
 use crate::state::requests::DeferredRequest;
 
@@ -151,8 +151,8 @@ pub(crate) fn cat(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let catalogue = s.parts.acl.catalogue();
     match args {
         [_, _] => {
-            out.array(category::NAMES.len());
-            category::NAMES
+            out.array(CATEGORIES.len());
+            CATEGORIES
                 .iter()
                 .for_each(|(_, name)| out.bulk(name.as_bytes()));
         }

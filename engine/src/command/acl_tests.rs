@@ -13,7 +13,18 @@ use crate::{Engine, client};
 
 #[test]
 fn replies_match_redis() {
-    compare(include_str!("../golden/acl.txt"));
+    // That Redis had no modules. Their categories follow its own.
+    let all = crate::registry::CATEGORIES;
+    let of_modules = all[21..]
+        .iter()
+        .map(|(_, name)| format!(" ${} {name}", name.len()));
+    let recorded = include_str!("../golden/acl.txt")
+        .replace("*21 $8 keyspace", &format!("*{} $8 keyspace", all.len()))
+        .replace(
+            "$9 scripting\n",
+            &format!("$9 scripting{}\n", of_modules.collect::<String>()),
+        );
+    compare(&recorded);
 }
 
 /// The connections that the engine closes.

@@ -12,8 +12,43 @@ mod syntax;
 
 use alloc::vec::Vec;
 
-pub use rows::DOCS;
+use crate::registry::COMMANDS;
 pub use syntax::{Argument, ArgumentKind};
+
+/// All commands and subcommands that have documentation, by name.
+pub static DOCS: &[Doc] = &{
+    let mut all = [rows::CORE[0]; rows::CORE.len() + COMMANDS.len()];
+    let mut len = rows::CORE.len();
+    all.split_at_mut(len).0.copy_from_slice(rows::CORE);
+    while len < all.len() {
+        let (module, command) = COMMANDS[len - rows::CORE.len()];
+        let (its, mut at) = (command.doc, len);
+        while at > 0 && precedes(its.name.as_bytes(), all[at - 1].name.as_bytes()) {
+            all[at] = all[at - 1];
+            at -= 1;
+        }
+        all[at] = doc(
+            its.name,
+            its.since,
+            module.group,
+            its.complexity,
+            its.summary,
+            its.syntax,
+        );
+        all[at].deprecated = its.deprecated;
+        len += 1;
+    }
+    all
+};
+
+/// `a < b`, for constants.
+const fn precedes(a: &[u8], b: &[u8]) -> bool {
+    match (a, b) {
+        ([x, a @ ..], [y, b @ ..]) if *x == *y => precedes(a, b),
+        ([x, ..], [y, ..]) => *x < *y,
+        _ => !b.is_empty(),
+    }
+}
 
 /// The documentation of one command or subcommand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

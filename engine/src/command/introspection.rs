@@ -8,7 +8,8 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::parts::Server;
 use crate::exec::permission::key_flags as key_flags_in;
-use crate::exec::table::{Begin, Command, Find, Index, KeySpec, category, flag, key};
+use crate::exec::table::{Begin, Command, Find, Index, KeySpec, flag, key};
+use crate::registry::CATEGORIES;
 use crate::resp::Output;
 use crate::value::glob::glob_match;
 
@@ -91,7 +92,7 @@ fn write_info(out: &mut Output, command: &Command) {
     out.int(first);
     out.int(last);
     out.int(step);
-    write_names(out, category::NAMES, command.categories, "@");
+    write_names(out, CATEGORIES, command.categories, "@");
     out.set(command.tips.len());
     command.tips.iter().for_each(|tip| out.bulk(tip.as_bytes()));
     out.set(command.keys.len());
@@ -385,7 +386,7 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         [word, what, _] if is(word, "filterby") && is(what, "module") => &|_| false,
         [word, what, wanted] if is(word, "filterby") && is(what, "aclcat") => {
             let of_name = |c: &&(u32, &str)| wanted.eq_ignore_ascii_case(c.1.as_bytes());
-            let bit = category::NAMES.iter().find(of_name).map_or(0, |c| c.0);
+            let bit = CATEGORIES.iter().find(of_name).map_or(0, |c| c.0);
             &move |command| command.categories & bit != 0
         }
         [word, what, pattern] if is(word, "filterby") && is(what, "pattern") => {

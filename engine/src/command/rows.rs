@@ -14,7 +14,7 @@ use super::{
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
     list_blocking, list_move, list_pop, list_search, object, scan, set, set_algebra, sort, stream,
-    string, vector, zset,
+    string, zset,
 };
 use crate::exec::table::Handler::{Container, Data, Server};
 use crate::exec::table::key::{
@@ -25,6 +25,7 @@ use crate::exec::table::{
 };
 use crate::exec::{monitor, pubsub, tracking, transaction};
 use crate::migrate;
+use crate::registry::{CATEGORIES, COMMANDS, ModuleCommand, category_bit};
 use crate::scripting::{eval, function};
 use crate::snapshot::{dump, restore};
 
@@ -40,7 +41,7 @@ pub static GROUPS: &[&[Command]] = &[
     HYPERLOGLOG,
     GEO,
     STREAM,
-    VECTOR_SET,
+    &MODULE_COMMANDS,
     ZSET,
     LIST,
     TRANSACTION,
@@ -64,6 +65,34 @@ impl Index {
     /// All commands, of which some have other names, or (if the new name is empty) none.
     pub fn renamed(names: &[(Vec<u8>, Vec<u8>)]) -> Index {
         Index::with_names(GROUPS, names)
+    }
+}
+
+/// The commands of the registered modules.
+static MODULE_COMMANDS: [Command; COMMANDS.len()] = {
+    let (mut rows, mut at) = ([const { row_of(COMMANDS[0].1) }; _], 1);
+    while at < COMMANDS.len() {
+        rows[at] = row_of(COMMANDS[at].1);
+        at += 1;
+    }
+    rows
+};
+
+const fn row_of(command: &ModuleCommand) -> Command {
+    let own_category = match command.own_category {
+        Some(name) => category_bit(CATEGORIES, name),
+        None => 0,
+    };
+    Command {
+        name: command.name,
+        arity: command.arity,
+        flags: command.flags,
+        categories: command.categories | own_category,
+        keys: command.keys,
+        key_parser: command.key_parser,
+        tips: command.tips,
+        handler: Data(command.handler),
+        subcommands: &[],
     }
 }
 
@@ -274,22 +303,6 @@ static XINFO: &[Command] = &commands! {
     "xinfo|groups" 3 [READONLY] [READ STREAM SLOW] [at(2, RO | ACCESS)] [] Data(stream::info::groups);
     "xinfo|stream" -3 [READONLY] [READ STREAM SLOW] [at(2, RO | ACCESS)] [] Data(stream::info::stream);
     "xinfo|help" 2 [LOADING STALE] [STREAM SLOW] [] [] Data(stream::info::help);
-};
-
-static VECTOR_SET: &[Command] = &commands! {
-    "vadd" -5 [WRITE DENYOOM] [WRITE SLOW] [at(1, RW | UPDATE)] [] Data(vector::write::vadd);
-    "vcard" 2 [READONLY FAST] [READ FAST] [at(1, RO)] [] Data(vector::read::vcard);
-    "vdim" 2 [READONLY FAST] [READ FAST] [at(1, RO)] [] Data(vector::read::vdim);
-    "vemb" -3 [READONLY FAST] [READ FAST] [at(1, RO | ACCESS)] [] Data(vector::read::vemb);
-    "vgetattr" 3 [READONLY FAST] [READ FAST] [at(1, RO | ACCESS)] [] Data(vector::read::vgetattr);
-    "vinfo" 2 [READONLY FAST] [READ FAST] [at(1, RO | ACCESS)] [] Data(vector::read::vinfo);
-    "vismember" 3 [READONLY FAST] [READ FAST] [at(1, RO)] [] Data(vector::read::vismember);
-    "vlinks" -3 [READONLY FAST] [READ FAST] [at(1, RO | ACCESS)] [] Data(vector::read::vlinks);
-    "vrandmember" -2 [READONLY] [READ SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(vector::read::vrandmember);
-    "vrange" -4 [READONLY] [READ SLOW] [at(1, RO | ACCESS)] [] Data(vector::read::vrange);
-    "vrem" 3 [WRITE] [WRITE SLOW] [at(1, RW | DELETE)] [] Data(vector::write::vrem);
-    "vsetattr" 4 [WRITE FAST] [WRITE FAST] [at(1, RW | UPDATE)] [] Data(vector::write::vsetattr);
-    "vsim" -4 [READONLY] [READ SLOW] [at(1, RO | ACCESS)] [] Data(vector::search::vsim);
 };
 
 static HASH: &[Command] = &commands! {

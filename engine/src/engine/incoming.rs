@@ -66,6 +66,7 @@ impl IncomingSnapshot {
         IncomingSnapshot {
             decoder: Decoder::new(size, verify)
                 .any_version(any_version)
+                .with_types(crate::registry::TYPES)
                 .in_parts(),
             store,
             applier: Applier::default(),

@@ -53,6 +53,7 @@ use crate::face::{
 };
 use crate::persistence::Persistence;
 use crate::random::Random;
+use crate::registry::TYPES;
 use crate::replication::{Filter, Replication};
 use crate::scripting;
 use crate::state::eviction::Pool;
@@ -63,7 +64,7 @@ use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
 use disk::{Boot, DiskOwner, DiskQueue};
-use incoming::IncomingSnapshot;
+pub(crate) use incoming::IncomingSnapshot;
 use key_delay::KeyDelay;
 use latency_events::UpkeepWork;
 use links::{LinkKind, Links};
@@ -167,7 +168,11 @@ impl Engine {
             false => Index::renamed(&config.renamed_commands),
         };
         let mut parts = Parts {
-            keyspace: Keyspace::new(Store::new(databases, hasher), Random::new(seed, "commands")),
+            keyspace: Keyspace::new(
+                Store::new(databases, hasher),
+                Random::new(seed, "commands"),
+                TYPES,
+            ),
             stats: Stats::new(index.all().len()),
             acl: users::new(&config, &index),
             index,
@@ -180,7 +185,8 @@ impl Engine {
                 Random::new(seed, "replication").seed(),
                 now,
             ),
-            persistence: Persistence::new(persist::settings(&config, &run_id), now),
+            persistence: Persistence::new(persist::settings(&config, &run_id), now)
+                .with_types(TYPES),
             cluster: clustering::new(&config, seed, now),
             moves: Moves::new(seed),
             forwarding: Default::default(),

@@ -18,7 +18,7 @@ use super::{execute, gates, locks, replies, revocation};
 use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
-use crate::store::{Object, ValueRef};
+use crate::store::{Object, Registered, ValueRef};
 
 /// Blocks the session of the command that just ran.
 #[cold]
@@ -92,7 +92,7 @@ fn can_use(parts: &Parts, (db, key): &(usize, Vec<u8>), kind: WaitKind, now: Now
 fn wait_kind(object: &Object) -> Option<WaitKind> {
     match object {
         Object::ZSet(_) => Some(WaitKind::ZSet),
-        Object::Str(_) | Object::Hash(_) | Object::Set(_) | Object::Vectors(_) => None,
+        Object::Str(_) | Object::Hash(_) | Object::Set(_) | Registered(_) => None,
         Object::Stream(_) => Some(WaitKind::Stream),
         Object::List(_) => Some(WaitKind::List),
     }

@@ -80,16 +80,10 @@ pub fn resolve(
 
 /// The error for a wrong number of arguments.
 pub(crate) fn wrong_arity(command: &Command) -> CommandError {
-    let error = |name: &str| {
-        CommandError::text(format!(
-            "ERR wrong number of arguments for '{name}' command"
-        ))
-    };
-    // Redis writes the commands on vector sets, and only these, in upper case.
-    match command.name.starts_with('v') {
-        true => error(&command.name.to_uppercase()),
-        false => error(command.name),
-    }
+    let name = crate::registry::name_in_errors(command.name);
+    CommandError::text(format!(
+        "ERR wrong number of arguments for '{name}' command"
+    ))
 }
 
 /// Finds a command or subcommand; `None` if either is unknown. A container without a subcommand is found, too.

@@ -3,6 +3,7 @@
 use super::World;
 use crate::config::Config;
 use crate::rdb::{self, Value};
+use crate::registry::{MODULE_TYPES, ModuleType, TYPES};
 use crate::resp::write_command;
 use crate::snapshot::dataset;
 use crate::{Address, ConnId, Input, Listener, Now};
@@ -229,37 +230,10 @@ const ZSET: &[&str] = &[
     "DEL k l m",
 ];
 
-/// What is done with the key, if it has become a vector set.
-const VECTORS: &[&str] = &[
-    "VCARD k",
-    "VINFO k",
-    "VRANGE k - +",
-    "VRANDMEMBER k -3",
-    "VLINKS k a WITHSCORES",
-    "VEMB k a",
-    "VEMB k b RAW",
-    "VSIM k ELE a WITHSCORES WITHATTRIBS",
-    "VSIM k ELE b EF 1 COUNT 1 FILTER .a>1",
-    "VADD k VALUES 3 1 2 3 new",
-    "VADD k VALUES 3 1 -2 3 new NOQUANT SETATTR {}",
-    "VADD k VALUES 3 1 -2 3 a BIN M 4",
-    "VADD k REDUCE 2 VALUES 3 1 -2 3 other",
-    "DEBUG DIGEST-VALUE k",
-    "COPY k copy",
-    "VSETATTR k a {}",
-    "VREM k a",
-    "DUMP k",
-    "MEMORY USAGE k",
-    "VREM k b",
-    "VREM k new",
-    "VSIM copy ELE a TRUTH",
-    "DEL k copy",
-];
-
 /// KB-113. Values in the form of RESTORE: what is accepted is in order, and no command on it breaks anything.
 pub fn value(data: &[u8]) {
     let payload = super::sealed(data, 10);
-    let Ok(value) = rdb::dump::restore(&payload) else {
+    let Ok(value) = rdb::dump::restore_with(&payload, TYPES) else {
         return;
     };
     let commands = match &value {
@@ -267,9 +241,12 @@ pub fn value(data: &[u8]) {
         Value::Set(_) | Value::SetIntset(_) | Value::SetListpack(_) => SET,
         Value::Hash(_) | Value::HashListpack(_) | Value::HashTimed(_) => HASH,
         Value::Str(_) | Value::Int(_) => STRING,
-        Value::Vectors(_) => VECTORS,
+        Value::Vectors(value) => {
+            let is_its = |(_, kind): &&(_, &ModuleType)| kind.info.name == value.info().name;
+            MODULE_TYPES.iter().find(is_its).unwrap().1.fuzz_commands
+        }
         Value::ZSet(_) | Value::ZSetListpack(_) => ZSET,
-        _ => LIST,
+        Value::List(_) => LIST,
     };
     run(&payload, value, commands);
 }
@@ -334,7 +311,7 @@ fn run(payload: &[u8], value: Value, commands: &[&str]) {
 
 /// Checks what the key is against itself.
 fn check(engine: &crate::Engine) {
-    use crate::store::{Object, ValueRef};
+    use crate::store::{Object, Registered, ValueRef};
     let store = &engine.parts.keyspace.store;
     let Some(place) = store.find(0, store.hasher().key(b"k")) else {
         return;
@@ -345,7 +322,7 @@ fn check(engine: &crate::Engine) {
         ValueRef::Object(Object::Stream(stream)) => stream.invariants(),
         ValueRef::Object(Object::List(list)) => list.invariants(),
         ValueRef::Object(Object::ZSet(set)) => set.invariants(),
-        ValueRef::Object(Object::Vectors(set)) => set.invariants(),
-        _ => {}
+        ValueRef::Object(Registered(value)) => value.invariants(),
+        ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => {}
     }
 }

@@ -1,8 +1,12 @@
 //! The page's files, compiled in. A path is only ever compared with this list, and never reaches the file system.
 
+use std::borrow::Cow;
+
+use reprise_engine::registry::MODULES;
+
 pub(crate) struct File {
     pub(crate) content_type: &'static str,
-    pub(crate) content: &'static str,
+    pub(crate) content: Cow<'static, str>,
 }
 
 pub(crate) fn find(path: &str) -> Option<File> {
@@ -10,7 +14,10 @@ pub(crate) fn find(path: &str) -> Option<File> {
         "" => "index.html",
         name => name,
     };
-    let (_, content) = FILES.iter().find(|(known, _)| *known == name)?;
+    let content = match FILES.iter().find(|(known, _)| *known == name) {
+        Some((_, content)) => Cow::Borrowed(*content),
+        None => of_modules(name.strip_prefix("keys/types/")?.strip_suffix(".js")?)?,
+    };
     let content_type = match name.rsplit_once('.')?.1 {
         "css" => "text/css",
         "html" => "text/html",
@@ -22,6 +29,20 @@ pub(crate) fn find(path: &str) -> Option<File> {
         content_type,
         content,
     })
+}
+
+/// A module's view of its types, or `registered`, which lists those of all.
+fn of_modules(name: &str) -> Option<Cow<'static, str>> {
+    if name != "registered" {
+        let module = MODULES.iter().find(|module| module.name == name)?;
+        return Some(module.web_view.into());
+    }
+    let (mut imports, mut list) = (String::new(), String::new());
+    for (n, module) in MODULES.iter().enumerate() {
+        imports += &format!("import types{n} from \"./{}.js\";\n", module.name);
+        list += &format!("...types{n}, ");
+    }
+    Some(format!("{imports}export default [{list}];\n").into())
 }
 
 macro_rules! files {
@@ -52,7 +73,6 @@ const FILES: &[(&str, &str)] = files![
     "keys/types/sorted-set.js",
     "keys/types/stream.js",
     "keys/types/string.js",
-    "keys/types/vector-set.js",
     "keys/view.js",
     "main.js",
     "now/charts.js",

@@ -35,6 +35,29 @@ fn every_file_of_the_page_is_served() {
 }
 
 #[test]
+fn the_views_of_registered_types_are_served_with_all_that_they_import() {
+    let (page, folder) = (Page::start(), Path::new("/keys/types"));
+    let list = page.get("/keys/types/registered.js");
+    for module in reprise_engine::registry::MODULES {
+        assert!(list.contains(&format!("from \"./{}.js\";", module.name)));
+        let view = page.get(&format!("/keys/types/{}.js", module.name));
+        assert!(view.contains("text/javascript") && view.ends_with(module.web_view));
+        for import in module.web_view.split(" from \"").skip(1) {
+            let mut path = folder.to_owned();
+            for step in import[..import.find('"').unwrap()].split('/') {
+                match step {
+                    "." => {}
+                    ".." => assert!(path.pop()),
+                    name => path.push(name),
+                }
+            }
+            let path = path.to_str().unwrap();
+            assert!(page.get(path).starts_with("HTTP/1.1 200"), "{path}");
+        }
+    }
+}
+
+#[test]
 fn nothing_else_is_served() {
     let page = Page::start();
     for path in [

@@ -7,7 +7,7 @@
 
 mod plain;
 
-pub(super) use super::foreign::foreign_type;
+use super::foreign::foreign_type;
 pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
 use super::collection::PartialCollection;
@@ -17,8 +17,8 @@ use super::lzf::{self, Unpacking};
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
-use super::vector;
 use super::{CRC, Origin, kind, legacy, list, op};
+use crate::data_type::{Loading, RELEASED_TYPES, Types};
 use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
 use alloc::boxed::Box;
@@ -64,6 +64,7 @@ pub struct Decoder {
     in_parts: bool,
     /// The value of [`ACTIVE_TIMES`], if the next stream has one.
     active_times: Vec<u8>,
+    types: Types,
     /// The module type at which decoding has failed.
     module_type: Option<[u8; 9]>,
 }
@@ -100,7 +101,7 @@ enum State {
         gathered: PartialCollection,
         left: u64,
     },
-    /// A stream or a vector set.
+    /// A stream, or a value of a registered type.
     InSteps {
         key: Vec<u8>,
         builder: Box<dyn InSteps>,
@@ -143,6 +144,7 @@ impl Decoder {
             failed: None,
             in_parts: false,
             active_times: Vec::new(),
+            types: RELEASED_TYPES,
             module_type: None,
         }
     }
@@ -154,6 +156,12 @@ impl Decoder {
             any_version: allowed,
             ..self
         }
+    }
+
+    /// Decodes the values of these registered types.
+    #[doc(hidden)]
+    pub fn with_types(self, types: Types) -> Decoder {
+        Decoder { types, ..self }
     }
 
     /// Returns large collections in parts ([`Event::Part`]), as they arrive.
@@ -645,12 +653,13 @@ impl Decoder {
                 ValueStart::Stream
             }
             kind::MODULE_PRE_GA | kind::MODULE_2 => {
-                let name = super::module_name(self.reader().length()?);
-                if (kind, name) != (kind::MODULE_2, foreign::VECTOR_SET) {
-                    self.module_type = Some(name);
+                let id = reader.length()?;
+                let loading = Loading::of_module(self.types, id);
+                let Some(loading) = loading.filter(|_| kind == kind::MODULE_2) else {
+                    self.module_type = Some(super::module_name(id));
                     return Err(foreign_type(kind));
-                }
-                ValueStart::InSteps(Box::<vector::Builder>::default())
+                };
+                ValueStart::InSteps(Box::new(loading))
             }
             kind::ZSET_LISTPACK => {
                 let value = listpack(reader.string()?, 2, Value::ZSetListpack);
@@ -662,14 +671,17 @@ impl Decoder {
                     members.map(|members| (!members.is_empty()).then_some(Value::ZSet(members)));
                 require_valid(value, "Zset ziplist integrity check failed.")?
             }
-            kind => {
-                let gathered = PartialCollection::begin(kind, self.origin, &mut reader)?
-                    .ok_or_else(|| foreign_type(kind))?;
-                match reader.length()? {
+            kind => match PartialCollection::begin(kind, self.origin, &mut reader)? {
+                Some(gathered) => match reader.length()? {
                     0 => ValueStart::Value(None),
                     left => ValueStart::Collection(gathered, left),
+                },
+                None => {
+                    let loading = Loading::of_native(self.types, kind);
+                    let loading = loading.filter(|_| self.origin == Origin::Redis);
+                    ValueStart::InSteps(Box::new(loading.ok_or_else(|| foreign_type(kind))?))
                 }
-            }
+            },
         };
         let read = reader.at;
         self.consume(read);

@@ -11,6 +11,7 @@ use super::stream::kind_of;
 use super::{
     CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
 };
+use crate::data_type::{RELEASED_TYPES, TypeInfo, Types, VECTOR_SET};
 use crate::value::listpack::Entry;
 use crate::value::stream::Stream;
 use crate::value::vector::VectorSet;
@@ -108,6 +109,7 @@ pub struct Pieces {
 
 /// What [`Pieces`] hold, with the number of pairs, nodes or members.
 #[derive(Clone, Copy, Debug)]
+#[expect(missing_docs, reason = "the cases are the types")]
 pub enum Shape<'a> {
     Text,
     Hash(usize),
@@ -117,7 +119,8 @@ pub enum Shape<'a> {
     Set(usize),
     ZSet(usize),
     Stream(&'a Stream),
-    Vectors,
+    /// A value of a registered type.
+    Registered(&'a TypeInfo),
 }
 
 impl Pieces {
@@ -136,7 +139,7 @@ impl Pieces {
             Shape::Set(members) => (kind::SET, Some(members)),
             Shape::ZSet(members) => (kind::ZSET_2, Some(members)),
             Shape::Stream(stream) => (kind_of(stream), None),
-            Shape::Vectors => (kind::MODULE_2, None),
+            Shape::Registered(info) => (info.rdb_type().0, None),
         };
         encoder.raw(&[kind]);
         let version = match shape {
@@ -149,6 +152,7 @@ impl Pieces {
                 super::VALKEY_VERSION
             }
             Shape::Stream(_) => version_of_stream(kind),
+            Shape::Registered(info) => info.rdb_type().1,
             _ => super::VERSION,
         };
         len.into_iter().for_each(|len| encoder.length(len as u64));
@@ -176,33 +180,20 @@ impl Pieces {
 }
 
 /// The payload of a vector set, written in steps.
-pub struct VectorDump {
-    encoder: Encoder,
-    at: VectorPosition,
-}
+pub struct VectorDump(Pieces, VectorPosition);
 
 impl VectorDump {
     /// Nothing is written yet.
     pub fn new(compress: bool) -> VectorDump {
-        let mut encoder = Encoder::new(Options {
-            compress,
-            checksum: false,
-        });
-        encoder.raw(&[kind::MODULE_2]);
-        VectorDump {
-            encoder,
-            at: VectorPosition::default(),
-        }
+        let pieces = Pieces::new(Shape::Registered(&VECTOR_SET), compress);
+        VectorDump(pieces, VectorPosition::default())
     }
 
     /// Writes about `bytes` more bytes; returns the payload when it is complete. The set must not change between the
     /// steps.
     pub fn step(&mut self, set: &VectorSet, bytes: usize) -> Option<Vec<u8>> {
-        let complete = self.at.step(set, &mut self.encoder, bytes);
-        complete.then(|| {
-            let encoder = mem::replace(&mut self.encoder, Encoder::new(Options::default()));
-            with_footer(encoder, super::VERSION)
-        })
+        let is_complete = self.1.step(set, &mut self.0.encoder, bytes);
+        is_complete.then(|| mem::replace(self, VectorDump::new(true)).0.end().concat())
     }
 }
 
@@ -232,8 +223,14 @@ pub fn restore_functions(payload: &[u8]) -> Result<Vec<Vec<u8>>, DumpError> {
 
 /// Decodes a DUMP payload. Empty collections are rejected, as in Redis.
 pub fn restore(payload: &[u8]) -> Result<Value, DumpError> {
+    restore_with(payload, RELEASED_TYPES)
+}
+
+/// Like [`restore`], with these registered types.
+#[doc(hidden)]
+pub fn restore_with(payload: &[u8], types: Types) -> Result<Value, DumpError> {
     let (body, origin) = verified(payload)?;
-    let mut decoder = Decoder::object(body, origin);
+    let mut decoder = Decoder::object(body, origin).with_types(types);
     match decoder.next_event() {
         Ok(Event::Key { value, .. }) if decoder.offset() == body.len() as u64 => Ok(value),
         _ => Err(DumpError::Format),
@@ -264,7 +261,7 @@ pub enum Part {
 
 impl<'a> Unpacking<'a> {
     /// Checks the length and the version.
-    pub fn new(payload: &'a [u8]) -> Result<Unpacking<'a>, DumpError> {
+    pub fn new(payload: &'a [u8], types: Types) -> Result<Unpacking<'a>, DumpError> {
         let (body, origin, sum) = split_footer(payload)?;
         let (&kind, unread) = body.split_first().ok_or(DumpError::Footer)?;
         let len = body.len() as u64;
@@ -273,7 +270,9 @@ impl<'a> Unpacking<'a> {
             digest: CRC.digest(),
             sum,
             unread,
-            decoder: Decoder::object_of(len, &[kind], origin).in_parts(),
+            decoder: Decoder::object_of(len, &[kind], origin)
+                .with_types(types)
+                .in_parts(),
             len,
         })
     }

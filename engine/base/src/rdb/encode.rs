@@ -2,15 +2,14 @@
 //! size need little memory.
 
 use super::stream::{ACTIVE_TIMES, StreamPosition, active_times, kind_of};
-use super::vector::VectorPosition;
 use super::{CRC, Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
+use crate::data_type::{DataType, Purpose, Saving, TypeInfo, VECTOR_SET};
 use crate::value::hash::Hash;
 use crate::value::list::List;
 use crate::value::listpack::Listpack;
 use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
@@ -91,8 +90,8 @@ pub enum ValueView<'a> {
     ZSetPack(&'a Pack),
     /// A hash with expiring fields.
     HashTimed(&'a Hash),
-    /// A vector set.
-    Vectors(&'a VectorSet),
+    /// A value of a registered type, such as a vector set.
+    Vectors(&'a dyn DataType),
 }
 
 /// Maximum length of a string that may be stored as a 32-bit integer: `-2147483648` has eleven characters.
@@ -294,11 +293,17 @@ impl Encoder {
         self.string(key);
     }
 
-    /// Starts a key with a vector set; all steps of its [`VectorPosition`] must come next.
-    pub fn vectors(&mut self, key: &[u8], meta: &KeyMeta) {
+    /// Starts a key with a value of a registered type; all steps of its [`Saving`] must come next.
+    #[doc(hidden)]
+    pub fn registered(&mut self, key: &[u8], meta: &KeyMeta, info: &TypeInfo) {
         self.meta(meta);
-        self.out.push(kind::MODULE_2);
+        self.out.push(info.rdb_type().0);
         self.string(key);
+    }
+
+    /// Starts a key with a vector set; all steps of its [`VectorPosition`](super::VectorPosition) must come next.
+    pub fn vectors(&mut self, key: &[u8], meta: &KeyMeta) {
+        self.registered(key, meta, &VECTOR_SET);
     }
 
     fn active_times(&mut self, stream: &Stream) {
@@ -432,14 +437,14 @@ impl Encoder {
                 let mut at = StreamPosition::default();
                 while !at.step(stream, self, usize::MAX) {}
             }
-            ValueView::Vectors(set) => {
-                let mut at = VectorPosition::default();
-                while !at.step(set, self, usize::MAX) {}
+            ValueView::Vectors(value) => {
+                let mut saving = Saving::new(value.copy().into(), b"", Purpose::Dump);
+                while !saving.step(self, usize::MAX) {}
             }
         }
     }
 
-    pub(super) fn string(&mut self, bytes: &[u8]) {
+    pub(crate) fn string(&mut self, bytes: &[u8]) {
         if let Some(number) = canonical_i32(bytes) {
             return self.int(number);
         }
@@ -501,11 +506,11 @@ impl Encoder {
     }
 
     /// Appends raw bytes.
-    pub(super) fn raw(&mut self, bytes: &[u8]) {
+    pub(crate) fn raw(&mut self, bytes: &[u8]) {
         self.out.extend_from_slice(bytes);
     }
 
-    pub(super) fn length(&mut self, length: u64) {
+    pub(crate) fn length(&mut self, length: u64) {
         if length < 1 << 6 {
             self.out.push(length as u8);
         } else if length < 1 << 14 {
@@ -532,7 +537,7 @@ fn value_kind(value: ValueView<'_>, origin: Origin) -> u8 {
         ValueView::Set(set) if set.as_intset().is_some() => kind::SET_INTSET,
         ValueView::Set(_) => kind::SET,
         ValueView::Stream(stream) => kind_of(stream),
-        ValueView::Vectors(_) => kind::MODULE_2,
+        ValueView::Vectors(value) => value.info().rdb_type().0,
         ValueView::ZSetPack(_) => kind::ZSET_LISTPACK,
     }
 }

@@ -2,8 +2,8 @@
 
 use super::legacy;
 use super::list::ListPart;
+use crate::data_type::DataType;
 use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
@@ -97,8 +97,8 @@ pub enum Value {
     Set(Vec<Vec<u8>>),
     /// A stream, fully checked.
     Stream(Box<Stream>),
-    /// A vector set, fully checked.
-    Vectors(Box<VectorSet>),
+    /// A value of a registered type, fully checked: a vector set, unless the decoder was given other types.
+    Vectors(Box<dyn DataType>),
     /// A small sorted set as a listpack of members and scores. Only the listpack's frame was checked, not its entries.
     ZSetListpack(Vec<u8>),
     /// The members of a sorted set, in any order, without NaN scores. A corrupt file may contain duplicates, which the

@@ -6,9 +6,6 @@ use super::{kind, op};
 use alloc::format;
 use alloc::string::String;
 
-/// The name of the only module type that we read.
-pub(super) const VECTOR_SET: [u8; 9] = *b"vectorset";
-
 /// Unknown bytes below this are taken for the types of newer servers, which a key follows. Opcodes count down from 255.
 pub(super) const TYPES_END: u8 = 64;
 

@@ -1,4 +1,4 @@
-//! The snapshot format (RDB). Only this module knows it.
+//! The snapshot format (RDB). Only this module knows it, and each registered type its own fields.
 //!
 //! ```text
 //! file     "REDIS" version:4 digits (Valkey from 9.0 on: "VALKEY" and 3), then items, then 0xFF and (version ≥ 5) a
@@ -21,7 +21,7 @@
 //! value    by type: 0 string; 4 length (string string)…: hash; 9, 13, 16 string: a hash as one blob
 //!          (zipmap, ziplist, listpack); 2 length string…: set; 11, 20 string: a set as one blob (intset,
 //!          listpack); 1, 10, 14, 18: a list (see `list.rs`); 15, 19, 21, 26, 27: a stream (see `stream.rs`);
-//!          7: a vector set (see `vector.rs`);
+//!          7: a module's value (see `data_type/fields.rs`);
 //!          5 length (string f64 LE)…: members with scores, 3 the same with scores as text (a
 //!          byte for its length, or 253 NaN, 254 infinite, 255 minus that); 12, 17 string: a sorted set as
 //!          one blob (ziplist, listpack);
@@ -50,17 +50,17 @@ mod facts;
 mod foreign;
 mod legacy;
 mod list;
-mod reader;
-mod steps;
+pub(crate) mod reader;
+pub(crate) mod steps;
 mod stream;
 mod text;
-mod vector;
 
 #[cfg(test)]
 mod newer_tests;
 #[cfg(test)]
 mod tests;
 
+pub use crate::data_type::VectorPosition;
 pub use crate::value::lzf;
 pub use decode::{Decoder, PLAIN_KEYS, Plain, PlainValue};
 pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView};
@@ -69,7 +69,6 @@ pub use facts::{Facts, LoadedReplication};
 pub use list::ListPart;
 pub use stream::StreamPosition;
 pub use text::{HeldText, TextPosition};
-pub use vector::VectorPosition;
 
 /// The version that [`Encoder`] writes by default.
 pub const VERSION: u32 = 10;
@@ -120,10 +119,13 @@ impl Origin {
     }
 }
 
+/// The characters of a module's name, by their six bits.
+pub(crate) const MODULE_LETTERS: &[u8; 64] =
+    b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+
 /// Decodes a module's name from its id: nine characters of six bits, above ten bits for the version.
-fn module_name(number: u64) -> [u8; 9] {
-    const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
-    core::array::from_fn(|at| LETTERS[(number >> (58 - 6 * at)) as usize & 63])
+pub(crate) fn module_name(number: u64) -> [u8; 9] {
+    core::array::from_fn(|at| MODULE_LETTERS[(number >> (58 - 6 * at)) as usize & 63])
 }
 
 mod op {
@@ -143,7 +145,7 @@ mod op {
     pub const EOF: u8 = 0xFF;
 }
 
-mod kind {
+pub(crate) mod kind {
     pub const STRING: u8 = 0;
     pub const LIST: u8 = 1;
     pub const SET: u8 = 2;

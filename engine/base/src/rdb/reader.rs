@@ -12,7 +12,8 @@ use alloc::vec::Vec;
 const MAX_STRING: u64 = 1 << 40;
 
 /// Why a read failed; nothing was consumed.
-pub(super) enum ReadError {
+#[derive(Debug)]
+pub enum ReadError {
     /// This many bytes are needed, counted from the first unconsumed one.
     Incomplete(u64),
     /// The data is invalid.
@@ -21,7 +22,7 @@ pub(super) enum ReadError {
 
 impl ReadError {
     /// The same, counted from `read` bytes later.
-    pub(super) fn after(self, read: usize) -> ReadError {
+    pub(crate) fn after(self, read: usize) -> ReadError {
         match self {
             ReadError::Incomplete(bytes) => ReadError::Incomplete(bytes - read as u64),
             bad => bad,
@@ -30,27 +31,27 @@ impl ReadError {
 }
 
 /// The result of a read.
-pub(super) type ReadResult<T> = Result<T, ReadError>;
+pub type ReadResult<T> = Result<T, ReadError>;
 
-pub(super) fn corrupt(what: &'static str) -> ReadError {
+pub(crate) fn corrupt(what: &'static str) -> ReadError {
     ReadError::Invalid(RdbErrorKind::Corrupt(what))
 }
 
 /// The header of a string.
-pub(super) enum StringHeader {
+pub(crate) enum StringHeader {
     Plain(u64),
     Int(i32),
     Lzf { packed: u64, plain: u64 },
 }
 
 /// Reads from `bytes`, everything that has arrived, at index `at`.
-pub(super) struct Reader<'a> {
-    pub(super) bytes: &'a [u8],
-    pub(super) at: usize,
+pub(crate) struct Reader<'a> {
+    pub(crate) bytes: &'a [u8],
+    pub(crate) at: usize,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn take(&mut self, count: u64) -> ReadResult<&'a [u8]> {
+    pub(crate) fn take(&mut self, count: u64) -> ReadResult<&'a [u8]> {
         let end = self.at as u64 + count;
         if end > self.bytes.len() as u64 {
             return Err(ReadError::Incomplete(end));
@@ -60,17 +61,17 @@ impl<'a> Reader<'a> {
         Ok(piece)
     }
 
-    pub(super) fn byte(&mut self) -> ReadResult<u8> {
+    pub(crate) fn byte(&mut self) -> ReadResult<u8> {
         self.array::<1>().map(|[byte]| byte)
     }
 
-    pub(super) fn array<const N: usize>(&mut self) -> ReadResult<[u8; N]> {
+    pub(crate) fn array<const N: usize>(&mut self) -> ReadResult<[u8; N]> {
         let mut array = [0; N];
         array.copy_from_slice(self.take(N as u64)?);
         Ok(array)
     }
 
-    pub(super) fn length(&mut self) -> ReadResult<u64> {
+    pub(crate) fn length(&mut self) -> ReadResult<u64> {
         let first = self.byte()?;
         self.length_after(first)?
             .ok_or_else(|| corrupt("Invalid length"))
@@ -90,7 +91,7 @@ impl<'a> Reader<'a> {
         }))
     }
 
-    pub(super) fn text(&mut self) -> ReadResult<StringHeader> {
+    pub(crate) fn text(&mut self) -> ReadResult<StringHeader> {
         let first = self.byte()?;
         let text = match (self.length_after(first)?, first) {
             (Some(length), _) => StringHeader::Plain(length),
@@ -115,7 +116,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) fn resolve(&mut self, text: StringHeader) -> ReadResult<Vec<u8>> {
+    pub(crate) fn resolve(&mut self, text: StringHeader) -> ReadResult<Vec<u8>> {
         match text {
             StringHeader::Plain(length) => Ok(self.take(length)?.to_vec()),
             StringHeader::Int(number) => Ok(format!("{number}").into_bytes()),
@@ -128,13 +129,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) fn string(&mut self) -> ReadResult<Vec<u8>> {
+    pub(crate) fn string(&mut self) -> ReadResult<Vec<u8>> {
         let text = self.text()?;
         self.resolve(text)
     }
 
     /// Skips a module's data: values, each after an opcode for its type, up to opcode 0.
-    pub(super) fn module_data(&mut self) -> ReadResult<()> {
+    pub(crate) fn module_data(&mut self) -> ReadResult<()> {
         loop {
             match self.length()? {
                 0 => return Ok(()),

@@ -6,7 +6,7 @@ use super::event::Value;
 use super::reader::{ReadResult, Reader};
 
 /// A value that is being decoded.
-pub(super) trait InSteps {
+pub(crate) trait InSteps {
     /// Decodes one part and returns whether it was the last. If the part is incomplete, nothing is consumed.
     fn step(&mut self, reader: &mut Reader<'_>) -> ReadResult<bool>;
 

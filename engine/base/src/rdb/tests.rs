@@ -349,7 +349,7 @@ fn unknown_signatures_and_versions_give_the_errors_of_redis() {
         format!("{}", text(b"REDIS0010\x64")),
         "Unknown RDB encoding type 100"
     );
-    // Of modules, only vector sets are known.
+    // The value of an unknown module.
     for (file, number) in [
         (&b"REDIS0010\x06\x01k\x05"[..], 6),
         (b"REDIS0010\x07\x01k\x05", 7),

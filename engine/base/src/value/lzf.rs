@@ -233,6 +233,11 @@ impl Unpacking {
         Some(input.len() - rest.len())
     }
 
+    /// What was decompressed so far.
+    pub(crate) fn plain(&self) -> &[u8] {
+        &self.out
+    }
+
     /// The string, if it is complete.
     pub fn into_plain(self) -> Option<Vec<u8>> {
         (self.out.len() == self.length).then_some(self.out)

@@ -43,7 +43,8 @@ impl<'a> Mover<'a> {
         moves
     }
 
-    pub(super) fn move_vec(&mut self, bytes: &mut Vec<u8>) {
+    /// Moves bytes.
+    pub fn move_vec(&mut self, bytes: &mut Vec<u8>) {
         if self.wants(&bytes[..]) {
             let mut moved = Vec::with_capacity(bytes.capacity());
             moved.extend_from_slice(bytes);
@@ -51,7 +52,8 @@ impl<'a> Mover<'a> {
         }
     }
 
-    pub(super) fn move_slice<T: Copy>(&mut self, items: &mut Rc<[T]>) {
+    /// Moves items, unless they are shared.
+    pub fn move_slice<T: Copy>(&mut self, items: &mut Rc<[T]>) {
         if Rc::get_mut(items).is_some() && self.wants(&items[..]) {
             *items = Rc::from(&items[..]);
         }

@@ -9,7 +9,7 @@ use crate::resp::Output;
 use crate::store::{Collection, Deadline, Key, Place, Value, ValueRef};
 
 /// What a command needs to reply from a collection.
-pub(crate) struct Reading<'d, C> {
+pub struct Reading<'d, C> {
     /// The collection, if the key exists.
     pub value: Option<&'d C>,
     /// The reply.
@@ -23,7 +23,7 @@ pub(crate) struct Reading<'d, C> {
 /// # Errors
 /// [`CommandError::WRONG_TYPE`].
 #[inline]
-pub(crate) fn of<C: Collection>(value: ValueRef<'_>) -> Result<&C, CommandError> {
+pub fn of<C: Collection>(value: ValueRef<'_>) -> Result<&C, CommandError> {
     match value {
         ValueRef::Object(object) => C::of(object),
         _ => None,
@@ -36,7 +36,7 @@ pub(crate) fn of<C: Collection>(value: ValueRef<'_>) -> Result<&C, CommandError>
 /// # Errors
 /// [`CommandError::WRONG_TYPE`].
 #[inline]
-pub(crate) fn read<'d, C: Collection>(
+pub fn read<'d, C: Collection>(
     d: &'d mut Data<'_>,
     key: &[u8],
 ) -> Result<Reading<'d, C>, CommandError> {
@@ -56,10 +56,7 @@ pub(crate) fn read<'d, C: Collection>(
 /// # Errors
 /// [`CommandError::WRONG_TYPE`].
 #[inline]
-pub(crate) fn find<C: Collection>(
-    d: &mut Data<'_>,
-    key: Key<'_>,
-) -> Result<Option<Place>, CommandError> {
+pub fn find<C: Collection>(d: &mut Data<'_>, key: Key<'_>) -> Result<Option<Place>, CommandError> {
     match d.lookup_write_with(key, |value, _| of::<C>(value).is_ok()) {
         Some((_, false)) => Err(CommandError::WRONG_TYPE),
         found => Ok(found.map(|(place, _)| place)),
@@ -70,7 +67,7 @@ pub(crate) fn find<C: Collection>(
 ///
 /// If a snapshot or a copy shares the collection, `change` gets a clone, which still shares what it does not change.
 #[inline]
-pub(crate) fn edit<C: Collection, R>(
+pub fn edit<C: Collection, R>(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,
@@ -88,7 +85,7 @@ pub(crate) fn edit<C: Collection, R>(
 
 /// Like [`edit`], where `change` returns its number of changes: see [`Data::counted`].
 #[inline]
-pub(crate) fn edit_counted<C: Collection>(
+pub fn edit_counted<C: Collection>(
     d: &mut Data<'_>,
     key: Key<'_>,
     found: Option<Place>,
@@ -102,7 +99,7 @@ pub(crate) fn edit_counted<C: Collection>(
 
 /// Like [`edit`], for an existing key, where `change` also writes the reply or the effects.
 #[inline]
-pub(crate) fn edit_and_reply<C: Collection, R>(
+pub fn edit_and_reply<C: Collection, R>(
     d: &mut Data<'_>,
     key: Key<'_>,
     place: Place,
@@ -114,7 +111,7 @@ pub(crate) fn edit_and_reply<C: Collection, R>(
 }
 
 /// Overwrites a key with a collection. If the collection is empty, nothing is done.
-pub(crate) fn put<C: Collection>(d: &mut Data<'_>, key: Key<'_>, collection: C) {
+pub fn put<C: Collection>(d: &mut Data<'_>, key: Key<'_>, collection: C) {
     if collection.is_empty() {
         return;
     }
@@ -126,7 +123,7 @@ pub(crate) fn put<C: Collection>(d: &mut Data<'_>, key: Key<'_>, collection: C) 
 
 /// Deletes a key if its collection is empty, with the keyspace event `del`.
 #[inline]
-pub(crate) fn delete_if_empty<C: Collection>(d: &mut Data<'_>, key: Key<'_>, place: Place) {
+pub fn delete_if_empty<C: Collection>(d: &mut Data<'_>, key: Key<'_>, place: Place) {
     if of::<C>(d.value(place)).is_ok_and(Collection::is_empty) {
         d.delete_emptied(key, place);
     }

@@ -1,7 +1,7 @@
 //! What a command on data has access to.
 
 use super::access::is_lfu;
-use super::error::CommandError;
+use super::error::{CommandError, Outcome};
 use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
 use crate::client::Waiting;
@@ -11,6 +11,9 @@ use crate::resp::Output;
 use crate::store::{Key, Object, Place, ValueRef};
 use crate::value::long_text::LongText;
 use crate::value::number::ItoaBuffer;
+
+/// The function of a command on data.
+pub type DataHandler = fn(&mut Data<'_>, &[&[u8]]) -> Outcome;
 
 /// What a command does with expired keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -30,7 +30,7 @@ pub(crate) fn negatable_integer(arg: &[u8]) -> Result<i64, CommandError> {
 
 /// How many elements to choose.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Draw {
+pub struct Draw {
     /// Number of elements; if they differ, the collection may have fewer.
     pub count: usize,
     /// Whether an element can be chosen more than once: the count was negative.
@@ -67,7 +67,7 @@ impl Draw {
     }
 
     /// How many elements the reply has, of a collection of `len`.
-    pub(crate) fn replied(&self, len: usize) -> usize {
+    pub fn replied(&self, len: usize) -> usize {
         match self.repeats {
             true => self.count,
             false => self.count.min(len),
@@ -75,7 +75,7 @@ impl Draw {
     }
 
     /// A generator for [`Draw::in_steps`], if it takes more than `units` to draw from `len` elements with so much memory.
-    pub(crate) fn long(
+    pub fn long(
         &self,
         units: usize,
         (len, memory): (usize, usize),
@@ -140,7 +140,7 @@ impl Draw {
 }
 
 /// Calls `emit` with `count` different elements of `all`, as [`Draw::in_steps`] takes them. It returns its units of work.
-pub(crate) async fn distinct<T>(
+pub async fn distinct<T>(
     count: usize,
     random: &mut Random,
     (all, len): (impl Iterator<Item = T>, usize),
@@ -167,7 +167,7 @@ pub(crate) async fn distinct<T>(
 
 /// How many elements to draw for a negative count. Fewer than `wanted` only if the reply exceeds the client's output
 /// buffer limit anyway: the client is disconnected then, and need not get the rest.
-pub(crate) fn repeated_draws(d: &Data<'_>, wanted: u64) -> Result<usize, CommandError> {
+pub fn repeated_draws(d: &Data<'_>, wanted: u64) -> Result<usize, CommandError> {
     /// The fewest bytes that one element takes in a reply.
     const MIN_ELEMENT_BYTES: u64 = 6;
     let limits = &d.config.client_output_buffer_limit;

@@ -12,6 +12,7 @@ use super::stats::Stats;
 use crate::changes::Cause;
 use crate::client::{KeyEvents, Watches};
 use crate::config::{Config, NotifyEvents};
+use crate::data_type::Types;
 use crate::face::Now;
 use crate::journal::Journal;
 use crate::random::Random;
@@ -36,6 +37,8 @@ pub struct Keyspace {
     /// Like `changes`, but each command counts at most as many as it has arguments: FLUSHALL, for example, adds no
     /// data.
     pub capped_changes: u64,
+    /// The registered types, for RESTORE.
+    pub(crate) types: Types,
     /// What a long command has left to do, or has prepared.
     pub long: Handover,
     readers: Vec<Box<dyn NoticeReader>>,
@@ -92,7 +95,7 @@ pub fn deletion(lazy: bool) -> &'static [u8] {
 
 impl Keyspace {
     /// A keyspace with these databases and an empty journal.
-    pub fn new(store: Store, random: Random) -> Keyspace {
+    pub fn new(store: Store, random: Random, types: Types) -> Keyspace {
         Keyspace {
             store,
             journal: Journal::new(0),
@@ -102,6 +105,7 @@ impl Keyspace {
             random,
             changes: 0,
             capped_changes: 0,
+            types,
             long: Handover::default(),
             readers: Vec::new(),
         }

@@ -33,7 +33,7 @@ use crate::store::{
 };
 
 /// The values of a command's keys; `None` for those that do not exist.
-pub(crate) type Values<'a> = [Option<&'a Object>];
+pub type Values<'a> = [Option<&'a Object>];
 
 /// Work in steps, with its result.
 pub(crate) type Task<T> = Pin<Box<dyn Future<Output = Result<T, CommandError>>>>;
@@ -155,13 +155,13 @@ impl Views {
 impl Data<'_> {
     /// How many units of work a read may do before it has to let others have their turn.
     #[inline]
-    pub(crate) fn read_units(&self) -> usize {
+    pub fn read_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.reads)
     }
 
     /// The same for a write.
     #[inline]
-    pub(crate) fn write_units(&self) -> usize {
+    pub fn write_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.writes)
     }
 
@@ -187,7 +187,7 @@ impl Data<'_> {
 
 /// Whether it may take more than `units` to reply `count` of the `len` elements of a value with so much memory.
 #[inline]
-pub(crate) fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> bool {
+pub fn exceeds(units: usize, count: usize, len: usize, memory: usize) -> bool {
     let all_bytes = memory / BYTES_PER_UNIT;
     count + all_bytes > units && count + count * all_bytes / len.max(1) > units
 }
@@ -221,7 +221,7 @@ fn values_of<'a>(
 ///
 /// # Errors
 /// [`CommandError::WRONG_TYPE`], for the first value that `accepts` does not.
-pub(crate) fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
+pub fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> bool) -> Outcome {
     for names in keys.chunks(16) {
         let keys: SmallVec<[_; 16]> = names.iter().map(|name| d.key(name)).collect();
         d.prefetch(&keys);
@@ -240,7 +240,7 @@ pub(crate) fn look_up(d: &mut Data<'_>, keys: &[&[u8]], accepts: fn(&Object) -> 
 ///
 /// # Errors
 /// Those of `write`, if it fails in its first step.
-pub(crate) fn reply(
+pub fn reply(
     d: &mut Data<'_>,
     keys: &[&[u8]],
     write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
@@ -280,13 +280,13 @@ pub(crate) fn begin_reply(
 }
 
 /// A view of the collection at a key, if there is one.
-pub(crate) fn view(d: &Data<'_>, key: &[u8]) -> Views {
+pub fn view(d: &Data<'_>, key: &[u8]) -> Views {
     Views::new(d.db, &[key], &[d.keyspace.store.object(d.db, d.key(key))])
 }
 
 /// Has `write` go on with the reply from a [`view`] of the type `C`, in steps. The command may have changed the value
 /// since, as a pop has.
-pub(crate) fn reply_from_view<C: Collection + 'static>(
+pub fn reply_from_view<C: Collection + 'static>(
     d: &mut Data<'_>,
     view: Views,
     write: impl AsyncFnOnce(&C, &mut Output, &mut Pace) + 'static,
@@ -327,7 +327,7 @@ pub(crate) fn reply_at_once(
 }
 
 /// Like [`reply`], for one key, which has a value of the type `C`.
-pub(crate) fn reply_from<C: Collection + 'static>(
+pub fn reply_from<C: Collection + 'static>(
     d: &mut Data<'_>,
     key: &[u8],
     write: impl AsyncFnOnce(&C, &mut Output, &mut Pace) + 'static,
@@ -346,7 +346,7 @@ pub(crate) fn reply_from<C: Collection + 'static>(
 ///
 /// # Errors
 /// [`CommandError::WRONG_TYPE`], and those of `make`.
-pub(crate) fn build<C: Collection + 'static>(
+pub fn build<C: Collection + 'static>(
     d: &mut Data<'_>,
     keys: &[&[u8]],
     accepts: fn(&Object) -> bool,
@@ -504,7 +504,7 @@ pub(crate) fn is_prepared(d: &Data<'_>) -> bool {
 ///
 /// False if that takes more than a step: the handler must then return, as with [`build`].
 #[inline]
-pub(crate) fn edit<C: Collection + 'static>(
+pub fn edit<C: Collection + 'static>(
     d: &mut Data<'_>,
     key: Key<'_>,
     place: Place,
@@ -556,7 +556,7 @@ pub(crate) fn edit<C: Collection + 'static>(
 ///
 /// # Errors
 /// Those of `make`.
-pub(crate) fn decode(
+pub fn decode(
     d: &mut Data<'_>,
     (args, at): (&[&[u8]], usize),
     is_long: bool,

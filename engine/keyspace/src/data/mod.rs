@@ -3,12 +3,14 @@
 pub mod access;
 pub mod bitmap;
 mod blocks;
-pub(crate) mod collection;
+#[doc(hidden)]
+pub mod collection;
 pub mod comparison;
 pub mod context;
 pub mod counter;
 pub(crate) mod draft;
-pub(crate) mod draw;
+#[doc(hidden)]
+pub mod draw;
 pub mod effects;
 pub mod expire;
 pub mod field_expiry;
@@ -29,9 +31,11 @@ pub mod list_blocking;
 pub mod list_move;
 pub mod list_pop;
 pub mod list_search;
+#[doc(hidden)]
 pub mod long;
 pub mod lookups;
 pub mod object;
+#[doc(hidden)]
 pub mod pace;
 pub mod scan;
 pub mod set;
@@ -42,7 +46,6 @@ pub mod stream;
 pub mod string;
 pub(crate) mod string_options;
 pub(crate) mod texts;
-pub mod vector;
 pub mod waiting;
 mod writes;
 pub mod zset;

@@ -24,7 +24,7 @@ pub const BYTES_PER_UNIT: usize = 64;
 pub(crate) const TO_FRESH_MEMORY: usize = 3;
 
 /// Units of a lookup or an insertion in a large collection, which waits for memory.
-pub(crate) const LOOKUP: usize = 12;
+pub const LOOKUP: usize = 12;
 
 /// Units of an item in a part that is sorted as a whole.
 const SORTED_ITEM: usize = 8;
@@ -249,7 +249,7 @@ pub fn step<T>(work: Pin<&mut (impl Future<Output = T> + ?Sized)>) -> Option<T> 
 
 /// Does all of some work.
 #[inline]
-pub(crate) fn at_once<T>(work: impl Future<Output = T>) -> T {
+pub fn at_once<T>(work: impl Future<Output = T>) -> T {
     let mut work = pin!(work);
     loop {
         if let Some(result) = step(work.as_mut()) {

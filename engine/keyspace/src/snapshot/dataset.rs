@@ -12,14 +12,15 @@ use crate::config::Config;
 use crate::data::limits::{hash_limits, list_limits, zset_limits};
 use crate::data::string::encoded;
 use crate::data::{access, set};
+use crate::data_type::{Purpose, Saving};
 use crate::face::Now;
 use crate::rdb::{
     self, Encoder, HeldText, KeyMeta, ListPart, PLAIN_KEYS, Plain, PlainValue, StreamPosition,
-    TextPosition, ValueView, VectorPosition,
+    TextPosition, ValueView,
 };
 use crate::store::{
-    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Key, Object, OwnedValue, SnapshotItem,
-    SnapshotValue, Store, Value, ValueRef,
+    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Key, Object, OwnedValue, Registered,
+    SnapshotItem, SnapshotValue, Store, Value, ValueRef,
 };
 use crate::value::hash::{self, Hash};
 use crate::value::hashtable::Position;
@@ -31,7 +32,6 @@ use crate::value::long_text::LongText;
 use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
 use crate::value::zset::{Updated, ZSet};
 
 /// Approximate number of bytes encoded in one step.
@@ -109,7 +109,7 @@ enum LargeValue {
     List(Rc<List>, usize),
     Str(LongText, TextPosition),
     Held(HeldText),
-    Vectors(Rc<VectorSet>, VectorPosition),
+    Registered(Saving),
 }
 
 impl LargeValue {
@@ -120,7 +120,7 @@ impl LargeValue {
             LargeValue::Set(set) => Object::Set(set),
             LargeValue::ZSet(set, _) => Object::ZSet(set),
             LargeValue::List(list, _) => Object::List(list),
-            LargeValue::Vectors(set, _) => Object::Vectors(set),
+            LargeValue::Registered(saving) => Registered(saving.into_value()),
             LargeValue::Str(..) | LargeValue::Held(_) => return,
         });
     }
@@ -136,7 +136,7 @@ impl LargeValue {
             LargeValue::ZSet(set, _) => encoder.zset(key, meta, set.len() as u64),
             LargeValue::List(list, _) => encoder.list(key, meta, list.nodes() as u64),
             LargeValue::Str(..) | LargeValue::Held(_) => encoder.text(key, meta),
-            LargeValue::Vectors(..) => encoder.vectors(key, meta),
+            LargeValue::Registered(saving) => encoder.registered(key, meta, saving.info()),
         }
     }
 
@@ -160,7 +160,7 @@ impl LargeValue {
             }
             LargeValue::Str(text, at) => (!at.step(text, encoder)).then_some(from),
             LargeValue::Held(text) => (!text.step(encoder)).then_some(from),
-            LargeValue::Vectors(set, at) => (!at.step(set, encoder, STEP_BYTES)).then_some(from),
+            LargeValue::Registered(saving) => (!saving.step(encoder, STEP_BYTES)).then_some(from),
             LargeValue::Set(set) => set.part(from, STEP_ELEMENTS, |member| encoder.element(member)),
             LargeValue::ZSet(set, left) => {
                 let next = left.saturating_sub(STEP_ELEMENTS);
@@ -315,11 +315,9 @@ impl Writer {
                 return large(LargeValue::List(Rc::clone(list), 0));
             }
             ValueRef::Object(Object::List(list)) => ValueView::List(list),
-            ValueRef::Object(Object::Vectors(set)) => {
-                return large(LargeValue::Vectors(
-                    Rc::clone(set),
-                    VectorPosition::default(),
-                ));
+            ValueRef::Object(Registered(value)) => {
+                let saving = Saving::new(Rc::clone(value), item.key, Purpose::Keep);
+                return large(LargeValue::Registered(saving));
             }
             ValueRef::Object(Object::Set(set)) if set.as_table().is_some() => {
                 return large(LargeValue::Set(set.clone()));
@@ -426,12 +424,12 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
         rdb::Value::Str(bytes) => match encoded(&bytes) {
             Value::Int(n) => OwnedValue::Int(n),
             // A long string takes over the buffer without copying it.
-            _ if bytes.len() > INLINE_MAX => Object::Str(bytes.into()).into(),
-            _ => OwnedValue::Bytes(bytes),
+            Value::Bytes(_) if bytes.len() > INLINE_MAX => Object::Str(bytes.into()).into(),
+            Value::Bytes(_) | Value::Object(_) => OwnedValue::Bytes(bytes),
         },
         rdb::Value::Int(n) => OwnedValue::Int(n),
         rdb::Value::Stream(stream) => OwnedValue::Object(Object::Stream(Rc::new(*stream))),
-        rdb::Value::Vectors(set) => OwnedValue::Object(Object::Vectors(Rc::new(*set))),
+        rdb::Value::Vectors(value) => Registered(value.into()).into(),
         rdb::Value::HashListpack(bytes) => {
             let mut hash = Pack::from_listpack(&bytes)
                 .and_then(Hash::from_pack)
@@ -442,7 +440,11 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
             }
             OwnedValue::Object(Object::Hash(hash))
         }
-        value => {
+        rdb::Value::Hash(_)
+        | rdb::Value::HashTimed(_)
+        | rdb::Value::List(_)
+        | rdb::Value::Set(_)
+        | rdb::Value::ZSet(_) => {
             let mut building = Building::default();
             building.add(value, 0, limits)?;
             return building
@@ -524,6 +526,10 @@ impl Building {
 
 /// An empty collection with capacity for these elements and `left` more.
 fn empty_with_capacity(value: &rdb::Value, left: u64, limits: &Limits) -> Object {
+    #[expect(
+        clippy::wildcard_enum_match_arm,
+        reason = "`Building::add` refuses what is no hash"
+    )]
     match value {
         rdb::Value::List(_) => List::new().into_object(),
         rdb::Value::Set(members) => {
@@ -602,11 +608,7 @@ pub fn insert(
             begun.0.map(OwnedValue::Object).ok_or("no elements")?
         }
     };
-    let value = match &value {
-        // Encoded as by SET.
-        OwnedValue::Bytes(bytes) => Value::Bytes(bytes),
-        other => other.as_value(),
-    };
+    let value = value.as_value();
     store.insert(db, hashed, value, deadline, access);
     Ok(true)
 }

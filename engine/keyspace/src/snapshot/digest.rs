@@ -9,9 +9,8 @@
 //! value    mix its type's number (32 bits, big-endian); a string: mix it; a hash: xor, for each pair, the digest
 //!          that mixes field and value (and xors "!!hexpire!!" if the field expires); a set: xor each member; a
 //!          sorted set: as a hash, of members and scores; a list: mix its elements in order; a stream: mix
-//!          `ms.seq`, field, value, … of each entry in turn; a vector set: xor a digest to which
-//!          are xored the one that mixes the numbers of elements and dimensions, and for each element that of stored
-//!          vector, name and attributes; with a deadline: xor "!!expire!!"
+//!          `ms.seq`, field, value, … of each entry in turn; a registered type: xor a digest to which is xored, for each
+//!          sequence that the type gives, the one that mixes its parts; with a deadline: xor "!!expire!!"
 //! ```
 
 use alloc::format;
@@ -19,10 +18,9 @@ use alloc::vec::Vec;
 
 use sha1::{Digest as _, Sha1};
 
-use crate::data::context::Text;
-use crate::store::{EntryRef, Object, Store, ValueRef};
+use crate::store::{EntryRef, Object, Registered, Store, ValueRef};
 use crate::value::list::End;
-use crate::value::number::write_score;
+use crate::value::number::{ItoaBuffer, write_score};
 
 /// A SHA-1 digest.
 pub type Digest = [u8; 20];
@@ -109,70 +107,69 @@ fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
 }
 
 fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
-    if let Some(text) = Text::of(value) {
+    let mut string = |text: &[u8]| {
         mix(digest, &STRING.to_be_bytes());
-        mix(digest, &text);
-    } else if let ValueRef::Object(Object::Hash(hash)) = value {
-        mix(digest, &HASH.to_be_bytes());
-        for (field, value) in hash.iter() {
-            let mut pair = Digest::default();
-            mix(&mut pair, &field.text());
-            mix(&mut pair, &value.text());
-            if hash.time(&field.text()).is_some() {
-                xor(&mut pair, b"!!hexpire!!");
-            }
-            xor(digest, &pair);
-        }
-    } else if let ValueRef::Object(Object::Stream(stream)) = value {
-        mix(digest, &STREAM.to_be_bytes());
-        for item in stream.entries.iter() {
-            mix(digest, format!("{}.{}", item.id.ms, item.id.seq).as_bytes());
-            for (field, value) in item.pairs() {
-                mix(digest, &field.text());
-                mix(digest, &value.text());
+        mix(digest, text);
+    };
+    let object = match value {
+        ValueRef::Inline(text) => return string(text),
+        ValueRef::Int(number) => return string(&ItoaBuffer::new(number)),
+        ValueRef::Object(object) => object,
+    };
+    match object {
+        Object::Str(text) => string(text),
+        Object::Hash(hash) => {
+            mix(digest, &HASH.to_be_bytes());
+            for (field, value) in hash.iter() {
+                let mut pair = mixed(&[&field.text(), &value.text()]);
+                if hash.time(&field.text()).is_some() {
+                    xor(&mut pair, b"!!hexpire!!");
+                }
+                xor(digest, &pair);
             }
         }
-    } else if let ValueRef::Object(Object::List(list)) = value {
-        mix(digest, &LIST.to_be_bytes());
-        list.visit(0, usize::MAX, End::Front, |element| {
-            mix(digest, &element.text());
-            true
-        });
-    }
-    if let ValueRef::Object(Object::Set(set)) = value {
-        mix(digest, &SET.to_be_bytes());
-        set.iter().for_each(|member| xor(digest, &member.text()));
-    }
-    if let ValueRef::Object(Object::ZSet(set)) = value {
-        mix(digest, &ZSET.to_be_bytes());
-        let mut text = Vec::new();
-        for (member, score) in set.iter() {
-            let mut pair = Digest::default();
-            mix(&mut pair, &member.text());
-            text.clear();
-            let is_plain_zero = zero == Zero::Unsigned && score == 0.0;
-            write_score(&mut text, if is_plain_zero { 0.0 } else { score });
-            mix(&mut pair, &text);
-            xor(digest, &pair);
-        }
-    }
-    if let ValueRef::Object(Object::Vectors(set)) = value {
-        mix(digest, &MODULE.to_be_bytes());
-        let mut all = Digest::default();
-        let mut add = |parts: &[&[u8]]| {
-            let mut element = Digest::default();
-            parts.iter().for_each(|part| mix(&mut element, part));
-            xor(&mut all, &element);
-        };
-        let numbers = [set.len(), set.shape().dim].map(|number| format!("{number}"));
-        add(&[numbers[0].as_bytes(), numbers[1].as_bytes()]);
-        for number in 0..set.len() as u32 {
-            let (vector, element) = (set.code(number).to_bytes(), set.element(number));
-            match &element.attributes {
-                Some(attributes) => add(&[&vector, &element.name, attributes]),
-                None => add(&[&vector, &element.name]),
+        Object::Stream(stream) => {
+            mix(digest, &STREAM.to_be_bytes());
+            for item in stream.entries.iter() {
+                mix(digest, format!("{}.{}", item.id.ms, item.id.seq).as_bytes());
+                for (field, value) in item.pairs() {
+                    mix(digest, &field.text());
+                    mix(digest, &value.text());
+                }
             }
         }
-        xor(digest, &all);
+        Object::List(list) => {
+            mix(digest, &LIST.to_be_bytes());
+            list.visit(0, usize::MAX, End::Front, |element| {
+                mix(digest, &element.text());
+                true
+            });
+        }
+        Object::Set(set) => {
+            mix(digest, &SET.to_be_bytes());
+            set.iter().for_each(|member| xor(digest, &member.text()));
+        }
+        Object::ZSet(set) => {
+            mix(digest, &ZSET.to_be_bytes());
+            let mut text = Vec::new();
+            for (member, score) in set.iter() {
+                text.clear();
+                let is_plain_zero = zero == Zero::Unsigned && score == 0.0;
+                write_score(&mut text, if is_plain_zero { 0.0 } else { score });
+                xor(digest, &mixed(&[&member.text(), &text]));
+            }
+        }
+        Registered(value) => {
+            mix(digest, &MODULE.to_be_bytes());
+            let mut all = Digest::default();
+            value.digest(&mut |parts| xor(&mut all, &mixed(parts)));
+            xor(digest, &all);
+        }
     }
+}
+
+fn mixed(parts: &[&[u8]]) -> Digest {
+    let mut digest = Digest::default();
+    parts.iter().for_each(|part| mix(&mut digest, part));
+    digest
 }

@@ -1,5 +1,6 @@
 //! DUMP: a key's value in serialized form, with a checksum.
 
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -9,9 +10,10 @@ use crate::data::context::Data;
 use crate::data::error::Outcome;
 use crate::data::long;
 use crate::data::pace::Pace;
+use crate::data_type::{Purpose, Saving};
 use crate::rdb::dump::{Pieces, Shape};
-use crate::rdb::{self, StreamPosition, TextPosition, ValueView, VectorPosition};
-use crate::store::{EntryRef, INLINE_MAX, Object, ValueRef};
+use crate::rdb::{self, StreamPosition, TextPosition, ValueView};
+use crate::store::{EntryRef, INLINE_MAX, Object, Registered, ValueRef};
 
 /// Whose format a hash with expiring fields gets.
 fn reader(config: &Config) -> rdb::Origin {
@@ -21,8 +23,12 @@ fn reader(config: &Config) -> rdb::Origin {
     }
 }
 
-/// The serialized value that DUMP replies: see [`rdb::dump`].
+/// The serialized value of a key that moves to another server: see [`rdb::dump`].
 pub fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
+    payload_for(Purpose::Keep, entry, config)
+}
+
+fn payload_for(purpose: Purpose, entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
     let compress = config.rdbcompression;
     match entry.value() {
         ValueRef::Inline(bytes) => rdb::dump::dump(ValueView::Str(bytes), compress),
@@ -33,8 +39,11 @@ pub fn payload(entry: EntryRef<'_>, config: &Config) -> Vec<u8> {
         ValueRef::Object(Object::Stream(stream)) => {
             rdb::dump::dump(ValueView::Stream(stream), compress)
         }
-        ValueRef::Object(Object::Vectors(set)) => {
-            rdb::dump::dump(ValueView::Vectors(set), compress)
+        ValueRef::Object(Registered(value)) => {
+            let mut pieces = Pieces::new(Shape::Registered(value.info()), compress);
+            let mut saving = Saving::new(Rc::clone(value), entry.key(), purpose);
+            while !saving.step(&mut pieces.encoder, usize::MAX) {}
+            pieces.end().concat()
         }
         ValueRef::Object(Object::Hash(hash)) if hash.next_time().is_some() => {
             rdb::dump::dump_for(reader(config), ValueView::HashTimed(hash), compress)
@@ -76,13 +85,16 @@ pub fn dump(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         )
         && let Some(shape) = shape_of(value, d.config)
     {
-        let pieces = Pieces::new(shape, d.config.rdbcompression);
+        let (pieces, key) = (
+            Pieces::new(shape, d.config.rdbcompression),
+            args[1].to_vec(),
+        );
         return long::reply(d, &args[1..], async move |values, out, pace| {
-            out.bulk_pieces(write_elements(values[0], pieces, pace).await);
+            out.bulk_pieces(write_elements(&key, values[0], pieces, pace).await);
             Ok(())
         });
     }
-    let payload = payload(d.keyspace.store.entry(d.db, place), d.config);
+    let payload = payload_for(Purpose::Dump, d.keyspace.store.entry(d.db, place), d.config);
     d.out.bulk(&payload);
     Ok(())
 }
@@ -96,19 +108,24 @@ fn shape_of<'a>(value: &'a Object, config: &Config) -> Option<Shape<'a>> {
             Some(first_ms) => Shape::TimedHash(hash.len(), first_ms, reader(config)),
         }),
         Object::Stream(stream) => Some(Shape::Stream(stream)),
-        Object::Vectors(_) => Some(Shape::Vectors),
+        Registered(value) => Some(Shape::Registered(value.info())),
         Object::List(list) => Some(Shape::List(list.nodes())),
         Object::Set(set) if set.as_intset().is_none() => Some(Shape::Set(set.len())),
         Object::ZSet(set) if set.as_pack().is_none() => Some(Shape::ZSet(set.len())),
-        _ => None,
+        Object::Str(_) | Object::Hash(_) | Object::Set(_) | Object::ZSet(_) => None,
     }
 }
 
-/// A part of a string, stream or vector set takes as long as to compress so many bytes.
+/// A part of a string, a stream or a registered type takes as long as to compress so many bytes.
 const PART_BYTES: usize = 2 << 10;
 
 /// Completes the payload of a value that has a [shape](shape_of).
-async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace) -> Vec<Bytes> {
+async fn write_elements(
+    key: &[u8],
+    value: Option<&Object>,
+    mut to: Pieces,
+    pace: &mut Pace,
+) -> Vec<Bytes> {
     // Compressing a byte takes as long as copying sixteen.
     let mut wrote = async |to: &mut Pieces, bytes: usize| {
         to.cut();
@@ -127,9 +144,9 @@ async fn write_elements(value: Option<&Object>, mut to: Pieces, pace: &mut Pace)
                 wrote(&mut to, PART_BYTES).await;
             }
         }
-        Some(Object::Vectors(set)) => {
-            let mut at = VectorPosition::default();
-            while !at.step(set, &mut to.encoder, PART_BYTES) {
+        Some(Registered(value)) => {
+            let mut saving = Saving::new(Rc::clone(value), key, Purpose::Dump);
+            while !saving.step(&mut to.encoder, PART_BYTES) {
                 wrote(&mut to, PART_BYTES).await;
             }
         }

@@ -6,7 +6,7 @@ use super::dataset;
 use super::dataset::Limits;
 use crate::config::Config;
 use crate::rdb;
-use crate::store::{Hasher, Object, OwnedValue, Store};
+use crate::store::{Hasher, OwnedValue, Store};
 
 /// Decodes values as a server with the default configuration would.
 pub struct Examiner {
@@ -44,15 +44,7 @@ impl Examiner {
         let elements = match &value {
             OwnedValue::Bytes(bytes) => bytes.len(),
             OwnedValue::Int(number) => alloc::format!("{number}").len(),
-            OwnedValue::Object(object) => match object {
-                Object::Str(bytes) => bytes.len(),
-                Object::Hash(hash) => hash.len(),
-                Object::Set(set) => set.len(),
-                Object::Stream(stream) => stream.entries.len() as usize,
-                Object::ZSet(set) => set.len(),
-                Object::List(list) => list.len(),
-                Object::Vectors(set) => set.len(),
-            },
+            OwnedValue::Object(object) => object.len(),
         };
         Ok(Examined {
             type_name: value.view().type_name(),

@@ -1,4 +1,5 @@
 //! Conversion of values to snapshots, DUMP payloads and commands; the digest of the dataset.
+#![warn(clippy::wildcard_enum_match_arm)]
 
 pub mod dataset;
 pub mod digest;

@@ -1,7 +1,7 @@
 //! The beginning of a value, for people.
 
 use crate::data::context::Text;
-use crate::store::{EntryRef, Object, ValueRef};
+use crate::store::{EntryRef, Object, Registered, ValueRef};
 use crate::value::list::End;
 use crate::value::number::write_score;
 use alloc::format;
@@ -64,15 +64,18 @@ pub fn of(entry: EntryRef<'_>) -> Preview {
             elements.extend(ids.map(|id| (format!("{}-{}", id.ms, id.seq).into(), None)));
             stream.entries.len() as usize
         }
-        ValueRef::Object(Object::Vectors(set)) => {
-            let numbers = 0..set.len().min(ELEMENTS) as u32;
-            elements.extend(numbers.map(|number| (cut(&set.element(number).name), None)));
-            set.len()
+        ValueRef::Object(Registered(value)) => {
+            value.preview(ELEMENTS, &mut |name, value| {
+                elements.push((cut(name), value.map(cut)))
+            });
+            value.len()
         }
-        string => Text::of(string).map_or(0, |text| {
-            elements.push((cut(&text), None));
-            text.len()
-        }),
+        string @ (ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_))) => {
+            Text::of(string).map_or(0, |text| {
+                elements.push((cut(&text), None));
+                text.len()
+            })
+        }
     };
     Preview {
         kind: entry.value().type_name(),

@@ -6,7 +6,7 @@
 //!   string   SET key value [APPEND key rest]… hash    HMSET key field value…  [HPEXPIREAT key ms FIELDS 1 field]…
 //!   list     RPUSH key element…               set     SADD key member…
 //!   zset     ZADD key score member…           stream  see `StreamJob`
-//!   vector set   RESTORE key 0 payload
+//!   a registered type   RESTORE key 0 payload
 //!   PEXPIREAT key ms                          if it expires
 //!   REPLCONF GETACK * ITEM …                  if memcached's protocol wrote it: see [`ItemMeta`]
 //! ```
@@ -26,23 +26,23 @@ use core::mem;
 
 use bytes::Bytes;
 
-use crate::rdb::dump::VectorDump;
+use crate::data_type::{Purpose, Saving};
+use crate::rdb::dump::{Pieces, Shape};
 use crate::resp::{write_command, write_header, write_word};
-use crate::store::{ItemMeta, Object, SnapshotItem, SnapshotValue, Store, ValueRef};
+use crate::store::{ItemMeta, Object, Registered, SnapshotItem, SnapshotValue, Store, ValueRef};
 use crate::value::hash::Hash;
 use crate::value::hashtable::Position;
 use crate::value::list::{End, List};
 use crate::value::long_text::{Held, LongText};
 use crate::value::number::{write_f64, write_i64};
 use crate::value::set::Set;
-use crate::value::vector::VectorSet;
 use crate::value::zset::ZSet;
 use stream::StreamJob;
 
 /// Approximate number of bytes written in one step.
 const STEP_BYTES: usize = 32 * 1024;
 
-/// Approximate number of bytes in a part of a vector set.
+/// Approximate number of bytes in a part of a payload.
 const PIECE_BYTES: usize = 512;
 
 /// The most elements in one command, as in Redis.
@@ -78,8 +78,8 @@ pub(super) enum JobValue {
     /// With the index of the next byte.
     Str(LongText, usize),
     Stream(StreamJob),
-    /// As commands, its links would be lost, and vectors rounded twice.
-    Vectors(Rc<VectorSet>, Box<VectorDump>),
+    /// With its payload so far, until that is written.
+    Registered(Saving, Option<Box<Pieces>>),
     /// With the rank of the next member.
     ZSet(ZSet, usize),
 }
@@ -185,7 +185,7 @@ impl CommandWriter {
                 self.string(item, bytes);
                 return None;
             }
-            ValueRef::Object(object) => JobValue::of(object),
+            ValueRef::Object(object) => JobValue::of(item.key, object),
         })
     }
 
@@ -202,16 +202,17 @@ impl CommandWriter {
 
 impl JobValue {
     /// A value as it is now, shared with the store until that changes it.
-    pub(super) fn of(object: &Object) -> JobValue {
+    pub(super) fn of(key: &[u8], object: &Object) -> JobValue {
         match object {
             Object::Str(bytes) => JobValue::Str(bytes.clone(), 0),
             Object::Hash(hash) => JobValue::Hash(hash.clone(), Position::default()),
             Object::List(list) => JobValue::List(Rc::clone(list), 0),
             Object::Set(set) => JobValue::Set(set.clone(), Position::default()),
             Object::Stream(stream) => JobValue::Stream(StreamJob::new(Rc::clone(stream))),
-            Object::Vectors(set) => {
-                JobValue::Vectors(Rc::clone(set), Box::new(VectorDump::new(true)))
-            }
+            Registered(value) => JobValue::Registered(
+                Saving::new(Rc::clone(value), key, Purpose::Keep),
+                Some(Box::new(Pieces::new(Shape::Registered(value.info()), true))),
+            ),
             Object::ZSet(set) => JobValue::ZSet(set.clone(), 0),
         }
     }
@@ -224,7 +225,7 @@ impl JobValue {
             JobValue::Set(set, _) => Object::Set(set),
             JobValue::Held(..) | JobValue::Str(..) => return,
             JobValue::Stream(job) => Object::Stream(job.stream),
-            JobValue::Vectors(set, _) => Object::Vectors(set),
+            JobValue::Registered(saving, _) => Registered(saving.into_value()),
             JobValue::ZSet(set, _) => Object::ZSet(set),
         });
     }
@@ -289,13 +290,16 @@ impl JobValue {
                 next == text.len()
             }
             JobValue::Stream(job) => job.step(out, key),
-            JobValue::Vectors(set, dump) => match dump.step(set, PIECE_BYTES) {
-                Some(payload) => {
-                    write_command(out, &[b"RESTORE", key, b"0", &payload]);
-                    true
+            JobValue::Registered(saving, payload) => {
+                let step = |pieces: &mut Box<Pieces>| {
+                    pieces.cut();
+                    saving.step(&mut pieces.encoder, PIECE_BYTES)
+                };
+                if let Some(pieces) = payload.take_if(step) {
+                    write_restore(out, key, &pieces.end());
                 }
-                None => false,
-            },
+                payload.is_none()
+            }
             JobValue::ZSet(set, at) => {
                 let mut args = CommandBuilder::new(b"ZADD", key);
                 let next = set.len().min(*at + MAX_PER_COMMAND);
@@ -312,6 +316,20 @@ impl JobValue {
             }
         }
     }
+}
+
+fn write_restore(out: &mut Vec<u8>, key: &[u8], payload: &[Bytes]) {
+    write_header(out, 4);
+    for word in [b"RESTORE", key, b"0"] {
+        write_word(out, word);
+    }
+    let len: usize = payload.iter().map(Bytes::len).sum();
+    out.extend_from_slice(format!("${len}\r\n").as_bytes());
+    out.reserve(len + 2);
+    payload
+        .iter()
+        .for_each(|piece| out.extend_from_slice(piece));
+    out.extend_from_slice(b"\r\n");
 }
 
 fn write_item(out: &mut Vec<u8>, key: &[u8], item: Option<ItemMeta>) {

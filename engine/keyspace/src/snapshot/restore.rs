@@ -7,8 +7,9 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::data::{access, long};
+use crate::data_type::Types;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
-use crate::store::{Deadline, OwnedValue, Value};
+use crate::store::{Deadline, OwnedValue};
 use crate::value::number::ItoaBuffer;
 
 /// Bytes of a payload that are decoded in a unit of work, and that are checksummed in one.
@@ -60,12 +61,13 @@ impl Options {
 /// Decodes a payload. After an error, `building` may have a part of the value.
 async fn decode(
     payload: &[u8],
+    types: Types,
     verifies: bool,
     limits: &Limits,
     building: &mut Building,
     pace: &mut Pace,
 ) -> Result<OwnedValue, DumpError> {
-    let mut unpacking = Unpacking::new(payload)?;
+    let mut unpacking = Unpacking::new(payload, types)?;
     while verifies && !unpacking.verify(pace.left().saturating_mul(SUMMED_PER_UNIT))? {
         pace.end_step().await;
     }
@@ -109,10 +111,11 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         Limits::new(d.config, &d.keyspace.store),
         !d.config.skip_checksums,
     );
+    let types = d.keyspace.types;
     let is_long = args[3].len() / DECODED_PER_UNIT > d.write_units();
     let decoded = long::decode(d, (args, 3), is_long, async move |payload, pace| {
         let mut building = Building::default();
-        let value = decode(payload, verifies, &limits, &mut building, pace).await;
+        let value = decode(payload, types, verifies, &limits, &mut building, pace).await;
         if let Some(unused) = building.take() {
             pace.free(unused).await;
         }
@@ -152,10 +155,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     d.notify_new(d.db, key);
     let access = access::loaded(d.config, d.now, o.idle_s, o.frequency);
-    let value = match &value {
-        OwnedValue::Bytes(bytes) => Value::Bytes(bytes),
-        other => other.as_value(),
-    };
+    let value = value.as_value();
     let deadline = at.map_or(Deadline::Clear, Deadline::At);
     d.set((key, None), value, deadline, access);
     d.notify(NotifyEvents::GENERIC, "restore", key.bytes);

@@ -81,7 +81,7 @@ impl Queue {
             ValueRef::Int(n) => self.write(db, |out| set(out, &ItoaBuffer::new(n))),
             ValueRef::Object(object) if object.content_bytes() > LARGE_BYTES => {
                 self.write(db, |_| {});
-                let value = Piece::Value(JobValue::of(object), key.to_vec(), deadline);
+                let value = Piece::Value(JobValue::of(key, object), key.to_vec(), deadline);
                 self.pieces.push_back(value);
             }
             ValueRef::Object(Object::Str(bytes)) => self.write(db, |out| set(out, bytes)),

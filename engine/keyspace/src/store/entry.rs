@@ -16,6 +16,7 @@
 //! The allocation's size is rounded up to the allocator's size class. So a value that grows a little is overwritten in
 //! place, and accounting matches real memory use.
 #![allow(unsafe_code)]
+#![warn(clippy::wildcard_enum_match_arm)]
 
 use crate::value::copy_on_write::make_mut;
 use alloc::alloc::{Layout, alloc, dealloc, handle_alloc_error};
@@ -26,6 +27,7 @@ use core::ops::Deref;
 use core::ptr::{self, NonNull};
 
 use super::item::ItemMeta;
+use crate::data_type::DataType;
 use crate::value::hash::Hash;
 use crate::value::hashtable::Ahead;
 use crate::value::list::List;
@@ -53,9 +55,12 @@ pub enum Object {
     ZSet(ZSet),
     /// A list.
     List(Rc<List>),
-    /// A vector set.
-    Vectors(Rc<VectorSet>),
+    /// A value of any registered type. Released programs know this case by the first such type; we write [`Registered`].
+    Vectors(Rc<dyn DataType>),
 }
+
+#[doc(hidden)]
+pub use Object::Vectors as Registered;
 
 /// Collection types, which are stored in an [`Object`] and changed in place: the operations that commands need for all
 /// of them.
@@ -111,7 +116,38 @@ collections! {
     Stream: Stream, counted;
     ZSet: ZSet, itself;
     List: List, counted;
-    Vectors: VectorSet, counted;
+}
+
+/// Makes a registered type a [`Collection`].
+#[doc(hidden)]
+pub trait RegisteredCollection: DataType + Clone + Default {}
+
+impl RegisteredCollection for VectorSet {}
+
+impl<T: RegisteredCollection> Collection for T {
+    #[inline]
+    fn of(object: &Object) -> Option<&T> {
+        let Registered(value) = object else {
+            return None;
+        };
+        value.downcast()
+    }
+
+    #[inline]
+    fn of_mut(object: &mut Object) -> Option<&mut T> {
+        let Registered(value) = object else {
+            return None;
+        };
+        <dyn DataType>::make_mut(value)
+    }
+
+    fn into_object(self) -> Object {
+        Registered(Rc::new(self))
+    }
+
+    fn is_empty(&self) -> bool {
+        DataType::is_empty(self)
+    }
 }
 
 impl Object {
@@ -125,7 +161,7 @@ impl Object {
             Object::Stream(s) => s.entries.len() as usize,
             Object::ZSet(z) => z.len(),
             Object::List(l) => l.len(),
-            Object::Vectors(v) => v.len(),
+            Registered(v) => v.len(),
         }
     }
 
@@ -144,7 +180,7 @@ impl Object {
             Object::Stream(s) => s.memory_bytes() + size_of::<Stream>() + 16,
             Object::ZSet(z) => z.memory_bytes(),
             Object::List(l) => l.memory_bytes() + size_of::<List>() + 16,
-            Object::Vectors(v) => v.memory_bytes() + size_of::<VectorSet>() + 16,
+            Registered(v) => v.memory() + size_of_val(&**v) + 16,
         }
     }
 
@@ -152,7 +188,12 @@ impl Object {
     pub(crate) fn content_bytes(&self) -> usize {
         match self {
             Object::List(list) => list.content_bytes(),
-            other => other.memory(),
+            Object::Str(_)
+            | Object::Hash(_)
+            | Object::Set(_)
+            | Object::Stream(_)
+            | Object::ZSet(_)
+            | Registered(_) => self.memory(),
         }
     }
 
@@ -174,7 +215,17 @@ impl Object {
             }
             (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
             (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
-            _ => false,
+            (Registered(a), Registered(b)) => Rc::ptr_eq(a, b),
+            (
+                Object::Str(_)
+                | Object::Hash(_)
+                | Object::Set(_)
+                | Object::Stream(_)
+                | Object::ZSet(_)
+                | Object::List(_)
+                | Registered(_),
+                _,
+            ) => false,
         }
     }
 
@@ -184,7 +235,11 @@ impl Object {
         match self {
             Object::Hash(hash) => hash.ahead(element),
             Object::Set(set) => set.ahead(element),
-            _ => None,
+            Object::Str(_)
+            | Object::Stream(_)
+            | Object::ZSet(_)
+            | Object::List(_)
+            | Registered(_) => None,
         }
     }
 
@@ -198,7 +253,7 @@ impl Object {
             Object::Stream(s) => Rc::get_mut(s).is_none_or(|s| s.free_step(budget)),
             Object::ZSet(z) => z.free_step(budget),
             Object::List(l) => Rc::get_mut(l).is_none_or(|l| l.free_step(budget)),
-            Object::Vectors(v) => Rc::get_mut(v).is_none_or(|v| v.free_step(budget)),
+            Registered(v) => Rc::get_mut(v).is_none_or(|v| v.free_step(budget)),
         }
     }
 }
@@ -295,7 +350,7 @@ impl Entry {
         let (kind, bytes): (u8, &[u8]) = match &value {
             Value::Bytes(b) if b.len() <= INLINE_MAX => (KIND_INLINE, b),
             Value::Int(_) => (KIND_INT, &[]),
-            _ => (KIND_OBJECT, &[]),
+            Value::Bytes(_) | Value::Object(_) => (KIND_OBJECT, &[]),
         };
         let long_key = key.len() >= 255;
         let mut slot_at = HEADER;
@@ -580,7 +635,7 @@ impl<'a> EntryRef<'a> {
     pub fn memory(self) -> usize {
         match self.value() {
             ValueRef::Object(o) => self.size() + o.memory(),
-            _ => self.size(),
+            ValueRef::Inline(_) | ValueRef::Int(_) => self.size(),
         }
     }
 
@@ -655,7 +710,8 @@ impl<'a> EntryMut<'a> {
                 text.defrag(mover);
                 None
             }
-            Object::Stream(_) | Object::Vectors(_) => None,
+            Registered(value) => Rc::get_mut(value)?.defrag(from, mover),
+            Object::Stream(_) => None,
         }
     }
 
@@ -684,7 +740,7 @@ impl<'a> EntryMut<'a> {
                 self.header_mut().flags &= !FLAG_ITEM;
                 true
             }
-            _ => false,
+            Value::Bytes(_) | Value::Int(_) | Value::Object(_) => false,
         }
     }
 
@@ -787,7 +843,7 @@ impl ValueRef<'_> {
             ValueRef::Object(Object::Stream(_)) => "stream",
             ValueRef::Object(Object::ZSet(_)) => "zset",
             ValueRef::Object(Object::List(_)) => "list",
-            ValueRef::Object(Object::Vectors(_)) => "vectorset",
+            ValueRef::Object(Registered(value)) => value.info().name,
         }
     }
 
@@ -796,7 +852,7 @@ impl ValueRef<'_> {
     pub fn next_time(self) -> Option<u64> {
         match self {
             ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
-            _ => None,
+            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(_) => None,
         }
     }
 
@@ -856,7 +912,7 @@ mod tests {
                     match e.value() {
                         ValueRef::Inline(b) => assert_eq!(b, value),
                         ValueRef::Object(Object::Str(s)) => assert_eq!(**s, value),
-                        other => panic!("{other:?}"),
+                        other @ (ValueRef::Int(_) | ValueRef::Object(_)) => panic!("{other:?}"),
                     }
                     assert_eq!(
                         (e.deadline(), e.access(), e.marked()),

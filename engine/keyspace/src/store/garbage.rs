@@ -1,9 +1,11 @@
 //! Lazy freeing: large deleted data waits here and is freed in small steps.
 
+#![warn(clippy::wildcard_enum_match_arm)]
+
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-use super::entry::{Entry, Object, ValueRef};
+use super::entry::{Entry, Object, Registered, ValueRef};
 use super::table::Table;
 
 /// Values with more heap memory than this are freed in steps, others immediately.
@@ -44,9 +46,13 @@ enum Contents {
 /// The cost of freeing a value in chunks, approximately its number of allocations.
 fn chunks(object: &Object) -> usize {
     match object {
-        // Each element has some of its own.
-        Object::Vectors(set) => 1 + 4 * set.len(),
-        _ => 1 + object.memory() / CHUNK_BYTES,
+        Registered(value) => 1 + value.allocations(),
+        Object::Str(_)
+        | Object::Hash(_)
+        | Object::Set(_)
+        | Object::Stream(_)
+        | Object::ZSet(_)
+        | Object::List(_) => 1 + object.memory() / CHUNK_BYTES,
     }
 }
 
@@ -136,7 +142,7 @@ impl Garbage {
                     *freed += 1;
                     match value {
                         ValueRef::Object(object) => chunks(object),
-                        _ => 1,
+                        ValueRef::Inline(_) | ValueRef::Int(_) => 1,
                     }
                 });
                 let moved: usize = large.iter().map(Object::memory).sum();

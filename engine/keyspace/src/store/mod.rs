@@ -22,6 +22,8 @@ pub use defrag::Pass;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };
+#[doc(hidden)]
+pub use entry::{Registered, RegisteredCollection};
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
 pub(crate) use listing::{ListingId, Page};

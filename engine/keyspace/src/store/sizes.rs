@@ -3,7 +3,7 @@
 
 use alloc::boxed::Box;
 
-use super::entry::{Object, Value, ValueRef};
+use super::entry::{Object, Registered, Value, ValueRef};
 
 /// Bins per type: one for empty values, then one per power of two. The last also counts everything larger.
 const BINS: usize = 41;
@@ -20,7 +20,7 @@ const TYPES: [&str; 5] = [
 /// Number of counters: all bins, and one for values that are not shown.
 const COUNTS: usize = TYPES.len() * BINS + 1;
 
-/// Index of a counter: type and bin. Streams and vector sets are not shown.
+/// Index of a counter: type and bin. Streams and registered types are not shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Bin(u8);
 
@@ -62,7 +62,7 @@ impl Bin {
             Object::Set(_) => Bin::new(2, len),
             Object::ZSet(_) => Bin::new(3, len),
             Object::Hash(_) => Bin::new(4, len),
-            Object::Stream(_) | Object::Vectors(_) => Bin::HIDDEN,
+            Object::Stream(_) | Registered(_) => Bin::HIDDEN,
         }
     }
 

@@ -208,6 +208,7 @@ impl Load {
                     }
                     let mut decoder = Decoder::new(Some(this.len), settings.rdb_checksum)
                         .any_version(settings.any_rdb_version)
+                        .with_types(self.types)
                         .in_parts();
                     decoder.feed(head);
                     reading.form = Form::Snapshot(decoder);

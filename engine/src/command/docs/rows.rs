@@ -2,9 +2,9 @@
 
 use super::{Doc, doc};
 
-/// All commands and subcommands that have documentation, by name.
+/// The commands and subcommands of the core, by name.
 #[rustfmt::skip] // a table reads by its columns
-pub static DOCS: &[Doc] = &[
+pub(super) const CORE: &[Doc] = &[
     doc("ACL", "6.0.0", "server", "O(1) or O(N), by subcommand.", "Holds the commands about users and what they may do.", ""),
     doc("ACL CAT", "6.0.0", "server", "O(1), since the categories and commands are what they are.", "Lists the categories of commands, or the commands in one.", "[category]"),
     doc("ACL DELUSER", "6.0.0", "server", "O(N) with N connections.", "Removes users, and closes their connections.", "username [username ...]"),
@@ -391,19 +391,6 @@ pub static DOCS: &[Doc] = &[
     doc("UNLINK", "4.0.0", "generic", "O(1) for each key; memory is freed afterwards.", "Removes keys and frees their memory later.", "key [key ...]"),
     doc("UNSUBSCRIBE", "2.0.0", "pubsub", "O(N) with N channels.", "Ends listening to channels, or to all of them.", "[channel [channel ...]]"),
     doc("UNWATCH", "2.2.0", "transactions", "O(1)", "Forgets the keys that WATCH named.", ""),
-    doc("VADD", "8.0.0", "vector_set", "O(log N) with N elements.", "Adds an element with its vector to a vector set, or changes its vector.", "key [REDUCE dim=integer] <fp32: FP32 vector | values: VALUES num=integer vector=double [vector=double ...]> element [CAS] [quantization: NOQUANT | Q8 | BIN] [EF build-exploration-factor=integer] [SETATTR attributes] [M numlinks=integer]"),
-    doc("VCARD", "8.0.0", "vector_set", "O(1)", "Counts the elements of a vector set.", "key"),
-    doc("VDIM", "8.0.0", "vector_set", "O(1)", "Tells how many dimensions the vectors of a set have.", "key"),
-    doc("VEMB", "8.0.0", "vector_set", "O(D) with D dimensions.", "Reads the vector of an element, as far as it was preserved.", "key element [RAW]"),
-    doc("VGETATTR", "8.0.0", "vector_set", "O(1)", "Reads the attributes of an element.", "key element"),
-    doc("VINFO", "8.0.0", "vector_set", "O(1)", "Describes a vector set.", "key"),
-    doc("VISMEMBER", "8.0.0", "vector_set", "O(1)", "Tells whether an element is in a vector set.", "key element"),
-    doc("VLINKS", "8.0.0", "vector_set", "O(1)", "Lists the elements that an element is linked to, for each level of the graph.", "key element [WITHSCORES]"),
-    doc("VRANDMEMBER", "8.0.0", "vector_set", "O(N) with N elements returned.", "Draws elements of a vector set at random.", "key [count]"),
-    doc("VRANGE", "8.4.0", "vector_set", "O(log N + M) with N elements in all and M returned.", "Reads the elements in a range of texts.", "key start=string end=string [count]"),
-    doc("VREM", "8.0.0", "vector_set", "O(log N) with N elements.", "Removes an element from a vector set.", "key element"),
-    doc("VSETATTR", "8.0.0", "vector_set", "O(1)", "Gives an element attributes, or removes them.", "key element attributes"),
-    doc("VSIM", "8.0.0", "vector_set", "O(log N) with N elements.", "Finds the elements whose vectors are the most similar to one.", "key <ele: ELE element | fp32: FP32 vector | values: VALUES num=integer vector=double [vector=double ...]> [WITHSCORES] [WITHATTRIBS@8.2.0] [COUNT count] [EPSILON max_distance=double] [EF search-exploration-factor=integer] [FILTER expression] [FILTER-EF max-filtering-effort=integer] [TRUTH] [NOTHREAD]"),
     doc("WAIT", "3.0.0", "generic", "O(1)", "Waits until replicas have acknowledged this connection's writes.", "numreplicas timeout"),
     doc("WAITAOF", "7.2.0", "generic", "O(1)", "Waits until this connection's writes are on the disks of the server and of replicas.", "numlocal=integer numreplicas timeout"),
     doc("WATCH", "2.2.0", "transactions", "O(1) for each key.", "Makes the next transaction fail if one of the keys changes before.", "key [key ...]"),

@@ -6,7 +6,7 @@
 import { toText } from "../client/bytes.js";
 import { keyCounts } from "../client/info.js";
 import { toPairs } from "../client/resp.js";
-import { TYPES } from "../keys/types/all.js";
+import { TYPES, colorOf } from "../keys/types/all.js";
 import { h, note } from "../ui/dom.js";
 import { count, counted, dateTime, percent, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
@@ -80,13 +80,12 @@ async function sample(connection, keysInAll, wanted) {
 function bars(samples, usedBytes) {
   const rows = TYPES.map((type, index) => ({
     type,
-    index,
     bytes: samples.reduce((sum, { bytes }) => sum + bytes[index], 0),
   }));
   const total = rows.reduce((sum, row) => sum + row.bytes, 0);
-  const draw = ({ type, index, bytes }) => [
+  const draw = ({ type, bytes }) => [
     h("span", type.label),
-    bar(bytes / total, index, percent(bytes / total)),
+    bar(bytes / total, colorOf(type), percent(bytes / total)),
     h("span", { class: "number" }, size(bytes * Math.min(1, usedBytes / total))),
   ];
   return h(

@@ -98,8 +98,8 @@ impl RandomClient {
         let only_reads = self.rng.chance(if is_sealed { 400 } else { 100 });
         let mut commands = match (is_sealed, only_reads) {
             (true, true) => vec![seal::sealed(SEALED_PREFIX, Vec::new())],
-            (true, false) => vec![seal::sealed(SEALED_PREFIX, self.draw(&[WRITES], unix_ms))],
-            (false, true) => self.draw(&[READS], unix_ms),
+            (true, false) => vec![seal::sealed(SEALED_PREFIX, self.draw(&[&WRITES], unix_ms))],
+            (false, true) => self.draw(&[&READS], unix_ms),
             (false, false) => self.pipeline(unix_ms),
         };
         if only_reads && self.in_cluster {
@@ -121,7 +121,7 @@ impl RandomClient {
 
     /// Single commands, a script, or a transaction, which may have a script in it. The protocol may change on the way.
     fn pipeline(&mut self, unix_ms: u64) -> Vec<Vec<String>> {
-        let mut commands = self.draw(&[WRITES, WRITES, WRITES, OTHER_WRITES, READS], unix_ms);
+        let mut commands = self.draw(&[&WRITES, &WRITES, &WRITES, OTHER_WRITES, &READS], unix_ms);
         match self.rng.below(5) {
             0 => {
                 if self.rng.chance(400) {
@@ -162,7 +162,7 @@ impl RandomClient {
         let count = grammar.rng.range(1, 16);
         let draw = |_| {
             let table = match *grammar.rng.pick(tables) {
-                table if table == WRITES && grammar.rng.chance(700) => &self.favourites,
+                table if table == *WRITES && grammar.rng.chance(700) => &self.favourites,
                 table => table,
             };
             let pattern = *grammar.rng.pick(table);

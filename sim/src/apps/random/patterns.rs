@@ -2,6 +2,30 @@
 //!
 //! Nearly all that is drawn from them is valid, and often finds the keys, members and entries that it names.
 
+use reprise_engine::registry::{MODULE_TYPES, MODULES};
+use std::sync::LazyLock;
+
+/// Writes to the keys with a prefix. Those that add something stand here several times, so that values grow.
+pub static WRITES: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    static RENAME: LazyLock<String> = LazyLock::new(|| {
+        let letters = MODULE_TYPES.iter().map(|(_, kind)| kind.key_letter);
+        let pairs = "slhtzx"
+            .chars()
+            .chain(letters)
+            .map(|it| format!("@{it} @{it}|"));
+        format!("(RENAME|RENAMENX) ({}@* @*)", String::from_iter(pairs))
+    });
+    let of_modules = MODULES.iter().flat_map(|module| module.write_patterns);
+    let all = CORE_WRITES.iter().chain(of_modules).chain(GENERIC_WRITES);
+    all.copied().chain([RENAME.as_str()]).collect()
+});
+
+/// Reads whose work is more than a lookup. They may find something that has expired, or go on in steps.
+pub static READS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+    let of_modules = MODULES.iter().flat_map(|module| module.read_patterns);
+    CORE_READS.iter().chain(of_modules).copied().collect()
+});
+
 /// Parts that several patterns have.
 #[rustfmt::skip]
 pub const RULES: &[(&str, &str)] = &[
@@ -27,9 +51,8 @@ pub const RULES: &[(&str, &str)] = &[
     ("trim", "(MAXLEN (=|~|) <0..40>|MINID (=|~|) $id|MAXLEN ~ <0..20> LIMIT <0..9>)"),
 ];
 
-/// Writes to the keys with a prefix. Those that add something stand here several times, so that values grow.
 #[rustfmt::skip]
-pub const WRITES: &[&str] = &[
+const CORE_WRITES: &[&str] = &[
     "APPEND @s $value",
     "BITFIELD @s [(GET $bits|(OVERFLOW (WRAP|SAT|FAIL)|) (SET|INCRBY) $bits (-|)<1..999>)]",
     "BITOP ((AND|OR|XOR) @s @s @s|NOT @s @s)",
@@ -125,18 +148,15 @@ pub const WRITES: &[&str] = &[
     "XREADGROUP GROUP $group $consumer (COUNT <1..9>|) STREAMS @x >",
     "XSETID @x (6-<0..99>|$id) (MAXDELETEDID $id|)",
     "XTRIM @x $trim $refs",
+];
 
-    "VADD @v VALUES 2 $float <1..9> $member (SETATTR {\"n\":<0..9>}|)",
-    "VADD @v VALUES 2 <0..99> <1..99> m<0..40> (CAS|) (EF <1..9>|)",
-    "VADD @v (REDUCE 2 VALUES 3 <0..9>|VALUES 2) $float <1..9> $member (NOQUANT|BIN|Q8) (M 4|)",
-    "VREM @v $member",
-    "VSETATTR @v $member {\"n\":<0..9>}",
-
+/// Writes to keys of any type.
+#[rustfmt::skip]
+const GENERIC_WRITES: &[&str] = &[
     "COPY @* @* (REPLACE|)",
     "(DEL|UNLINK) @* (@*|)",
     "(EXPIRE @* $seconds|PEXPIRE @* $ms|EXPIREAT @* $atseconds|PEXPIREAT @* $atms) $if",
     "PERSIST @*",
-    "(RENAME|RENAMENX) (@s @s|@l @l|@h @h|@t @t|@z @z|@x @x|@v @v|@* @*)",
 ];
 
 /// Writes that are not sealed: no script may call them, they reach beyond one database, or they count deliveries which, as in
@@ -155,9 +175,8 @@ pub const OTHER_WRITES: &[&str] = &[
     "XREADGROUP GROUP $group $consumer (COUNT <1..9>|) STREAMS @x (0|$id)",
 ];
 
-/// Reads whose work is more than a lookup. They may find something that has expired, or go on in steps.
 #[rustfmt::skip]
-pub const READS: &[&str] = &[
+const CORE_READS: &[&str] = &[
     "(DUMP|TOUCH|TYPE|PTTL|OBJECT ENCODING|MEMORY USAGE) @*",
     "(PFCOUNT @p @p|BITCOUNT @s|BITPOS @s <0..1>|LCS @s @s LEN|GETRANGE @s $index $index)",
     "(HGETALL @h|HLEN @h|HRANDFIELD @h (-|)<1..9>|HSCAN @h 0|HPTTL @h $fields)",
@@ -166,7 +185,6 @@ pub const READS: &[&str] = &[
     "((SINTER|SUNION|SDIFF) @t @t|SINTERCARD 2 @t @t|SRANDMEMBER @t (-|)<1..9>)",
     "((ZINTER|ZUNION) $combine|ZRANGE @z 0 -1 WITHSCORES|GEOSEARCH @g FROMLONLAT $place BYRADIUS 300 km ASC)",
     "(XRANGE @x - +|XINFO STREAM @x FULL|XPENDING @x $group - + 9|XREAD BLOCK <1..400> STREAMS @x (0|$))",
-    "VSIM @v VALUES 2 $float <1..9> (TRUTH|) (FILTER .n><0..9>|)",
 ];
 
 /// Requests in memcached's protocol, without their last line end.

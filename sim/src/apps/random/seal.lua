@@ -45,13 +45,7 @@ function readers.stream(key)
     return parts
 end
 
-function readers.vectorset(key)
-    local parts = {}
-    for _, name in ipairs(call('VRANGE', key, '-', '+')) do
-        table.insert(parts, {name, call('VEMB', key, name), call('VGETATTR', key, name)})
-    end
-    return parts
-end
+-- the readers of registered types
 
 local function seal(key)
     local kind = call('TYPE', key).ok

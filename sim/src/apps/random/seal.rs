@@ -8,8 +8,17 @@ use crate::apps::Breach;
 use crate::checkers::Invariant;
 use crate::grammar;
 use crate::resp::Reply;
+use reprise_engine::registry::MODULE_TYPES;
+use std::sync::LazyLock;
 
-const SCRIPT: &str = include_str!("seal.lua");
+static SCRIPT: LazyLock<String> = LazyLock::new(|| {
+    let readers = MODULE_TYPES.iter().map(|(_, kind)| {
+        let (name, body) = (kind.info.name, kind.lua_reader);
+        format!("readers['{name}'] = function(key)\n{body}\nend\n")
+    });
+    let readers = String::from_iter(readers);
+    include_str!("seal.lua").replace("-- the readers of registered types", &readers)
+});
 
 /// Checks the seals of the keys with this prefix, executes the commands, and renews the seals. Without commands it only reads.
 pub fn sealed(prefix: &str, commands: Vec<Vec<String>>) -> Vec<String> {
@@ -20,7 +29,7 @@ pub fn sealed(prefix: &str, commands: Vec<Vec<String>>) -> Vec<String> {
         "EVAL"
     };
     let count = (1 + keys.len()).to_string();
-    let mut words = vec![name.into(), SCRIPT.into(), count, format!("{prefix}seals")];
+    let mut words = vec![name.into(), SCRIPT.clone(), count, format!("{prefix}seals")];
     words.extend(keys);
     words.extend(counted(commands));
     words

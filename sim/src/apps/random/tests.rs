@@ -112,7 +112,7 @@ fn draw(rng: &mut Rng, patterns: &[&str]) -> Vec<String> {
 #[test]
 fn every_write_command_is_drawn_and_succeeds() {
     let (server, rng) = (&mut Server::new(), &mut Rng::from_state(1));
-    let (patterns, mut succeeded) = ([WRITES, OTHER_WRITES, READS].concat(), BTreeSet::new());
+    let (patterns, mut succeeded) = ([&WRITES, OTHER_WRITES, &READS].concat(), BTreeSet::new());
     for round in 0..30_000 {
         if round % 1000 == 0 {
             server.ask(&words("FLUSHALL"));
@@ -138,7 +138,7 @@ fn seals_fit_until_somebody_else_changes_a_key() {
     for change in ["APPEND ks0 x", "PEXPIRE kl0 7", "XGROUP CREATE kx0 other 0"] {
         let (server, rng) = (&mut Server::new(), &mut Rng::from_state(2));
         for _ in 0..100 {
-            let commands = (0..10).map(|_| draw(rng, WRITES)).collect();
+            let commands = (0..10).map(|_| draw(rng, &WRITES)).collect();
             assert_eq!(
                 server.ask(&seal::sealed("k", commands)),
                 Reply::Array(Vec::new())

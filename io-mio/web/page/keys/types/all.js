@@ -13,21 +13,27 @@
 //   isUnchanged(connection, key, row)       whether the server still has the row as it was read
 //   add(connection, key, values), remove(key, row)                       the commands that do so
 //   edits: [{ label, load, fields, commands }], views: [{ label, content }]   further buttons of a row
+//
+// The server makes `registered.js` from the views that the crates of further types bring.
 
 import { h } from "../../ui/dom.js";
 import { hash } from "./hash.js";
 import { list } from "./list.js";
+import registered from "./registered.js";
 import { set } from "./set.js";
 import { sortedSet } from "./sorted-set.js";
 import { stream } from "./stream.js";
 import { string } from "./string.js";
-import { vectorSet } from "./vector-set.js";
 
-export const TYPES = [string, hash, list, set, sortedSet, stream, vectorSet];
+export const TYPES = [string, hash, list, set, sortedSet, stream, ...registered];
+
+const COLORS = 7;
+
+export const colorOf = (type) => TYPES.indexOf(type) % COLORS;
 
 export const typeNamed = (name) => TYPES.find((type) => type.name === name);
 
 export function badge(name) {
   const type = typeNamed(name);
-  return h("span", { class: `badge color-${TYPES.indexOf(type)}` }, type?.label ?? name);
+  return h("span", { class: `badge color-${colorOf(type)}` }, type?.label ?? name);
 }

@@ -1,42 +1,41 @@
-//! Commands on vector sets.
-
-pub mod read;
-pub mod search;
-pub mod write;
+//! The arguments, errors and replies that several commands have.
 
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::error::CommandError;
-use super::string::integer;
-use crate::resp::Output;
-use crate::value::number::parse_f64;
-use crate::value::vector::{MAX_DIM, VectorSet};
+use reprise_base::resp::Output;
+use reprise_base::value::number::parse_f64;
+use reprise_base::value::vector::{MAX_DIM, VectorSet};
+use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::string::integer;
 
-const INVALID_VECTOR: CommandError = CommandError::fixed("ERR invalid vector specification");
+pub(crate) const INVALID_VECTOR: CommandError =
+    CommandError::fixed("ERR invalid vector specification");
 
 /// The largest effort of a search that a client can ask for (EF).
-const MAX_EFFORT: u64 = 1_000_000;
+pub(crate) const MAX_EFFORT: u64 = 1_000_000;
 
 /// The error for a wrong number of arguments that the command table does not notice.
-fn wrong_arity(command: &str) -> CommandError {
+pub(crate) fn wrong_arity(command: &str) -> CommandError {
     CommandError::text(format!(
         "ERR wrong number of arguments for '{command}' command"
     ))
 }
 
-fn is(word: &[u8], name: &str) -> bool {
+pub(crate) fn is(word: &[u8], name: &str) -> bool {
     word.eq_ignore_ascii_case(name.as_bytes())
 }
 
 /// An integer option between 1 and `most`.
-fn positive(word: &[u8], most: u64) -> Option<usize> {
+pub(crate) fn positive(word: &[u8], most: u64) -> Option<usize> {
     let number = u64::try_from(integer(word).ok()?).ok()?;
     (1..=most).contains(&number).then_some(number as usize)
 }
 
 /// Reads `FP32 blob` or `VALUES n x…` at the start of the words; returns the vector and the rest.
-fn parse_vector<'a, 'b>(words: &'a [&'b [u8]]) -> Result<(Vec<f32>, &'a [&'b [u8]]), CommandError> {
+pub(crate) fn parse_vector<'a, 'b>(
+    words: &'a [&'b [u8]],
+) -> Result<(Vec<f32>, &'a [&'b [u8]]), CommandError> {
     let (vector, rest): (Option<Vec<f32>>, _) = match words {
         [word, blob, rest @ ..] if is(word, "fp32") => {
             let (numbers, odd) = blob.as_chunks();
@@ -57,26 +56,26 @@ fn parse_vector<'a, 'b>(words: &'a [&'b [u8]]) -> Result<(Vec<f32>, &'a [&'b [u8
     Ok((vector.ok_or(INVALID_VECTOR)?, rest))
 }
 
-fn wrong_dimension(got: usize, set: &VectorSet) -> CommandError {
+pub(crate) fn wrong_dimension(got: usize, set: &VectorSet) -> CommandError {
     CommandError::text(format!(
         "ERR Vector dimension mismatch - got {got} but set has {}",
         set.shape().dim
     ))
 }
 
-fn wrong_input(got: usize, expected: usize) -> CommandError {
+pub(crate) fn wrong_input(got: usize, expected: usize) -> CommandError {
     CommandError::text(format!(
         "ERR Input dimension mismatch for projection - got {got} but projection expects {expected}"
     ))
 }
 
 /// A distance as clients get it: 1 for the same direction, 0 for the opposite one.
-fn similarity(distance: f32) -> f64 {
+pub(crate) fn similarity(distance: f32) -> f64 {
     1.0 - f64::from(distance) / 2.0
 }
 
 /// Replies a text, or null.
-fn reply_text(out: &mut Output, text: Option<&[u8]>) {
+pub(crate) fn reply_text(out: &mut Output, text: Option<&[u8]>) {
     match text {
         Some(text) => out.bulk(text),
         None => out.null(),

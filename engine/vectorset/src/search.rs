@@ -1,17 +1,17 @@
 //! VSIM: the elements nearest to a vector.
 
-use super::{
+use crate::words::{
     MAX_EFFORT, is, parse_vector, positive, reply_text, similarity, wrong_dimension, wrong_input,
 };
-use crate::data::collection::{Reading, read};
-use crate::data::context::Data;
-use crate::data::error::{CommandError, Outcome};
-use crate::data::long;
-use crate::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
-use crate::resp::Output;
-use crate::value::number::parse_f64;
-use crate::value::vector::{Filter, Found, Search, Searching, VectorSet};
 use alloc::vec::Vec;
+use reprise_base::resp::Output;
+use reprise_base::value::number::parse_f64;
+use reprise_base::value::vector::{Filter, Found, Search, Searching, VectorSet};
+use reprise_keyspace::data::collection::{Reading, read};
+use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::long;
+use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
 
 /// How many of the nearest elements a search keeps in mind, unless EF says otherwise.
 const DEFAULT_EFFORT: usize = 100;
@@ -135,7 +135,7 @@ fn query<'a, 'b>(
 
 /// `VSIM key (ELE element | FP32 blob | VALUES num x…) [WITHSCORES] [WITHATTRIBS] [COUNT n] [EPSILON distance]
 /// [EF effort] [FILTER expression] [FILTER-EF effort] [TRUTH] [NOTHREAD]`. <https://redis.io/commands/vsim/>
-pub fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let units = d.read_units();
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {

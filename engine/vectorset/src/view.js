@@ -1,4 +1,4 @@
-// Vector sets, in the order of their elements' names.
+// Vector sets, in the order of their elements' names. The web page has this file in `keys/types/`.
 
 import { concat, sameBytes, toBytes } from "../../client/bytes.js";
 import { toTextObject } from "../../client/resp.js";
@@ -11,7 +11,7 @@ import { PAGE_ROWS, pageOf } from "./paging.js";
 const COMPONENTS_LISTED = 4;
 const QUANTIZATIONS = { int8: "Q8", f32: "NOQUANT", bin: "BIN" };
 
-export const vectorSet = {
+const vectorSet = {
   name: "vectorset",
   label: "vector set",
   length: "VCARD",
@@ -59,6 +59,8 @@ export const vectorSet = {
     },
   ],
 };
+
+export default [vectorSet];
 
 function fields(row) {
   return {

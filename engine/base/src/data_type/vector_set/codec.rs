@@ -1,14 +1,14 @@
 //! Vector sets in snapshots: data of a module named `vectorset`, as Redis 8 writes it.
 //!
 //! ```text
-//! value     module:length dim:u elements:u (M << 8 | quantisation):u flags:u
+//! value     dim:u elements:u (M << 8 | quantisation):u flags:u
 //!           (flag 1) input-dim:u matrix:s               dim rows of input-dim floats
-//!           elements times element, 0
+//!           elements times element
 //! element   name:s (flag 2) attributes:s vector:s n:u, n times u:
 //!           id, version << 24 | level, then for each level from 0 on
 //!               links, most links, that many ids, farthest link's distance << 32 | its index
 //!           and finally range << 32 | norm
-//! u         2 length                  s   5 string
+//! u, s      an unsigned field, a string field
 //! ```
 //!
 //! Distances, range and norm are the bits of a float. The quantisation is 0 (floats), 1 (8 bits) or 2 (one bit). All
@@ -16,21 +16,17 @@
 //! any number of links: a graph with too many is repaired when it has been read.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use hashbrown::HashMap;
 
-use super::decode::foreign_type;
-use super::encode::Encoder;
-use super::event::Value;
-use super::kind;
-use super::reader::{ReadResult, Reader, corrupt};
-use super::steps::InSteps;
+use super::VECTOR_SET;
+use crate::data_type::{DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver};
+use crate::rdb::Encoder;
+use crate::rdb::reader::corrupt;
 use crate::value::vector::graph::MAX_LEVEL;
 use crate::value::vector::{Code, Links, M, Projection, Quantisation, Shape, VectorSet};
-
-/// The module's name, nine letters of six bits, and the version 0 of its format.
-const MODULE: u64 = 0xBDE7_2DA2_BB1E_B400;
 
 const VERSION: u64 = 1;
 
@@ -46,65 +42,55 @@ const NUMBERS_PER_STEP: u64 = 256;
 /// More links than these are searched in a sorted copy.
 const MAX_SCANNED_LINKS: usize = 128;
 
-mod op {
-    pub const END: u64 = 0;
-    pub const UNSIGNED: u64 = 2;
-    pub const STRING: u64 = 5;
-}
-
-/// Progress in writing a vector set: parts written so far. The set must not change between the steps.
+/// Progress in writing a vector set. The set must not change between the steps.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct VectorPosition(usize);
+pub struct VectorPosition {
+    begun: bool,
+    parts: usize,
+}
 
 impl VectorPosition {
     /// Writes up to about `bytes` more bytes; returns whether the set is complete.
     pub fn step(&mut self, set: &VectorSet, out: &mut Encoder, bytes: usize) -> bool {
-        let rows = match set.shape().projection {
-            Some(_) => set.shape().dim,
-            None => 0,
-        };
-        let end = out.pending().saturating_add(bytes);
-        while out.pending() < end {
-            match self.0 {
-                0 => write_head(set, out),
-                row if row <= rows => {
-                    let projection = set.shape().projection.iter();
-                    projection.for_each(|projection| {
-                        out.raw(&projection.row(row - 1).collect::<Vec<_>>())
-                    });
-                }
-                part if part - rows <= set.len() => {
-                    write_element(set, (part - rows - 1) as u32, out);
-                }
-                _ => {
-                    out.length(op::END);
-                    return true;
-                }
-            }
-            self.0 += 1;
-        }
-        false
+        let write = |out: &mut FieldWriter<'_>| write_parts(set, &mut self.parts, out);
+        FieldWriter::step(&VECTOR_SET, &mut self.begun, out, bytes, write)
     }
 }
 
-fn unsigned(out: &mut Encoder, number: u64) {
-    out.length(op::UNSIGNED);
-    out.length(number);
+/// With the number of parts that are written.
+struct SetSaver(Rc<VectorSet>, usize);
+
+pub(super) fn saver(set: Rc<VectorSet>) -> Box<dyn Saver> {
+    Box::new(SetSaver(set, 0))
 }
 
-fn text(out: &mut Encoder, text: &[u8]) {
-    out.length(op::STRING);
-    out.string(text);
+impl Saver for SetSaver {
+    fn step(&mut self, out: &mut FieldWriter<'_>) -> bool {
+        write_parts(&self.0, &mut self.1, out)
+    }
 }
 
-/// Writes a string without trying to compress it: vectors look random.
-fn blob(out: &mut Encoder, bytes: &[u8]) {
-    out.length(op::STRING);
-    out.length(bytes.len() as u64);
-    out.raw(bytes);
+/// Goes on with the head, the rows of the projection, and the elements.
+fn write_parts(set: &VectorSet, written: &mut usize, out: &mut FieldWriter<'_>) -> bool {
+    let projection = set.shape().projection.as_ref();
+    let rows = projection.map_or(0, |_| set.shape().dim);
+    while !out.is_full() {
+        match (*written, projection) {
+            (0, _) => write_head(set, out),
+            (row, Some(projection)) if row <= rows => {
+                out.raw(&projection.row(row - 1).collect::<Vec<_>>());
+            }
+            (part, _) if part - rows <= set.len() => {
+                write_element(set, (part - rows - 1) as u32, out);
+            }
+            _ => return true,
+        }
+        *written += 1;
+    }
+    false
 }
 
-fn write_head(set: &VectorSet, out: &mut Encoder) {
+fn write_head(set: &VectorSet, out: &mut FieldWriter<'_>) {
     let shape = set.shape();
     let quantisation = match shape.quantisation {
         Quantisation::None => 0,
@@ -118,26 +104,27 @@ fn write_head(set: &VectorSet, out: &mut Encoder) {
     if set.described() > 0 {
         flags |= HAS_ATTRIBUTES;
     }
-    out.length(MODULE);
     let config = (shape.m as u64) << 8 | quantisation;
     for number in [shape.dim as u64, set.len() as u64, config, flags] {
-        unsigned(out, number);
+        out.unsigned(number);
     }
     if let Some(projection) = &shape.projection {
-        unsigned(out, projection.input as u64);
-        out.length(op::STRING);
-        out.length((projection.input * shape.dim * size_of::<f32>()) as u64);
+        out.unsigned(projection.input as u64);
+        out.begin_string(projection.input * shape.dim * size_of::<f32>());
     }
 }
 
-fn write_element(set: &VectorSet, number: u32, out: &mut Encoder) {
+fn write_element(set: &VectorSet, number: u32, out: &mut FieldWriter<'_>) {
     let element = set.element(number);
-    text(out, &element.name);
+    out.string(&element.name);
     if set.described() > 0 {
-        text(out, element.attributes.as_deref().unwrap_or_default());
+        out.string(element.attributes.as_deref().unwrap_or_default());
     }
     let code = set.code(number);
-    blob(out, &code.to_bytes());
+    // Not compressed: vectors look random.
+    let vector = code.to_bytes();
+    out.begin_string(vector.len());
+    out.raw(&vector);
     let graph = set.graph();
     let top = graph.level(number);
     let mut numbers = Vec::with_capacity(64);
@@ -159,13 +146,13 @@ fn write_element(set: &VectorSet, number: u32, out: &mut Encoder) {
         _ => 0,
     };
     numbers.push(u64::from(range) << 32 | u64::from(element.norm.to_bits()));
-    unsigned(out, numbers.len() as u64);
-    numbers.into_iter().for_each(|number| unsigned(out, number));
+    out.unsigned(numbers.len() as u64);
+    numbers.into_iter().for_each(|number| out.unsigned(number));
 }
 
 /// Decodes a vector set, element by element.
 #[derive(Default)]
-pub(super) struct Builder {
+struct Builder {
     set: VectorSet,
     begun: bool,
     has_attributes: bool,
@@ -227,44 +214,31 @@ impl Numbers {
     }
 }
 
-fn damaged() -> super::reader::ReadError {
-    corrupt("Vector set integrity check failed.")
+fn damaged() -> ReadError {
+    corrupt(VECTOR_SET.damaged)
 }
 
-fn read_unsigned(reader: &mut Reader<'_>) -> ReadResult<u64> {
-    match reader.length()? {
-        op::UNSIGNED => reader.length(),
-        _ => Err(damaged()),
-    }
+pub(super) fn loader() -> Box<dyn Loader> {
+    Box::<Builder>::default()
 }
 
-fn read_text(reader: &mut Reader<'_>) -> ReadResult<Vec<u8>> {
-    match reader.length()? {
-        op::STRING => reader.string(),
-        _ => Err(damaged()),
-    }
-}
-
-impl InSteps for Builder {
-    fn step(&mut self, reader: &mut Reader<'_>) -> ReadResult<bool> {
+impl Loader for Builder {
+    fn step(&mut self, input: &mut FieldReader<'_, '_>) -> ReadResult<bool> {
         if !self.begun {
-            self.head(reader)?;
+            self.head(input)?;
             self.begun = true;
         } else if let Some(partial) = &mut self.partial {
             let count = partial.left.min(NUMBERS_PER_STEP);
-            let numbers = (0..count).map(|_| read_unsigned(reader));
+            let numbers = (0..count).map(|_| input.unsigned());
             (partial.numbers).append(&mut numbers.collect::<ReadResult<_>>()?);
             partial.left -= count;
             if let Some(complete) = self.partial.take_if(|partial| partial.left == 0) {
                 self.add(complete)?;
             }
         } else if self.left > 0 {
-            self.partial = Some(self.begin_element(reader)?);
+            self.partial = Some(self.begin_element(input)?);
             self.left -= 1;
         } else {
-            if reader.length()? != op::END {
-                return Err(damaged());
-            }
             self.check_links()?;
             self.set.repair();
             return Ok(true);
@@ -272,24 +246,17 @@ impl InSteps for Builder {
         Ok(false)
     }
 
-    fn value(self: Box<Self>) -> Value {
-        Value::Vectors(Box::new(self.set))
-    }
-
-    fn expected(&self) -> &'static str {
-        "the elements of a vector set"
+    fn finish(self: Box<Self>) -> Box<dyn DataType> {
+        Box::new(self.set)
     }
 }
 
 impl Builder {
-    fn head(&mut self, reader: &mut Reader<'_>) -> ReadResult<()> {
-        if reader.length()? != MODULE {
-            return Err(foreign_type(kind::MODULE_2));
-        }
-        let dim = read_unsigned(reader)?;
-        let elements = read_unsigned(reader)?;
-        let config = read_unsigned(reader)?;
-        let flags = read_unsigned(reader)?;
+    fn head(&mut self, input: &mut FieldReader<'_, '_>) -> ReadResult<()> {
+        let dim = input.unsigned()?;
+        let elements = input.unsigned()?;
+        let config = input.unsigned()?;
+        let flags = input.unsigned()?;
         let m = (config >> 8 & 0xFFFF) as usize;
         let quantisation = match config & 0xFF {
             0 => Quantisation::None,
@@ -305,8 +272,8 @@ impl Builder {
         let dim = dim as usize;
         let mut projection = None;
         if flags & HAS_PROJECTION != 0 {
-            let input = usize::try_from(read_unsigned(reader)?).map_err(|_| damaged())?;
-            let matrix = Projection::from_bytes(input, dim, &read_text(reader)?);
+            let columns = usize::try_from(input.unsigned()?).map_err(|_| damaged())?;
+            let matrix = Projection::from_bytes(columns, dim, &input.string()?);
             projection = Some(matrix.ok_or_else(damaged)?);
         }
         (self.left, self.in_order) = (elements, true);
@@ -320,18 +287,18 @@ impl Builder {
         Ok(())
     }
 
-    fn begin_element(&self, reader: &mut Reader<'_>) -> ReadResult<PartialElement> {
-        let name = read_text(reader)?;
+    fn begin_element(&self, input: &mut FieldReader<'_, '_>) -> ReadResult<PartialElement> {
+        let name = input.string()?;
         let attributes = match self.has_attributes {
-            true => read_text(reader)?,
+            true => input.string()?,
             false => Vec::new(),
         };
         Ok(PartialElement {
             name,
             attributes,
-            vector: read_text(reader)?,
+            vector: input.string()?,
             numbers: Vec::new(),
-            left: read_unsigned(reader)?,
+            left: input.unsigned()?,
         })
     }
 

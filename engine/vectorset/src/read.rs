@@ -2,27 +2,27 @@
 
 use alloc::vec::Vec;
 
-use super::{is, reply_text, similarity, wrong_arity};
-use crate::data::collection::{self, Reading, read};
-use crate::data::context::Data;
-use crate::data::draw::{self, Draw, repeated_draws};
-use crate::data::error::{CommandError, Outcome};
-use crate::data::long;
-use crate::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
-use crate::data::string::integer;
-use crate::random::Random;
-use crate::resp::Output;
-use crate::value::vector::{Code, Name, Quantisation, VectorSet};
+use crate::words::{is, reply_text, similarity, wrong_arity};
+use reprise_base::random::Random;
+use reprise_base::resp::Output;
+use reprise_base::value::vector::{Code, Name, Quantisation, VectorSet};
+use reprise_keyspace::data::collection::{self, Reading, read};
+use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::draw::{self, Draw, repeated_draws};
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::long;
+use reprise_keyspace::data::pace::{BYTES_PER_UNIT, LOOKUP, Pace, at_once};
+use reprise_keyspace::data::string::integer;
 
 /// `VCARD key`. <https://redis.io/commands/vcard/>
-pub fn vcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vcard(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     out.int(value.map_or(0, VectorSet::len) as i64);
     Ok(())
 }
 
 /// `VDIM key`. <https://redis.io/commands/vdim/>
-pub fn vdim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vdim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     let set = value.ok_or(CommandError::fixed("ERR key does not exist"))?;
     out.int(set.shape().dim as i64);
@@ -46,7 +46,7 @@ fn look_up<'d>(
 }
 
 /// `VEMB key element [RAW]`. <https://redis.io/commands/vemb/>
-pub fn vemb(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vemb(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if !args[3..].iter().all(|word| is(word, "raw")) {
         return Err(CommandError::fixed("ERR invalid option"));
     }
@@ -84,7 +84,7 @@ fn quantisation_name(set: &VectorSet) -> &'static str {
 }
 
 /// `VGETATTR key element`. <https://redis.io/commands/vgetattr/>
-pub fn vgetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vgetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if let Some((set, element, out)) = look_up(d, args[1], args[2])? {
         reply_text(out, set.element(element).attributes.as_deref());
     }
@@ -92,14 +92,14 @@ pub fn vgetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `VISMEMBER key element`. <https://redis.io/commands/vismember/>
-pub fn vismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vismember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     out.boolean(value.is_some_and(|set| set.find(args[2]).is_some()));
     Ok(())
 }
 
 /// `VINFO key`. <https://redis.io/commands/vinfo/>
-pub fn vinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {
         out.null_array();
@@ -131,7 +131,7 @@ pub fn vinfo(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `VLINKS key element [WITHSCORES]`. <https://redis.io/commands/vlinks/>
-pub fn vlinks(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vlinks(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let with_scores = match &args[3..] {
         [] => false,
         [word] if is(word, "withscores") => true,
@@ -160,7 +160,7 @@ pub fn vlinks(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `VRANDMEMBER key [count]`. <https://redis.io/commands/vrandmember/>
-pub fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vrandmember(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let not_integer = CommandError::fixed("ERR COUNT value is not an integer");
     let count = match &args[2..] {
         [] => None,
@@ -254,7 +254,7 @@ fn bound<'a>(word: &'a [u8], open: &[u8], error: &'static str) -> Result<Bound<'
 }
 
 /// `VRANGE key start end [count]`. <https://redis.io/commands/vrange/>
-pub fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vrange(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let count = match &args[4..] {
         [] => -1,
         [count] => integer(count).map_err(|_| CommandError::fixed("ERR invalid COUNT value"))?,

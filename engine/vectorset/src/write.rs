@@ -2,14 +2,14 @@
 //!
 //! They are journalled as they came: their results depend only on their arguments and on the set.
 
-use super::{
+use crate::words::{
     INVALID_VECTOR, MAX_EFFORT, is, parse_vector, positive, wrong_arity, wrong_dimension,
     wrong_input,
 };
-use crate::data::collection::{edit, find, of};
-use crate::data::context::Data;
-use crate::data::error::{CommandError, Outcome};
-use crate::value::vector::{Change, M, MAX_DIM, Projection, Quantisation, Shape, VectorSet};
+use reprise_base::value::vector::{Change, M, MAX_DIM, Projection, Quantisation, Shape, VectorSet};
+use reprise_keyspace::data::collection::{edit, find, of};
+use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::error::{CommandError, Outcome};
 
 /// How many near elements are considered as links of a new one, unless EF says otherwise.
 const DEFAULT_EFFORT: usize = 200;
@@ -92,7 +92,7 @@ fn check(set: &VectorSet, o: &Options<'_>, dim: usize, reduced: Option<usize>) -
 
 /// `VADD key [REDUCE dim] (FP32 blob | VALUES num x…) element [CAS] [NOQUANT | Q8 | BIN] [EF effort] [SETATTR text]
 /// [M links]`. <https://redis.io/commands/vadd/>
-pub fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (reduced, words) = match &args[2..] {
         [word, dim, words @ ..] if is(word, "reduce") => {
             let dim = positive(dim, MAX_DIM as u64).ok_or(INVALID_VECTOR)?;
@@ -138,7 +138,7 @@ pub fn vadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `VREM key element`. <https://redis.io/commands/vrem/>
-pub fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let mut removed = false;
     if let Some(place) = find::<VectorSet>(d, key)?
@@ -157,7 +157,7 @@ pub fn vrem(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// `VSETATTR key element attributes`. <https://redis.io/commands/vsetattr/>
-pub fn vsetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+pub(crate) fn vsetattr(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let key = d.first_key(args[1]);
     let place = find::<VectorSet>(d, key)?;
     let element = match place {

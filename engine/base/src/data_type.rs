@@ -1,0 +1,167 @@
+//! The contract for a data type beyond the six core ones: what the store, snapshots and DEBUG ask of its values.
+//!
+//! No method has a default, so a type cannot forget a job. `docs/adding-a-type.md` has the whole way.
+
+mod fields;
+mod vector_set;
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use core::any::Any;
+use core::fmt::Debug;
+
+pub use crate::rdb::reader::{ReadError, ReadResult};
+pub use crate::value::mover::Mover;
+pub(crate) use fields::Loading;
+pub use fields::{FieldReader, FieldWriter, LongString, Saving};
+pub use vector_set::{VECTOR_SET, VectorPosition};
+
+/// A value of a registered type.
+///
+/// Snapshots, COPY and long commands share a value, and a write to a shared one clones it first. So a large value is
+/// made of reference-counted pieces, and a write copies only the piece that it changes.
+pub trait DataType: Any + Debug {
+    /// What is the same for all values of the type.
+    fn info(&self) -> &'static TypeInfo;
+
+    /// The number of elements, in constant time.
+    fn len(&self) -> usize;
+
+    /// Whether it has lost all that its key stands for. Never, if the type has keys without elements.
+    fn is_empty(&self) -> bool;
+
+    /// The heap memory that it owns, in constant time. Eviction depends on it, so it follows from the commands alone.
+    fn memory(&self) -> usize;
+
+    /// An independent copy, which shares the pieces.
+    fn copy(&self) -> Box<dyn DataType>;
+
+    /// Gives its content to DEBUG DIGEST, as a module of Redis does: the order within a call of `add` matters, that of
+    /// the calls does not.
+    fn digest(&self, add: &mut dyn FnMut(&[&[u8]]));
+
+    /// The same for what [`DataType::digest`] leaves out, but must be equal on replicas and after a restart.
+    fn digest_structure(&self, add: &mut dyn FnMut(&[&[u8]]));
+
+    /// About how many allocations it has, in constant time.
+    fn allocations(&self) -> usize;
+
+    /// Frees about `budget` allocations of a deleted value; returns whether the rest can be dropped at once.
+    fn free_step(&mut self, budget: usize) -> bool;
+
+    /// Moves the blocks of the part that begins at `from`, 0 at first; returns where the next part begins. The value
+    /// may change between the calls.
+    fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize>;
+
+    /// Begins to write it as the value of `key`.
+    fn save(self: Rc<Self>, key: &[u8], purpose: Purpose) -> Box<dyn Saver>;
+
+    /// Shows up to `most` of its first elements to people, each with its value if it has one.
+    fn preview(&self, most: usize, show: &mut ShowElement<'_>);
+
+    /// Panics if it is inconsistent. May take time in proportion to its size.
+    fn invariants(&self);
+}
+
+/// Takes an element of a preview, and its value.
+pub type ShowElement<'a> = dyn FnMut(&[u8], Option<&[u8]>) + 'a;
+
+/// The types that a decoder knows.
+pub type Types = &'static [&'static TypeInfo];
+
+/// Those that it knows if it is given none.
+pub const RELEASED_TYPES: Types = &[&VECTOR_SET];
+
+/// What is the same for all values of a type.
+#[derive(Debug)]
+pub struct TypeInfo {
+    /// The reply of TYPE. A module's type has this name in snapshots, too, and so it has nine characters.
+    pub name: &'static str,
+    /// The reply of OBJECT ENCODING.
+    pub encoding: &'static str,
+    /// How snapshots mark its values.
+    pub format: Format,
+    /// Begins to read a value with this version of a module's encoding (0 if it is no module's); `None` if the version
+    /// is unknown.
+    pub load: fn(version: u16) -> Option<Box<dyn Loader>>,
+    /// What a truncated file lacks: "expected …".
+    pub expected: &'static str,
+    /// The error for a value that is damaged.
+    pub damaged: &'static str,
+}
+
+/// How snapshots and DUMP payloads mark the values of a type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    /// As the value of a Redis module: its id, tagged fields, and an end mark.
+    Module {
+        /// The version of the encoding that is written, below 1024.
+        version: u16,
+    },
+    /// With an RDB type of its own, and fields without tags.
+    Native {
+        /// The type byte.
+        rdb_type: u8,
+        /// The first version of Redis's format that has it; DUMP payloads claim that one.
+        rdb_version: u32,
+    },
+}
+
+/// Why a value is written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Purpose {
+    /// The key lives on: in a file, on a replica or on another node.
+    Keep,
+    /// For DUMP. It may be restored under any name, so Redis leaves out what ties it to other keys.
+    Dump,
+}
+
+/// A value that is being written.
+pub trait Saver {
+    /// Writes fields until `out` [is full](FieldWriter::is_full); returns whether the last one is written.
+    fn step(&mut self, out: &mut FieldWriter<'_>) -> bool;
+}
+
+/// A value that is being read. Any client can send one, so nothing in it is trusted.
+pub trait Loader {
+    /// Reads a few fields; returns whether they were the last.
+    ///
+    /// # Errors
+    /// Those of `input`, and [`FieldReader::damaged`]. If bytes are missing, the step is repeated from its first
+    /// field: it must change nothing before its last read.
+    fn step(&mut self, input: &mut FieldReader<'_, '_>) -> ReadResult<bool>;
+
+    /// The value, after the last step.
+    fn finish(self: Box<Self>) -> Box<dyn DataType>;
+}
+
+impl dyn DataType {
+    /// The value, if it is a `T`.
+    #[inline]
+    pub fn downcast<T: DataType>(&self) -> Option<&T> {
+        (self as &dyn Any).downcast_ref()
+    }
+
+    /// The same to change it. If it is shared, a clone takes its place first.
+    #[inline]
+    pub fn make_mut<T: DataType + Clone>(shared: &mut Rc<dyn DataType>) -> Option<&mut T> {
+        if Rc::get_mut(shared).is_none() {
+            *shared = Rc::new(shared.downcast::<T>()?.clone());
+        }
+        (Rc::get_mut(shared)? as &mut dyn Any).downcast_mut()
+    }
+}
+
+impl Clone for Box<dyn DataType> {
+    fn clone(&self) -> Self {
+        self.copy()
+    }
+}
+
+/// Values are equal if they are saved alike.
+impl PartialEq for dyn DataType {
+    fn eq(&self, other: &Self) -> bool {
+        let payload = |value| crate::rdb::dump::dump(crate::rdb::ValueView::Vectors(value), false);
+        payload(self) == payload(other)
+    }
+}

@@ -1,0 +1,107 @@
+//! Vector sets under the contract.
+//!
+//! Their value and codec are in this crate, unlike those of other registered types: released programs get a [`VectorSet`]
+//! from a [`Decoder`](crate::rdb::Decoder) to which they have given no types. All else is in `reprise-vectorset`.
+
+mod codec;
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::string::ToString;
+use alloc::vec::Vec;
+use core::ops::Deref;
+
+use super::{DataType, Format, Mover, Purpose, Saver, ShowElement, TypeInfo};
+use crate::value::vector::VectorSet;
+pub use codec::VectorPosition;
+
+/// The type of vector sets.
+pub const VECTOR_SET: TypeInfo = TypeInfo {
+    name: "vectorset",
+    encoding: "raw",
+    format: Format::Module { version: 0 },
+    load: |version| (version == 0).then(codec::loader),
+    expected: "the elements of a vector set",
+    damaged: "Vector set integrity check failed.",
+};
+
+impl DataType for VectorSet {
+    fn info(&self) -> &'static TypeInfo {
+        &VECTOR_SET
+    }
+
+    fn len(&self) -> usize {
+        self.len()
+    }
+
+    fn is_empty(&self) -> bool {
+        self.is_empty()
+    }
+
+    fn memory(&self) -> usize {
+        self.memory_bytes()
+    }
+
+    fn copy(&self) -> Box<dyn DataType> {
+        Box::new(self.clone())
+    }
+
+    fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
+        let [len, dim] = [self.len(), self.shape().dim].map(|number| number.to_string());
+        add(&[len.as_bytes(), dim.as_bytes()]);
+        for number in 0..self.len() as u32 {
+            let (vector, element) = (self.code(number).to_bytes(), self.element(number));
+            match &element.attributes {
+                Some(attributes) => add(&[&vector, &element.name, attributes]),
+                None => add(&[&vector, &element.name]),
+            }
+        }
+    }
+
+    fn digest_structure(&self, add: &mut dyn FnMut(&[&[u8]])) {
+        for number in 0..self.len() as u32 {
+            let (element, at) = (self.element(number), number.to_le_bytes());
+            add(&[&at, &element.name, &element.norm.to_le_bytes()]);
+            for level in 0..=self.graph().level(number) {
+                let links = self.graph().links(number, level).iter();
+                let links: Vec<u8> = links.flat_map(|id| id.to_le_bytes()).collect();
+                add(&[&at, &[level as u8], &links]);
+            }
+        }
+    }
+
+    fn allocations(&self) -> usize {
+        4 * self.len()
+    }
+
+    fn free_step(&mut self, budget: usize) -> bool {
+        self.free_step(budget)
+    }
+
+    /// Nothing is moved.
+    fn defrag(&mut self, _: usize, _: &mut Mover<'_>) -> Option<usize> {
+        None
+    }
+
+    fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {
+        codec::saver(self)
+    }
+
+    fn preview(&self, most: usize, show: &mut ShowElement<'_>) {
+        (0..self.len().min(most) as u32).for_each(|number| show(&self.element(number).name, None));
+    }
+
+    fn invariants(&self) {
+        self.invariants();
+    }
+}
+
+/// For released programs, to which the cases named `Vectors` hold a [`VectorSet`]. They get no other type, for which this
+/// panics. New code uses `downcast`.
+impl Deref for dyn DataType {
+    type Target = VectorSet;
+
+    fn deref(&self) -> &VectorSet {
+        self.downcast().expect("only vector sets were released")
+    }
+}

@@ -1,0 +1,126 @@
+//! What a crate of data types registers: its types, its commands, and what the simulator and the web page need for them.
+//!
+//! A module is compiled in; the name is Redis's. `docs/adding-a-type.md` has the whole way.
+
+use alloc::string::String;
+
+use crate::command_spec::{KeyParser, KeySpec};
+use crate::data::context::DataHandler;
+use crate::data_type::TypeInfo;
+
+/// Data types that belong together, with their commands.
+#[derive(Debug)]
+pub struct Module {
+    /// Its name in Redis.
+    pub name: &'static str,
+    /// Its types of values.
+    pub types: &'static [ModuleType],
+    /// Its commands: see [`module_commands`](crate::module_commands).
+    pub commands: &'static [ModuleCommand],
+    /// The group of its commands in COMMAND DOCS.
+    pub group: &'static str,
+    /// Whether the error for a wrong number of arguments has a command's name in upper case.
+    pub upper_case_errors: bool,
+    /// All commands that write, as patterns of the simulator's grammar (`sim/src/grammar.rs`).
+    pub write_patterns: &'static [&'static str],
+    /// The same for reads whose work is more than a lookup.
+    pub read_patterns: &'static [&'static str],
+    /// A JavaScript module whose default export lists how the web page shows each type. It is served in `keys/types/`,
+    /// where `all.js` says what the list holds.
+    pub web_view: &'static str,
+}
+
+/// A type of values, and how tests make and use one.
+#[derive(Debug)]
+pub struct ModuleType {
+    /// The type.
+    pub info: &'static TypeInfo,
+    /// In patterns, `@` and this letter stand for a key of the type. No other type has it.
+    pub key_letter: char,
+    /// The body of a Lua function of `key` that returns all that clients can read of the value. It may use `call`.
+    pub lua_reader: &'static str,
+    /// The command that adds element number `n` to a key, and creates the key for number 0. Spaces separate its words.
+    pub grow: fn(key: &str, n: usize) -> String,
+    /// So many elements take more than 500 KB.
+    pub large: usize,
+    /// Commands on the key `k`, which the fuzzer sends after it has restored any value of the type there.
+    pub fuzz_commands: &'static [&'static str],
+}
+
+/// A row of the command table, with its documentation.
+#[derive(Debug)]
+pub struct ModuleCommand {
+    /// The name in lower case.
+    pub name: &'static str,
+    /// Number of words including the name; negative: the minimum.
+    pub arity: i32,
+    /// See [`flag`](crate::command_spec::flag).
+    pub flags: u32,
+    /// See [`category`](crate::command_spec::category).
+    pub categories: u32,
+    /// A further ACL category, which exists because a command names it.
+    pub own_category: Option<&'static str>,
+    /// Where the keys are among the arguments, as clients are told.
+    pub keys: &'static [KeySpec],
+    /// Finds the keys, where the command's options decide which words are keys.
+    pub key_parser: Option<KeyParser>,
+    /// Command tips, as in COMMAND INFO.
+    pub tips: &'static [&'static str],
+    /// Executes it.
+    pub handler: DataHandler,
+    /// What COMMAND DOCS says.
+    pub doc: ModuleDoc,
+}
+
+/// The documentation of a command.
+#[derive(Clone, Copy, Debug)]
+pub struct ModuleDoc {
+    /// The name in upper case.
+    pub name: &'static str,
+    /// The version that introduced it.
+    pub since: &'static str,
+    /// Its complexity.
+    pub complexity: &'static str,
+    /// One sentence.
+    pub summary: &'static str,
+    /// Its arguments, in the notation of `engine/src/command/docs/syntax.rs`.
+    pub syntax: &'static str,
+    /// The version that deprecated it, and its replacement.
+    pub deprecated: Option<(&'static str, &'static str)>,
+}
+
+/// Makes the [`ModuleCommand`]s of a module. A row is
+///
+/// ```text
+/// "name" arity [FLAGS] [CATEGORIES "own category"?] [key specs] [tips] handler (, key parser)?
+///     => "NAME" "since" "complexity" "summary" "syntax" (deprecated "since" "replacement")?;
+/// ```
+#[macro_export]
+macro_rules! module_commands {
+    ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)* $($own:literal)?] [$($key:expr),*]
+       [$($tip:literal),*] $handler:expr $(, $key_parser:expr)?
+       => $upper:literal $since:literal $complexity:literal $summary:literal $syntax:literal
+       $(deprecated $gone:literal $instead:literal)?;)*) => {
+        &[$($crate::module::ModuleCommand {
+            name: $name,
+            arity: $arity,
+            flags: 0 $(| $crate::command_spec::flag::$flag)*,
+            categories: 0 $(| $crate::command_spec::category::$category)*,
+            own_category: $crate::module_commands!(@option $($own)?),
+            keys: &[$($key),*],
+            key_parser: $crate::module_commands!(@option $($key_parser)?),
+            tips: &[$($tip),*],
+            handler: $handler,
+            doc: $crate::module::ModuleDoc {
+                name: $upper,
+                since: $since,
+                complexity: $complexity,
+                summary: $summary,
+                syntax: $syntax,
+                deprecated: $crate::module_commands!(@option $(($gone, $instead))?),
+            },
+        }),*]
+    };
+    (@option) => { None };
+    (@option $value:expr) => { Some($value) };
+}
