@@ -4,7 +4,7 @@ const globals = require("globals");
 
 module.exports = [
   { files: ["**/*.{js,cjs,mjs}"], ...configs.recommended },
-  { files: ["io-mio/*/page/**/*.js"], languageOptions: { globals: globals.browser } },
+  { files: ["io-mio/*/page/**/*.js", "engine/*/src/view.js"], languageOptions: { globals: globals.browser } },
   // These run in Node.js, and hand functions to the page.
   { files: ["io-mio/web/browser/**/*.js"], languageOptions: { globals: { ...globals.nodeBuiltin, ...globals.browser } } },
   {
