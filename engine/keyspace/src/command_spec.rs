@@ -201,11 +201,13 @@ fn leading_number(word: &[u8]) -> Option<usize> {
 pub struct InvalidKeys;
 
 macro_rules! named_bits {
-    ($(#[$doc:meta])* $module:ident: $int:ty; $($name:ident = $bit:literal, $text:literal;)*) => {
+    ($(#[$doc:meta])* $module:ident: $int:ty; $($name:ident = $bit:literal, $text:literal;)*
+     $(@unnamed { $($(#[$own_doc:meta])* $own:ident = $own_bit:literal;)* })?) => {
         $(#[$doc])*
         #[allow(missing_docs)]
         pub mod $module {
             $(pub const $name: $int = 1 << $bit;)*
+            $($($(#[$own_doc])* #[doc(hidden)] pub const $own: $int = 1 << $own_bit;)*)?
             /// Each bit with its name for COMMAND INFO and ACL.
             pub const NAMES: &[($int, &str)] = &[$(($name, $text)),*];
         }
@@ -213,7 +215,7 @@ macro_rules! named_bits {
 }
 
 named_bits! {
-    /// Command flags.
+    /// Command flags. Clients do not see the unnamed ones.
     flag: u32;
     WRITE = 0, "write"; READONLY = 1, "readonly"; DENYOOM = 2, "denyoom"; ADMIN = 3, "admin";
     PUBSUB = 4, "pubsub"; NOSCRIPT = 5, "noscript"; BLOCKING = 6, "blocking"; LOADING = 7, "loading";
@@ -222,6 +224,26 @@ named_bits! {
     MAY_REPLICATE = 14, "may_replicate"; NO_MANDATORY_KEYS = 15, "no_mandatory_keys";
     NO_ASYNC_LOADING = 16, "no_async_loading"; NO_MULTI = 17, "no_multi"; ALLOW_BUSY = 18, "allow_busy";
     TOUCHES_ARBITRARY_KEYS = 19, "touches_arbitrary_keys"; MOVABLE_KEYS = 20, "movablekeys";
+    @unnamed {
+        /// It runs the queued commands, and is judged by their flags and keys.
+        EXEC = 23;
+        /// It runs a script, and is judged by the flags that the script declares.
+        SCRIPT = 24;
+        /// It changes the database of the commands that follow.
+        SELECT = 25;
+        /// It uses no key, and it does no harm to run it twice.
+        NO_STATE = 26;
+        /// It runs at once inside MULTI.
+        UNQUEUED = 27;
+        /// A RESP2 client may send it while it is subscribed.
+        ALLOW_SUBSCRIBED = 28;
+        /// It runs while a transaction or script is suspended: what it takes to connect, and to see that the server is well.
+        ALLOW_SUSPENDED = 29;
+        /// It needs permission for all databases.
+        ALL_DBS = 30;
+        /// A node that forwards commands asks every shard.
+        ALL_SHARDS = 31;
+    }
 }
 
 named_bits! {
@@ -236,9 +258,17 @@ named_bits! {
 }
 
 named_bits! {
-    /// Key flags: what a command does with a key.
+    /// Key flags: what a command does with a key. Clients do not see the unnamed ones.
     key: u16;
     RO = 0, "RO"; RW = 1, "RW"; OW = 2, "OW"; RM = 3, "RM"; ACCESS = 4, "access";
     UPDATE = 5, "update"; INSERT = 6, "insert"; DELETE = 7, "delete"; NOT_KEY = 8, "not_key";
     INCOMPLETE = 9, "incomplete"; VARIABLE_FLAGS = 10, "variable_flags";
+    @unnamed {
+        /// It is also used in a database that an argument names.
+        OTHER_DB = 13;
+        /// It is sent to another server.
+        SENT = 14;
+        /// Reading it changes it, though Redis describes it as read-only; and nobody waits for it to be created.
+        CONSUMED = 15;
+    }
 }

@@ -18,7 +18,8 @@ use crate::data::{
 };
 use crate::exec::table::Handler::{Container, Data, Server};
 use crate::exec::table::key::{
-    ACCESS, DELETE, INCOMPLETE, INSERT, NOT_KEY, OW, RM, RO, RW, UPDATE, VARIABLE_FLAGS,
+    ACCESS, CONSUMED, DELETE, INCOMPLETE, INSERT, NOT_KEY, OTHER_DB, OW, RM, RO, RW, SENT, UPDATE,
+    VARIABLE_FLAGS,
 };
 use crate::exec::table::{
     Command, Index, at, commands, hidden, keyword, numbered, numbered_by, span, unknown,
@@ -168,10 +169,10 @@ static LIST: &[Command] = &commands! {
 };
 
 static TRANSACTION: &[Command] = &commands! {
-    "multi" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [] [] Server(transaction::multi);
-    "exec" 1 [NOSCRIPT LOADING STALE SKIP_SLOWLOG] [SLOW TRANSACTION] [] [] Server(transaction::exec);
-    "discard" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [] [] Server(transaction::discard);
-    "watch" -2 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [span(1, -1, 1, RO)] [] Server(transaction::watch);
+    "multi" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [] Server(transaction::multi);
+    "exec" 1 [NOSCRIPT LOADING STALE SKIP_SLOWLOG EXEC UNQUEUED] [SLOW TRANSACTION] [] [] Server(transaction::exec);
+    "discard" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [] [] Server(transaction::discard);
+    "watch" -2 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY UNQUEUED] [FAST TRANSACTION] [span(1, -1, 1, RO)] [] Server(transaction::watch);
     "unwatch" 1 [NOSCRIPT LOADING STALE FAST ALLOW_BUSY] [FAST TRANSACTION] [] [] Server(transaction::unwatch);
 };
 
@@ -193,21 +194,21 @@ static CLIENT: &[Command] = &commands! {
     "client|list" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] ["nondeterministic_output"] Server(client::list);
     "client|no-evict" 3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::no_evict);
     "client|reply" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] [] Server(client::reply);
-    "client|setinfo" 4 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setinfo);
-    "client|setname" 3 [NOSCRIPT LOADING STALE] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setname);
+    "client|setinfo" 4 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setinfo);
+    "client|setname" 3 [NOSCRIPT LOADING STALE ALLOW_SUSPENDED] [SLOW CONNECTION] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(client::setname);
     "client|unblock" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::unblock);
     "client|pause" -3 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::pause);
     "client|unpause" 2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS CONNECTION] [] [] Server(client::unpause);
 };
 
 static CONNECTION: &[Command] = &commands! {
-    "ping" -1 [FAST] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(connection::ping);
-    "echo" 2 [LOADING STALE FAST] [FAST CONNECTION] [] [] Server(connection::echo);
-    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY] [FAST CONNECTION] [] [] Server(connection::hello);
-    "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY] [FAST CONNECTION] [] [] Server(connection::auth);
-    "quit" -1 [ALLOW_BUSY NOSCRIPT LOADING STALE FAST NO_AUTH] [FAST CONNECTION] [] [] Server(connection::quit);
-    "reset" 1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY] [FAST CONNECTION] [] [] Server(connection::reset);
-    "select" 2 [LOADING STALE FAST] [FAST CONNECTION] [] [] Server(connection::select);
+    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(connection::ping);
+    "echo" 2 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::echo);
+    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::hello);
+    "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::auth);
+    "quit" -1 [ALLOW_BUSY NOSCRIPT LOADING STALE FAST NO_AUTH UNQUEUED ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::quit);
+    "reset" 1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY UNQUEUED ALLOW_SUBSCRIBED] [FAST CONNECTION] [] [] Server(connection::reset);
+    "select" 2 [LOADING STALE FAST SELECT NO_STATE ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::select);
     "client" -2 [] [SLOW] [] [] Container => CLIENT;
 };
 
@@ -224,17 +225,17 @@ static GENERIC: &[Command] = &commands! {
     "unlink" -2 [WRITE FAST] [KEYSPACE WRITE FAST] [span(1, -1, 1, RM | DELETE)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::unlink);
     "exists" -2 [READONLY FAST] [KEYSPACE READ FAST] [span(1, -1, 1, RO)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::exists);
     "type" 2 [READONLY FAST] [KEYSPACE READ FAST] [at(1, RO)] [] Data(generic::kind);
-    "keys" 2 [READONLY] [KEYSPACE READ SLOW DANGEROUS] [] ["request_policy:all_shards", "nondeterministic_output_order"] Data(scan::keys);
-    "scan" -2 [READONLY] [KEYSPACE READ SLOW] [] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Data(scan::scan);
+    "keys" 2 [READONLY ALL_SHARDS] [KEYSPACE READ SLOW DANGEROUS] [] ["request_policy:all_shards", "nondeterministic_output_order"] Data(scan::keys);
+    "scan" -2 [READONLY ALL_SHARDS] [KEYSPACE READ SLOW] [] ["nondeterministic_output", "request_policy:special", "response_policy:special"] Data(scan::scan);
     "randomkey" 1 [READONLY] [KEYSPACE READ SLOW] [] ["request_policy:all_shards", "response_policy:special", "nondeterministic_output"] Data(generic::randomkey);
     "rename" 3 [WRITE] [KEYSPACE WRITE SLOW] [at(1, RW | ACCESS | DELETE), at(2, OW | UPDATE)] [] Data(generic::rename);
     "renamenx" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | DELETE), at(2, OW | INSERT)] [] Data(generic::renamenx);
-    "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS), at(2, OW | UPDATE)] [] Data(generic::copy);
-    "move" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE)] [] Data(generic::move_key);
+    "copy" -3 [WRITE DENYOOM] [KEYSPACE WRITE SLOW] [at(1, RO | ACCESS | OTHER_DB), at(2, OW | UPDATE | OTHER_DB)] [] Data(generic::copy);
+    "move" 3 [WRITE FAST] [KEYSPACE WRITE FAST] [at(1, RW | ACCESS | UPDATE | OTHER_DB)] [] Data(generic::move_key);
     "touch" -2 [READONLY FAST] [KEYSPACE READ FAST] [span(1, -1, 1, RO)] ["request_policy:multi_shard", "response_policy:agg_sum"] Data(generic::touch);
-    "dbsize" 1 [READONLY FAST] [KEYSPACE READ FAST] [] ["request_policy:all_shards", "response_policy:agg_sum"] Data(generic::dbsize);
-    "flushdb" -1 [WRITE] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Data(generic::flushdb);
-    "flushall" -1 [WRITE] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(persistence::flushall);
+    "dbsize" 1 [READONLY FAST ALL_SHARDS] [KEYSPACE READ FAST] [] ["request_policy:all_shards", "response_policy:agg_sum"] Data(generic::dbsize);
+    "flushdb" -1 [WRITE ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Data(generic::flushdb);
+    "flushall" -1 [WRITE ALL_DBS ALL_SHARDS] [KEYSPACE WRITE SLOW DANGEROUS] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(persistence::flushall);
     "swapdb" 3 [WRITE FAST] [KEYSPACE WRITE FAST DANGEROUS] [] [] Data(generic::swapdb);
     "object" -2 [] [SLOW] [] [] Container => OBJECT;
 };
@@ -250,7 +251,7 @@ static OBJECT: &[Command] = &commands! {
 static DUMP: &[Command] = &commands! {
     "dump" 2 [READONLY] [KEYSPACE READ SLOW] [at(1, RO | ACCESS)] ["nondeterministic_output"] Data(dump::dump);
     "restore" -4 [WRITE DENYOOM] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(restore::restore);
-    "migrate" -6 [WRITE MOVABLE_KEYS] [KEYSPACE WRITE SLOW DANGEROUS] [at(3, RW | ACCESS | DELETE), keyword("KEYS", -2, -1, 1, 0, RW | ACCESS | DELETE | INCOMPLETE)] ["nondeterministic_output"] Server(migrate::migrate), migrate::keys;
+    "migrate" -6 [WRITE MOVABLE_KEYS] [KEYSPACE WRITE SLOW DANGEROUS] [at(3, RW | ACCESS | DELETE | SENT), keyword("KEYS", -2, -1, 1, 0, RW | ACCESS | DELETE | INCOMPLETE | SENT)] ["nondeterministic_output"] Server(migrate::migrate), migrate::keys;
     "restore-asking" -4 [WRITE DENYOOM ASKING] [KEYSPACE WRITE SLOW DANGEROUS] [at(1, OW | UPDATE)] [] Data(restore::restore);
 };
 
@@ -272,7 +273,7 @@ static STREAM: &[Command] = &commands! {
     "xrevrange" -4 [READONLY] [READ STREAM SLOW] [at(1, RO | ACCESS)] [] Data(stream::range::xrevrange);
     "xlen" 2 [READONLY FAST] [READ STREAM FAST] [at(1, RO)] [] Data(stream::range::xlen);
     "xread" -4 [READONLY BLOCKING MOVABLE_KEYS] [READ STREAM SLOW BLOCKING] [keyword("STREAMS", 1, -1, 1, 2, RO | ACCESS)] [] Data(stream::read::xread), stream::read::xread_keys;
-    "xreadgroup" -7 [WRITE BLOCKING MOVABLE_KEYS] [WRITE STREAM SLOW BLOCKING] [keyword("STREAMS", 4, -1, 1, 2, RO | ACCESS)] [] Data(stream::read::xreadgroup), stream::read::xreadgroup_keys;
+    "xreadgroup" -7 [WRITE BLOCKING MOVABLE_KEYS] [WRITE STREAM SLOW BLOCKING] [keyword("STREAMS", 4, -1, 1, 2, RO | ACCESS | CONSUMED)] [] Data(stream::read::xreadgroup), stream::read::xreadgroup_keys;
     "xgroup" -2 [] [SLOW] [] [] Container => XGROUP;
     "xsetid" -3 [WRITE DENYOOM FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::add::xsetid);
     "xack" -4 [WRITE FAST] [WRITE STREAM FAST] [at(1, RW | UPDATE)] [] Data(stream::pending::xack);
@@ -413,8 +414,8 @@ static ACL: &[Command] = &commands! {
 static SERVER: &[Command] = &commands! {
     "acl" -2 [] [SLOW] [] [] Container => ACL;
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
-    "info" -1 [LOADING STALE] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(info::info);
-    "time" 1 [LOADING STALE FAST] [FAST] [] ["nondeterministic_output"] Server(info::time);
+    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(info::info);
+    "time" 1 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST] [] ["nondeterministic_output"] Server(info::time);
     "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(debug::debug);
     "config" -2 [] [SLOW] [] [] Container => CONFIG;
 };
@@ -425,7 +426,7 @@ static CLUSTER_GROUP: &[Command] = &commands! {
     "asking" 1 [FAST] [FAST CONNECTION] [] [] Server(cluster::asking);
     "readonly" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readonly);
     "readwrite" 1 [FAST LOADING STALE] [FAST CONNECTION] [] [] Server(cluster::readwrite);
-    "trimslots" -5 [WRITE] [KEYSPACE WRITE SLOW DANGEROUS] [] [] Server(cluster_trim::trimslots);
+    "trimslots" -5 [WRITE ALL_DBS] [KEYSPACE WRITE SLOW DANGEROUS] [] [] Server(cluster_trim::trimslots);
 };
 
 static CLUSTER: &[Command] = &commands! {
@@ -437,7 +438,7 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|delslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslots);
     "cluster|delslotsrange" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::delslotsrange);
     "cluster|failover" -2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::failover);
-    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslot);
+    "cluster|flushslot" -3 [WRITE ADMIN NO_ASYNC_LOADING ALL_DBS] [KEYSPACE WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslot);
     "cluster|flushslots" 2 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::flushslots);
     "cluster|forget" 3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster::forget);
     "cluster|getkeysinslot" 4 [STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::getkeysinslot);
@@ -458,27 +459,27 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|shards" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::shards);
     "cluster|slaves" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::slaves);
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(cluster_stats::slot_stats);
-    "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots);
+    "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots);
     "cluster|getslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster_moves::getslotmigrations);
-    "cluster|cancelslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::cancelslotmigrations);
+    "cluster|cancelslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::cancelslotmigrations);
     "cluster|migration" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migration);
-    "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain);
+    "cluster|drain" -2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::drain);
     "cluster|import-from" -4 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster::import_from);
-    "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer);
+    "cluster|peer" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::peer);
     "cluster|syncslots" -3 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::syncslots);
-    "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::transfer);
+    "cluster|transfer" -3 [WRITE ADMIN NO_ASYNC_LOADING NOSCRIPT ALL_DBS] [WRITE ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::transfer);
     "cluster|slots" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output"] Server(cluster::slots);
 };
 
 static PUBSUB_GROUP: &[Command] = &commands! {
     "publish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [] [] Server(pubsub::publish);
     "spublish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [at(1, NOT_KEY)] [] Server(pubsub::spublish);
-    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::psubscribe);
-    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
-    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [] Server(pubsub::ssubscribe);
-    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::subscribe);
-    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [] Server(pubsub::sunsubscribe);
-    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
+    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::psubscribe);
+    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
+    "ssubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [] Server(pubsub::ssubscribe);
+    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::subscribe);
+    "sunsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [span(1, -1, 1, NOT_KEY)] [] Server(pubsub::sunsubscribe);
+    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
     "pubsub" -2 [] [SLOW] [] [] Container => PUBSUB;
 };
 
@@ -579,13 +580,13 @@ static GEO: &[Command] = &commands! {
 };
 
 static SCRIPTING: &[Command] = &commands! {
-    "eval" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::eval);
-    "eval_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::eval_ro);
-    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::evalsha);
-    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::evalsha_ro);
+    "eval" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::eval);
+    "eval_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::eval_ro);
+    "evalsha" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(eval::evalsha);
+    "evalsha_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(eval::evalsha_ro);
     "script" -2 [] [SLOW] [] [] Container => SCRIPT;
-    "fcall" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(function::fcall);
-    "fcall_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(function::fcall_ro);
+    "fcall" -3 [NOSCRIPT STALE SKIP_MONITOR MAY_REPLICATE NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RW | ACCESS | UPDATE)] [] Server(function::fcall);
+    "fcall_ro" -3 [READONLY NOSCRIPT STALE SKIP_MONITOR NO_MANDATORY_KEYS MOVABLE_KEYS SCRIPT] [SLOW SCRIPTING] [numbered(2, RO | ACCESS)] [] Server(function::fcall_ro);
     "function" -2 [] [SLOW] [] [] Container => FUNCTION;
 };
 

@@ -233,7 +233,7 @@ impl Engine {
                 self.parts.persistence.reject_command(words[0]);
             }
             // These were meant for replicas. A client that subscribes while we load must not get them again.
-            Some((_, command)) if matches!(command.name, "publish" | "spublish") => {}
+            Some((_, command)) if command.publishes() => {}
             command => {
                 let request = Request {
                     args: &words,

@@ -14,7 +14,7 @@ use crate::exec::propagated::{Origin, fatal_disk_error, fatal_error, keep_transa
 use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
-use crate::exec::table::Handler;
+use crate::exec::table::{Handler, flag};
 use crate::exec::{execute, replies};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
@@ -265,7 +265,7 @@ fn process(
         let is_on_data = matches!(command.handler, Handler::Data(_));
         (
             number,
-            may_prepare && (is_on_data || command.name == "exec"),
+            may_prepare && (is_on_data || command.is(flag::EXEC)),
         )
     });
     let allowed = Allowed {

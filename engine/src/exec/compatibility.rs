@@ -2,7 +2,7 @@
 //! commands would fail there.
 
 use super::parts::Parts;
-use super::table::Command;
+use super::table::{Command, flag};
 use crate::client::Session;
 use crate::cluster::slot_of;
 use crate::value::number::parse_i64;
@@ -39,7 +39,7 @@ fn is_possible(parts: &Parts, session: &Session, command: &Command, args: &[&[u8
                 return false;
             }
         }
-        "exec" => {
+        _ if command.is(flag::EXEC) => {
             for queued in session.multi.iter().flat_map(|multi| &multi.queue) {
                 let command = parts.index.all()[usize::from(queued.number)];
                 keys.add(command, queued.args.len(), |i| {

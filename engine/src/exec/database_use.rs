@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::table::{Command, category, key};
+use super::table::{Command, category, flag, key};
 use crate::acl::DatabaseUse;
 use crate::value::number::parse_i64;
 
@@ -46,18 +46,7 @@ fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
         args.get(2)
             .is_some_and(|word| word.eq_ignore_ascii_case(name))
     };
-    match command.name {
-        "flushall"
-        | "trimslots"
-        | "cluster|cancelslotmigrations"
-        | "cluster|drain"
-        | "cluster|flushslot"
-        | "cluster|migrateslots"
-        | "cluster|peer"
-        | "cluster|transfer" => true,
-        "cluster|migration" => !action_is(b"status"),
-        _ => false,
-    }
+    command.is(flag::ALL_DBS) || command.name == "cluster|migration" && !action_is(b"status")
 }
 
 /// Whether the command works on its client's database: it has keys, or a category for that.

@@ -5,7 +5,7 @@ use super::parts::{Parts, Server, condition};
 pub use super::replies::cut_talking_replica;
 use super::replies::{after_reply, finish_refusal, wait_for_pause};
 pub use super::request::{Request, resolve};
-use super::request::{find, runs_during_multi, wrong_arity};
+use super::request::{find, wrong_arity};
 use super::table::{Command, Handler, flag};
 use super::{
     authors, blocking, gates, long, monitor, own_keys, propagated, request, tracking, transaction,
@@ -162,7 +162,7 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     {
         return gated;
     }
-    if session.is(alert::MULTI) && !runs_during_multi(command.name) {
+    if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
         let flags = request::effective_flags(parts, command, request.args);
         queue(session, number, flags, &request);
     } else if session.is(alert::MULTI) && begin_exec(parts, session, now, &request, start) {
@@ -188,7 +188,7 @@ fn admit(
         Verdict::Pass => return Gated::Passed,
         Verdict::Later => wait_for_pause(parts, session),
         Verdict::Forward => return Gated::Forward(number),
-        Verdict::Redirect(error) if command.name == "exec" => {
+        Verdict::Redirect(error) if command.is(flag::EXEC) => {
             parts.stats.commands[number].rejected += 1;
             discard(parts, session);
             reject(parts, session, start, None, error);
@@ -219,7 +219,7 @@ fn begin_exec(
     request: &Request<'_>,
     start: u64,
 ) -> bool {
-    let exec = request.command.filter(|(_, c)| c.name == "exec");
+    let exec = request.command.filter(|(_, c)| c.is(flag::EXEC));
     exec.filter(|_| !session.is(alert::TRUSTED | alert::REPLICA))
         .is_some_and(|(number, _)| {
             transaction::begin(parts, session, now, (number, request.args[0]), start)
@@ -291,7 +291,7 @@ pub fn reject(
             session.set(alert::CLOSING, true);
         }
         // An EXEC that is refused discards its transaction.
-        if command.name == "exec" {
+        if command.is(flag::EXEC) {
             let error = CommandError::showing(&[
                 b"EXECABORT Transaction discarded because of: ",
                 error.0.strip_prefix(b"ERR ").unwrap_or(&error.0),

@@ -18,14 +18,6 @@ pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
         && session.tracking.is_none()
 }
 
-/// Whether a command without keys concerns those of all shards.
-pub(crate) fn is_for_all_shards(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "keys" | "dbsize" | "flushall" | "flushdb" | "scan"
-    )
-}
-
 /// For a command that can be divided by its keys: the words for each key, and how replies are merged.
 pub(crate) fn division(command: &Command) -> Option<(usize, Merge)> {
     match command.name {

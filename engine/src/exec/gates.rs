@@ -82,7 +82,7 @@ fn check_all(
     }
     let own = request::effective_flags(parts, command, request.args);
     let is = |flags: u32| own & flags != 0;
-    if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !in_subscribed_mode(command.name) {
+    if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !command.is(flag::ALLOW_SUBSCRIBED) {
         return Refuse(CommandError::showing(&[
             b"ERR Can't execute '",
             command.name.as_bytes(),
@@ -129,7 +129,7 @@ fn check_all(
         }
         if !fits
             && (is(flag::DENYOOM)
-                || (command.name == "exec" && queued(session) & flag::DENYOOM != 0))
+                || (command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0))
         {
             return refuse("OOM command not allowed when used memory > 'maxmemory'.");
         }
@@ -141,7 +141,7 @@ fn check_all(
     if parts.is(condition::TRACKING_FULL) && !trusted {
         tracking::limit(parts, Some(session), now);
     }
-    let exec = command.name == "exec";
+    let exec = command.is(flag::EXEC);
     let any = |flags: u32| is(flags) || (exec && queued(session) & flags != 0);
     let lacks = |flags: u32| {
         !is(flags) || (exec && (session.multi.as_ref()).is_some_and(|m| m.lacking & flags != 0))
@@ -238,22 +238,6 @@ fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<
     let is_question =
         || command.name == "cluster|transfer" && request.args[2].eq_ignore_ascii_case(b"outcome");
     !(parts.replication.writes_allowed(now) || is_question() && parts.replication.has_quorum())
-}
-
-/// Whether a RESP2 client may send the command while it is subscribed to a channel.
-fn in_subscribed_mode(name: &str) -> bool {
-    matches!(
-        name,
-        "ping"
-            | "quit"
-            | "reset"
-            | "subscribe"
-            | "unsubscribe"
-            | "psubscribe"
-            | "punsubscribe"
-            | "ssubscribe"
-            | "sunsubscribe"
-    )
 }
 
 /// Whether a command with these effective flags waits while writes are paused.

@@ -7,7 +7,7 @@
 
 use super::parts::{Parts, condition};
 use super::request::Request;
-use super::table::{Command, flag};
+use super::table::{Command, flag, key};
 use crate::client::{Session, alert};
 
 /// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
@@ -24,7 +24,7 @@ pub(super) fn must_wait(
         // Or each of many that wait would do its first step again whenever one of them has ended.
         return true;
     }
-    if command.name != "exec" {
+    if !command.is(flag::EXEC) {
         let word = |i: usize| request.args[i];
         let queued = session.is(alert::MULTI);
         return !queued
@@ -87,7 +87,7 @@ fn writes_locked_key<'a>(
             return true;
         }
         // These use keys of two databases.
-        "copy" | "move" => None,
+        _ if command.has_key(key::OTHER_DB) => None,
         _ => db,
     };
     let mut found = false;

@@ -73,7 +73,7 @@ fn only_reads_bits(args: &[&[u8]]) -> bool {
 /// The channels that a command publishes or subscribes to.
 fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
     let (count, is_pattern) = match command.name {
-        "publish" | "spublish" => (1, false),
+        _ if command.publishes() => (1, false),
         "subscribe" | "ssubscribe" => (usize::MAX, false),
         "psubscribe" => (usize::MAX, true),
         _ => return Vec::new(),
@@ -110,7 +110,7 @@ fn check_user(
         channels: &channels(command, args),
         databases: &databases,
     };
-    let looks_further = matches!(command.name, "sort" | "sort_ro");
+    let looks_further = command.reads_unnamed_keys();
     (
         user.check(&question),
         looks_further && user.reads_all_keys(&question),

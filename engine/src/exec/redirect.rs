@@ -7,7 +7,7 @@ use super::forwardable::{self, CROSS_SLOT};
 use super::gates::{LOADING, Verdict};
 use super::parts::{Parts, condition};
 use super::request::{self, Request};
-use super::table::{Command, flag};
+use super::table::{Command, flag, key};
 use crate::client::{Session, alert};
 use crate::cluster::{ClientSide, Cluster, Route, RouteRequest, slot_of};
 use crate::data::error::CommandError;
@@ -49,18 +49,18 @@ fn check_keys(
     if error.is_none() && !forwardable::is_on(parts, session) {
         return None;
     }
-    let is_queued = session.is(alert::MULTI) && !request::runs_during_multi(command.name);
+    let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
     let is_doomed =
-        session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.name == "exec";
+        session.multi.as_ref().is_none_or(|multi| multi.aborted) && command.is(flag::EXEC);
     let is_misplaced = session.is(alert::MULTI) && command.name == "watch";
     let forwards = forwardable::is_on(parts, session);
     let Some(error) = error else {
-        let is_for_other_shards = match command.name {
-            "exec" => !is_doomed && parts.forwarding.is_watching(session.conn),
-            _ if is_queued && forwardable::is_for_all_shards(command) => {
-                return Some(Verdict::Refuse(forwardable::not_in_transaction(command)));
-            }
-            _ => forwardable::is_for_all_shards(command),
+        if is_queued && command.is(flag::ALL_SHARDS) {
+            return Some(Verdict::Refuse(forwardable::not_in_transaction(command)));
+        }
+        let is_for_other_shards = match command.is(flag::EXEC) {
+            true => !is_doomed && parts.forwarding.is_watching(session.conn),
+            false => command.is(flag::ALL_SHARDS),
         };
         return is_for_other_shards.then_some(Verdict::Forward);
     };
@@ -111,13 +111,13 @@ pub(crate) fn redirect(
         true => request::effective_flags(parts, command, request.args),
         false => command.flags,
     };
-    if command.name == "exec" {
+    if command.is(flag::EXEC) {
         let multi = session.multi.as_ref()?;
         flags |= multi.flags & flag::WRITE;
         for queued in &multi.queue {
             let command = *parts.index.all().get(usize::from(queued.number))?;
             let word = |i: usize| queued.args[i].of(&queued.request);
-            if command.name == "select"
+            if command.is(flag::SELECT)
                 && let Some(db) = parse_i64(word(1)).and_then(|db| usize::try_from(db).ok())
                 && db < parts.keyspace.store.databases().len()
             {
@@ -141,14 +141,14 @@ pub(crate) fn redirect(
         slot,
         write: flags & flag::WRITE != 0,
         multi_key: keys.multi_key,
-        migrate: command.name == "migrate",
+        migrate: command.has_key(key::SENT),
         // A transaction's keys get none of the exceptions for its channels.
         pubsub_shard: keys.has_channel && keys.first_key.is_none(),
         readonly_session: session.is(alert::READONLY),
         asking: waits || session.is(alert::ASKING) || flags & flag::ASKING != 0,
         keys_here: keys.present,
         // XREADGROUP waits only for streams that exist, so a missing one may have moved, with its groups.
-        keys_missing: match waits && command.name != "xreadgroup" {
+        keys_missing: match waits && !command.has_key(key::CONSUMED) {
             true => 0,
             false => keys.missing,
         },
@@ -204,11 +204,6 @@ fn route_all(
     common.error().map(CommandError::text)
 }
 
-/// Whether replicas serve the command, too.
-fn is_pubsub_shard(command: &Command) -> bool {
-    matches!(command.name, "ssubscribe" | "sunsubscribe" | "spublish")
-}
-
 /// How the client is connected: a cluster may have other addresses and ports for clients of another kind.
 pub(crate) fn client_side(session: &Session) -> ClientSide {
     ClientSide {
@@ -250,7 +245,7 @@ impl<'a> KeyScan<'a> {
         word: impl Fn(usize) -> &'a [u8],
         first_hash: Option<u64>,
     ) {
-        let is_channel = is_pubsub_shard(command);
+        let is_channel = command.has_shard_channel();
         self.has_channel |= is_channel;
         // If the arguments are contradictory there are no keys: the command will fail.
         let _ = command.each_key(words, &word, |i, _| {
@@ -289,7 +284,7 @@ impl<'a> KeyScan<'a> {
     /// Counts a key of an open slot as present or missing.
     fn count(&mut self, command: &Command, key: &[u8]) {
         // Channels, and cursors of CLUSTERSCAN, do not move before their slot does.
-        if is_pubsub_shard(command) || command.name == "clusterscan" || self.is_here(key) {
+        if command.has_key(key::NOT_KEY) || self.is_here(key) {
             self.present += 1;
         } else {
             self.missing += 1;

@@ -103,12 +103,12 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
     match command.name {
-        "exec" => session.transaction_flags & (flag::READONLY | changes) != 0,
+        _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
         "cluster|setslot" => true,
         // Reads without the flag. An operator gives a slot away when it seems empty.
         "cluster|getkeysinslot" | "cluster|countkeysinslot" => read_waits(),
         // Only the number of subscribers.
-        "publish" | "spublish" => false,
+        _ if command.publishes() => false,
         _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,
     }
 }

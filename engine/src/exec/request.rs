@@ -96,14 +96,6 @@ pub(crate) fn find(parts: &Parts, args: &[&[u8]]) -> Option<(usize, &'static Com
     Some((parts.index.number(sub), sub))
 }
 
-/// Commands that are executed at once between MULTI and EXEC.
-pub(crate) fn runs_during_multi(name: &str) -> bool {
-    matches!(
-        name,
-        "exec" | "discard" | "multi" | "watch" | "quit" | "reset"
-    )
-}
-
 /// The error for an unknown command.
 pub fn unknown_command(args: &[&[u8]]) -> CommandError {
     const MOST: usize = 128;
@@ -123,14 +115,6 @@ pub fn unknown_command(args: &[&[u8]]) -> CommandError {
         b"', with args beginning with: ",
         &rest,
     ])
-}
-
-/// Whether a command runs a script or function.
-pub(crate) fn is_script(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "eval" | "eval_ro" | "evalsha" | "evalsha_ro" | "fcall" | "fcall_ro"
-    )
 }
 
 /// The flags of a command for the gates; for a script, those that the script declares.

@@ -72,6 +72,39 @@ macro_rules! commands {
 pub(crate) use commands;
 
 impl Command {
+    /// Whether it has any of these [flags](flag).
+    #[inline]
+    pub(crate) fn is(&self, flags: u32) -> bool {
+        self.flags & flags != 0
+    }
+
+    /// Whether a key of it has any of these [flags](key).
+    #[inline]
+    pub(crate) fn has_key(&self, flags: u16) -> bool {
+        self.keys.iter().any(|spec| spec.flags & flags != 0)
+    }
+
+    /// Whether it sends a message to a channel.
+    pub(crate) fn publishes(&self) -> bool {
+        self.is(flag::PUBSUB) && self.is(flag::MAY_REPLICATE)
+    }
+
+    /// Whether it names channels that belong to a slot.
+    pub(crate) fn has_shard_channel(&self) -> bool {
+        self.is(flag::PUBSUB) && self.has_key(key::NOT_KEY)
+    }
+
+    /// Whether it may read keys that it does not name, as SORT does.
+    pub(crate) fn reads_unnamed_keys(&self) -> bool {
+        (self.keys.iter()).any(|spec| spec.begin == Begin::Unknown(None))
+    }
+
+    /// Whether it may change keys itself. PFCOUNT does without being a write.
+    pub(crate) fn changes_keys(&self) -> bool {
+        self.is(flag::WRITE)
+            || self.is(flag::MAY_REPLICATE) && !self.is(flag::PUBSUB | flag::SCRIPT)
+    }
+
     /// Whether this number of words, including the name, is allowed.
     #[inline]
     pub fn arity_ok(&self, words: usize) -> bool {
@@ -133,7 +166,7 @@ impl Command {
     pub fn first_key(&self) -> Option<usize> {
         match self.keys.first()?.begin {
             // (That word may be empty, with the keys after KEYS.)
-            Begin::Index(3) if self.name == "migrate" => None,
+            Begin::Index(3) if self.has_key(key::SENT) => None,
             Begin::Index(index) if !matches!(self.keys[0].find, Find::Numbered { .. }) => {
                 Some(index)
             }

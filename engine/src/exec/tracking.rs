@@ -249,8 +249,7 @@ pub(crate) fn remember(parts: &mut Parts, session: &Session, command: &Command, 
         return;
     }
     // (For scripts, only the commands that they call count.)
-    let script = matches!(command.name, "eval_ro" | "evalsha_ro" | "fcall_ro");
-    if command.flags & flag::READONLY == 0 || command.flags & flag::PUBSUB != 0 || script {
+    if !command.is(flag::READONLY) || command.is(flag::PUBSUB | flag::SCRIPT) {
         return;
     }
     let tracking = &mut parts.keyspace.watches.tracking;

@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::long::inner;
 use super::parts::{Parts, Server};
-use super::request::{Request, is_script};
+use super::request::Request;
 use super::table::{Command, Handler, flag};
 use super::{evict, execute, permission, replies, revocation};
 use crate::acl::Context;
@@ -116,8 +116,8 @@ fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
 fn leaves_connection_alone(command: &Command) -> bool {
     matches!(command.handler, Handler::Data(_))
         || inner::can_be_repeated(command)
-        || is_script(command)
-        || matches!(command.name, "publish" | "spublish")
+        || command.is(flag::SCRIPT)
+        || command.publishes()
 }
 
 /// Begins to run a transaction step by step. False if EXEC fails or replies with null.

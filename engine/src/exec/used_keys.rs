@@ -1,6 +1,6 @@
 //! Which keys a command adds to the [`UsedKeys`] of its transaction or script.
 
-use super::table::{Command, Handler, key};
+use super::table::{Command, Handler, flag, key};
 use crate::state::used_keys::{Use, UsedKeys};
 use crate::store::Hasher;
 
@@ -30,21 +30,20 @@ pub(crate) fn add_command(
 
 /// Whether a command reads and changes nothing but the keys among its arguments, and its own session.
 pub(super) fn names_all_it_uses(command: &Command, args: &[&[u8]]) -> bool {
-    match (&command.handler, command.name) {
-        (_, "sort" | "sort_ro") => !args[2..].iter().any(|word| word.contains(&b'*')),
-        (Handler::Data(_), _) => command
+    match command.handler {
+        _ if command.reads_unnamed_keys() => !args[2..].iter().any(|word| word.contains(&b'*')),
+        Handler::Data(_) => command
             .keys
             .iter()
             .any(|spec| spec.flags & key::NOT_KEY == 0),
-        (_, name) => matches!(name, "echo" | "ping" | "select" | "time"),
+        _ => command.is(flag::NO_STATE),
     }
 }
 
 /// Calls `emit` with the index of each key of a command, and how it is used.
 #[inline]
 pub(super) fn each_use(command: &Command, args: &[&[u8]], mut emit: impl FnMut(usize, Use)) {
-    // (As in Redis, the keys of XREADGROUP are described as read-only.)
-    let how = |flags: u16| match flags & key::RO == 0 || command.name == "xreadgroup" {
+    let how = |flags: u16| match flags & key::RO == 0 || flags & key::CONSUMED != 0 {
         true => Use::Write,
         false => Use::Read,
     };

@@ -13,7 +13,7 @@ use alloc::boxed::Box;
 use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
-use crate::exec::table::Command;
+use crate::exec::table::{Command, flag};
 use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::state::calls::Calls;
@@ -55,7 +55,7 @@ fn begin(
         "exec" | "watch" => parts.forwarding.watches.remove(&session.conn),
         _ => None,
     };
-    if command.name == "exec" {
+    if command.is(flag::EXEC) {
         execute::discard(parts, session);
     }
     session.has_forwarded_writes |= plan.writes;

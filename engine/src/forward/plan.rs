@@ -9,9 +9,7 @@ use bytes::Bytes;
 use crate::client::{Multi, Session};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
-use crate::exec::forwardable::{
-    CROSS_SLOT, division, is_bound_here, is_for_all_shards, not_in_transaction,
-};
+use crate::exec::forwardable::{CROSS_SLOT, division, is_bound_here, not_in_transaction};
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, category, flag};
 use crate::random::Random;
@@ -101,7 +99,7 @@ pub(super) fn of(
                 .push(part(Target::Slot(slot_of(&cursor)), &words));
             plan.merge = Merge::Scan;
         }
-        (name, _) if is_for_all_shards(command) => {
+        (name, _) if command.is(flag::ALL_SHARDS) => {
             let shards = parts
                 .in_cluster()
                 .nodes()

@@ -29,7 +29,7 @@ use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
 use crate::exec::parts::{Parts, Server, condition};
 use crate::exec::replies;
-use crate::exec::table::Command;
+use crate::exec::table::{Command, key};
 use crate::face::Now;
 use crate::resp::write_command;
 use crate::snapshot::dump;
@@ -118,7 +118,7 @@ pub(crate) fn begin_nested(
     command: &'static Command,
     args: &[&[u8]],
 ) -> bool {
-    command.name == "migrate" && begin_transfer(parts, session, now, args)
+    command.has_key(key::SENT) && begin_transfer(parts, session, now, args)
 }
 
 fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]) -> bool {

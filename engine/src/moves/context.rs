@@ -12,7 +12,7 @@ use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
 use crate::exec::parts::{Parts, PendingWork, condition};
 use crate::exec::slot_ledger::{has_newest_data, journal_ledger};
-use crate::exec::table::{Index, flag};
+use crate::exec::table::Index;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::Persistence;
 use crate::replication::Replication;
@@ -170,9 +170,4 @@ impl Context<'_> {
             report.note(now, progress);
         }
     }
-}
-
-/// Whether a command of the journal changes keys. (PFCOUNT writes its cache.)
-pub(super) fn changes_keys(name: &str, flags: u32) -> bool {
-    flags & flag::WRITE != 0 || name == "pfcount"
 }

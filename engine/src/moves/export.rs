@@ -6,14 +6,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::context::{Context, Step, changes_keys};
+use super::context::{Context, Step};
 use super::records;
 use super::reports::CANCELLED;
 use crate::cluster::Offer;
 use crate::cluster::ledger::{Record, Stage};
 use crate::cluster::node::NodeId;
 use crate::exec::request;
-use crate::exec::table::key;
+use crate::exec::table::{flag, key};
 use crate::face::Now;
 use crate::resp::{Decoded, Limits, Partial, decode};
 use crate::snapshot::slots::SlotCopy;
@@ -197,10 +197,10 @@ impl Export {
         let Ok((_, command)) = request::resolve(words, found) else {
             return;
         };
-        if command.name == "select" {
+        if command.is(flag::SELECT) {
             self.db = parse_i64(words[1]).unwrap_or(0) as usize;
         }
-        if !changes_keys(command.name, command.flags) {
+        if !command.changes_keys() {
             return;
         }
         let store = &cx.keyspace.store;
@@ -219,11 +219,12 @@ impl Export {
             // (The key of XREADGROUP counts as read.)
             changed.clone_from(&keys);
         }
-        let databases = match command.name {
-            "copy" | "move" if store.databases().len() > 1 => 0..store.databases().len(),
-            // (SORT may have read keys that it does not name.)
-            name if name != "sort" && self.copy.pass_on(store, self.db, bytes, &keys) => return,
-            _ => self.db..self.db + 1,
+        let databases = if command.has_key(key::OTHER_DB) && store.databases().len() > 1 {
+            0..store.databases().len()
+        } else if !command.reads_unnamed_keys() && self.copy.pass_on(store, self.db, bytes, &keys) {
+            return;
+        } else {
+            self.db..self.db + 1
         };
         for db in databases {
             changed

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::context::{Context, changes_keys};
+use super::context::Context;
 use super::trim;
 use crate::client::{Blocked, Session};
 use crate::cluster::ledger::{Record, Stage};
@@ -16,7 +16,7 @@ use crate::cluster::slots::SlotSet;
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Parts, Server};
 use crate::exec::request::{self, Request};
-use crate::exec::table::Handler;
+use crate::exec::table::{Handler, flag};
 use crate::exec::{evict, execute};
 use crate::face::{LogLevel, Now};
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode};
@@ -228,9 +228,8 @@ impl Import {
                 foreign += usize::from(!self.slots.contains(slot_of(args[i])));
             },
         );
-        let is_on_data = matches!(command.handler, Handler::Data(_))
-            && changes_keys(command.name, command.flags);
-        if !(is_on_data && keys > 0 && foreign == 0 || command.name == "select") {
+        let is_on_data = matches!(command.handler, Handler::Data(_)) && command.changes_keys();
+        if !(is_on_data && keys > 0 && foreign == 0 || command.is(flag::SELECT)) {
             return Err(format!("{} changes no key of the slots", command.name));
         }
         let request = Request {

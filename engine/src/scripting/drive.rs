@@ -115,7 +115,7 @@ fn command(
     let timed = running.debug.is_none() && !running.session.is(alert::TRUSTED);
     let mut step_ends = timed && parts.running.nested.needs_own_step();
     match found {
-        Ok((_, command)) if running.rolls_back() && rollback::is_message(command) => {
+        Ok((_, command)) if running.rolls_back() && command.publishes() => {
             rollback::count_listeners(parts, command, &args, &mut reply);
             show(&|d| d.show_reply(&reply));
         }

@@ -157,7 +157,7 @@ pub(super) fn check_command(
     if parts.is(condition::COMPATIBILITY) {
         compatibility::sample(parts, &running.session, command, args);
     }
-    if running.read_only && (is(flag::WRITE | flag::MAY_REPLICATE) || may_replicate(command.name)) {
+    if running.read_only && is(flag::WRITE | flag::MAY_REPLICATE) {
         return fail("ERR Write commands are not allowed from read-only scripts.");
     }
     let trusted = running.session.is(alert::TRUSTED);
@@ -229,11 +229,6 @@ fn had_slots_of(running: &Running, command: &Command, args: &[&[u8]]) -> bool {
         had_all &= slots.contains(slot_of(args[i]));
     });
     had_all
-}
-
-/// Commands that may be propagated although they have no WRITE flag (COMMAND INFO does not show this).
-fn may_replicate(name: &str) -> bool {
-    matches!(name, "publish" | "spublish" | "pfcount")
 }
 
 /// `redis.acl_check_cmd`: whether the script's user may execute a command.

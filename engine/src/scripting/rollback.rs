@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 use super::permit::Refusal;
 use crate::client::Scope;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::table::{Command, flag};
+use crate::exec::table::{Command, flag, key};
 use crate::state::scripts::{Aside, Debug, Rollback, Running, Versions};
 use crate::store::{OwnedValue, Parts as Version, Store};
 use crate::value::number::{parse_i64, write_i64};
@@ -23,11 +23,6 @@ const KEYS_MAX: usize = 10_000;
 
 /// Most bytes of a session's own versions.
 const BYTES_MAX: usize = 256 << 20;
-
-/// Whether the command publishes a message.
-pub(super) fn is_message(command: &Command) -> bool {
-    matches!(command.name, "publish" | "spublish")
-}
 
 impl Rollback {
     /// Prepares a command: replaces the real values with the session's own versions, and keeps a copy of each key
@@ -46,7 +41,7 @@ impl Rollback {
         let is = |flags: u32| command.flags & flags != 0;
         let writes = is(flag::WRITE | flag::MAY_REPLICATE);
         let general = is(flag::WRITE) && command.keys.is_empty();
-        if is(flag::NOSCRIPT | flag::ADMIN) || general || command.name == "migrate" {
+        if is(flag::NOSCRIPT | flag::ADMIN) || general || command.has_key(key::SENT) {
             return Err(
                 "ERR This command cannot be undone at the end of the session. Use SCRIPT DEBUG SYNC.",
             );
@@ -58,7 +53,7 @@ impl Rollback {
         // (If the arguments are contradictory, the command fails and changes nothing.)
         let _ = command.each_key(args.len(), |i| args[i], |i, _| names.push(args[i]));
         let mut dbs = alloc::vec![db];
-        if matches!(command.name, "copy" | "move") {
+        if command.has_key(key::OTHER_DB) {
             // COPY and MOVE also name another database: any number among the arguments may be it.
             let count = parts.keyspace.store.databases().len();
             let numbers = args[1..].iter().filter_map(|word| parse_i64(word));
@@ -202,9 +197,9 @@ pub(super) fn count_listeners(
     args: &[&[u8]],
     reply: &mut Vec<u8>,
 ) {
-    let scope = match command.name {
-        "spublish" => Scope::Shard,
-        _ => Scope::Channel,
+    let scope = match command.has_shard_channel() {
+        true => Scope::Shard,
+        false => Scope::Channel,
     };
     reply.push(b':');
     write_i64(reply, parts.sessions.channels.count(scope, args[1]) as i64);

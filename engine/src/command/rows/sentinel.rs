@@ -17,20 +17,20 @@ impl Index {
 }
 
 static SENTINEL_MODE: &[Command] = &commands! {
-    "ping" -1 [FAST] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(connection::ping);
-    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY] [FAST CONNECTION] [] [] Server(connection::hello);
-    "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY] [FAST CONNECTION] [] [] Server(connection::auth);
+    "ping" -1 [FAST NO_STATE ALLOW_SUBSCRIBED ALLOW_SUSPENDED] [FAST CONNECTION] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(connection::ping);
+    "hello" -1 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::hello);
+    "auth" -2 [NOSCRIPT LOADING STALE FAST NO_AUTH ALLOW_BUSY ALLOW_SUSPENDED] [FAST CONNECTION] [] [] Server(connection::auth);
     "client" -2 [] [SLOW] [] [] Container => CLIENT_IN_SENTINEL;
     "acl" -2 [] [SLOW] [] [] Container => ACL;
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
-    "info" -1 [LOADING STALE] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(info::info);
+    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(info::info);
     "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [] Server(sentinel::role);
     "shutdown" -1 [ADMIN NOSCRIPT LOADING STALE NO_MULTI ALLOW_BUSY] [ADMIN SLOW DANGEROUS] [] [] Server(persistence::shutdown);
     "publish" 3 [PUBSUB LOADING STALE FAST MAY_REPLICATE] [PUBSUB FAST] [] [] Server(sentinel::publish);
-    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::subscribe);
-    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
-    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::psubscribe);
-    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
+    "subscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::subscribe);
+    "unsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::unsubscribe);
+    "psubscribe" -2 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::psubscribe);
+    "punsubscribe" -1 [PUBSUB NOSCRIPT LOADING STALE ALLOW_SUBSCRIBED] [PUBSUB SLOW] [] [] Server(pubsub::punsubscribe);
     "sentinel" -2 [ADMIN] [ADMIN SLOW DANGEROUS] [] [] Container => SENTINEL;
 };
 

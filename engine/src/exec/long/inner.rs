@@ -33,7 +33,7 @@ pub(crate) fn can_be_repeated(command: &Command) -> bool {
         Handler::Data(_) => {
             command.flags & (flag::READONLY | flag::MAY_REPLICATE) == flag::READONLY
         }
-        _ => matches!(command.name, "echo" | "ping" | "select" | "time"),
+        _ => command.is(flag::NO_STATE),
     }
 }
 

@@ -13,8 +13,7 @@ use alloc::vec::Vec;
 use crate::client::{Blocked, Session, alert};
 use crate::exec::evict;
 use crate::exec::parts::{Parts, condition};
-use crate::exec::request::is_script;
-use crate::exec::table::{Command, Handler, flag};
+use crate::exec::table::{Command, Handler, flag, key};
 use crate::exec::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::face::{ConnId, Now};
 use crate::state::long::{Begun, Call, Interleaving, PartOf};
@@ -91,7 +90,7 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
         for (queued, has_run) in transaction.commands() {
             let words: Vec<&[u8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
             let command = parts.index.all()[usize::from(queued.number)];
-            if has_run && !is_script(command) {
+            if has_run && !command.is(flag::SCRIPT) {
                 add_command(&mut keys, hasher, command, &words);
             } else {
                 reserve(&mut keys, queued.number.into(), &words);
@@ -125,28 +124,27 @@ impl Interleaving {
         }
         // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
         let is_open = !self.locked.has_all() && !parts.is(condition::REPLICA);
-        match command.name {
-            // What it takes to connect, and to see that the server is well.
-            "auth" | "client|setinfo" | "client|setname" | "echo" | "hello" | "info" | "ping"
-            | "quit" | "select" | "time" => true,
-            "publish" | "spublish" => is_open,
-            // These use keys of two databases.
-            "copy" | "move" => false,
-            _ => {
-                let needs_room = command.flags & flag::DENYOOM != 0
-                    && parts.is(condition::MAXMEMORY)
-                    && evict::used(parts) > parts.config.maxmemory;
-                let mut admits = is_open
-                    && matches!(command.handler, Handler::Data(_))
-                    && names_all_it_uses(command, args)
-                    && !needs_room;
-                each_use(command, args, |at, how| {
-                    let key = parts.keyspace.store.hasher().key(args[at]);
-                    admits = admits && self.is_free(parts, now, (session.db, key), how);
-                });
-                admits
-            }
+        if command.is(flag::ALLOW_SUSPENDED) {
+            return true;
         }
+        if command.publishes() {
+            return is_open;
+        }
+        if command.has_key(key::OTHER_DB) {
+            return false;
+        }
+        let needs_room = command.flags & flag::DENYOOM != 0
+            && parts.is(condition::MAXMEMORY)
+            && evict::used(parts) > parts.config.maxmemory;
+        let mut admits = is_open
+            && matches!(command.handler, Handler::Data(_))
+            && names_all_it_uses(command, args)
+            && !needs_room;
+        each_use(command, args, |at, how| {
+            let key = parts.keyspace.store.hasher().key(args[at]);
+            admits = admits && self.is_free(parts, now, (session.db, key), how);
+        });
+        admits
     }
 
     fn is_free(&self, parts: &Parts, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
