@@ -1,6 +1,6 @@
-//! The patterns and the seals, on one engine.
+//! The patterns, the seals and the store's notices, on one engine.
 
-use super::patterns::{OTHER_WRITES, READS, RULES, WRITES};
+use super::patterns::{MEMCACHED, OTHER_WRITES, READS, RULES, WRITES};
 use super::{seal, words};
 use crate::grammar::Grammar;
 use crate::resp::{self, Reply};
@@ -152,4 +152,92 @@ fn seals_fit_until_somebody_else_changes_a_key() {
         let (_, text) = seal::judge(&server.ask(&audit)).expect(change);
         assert!(change.contains(&text[text.len() - 3..]), "{text}");
     }
+}
+
+/// What changes many keys at once, or the way in which the server changes them.
+const DISTURBANCES: &[&str] = &[
+    "CONFIG SET long-command-step (0|1|20)",
+    "CONFIG SET maxmemory-policy allkeys-random maxmemory (0|0|0|1)",
+    "(SELECT <0..1>|SWAPDB 0 1|FLUSHDB)",
+];
+
+impl Server {
+    /// Sends a request, lets the server work on it, and returns what the client has received by then.
+    fn exchange(&mut self, conn: ConnId, bytes: &[u8], now: Now) -> Vec<u8> {
+        self.0.handle(now, Input::Tick);
+        for reads in [&[(conn, bytes)][..], &[], &[]] {
+            let mut turn = self.0.receive(reads);
+            while turn.step(now) {}
+            drop(turn);
+            while self.0.poll_effect().is_some() {}
+        }
+        let output = Vec::from_iter(self.0.output(conn).flatten().copied());
+        self.0.sent(conn, output.len());
+        output
+    }
+
+    fn join(&mut self, n: u32, listener: Listener, now: Now) -> ConnId {
+        let [peer, local] = [1, 2].map(|port| Address::Ip(([127, 0, 0, 1], port).into()));
+        let conn = ConnId::accepted(n, 0);
+        let accepted = Input::Accepted {
+            conn,
+            listener,
+            peer,
+            local,
+        };
+        self.0.handle(now, accepted);
+        conn
+    }
+}
+
+/// The simulator's worlds compare the mirror now and then, also through loading, replication and moves. Here no later
+/// notice can hide a missing one.
+#[test]
+fn a_mirror_kept_from_notices_equals_the_store_after_each_command() {
+    let (mut server, rng, mut now) = (Server::new(), &mut Rng::from_state(3), now());
+    server.0.keep_mirror();
+    let (client, memcached) = (
+        ConnId::accepted(0, 0),
+        server.join(1, Listener::Memcached, now),
+    );
+    let (patterns, mut undone) = ([&WRITES, OTHER_WRITES, &READS].concat(), 0);
+    for round in 0..10_000 {
+        now.mono_us += 20_000;
+        now.unix_us += 20_000;
+        let (conn, patterns) = match rng.below(100) {
+            0 => (client, DISTURBANCES),
+            1..10 => (memcached, MEMCACHED),
+            _ => (client, &patterns[..]),
+        };
+        let pattern = *rng.pick(patterns);
+        let mut grammar = Grammar {
+            rng,
+            rules: RULES,
+            prefix: "k",
+            unix_ms: now.unix_ms(),
+            expires: true,
+        };
+        let (words, mut bytes) = (grammar.draw(pattern), Vec::new());
+        if conn == memcached {
+            bytes = (words.join(" ") + "\r\n").into();
+        } else if round % 50 == 0 {
+            // A debugged script, whose changes are rolled back.
+            let debugger = server.join(2 + round, Listener::Tcp, now);
+            bytes.extend(b"SCRIPT DEBUG YES\r\n");
+            resp::encode_request(&mut bytes, &super::batch(vec![words]));
+            server.exchange(debugger, &bytes, now);
+            let output = server.exchange(debugger, b"*1\r\n$8\r\ncontinue\r\n", now);
+            undone += usize::from(String::from_utf8_lossy(&output).contains("<endsession>"));
+            bytes.clear();
+        } else {
+            resp::encode_request(&mut bytes, &words);
+        }
+        server.exchange(conn, &bytes, now);
+        server.0.invariants();
+    }
+    let backlog = server.0.backlog(now);
+    assert!(
+        backlog.expired > 20 && backlog.evicted > 20 && undone > 20,
+        "{backlog:?}, {undone}"
+    );
 }
