@@ -59,17 +59,25 @@ pub fn sadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let found = find::<Set>(d, key)?;
     let limits = limits(d.config, &d.keyspace.store);
     let members = &args[2..];
-    let added = collection::edit_counted(d, key, found, |set: &mut Set| {
-        match found {
-            Some(_) => set.make_room(members.len(), &limits),
-            None => *set = Set::for_members(members[0], members.len(), &limits),
-        }
+    let add = |set: &mut Set| {
         let mut added = 0;
         for_each_prefetched(set, members, |set, member| {
             added += usize::from(set.insert(member, &limits));
         });
         added
-    });
+    };
+    let added = if found.is_some() {
+        collection::edit_counted(d, key, found, |set: &mut Set| {
+            set.make_room(members.len(), &limits);
+            add(set)
+        })
+    } else {
+        let mut set = Set::for_members(members[0], members.len(), &limits);
+        let added = add(&mut set);
+        collection::put(d, key, set);
+        d.count_as(added);
+        added
+    };
     if added > 0 {
         d.notify(NotifyEvents::SET, "sadd", key.bytes);
     }
@@ -184,13 +192,14 @@ pub fn smove(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// Adds a member to the set at a key, which is created if absent; returns whether it is new.
 fn add_one(d: &mut Data<'_>, key: Key<'_>, found: Option<Place>, member: &[u8]) -> bool {
     let limits = limits(d.config, &d.keyspace.store);
-    let added = collection::edit_counted(d, key, found, |set: &mut Set| {
-        if found.is_none() {
-            *set = Set::for_members(member, 1, &limits);
-        }
-        set.insert(member, &limits).into()
-    });
-    added > 0
+    if found.is_some() {
+        let add = |set: &mut Set| set.insert(member, &limits).into();
+        return collection::edit_counted(d, key, found, add) > 0;
+    }
+    let mut set = Set::for_members(member, 1, &limits);
+    set.insert(member, &limits);
+    collection::put(d, key, set);
+    true
 }
 
 /// Most members in one journalled SREM.
