@@ -1,105 +1,268 @@
-//! No module imports one of a higher layer, and siblings do not import each other.
+//! The imports inside this crate go downwards, and form no large circle. Between crates Cargo sees to that.
+//!
+//! A module imports the modules that define what it names, by whatever `use` or re-export it gets there. It also
+//! imports those whose methods it calls, where a module adds methods to a type of another one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-/// From the lowest to the highest; modules of one line are siblings.
+/// From the lowest to the highest; modules of one line do not import each other.
 const LAYERS: &[&[&str]] = &[
-    &["value"],
-    &["resp"],
-    &["memcached"],
-    &["acl"],
-    &["config"],
-    &["face"],
-    &["certificates"],
-    &["saver", "store"],
-    &["journal", "changes"],
-    &["rdb"],
-    &[
-        "persistence",
-        "replication",
-        "cluster",
-        "sentinel",
-        "script",
-    ],
-    &["client"],
-    &["data"],
-    &["snapshot"],
-    &["registry"],
+    &["registry", "state"],
     &["exec"],
+    &["forward", "key_import", "memcached_commands", "migrate"],
+    &["moves", "scripting"],
     &["command"],
-    &["turn", "engine"],
+    &["engine"],
 ];
 
-/// What all may use, and what is there for tests alone.
-const OPEN: &[&str] = &["random", "planted", "siphash"];
-const TESTS: &[&str] = &["fuzz", "probe", "testing", "lib"];
+/// What is there for tests and the simulator alone.
+const HARNESS: &[&str] = &["fuzz", "probe", "testing"];
 
-fn layer(module: &str) -> Option<usize> {
-    LAYERS.iter().position(|layer| layer.contains(&module))
-}
+/// The most modules in one circle.
+const CIRCLE_MAX: usize = 5;
 
-/// A file's code, without comments and without the tests at its end.
-fn code(path: &Path) -> String {
-    let text = fs::read_to_string(path).unwrap();
-    let end = text.find("#[cfg(test)]\nmod tests {");
-    let code = text[..end.unwrap_or(text.len())].lines();
-    let line = |line: &str| line.split("//").next().unwrap_or_default().to_owned() + "\n";
-    code.map(line).collect()
-}
+/// What each module imports.
+type Graph = BTreeMap<String, BTreeSet<String>>;
 
-/// The modules of the crate that the code names.
-fn named(code: &str) -> BTreeSet<String> {
-    let mut found = BTreeSet::new();
-    for (at, path) in code.match_indices("crate::") {
-        let rest = &code[at + path.len()..];
-        let of_a_list = rest
-            .strip_prefix('{')
-            .and_then(|list| list.split('}').next());
-        let names = of_a_list.map_or(vec![rest], |list| list.split(',').collect());
-        for name in names {
-            let name = name.trim_start();
-            let end = name.find(|c: char| !c.is_alphanumeric() && c != '_');
-            found.insert(name[..end.unwrap_or(name.len())].to_owned());
-        }
-    }
-    found
-}
+/// The code of each module, by its path from `crate`.
+#[derive(Default)]
+struct Crate(BTreeMap<String, String>);
 
-fn visit(dir: &Path, module: &str, wrong: &mut Vec<String>) {
-    for entry in fs::read_dir(dir).unwrap() {
-        let path = entry.unwrap().path();
-        let stem = path.file_stem().unwrap().to_str().unwrap().to_owned();
-        let module = if module.is_empty() { &stem } else { module };
-        if TESTS.contains(&module) || stem == "tests" || stem.ends_with("_tests") {
-            continue;
-        }
-        if path.is_dir() {
-            visit(&path, module, wrong);
-            continue;
-        }
-        if path.extension().is_none_or(|extension| extension != "rs") {
-            continue;
-        }
-        let own = layer(module);
-        assert!(
-            own.is_some() || OPEN.contains(&module),
-            "{module} is in no layer"
-        );
-        for other in named(&code(&path)).iter().filter(|other| *other != module) {
-            let up = layer(other) >= own.or(Some(0)) && layer(other).is_some();
-            if up && !(own == Some(LAYERS.len() - 1) && layer(other) == own) {
-                wrong.push(format!("{} imports {other}", path.display()));
+impl Crate {
+    /// Adds the modules in a directory, without comments and tests.
+    fn read(&mut self, dir: &Path, parent: &str) {
+        for entry in fs::read_dir(dir).unwrap() {
+            let path = entry.unwrap().path();
+            let stem = path.file_stem().unwrap().to_str().unwrap();
+            let module = match stem {
+                _ if HARNESS.contains(&stem) || stem.ends_with("tests") => continue,
+                "lib" | "mod" => parent.to_owned(),
+                _ => format!("{parent}::{stem}"),
+            };
+            if path.is_dir() {
+                self.read(&path, &module);
+            } else if path.extension().is_some_and(|extension| extension == "rs") {
+                let text = fs::read_to_string(path).unwrap();
+                let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
+                let lines = code.lines().map(|line| line.split("//").next().unwrap());
+                self.0.insert(module, Vec::from_iter(lines).join("\n"));
             }
         }
     }
+
+    /// The module that defines what a path means in the module `at`; `at` itself if it is in another crate.
+    fn resolve(&self, at: &str, path: &str) -> String {
+        let (name, rest) = path.split_once("::").unwrap_or((path, ""));
+        let next = match name {
+            "" => return at.to_owned(),
+            "crate" => name.to_owned(),
+            "self" => at.to_owned(),
+            "super" => parent(at).to_owned(),
+            _ => format!("{at}::{name}"),
+        };
+        if self.0.contains_key(&next) {
+            return self.resolve(&next, rest);
+        }
+        let statements = self.0[at].split("use ").skip(1);
+        let mut used = statements.flat_map(|statement| paths(&mut { statement }));
+        match used.find(|path| path.ends_with(&format!("::{name}")) && !path.starts_with(name)) {
+            Some(path) => self.resolve(at, &format!("{path}::{rest}")),
+            None => at.to_owned(),
+        }
+    }
+
+    /// What each module imports.
+    fn graph(&self) -> Graph {
+        let mut graph = Graph::from_iter(self.0.keys().map(|name| (node(name), BTreeSet::new())));
+        let mut add = |from: &str, to: &str| {
+            if node(from) != node(to) && from != "crate" && to != "crate" {
+                graph.get_mut(&node(from)).unwrap().insert(node(to));
+            }
+        };
+        for (module, code) in &self.0 {
+            let mut rest = code.as_str();
+            while let Some(start) = rest.find(is_in_name) {
+                rest = &rest[start..];
+                for path in paths(&mut rest).iter().filter(|path| path.contains("::")) {
+                    add(module, &self.resolve(module, path));
+                }
+            }
+            for caller in self.callers_of_added_methods(module) {
+                add(&caller, module);
+            }
+        }
+        graph
+    }
+
+    /// Who may call the methods that a module adds to other modules' types.
+    fn callers_of_added_methods(&self, module: &str) -> Vec<String> {
+        let mut callers = Vec::new();
+        for block in self.0[module].split("\nimpl ").skip(1) {
+            let owner = self.resolve(module, name(&mut { block }));
+            let methods = block
+                .split("\n}")
+                .next()
+                .unwrap()
+                .split("\n    pub")
+                .skip(1);
+            for method in methods.filter(|_| owner != module) {
+                let Some(mut method) = method.strip_prefix("(super) fn ") else {
+                    // It is for all who have the type.
+                    let head = method.split('{').next().unwrap();
+                    callers.extend(head.contains("self").then(|| owner.clone()));
+                    continue;
+                };
+                let method = name(&mut method);
+                let calls = |(other, code): &(&String, &String)| {
+                    other.starts_with(parent(module))
+                        && code.contains(&format!(".{method}("))
+                        && !code.contains(&format!("fn {method}("))
+                };
+                callers.extend(self.0.iter().filter(calls).map(|(other, _)| other.clone()));
+            }
+        }
+        callers
+    }
+}
+
+fn parent(module: &str) -> &str {
+    module.rsplit_once("::").unwrap().0
+}
+
+/// A module's name in the graph. The files of `engine` and `turn` are the methods of two types that drive each other, and
+/// count as one module.
+fn node(module: &str) -> String {
+    let module = module.trim_start_matches("crate::");
+    match top(module) {
+        "engine" | "turn" => "engine".to_owned(),
+        _ => module.to_owned(),
+    }
+}
+
+fn top(node: &str) -> &str {
+    node.split("::").next().unwrap()
+}
+
+fn is_in_name(c: char) -> bool {
+    c.is_alphanumeric() || c == '_'
+}
+
+/// Takes the name at the beginning of a text.
+fn name<'a>(text: &mut &'a str) -> &'a str {
+    let name;
+    (name, *text) = text.split_at(text.find(|c| !is_in_name(c)).unwrap_or(text.len()));
+    name
+}
+
+/// Takes the path at the beginning of a text, or the paths of a list such as `a::{b, c::d}`.
+fn paths(text: &mut &str) -> Vec<String> {
+    let first = name(text);
+    let Some(rest) = text.strip_prefix("::") else {
+        return vec![first.to_owned()];
+    };
+    *text = rest;
+    let mut tails = Vec::new();
+    if !text.starts_with('{') {
+        tails = paths(text);
+    }
+    while rest.starts_with('{') && text.starts_with(['{', ',']) {
+        *text = text[1..].trim_start();
+        tails.extend(paths(text).into_iter().filter(|tail| !tail.is_empty()));
+        *text = &text[text.find([',', '}']).unwrap()..];
+    }
+    *text = &text[usize::from(rest.starts_with('{'))..];
+    let join = |tail: String| match tail.as_str() {
+        "self" => first.to_owned(),
+        _ => format!("{first}::{tail}"),
+    };
+    tails.into_iter().map(join).collect()
+}
+
+/// The imports that do not go downwards.
+fn wrong_imports(graph: &Graph) -> Vec<String> {
+    let layer = |node: &str| {
+        let layer = LAYERS.iter().position(|layer| layer.contains(&top(node)));
+        layer.unwrap_or_else(|| panic!("{node} is in no layer"))
+    };
+    let all = (graph.iter()).flat_map(|(from, imports)| imports.iter().map(move |to| (from, to)));
+    let wrong = all.filter(|(from, to)| layer(from) <= layer(to) && top(from) != top(to));
+    wrong
+        .map(|(from, to)| format!("{from} imports {to}"))
+        .collect()
+}
+
+/// The largest sets of modules that all import each other, directly or not.
+fn circles(graph: &Graph) -> BTreeSet<Vec<&str>> {
+    let reach = |start: &String| {
+        let (mut found, mut todo) = (BTreeSet::new(), Vec::from_iter(&graph[start]));
+        while let Some(next) = todo.pop() {
+            if found.insert(next.as_str()) {
+                todo.extend(&graph[next]);
+            }
+        }
+        found
+    };
+    let reached = BTreeMap::from_iter(graph.keys().map(|node| (node.as_str(), reach(node))));
+    let circle = |(node, all): (&&str, &BTreeSet<_>)| {
+        Vec::from_iter(
+            all.iter()
+                .copied()
+                .filter(|other| reached[other].contains(node)),
+        )
+    };
+    (reached.iter().map(circle))
+        .filter(|circle| !circle.is_empty())
+        .collect()
+}
+
+fn graph_of_engine() -> Graph {
+    let mut source = Crate::default();
+    source.read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), "crate");
+    source.graph()
 }
 
 #[test]
 fn no_module_imports_a_higher_layer() {
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let mut wrong = Vec::new();
-    visit(&source, "", &mut wrong);
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    let graph = graph_of_engine();
+    assert!(graph["exec::execute"].contains("exec::gates"));
+    assert_eq!(wrong_imports(&graph), [""; 0]);
+}
+
+#[test]
+fn no_circle_of_imports_is_large() {
+    let graph = graph_of_engine();
+    for circle in circles(&graph) {
+        println!("a circle: {}", circle.join(", "));
+        assert!(circle.len() <= CIRCLE_MAX, "{} modules", circle.len());
+    }
+}
+
+#[test]
+fn imports_are_found_however_they_are_written() {
+    let files = [
+        ("", ""),
+        ("::exec", "pub use b::B;"),
+        ("::exec::a", "use super::{self as up, B};"),
+        (
+            "::exec::b",
+            "use crate::{state::{S}, exec::{self}};\nfn f() { exec::c::g() }",
+        ),
+        ("::exec::c", "fn g() { s.added() }"),
+        (
+            "::exec::d",
+            "use crate::state::S;\nimpl S {\n    pub(super) fn added(&self) { super::a::h() }\n}",
+        ),
+        (
+            "::moves",
+            "use crate::state::S;\nimpl S {\n    pub fn for_all(&self) {}\n}",
+        ),
+        ("::state", "pub struct S;"),
+    ];
+    let files = files.map(|(module, code)| (format!("crate{module}"), code.to_owned()));
+    let graph = Crate(files.into()).graph();
+    assert_eq!(wrong_imports(&graph), ["state imports moves"]);
+    let in_exec = vec!["exec", "exec::a", "exec::b", "exec::c", "exec::d"];
+    assert_eq!(circles(&graph), [in_exec, vec!["moves", "state"]].into());
 }

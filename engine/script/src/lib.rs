@@ -8,7 +8,7 @@
 //! Calls of scripts, and of commands by scripts, use Lua's C API directly (`calls.rs`, `convert.rs`), since they take
 //! most of the time of a short script. Everything else uses `mlua`.
 //!
-//! This module knows no commands and no data: the driver decides what a script may do (`exec/scripting/`).
+//! This module knows no commands and no data: the driver decides what a script may do (`engine/src/scripting/`).
 #![no_std]
 
 extern crate alloc;

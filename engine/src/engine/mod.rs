@@ -689,7 +689,7 @@ impl Engine {
     /// # Panics
     /// An invariant does not hold.
     pub fn quick_invariants(&self) {
-        self.parts.quick_invariants();
+        crate::exec::invariants::check(&self.parts);
     }
 
     /// Checks all internal invariants: O(n), for tests and the simulator.

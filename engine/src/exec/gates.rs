@@ -4,6 +4,7 @@
 
 use smallvec::SmallVec;
 
+use super::long::interleaving;
 use super::parts::{Parts, condition};
 use super::request::Request;
 use super::table::{Command, flag};
@@ -75,7 +76,7 @@ fn check_all(
     request: &Request<'_>,
 ) -> Verdict {
     if let Some(interleaving) = &parts.suspended.interleaving
-        && !interleaving.admits(parts, session, now, command, request.args)
+        && !interleaving::admits(interleaving, parts, session, now, command, request.args)
     {
         session.is_held_up = true;
         return Later;

@@ -3,60 +3,59 @@
 use super::parts::Parts;
 use crate::client::{Blocked, alert, check_indexes};
 
-impl Parts {
-    /// Checks everything that takes little time: not the data, and not the cluster's slots.
-    ///
-    /// # Panics
-    /// An invariant does not hold.
-    pub fn quick_invariants(&self) {
-        let (sessions, keyspace) = (&self.sessions, &self.keyspace);
-        sessions.clients.invariants();
-        keyspace.check_notices();
-        keyspace.watches.waits.invariants();
-        // A transaction whose client has left keeps the session, and all that it holds.
-        let gone = (self.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
-        let all = sessions.clients.iter().chain(gone);
-        check_indexes(all, &keyspace.watches, &sessions.channels);
-        keyspace.journal.invariants();
-        self.replication.invariants(&keyspace.journal);
-        self.persistence.invariants(&keyspace.journal);
-        self.forwarding.invariants();
-        self.check_blocked();
-        super::long::invariants(self);
-        for (condition, holds) in self.derived_conditions() {
-            assert_eq!(self.is(condition), holds, "condition {condition:#x}");
-        }
-        assert!(self.running.waiting.is_none());
-        assert!(!keyspace.effects.is_open() || self.suspended.owns_data());
+/// Checks everything that takes little time: not the data, and not the cluster's slots.
+///
+/// # Panics
+/// An invariant does not hold.
+pub(crate) fn check(parts: &Parts) {
+    let (sessions, keyspace) = (&parts.sessions, &parts.keyspace);
+    sessions.clients.invariants();
+    keyspace.check_notices();
+    keyspace.watches.waits.invariants();
+    // A transaction whose client has left keeps the session, and all that it holds.
+    let gone = (parts.suspended.transaction.iter()).filter_map(|t| t.gone.as_deref());
+    let all = sessions.clients.iter().chain(gone);
+    check_indexes(all, &keyspace.watches, &sessions.channels);
+    keyspace.journal.invariants();
+    parts.replication.invariants(&keyspace.journal);
+    parts.persistence.invariants(&keyspace.journal);
+    parts.forwarding.invariants();
+    check_blocked(parts);
+    super::long::invariants(parts);
+    for (condition, holds) in parts.derived_conditions() {
+        assert_eq!(parts.is(condition), holds, "condition {condition:#x}");
     }
+    assert!(parts.running.waiting.is_none());
+    assert!(!keyspace.effects.is_open() || parts.suspended.owns_data());
+}
 
-    /// Checks the lists of sessions in a special state.
-    fn check_blocked(&self) {
-        for session in self.sessions.clients.iter() {
-            let listed = self.sessions.blocked.iter().filter(|c| **c == session.conn);
-            let blocked = session.blocked.as_deref();
-            // (These are known to what they wait for.)
-            let is_elsewhere = |why: &Blocked| {
-                matches!(
-                    why,
-                    Blocked::Keys(_)
-                        | Blocked::Script
-                        | Blocked::Cluster
-                        | Blocked::Forwarded
-                        | Blocked::Steps
-                )
-            };
-            let expected = blocked.is_some_and(|why| !is_elsewhere(why));
-            assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
-            let monitors = self.sessions.monitors.contains(&session.conn);
-            assert_eq!(monitors, session.is(alert::MONITORS));
-            // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
-            if session.is(alert::REPLICA)
-                && !session.is(alert::CLOSING)
-                && !self.debug.commands_held
-            {
-                assert!(self.replication.is_replica(session.conn));
-            }
+/// Checks the lists of sessions in a special state.
+fn check_blocked(parts: &Parts) {
+    for session in parts.sessions.clients.iter() {
+        let listed = parts
+            .sessions
+            .blocked
+            .iter()
+            .filter(|c| **c == session.conn);
+        let blocked = session.blocked.as_deref();
+        // (These are known to what they wait for.)
+        let is_elsewhere = |why: &Blocked| {
+            matches!(
+                why,
+                Blocked::Keys(_)
+                    | Blocked::Script
+                    | Blocked::Cluster
+                    | Blocked::Forwarded
+                    | Blocked::Steps
+            )
+        };
+        let expected = blocked.is_some_and(|why| !is_elsewhere(why));
+        assert_eq!(listed.count(), usize::from(expected), "{blocked:?}");
+        let monitors = parts.sessions.monitors.contains(&session.conn);
+        assert_eq!(monitors, session.is(alert::MONITORS));
+        // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
+        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !parts.debug.commands_held {
+            assert!(parts.replication.is_replica(session.conn));
         }
     }
 }

@@ -1,5 +1,9 @@
-//! How commands are executed: the command table, the gates, execution itself, and what surrounds it (transactions,
-//! blocking, scripts, permissions, eviction, key migration, client-side caching, pub/sub, slow log, latency).
+//! The executor. At its bottom are the owner of all state ([`parts`]) and the command table's types ([`table`]). Above them are
+//! what surrounds a command (permissions, eviction, client-side caching, pub/sub, logs, replies), the [`gates`], and
+//! [`execute`] with transactions, blocking and long commands.
+//!
+//! It calls none of the features above it, such as scripts or forwarding: those are reached by their handlers in the table, or
+//! by the engine.
 
 pub(crate) mod authors;
 pub(crate) mod blocking;
@@ -18,7 +22,7 @@ pub(crate) mod field_upkeep;
 pub(crate) mod forwardable;
 pub mod gates;
 pub(crate) mod http;
-mod invariants;
+pub(crate) mod invariants;
 #[cfg(test)]
 mod key_tests;
 #[cfg(test)]

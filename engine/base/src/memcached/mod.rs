@@ -1,4 +1,4 @@
-//! memcached's text, meta and binary protocols: where a request ends, and what it says. `exec/memcached/` executes it.
+//! memcached's text, meta and binary protocols: where a request ends, and what it says. `memcached_commands/` executes it.
 //!
 //! ```text
 //! get key…\r\n                                  most requests are one line of words

@@ -108,65 +108,69 @@ fn keys_to_lock(parts: &Parts, begun: &Begun) -> UsedKeys {
     keys
 }
 
-impl Interleaving {
-    /// Whether another client's command can be executed now.
-    #[cold]
-    pub fn admits(
-        &self,
-        parts: &Parts,
-        session: &Session,
-        now: Now,
-        command: &Command,
-        args: &[&[u8]],
-    ) -> bool {
-        if session.is(!(alert::ORDINARY | alert::UNAUTHENTICATED | alert::SUBSCRIBED)) {
-            return session.is(alert::REPLICA) && command.name == "replconf";
-        }
-        // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
-        let is_open = !self.locked.has_all() && !parts.is(condition::REPLICA);
-        if command.is(flag::ALLOW_SUSPENDED) {
-            return true;
-        }
-        if command.publishes() {
-            return is_open;
-        }
-        if command.has_key(key::OTHER_DB) {
-            return false;
-        }
-        let needs_room = command.flags & flag::DENYOOM != 0
-            && parts.is(condition::MAXMEMORY)
-            && evict::used(parts) > parts.config.maxmemory;
-        let mut admits = is_open
-            && matches!(command.handler, Handler::Data(_))
-            && names_all_it_uses(command, args)
-            && !needs_room;
-        each_use(command, args, |at, how| {
-            let key = parts.keyspace.store.hasher().key(args[at]);
-            admits = admits && self.is_free(parts, now, (session.db, key), how);
-        });
-        admits
+/// Whether another client's command can be executed now.
+#[cold]
+pub(crate) fn admits(
+    interleaving: &Interleaving,
+    parts: &Parts,
+    session: &Session,
+    now: Now,
+    command: &Command,
+    args: &[&[u8]],
+) -> bool {
+    if session.is(!(alert::ORDINARY | alert::UNAUTHENTICATED | alert::SUBSCRIBED)) {
+        return session.is(alert::REPLICA) && command.name == "replconf";
     }
+    // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
+    let is_open = !interleaving.locked.has_all() && !parts.is(condition::REPLICA);
+    if command.is(flag::ALLOW_SUSPENDED) {
+        return true;
+    }
+    if command.publishes() {
+        return is_open;
+    }
+    if command.has_key(key::OTHER_DB) {
+        return false;
+    }
+    let needs_room = command.flags & flag::DENYOOM != 0
+        && parts.is(condition::MAXMEMORY)
+        && evict::used(parts) > parts.config.maxmemory;
+    let mut admits = is_open
+        && matches!(command.handler, Handler::Data(_))
+        && names_all_it_uses(command, args)
+        && !needs_room;
+    each_use(command, args, |at, how| {
+        let key = parts.keyspace.store.hasher().key(args[at]);
+        admits = admits && is_free(interleaving, parts, now, (session.db, key), how);
+    });
+    admits
+}
 
-    fn is_free(&self, parts: &Parts, now: Now, (db, key): (usize, Key<'_>), how: Use) -> bool {
-        match (self.locked.use_of(key.hash), how) {
-            (None, Use::Read) => true,
-            // (Blocked clients are not served now: others would take their elements.)
-            (None, Use::Write) => !parts.keyspace.watches.waits.is_awaited(db, key.bytes),
-            // A read deletes what has expired; and a key that is absent may be so because the suspended request has.
-            (Some(Use::Read), Use::Read) => {
-                parts
-                    .keyspace
-                    .store
-                    .find_entry(db, key)
-                    .is_some_and(|(_, entry)| {
-                        let deadlines = [entry.deadline(), entry.value().next_time()];
-                        deadlines
-                            .into_iter()
-                            .flatten()
-                            .all(|at| at >= now.unix_ms())
-                    })
-            }
-            (Some(_), _) => false,
+fn is_free(
+    interleaving: &Interleaving,
+    parts: &Parts,
+    now: Now,
+    (db, key): (usize, Key<'_>),
+    how: Use,
+) -> bool {
+    match (interleaving.locked.use_of(key.hash), how) {
+        (None, Use::Read) => true,
+        // (Blocked clients are not served now: others would take their elements.)
+        (None, Use::Write) => !parts.keyspace.watches.waits.is_awaited(db, key.bytes),
+        // A read deletes what has expired; and a key that is absent may be so because the suspended request has.
+        (Some(Use::Read), Use::Read) => {
+            parts
+                .keyspace
+                .store
+                .find_entry(db, key)
+                .is_some_and(|(_, entry)| {
+                    let deadlines = [entry.deadline(), entry.value().next_time()];
+                    deadlines
+                        .into_iter()
+                        .flatten()
+                        .all(|at| at >= now.unix_ms())
+                })
         }
+        (Some(_), _) => false,
     }
 }

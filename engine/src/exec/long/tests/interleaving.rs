@@ -274,7 +274,7 @@ fn a_transaction_whose_client_has_left_keeps_its_watches_until_it_ends() {
     let reason = String::new();
     e.handle(NOW, Input::Closed { conn, reason });
     assert_eq!(e.parts.keyspace.watches.watchers(), 1);
-    e.parts.quick_invariants();
+    e.quick_invariants();
     finish(&mut e, conn);
     assert_eq!(e.parts.keyspace.watches.watchers(), 0);
     e.invariants();
