@@ -221,7 +221,7 @@ impl<'a> Turn<'a> {
         if let Some((part, since_us)) = self.long_part.take() {
             let micros = now.mono_us.saturating_sub(since_us);
             match part {
-                LongPart::Beginning => steps::count_beginning(&mut self.engine.parts, micros),
+                LongPart::Beginning => steps::count_beginning(&mut self.engine.parts.long, micros),
                 LongPart::Step => steps::count_time(&mut self.engine.parts, now, micros),
             }
         }

@@ -81,7 +81,7 @@ fn replace_reply(parts: &mut Parts, conn: ConnId, at: Range<u64>, error: Option<
     if let Some(error) = error {
         parts.stats.error(error);
     }
-    let last = !waits_for_runtime(parts, conn);
+    let last = !waits_for_runtime(&parts.pending, conn);
     let Some(session) = parts.sessions.clients.get_mut(conn) else {
         return parts.sessions.blocked.retain(|waiting| *waiting != conn);
     };

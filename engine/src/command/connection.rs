@@ -155,8 +155,8 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     }
     execute::discard(s.parts, s.session);
     crate::exec::pubsub::forget(s.parts, s.session);
-    crate::exec::monitor::forget(s.parts, s.session);
-    crate::exec::tracking::forget(s.parts, s.session);
+    crate::exec::monitor::forget(&mut s.parts.sessions, s.session);
+    crate::exec::tracking::forget(&mut s.parts.keyspace.watches.tracking, s.session);
     let session = &mut *s.session;
     session.db = 0;
     session.name = Default::default();

@@ -253,7 +253,9 @@ impl Engine {
             Decision::Saved { version } => self.release_config_waits(version),
             Decision::StateChanged { .. } => forward::redirect_moved(parts, now),
             Decision::DropShardChannels { slots } => {
-                pubsub::drop_shard_channels(parts, |name| slots.contains(&slot_of(name)));
+                pubsub::drop_shard_channels(&mut parts.sessions, |name| {
+                    slots.contains(&slot_of(name))
+                });
             }
             Decision::Publish {
                 channel,

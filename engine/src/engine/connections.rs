@@ -242,7 +242,7 @@ impl Engine {
     /// Releases what a closed session holds: its transaction, blocked command, subscriptions, MONITOR and tracking.
     pub(crate) fn release_session(&mut self, mut session: Box<Session>) {
         crate::exec::execute::discard(&mut self.parts, &mut session);
-        crate::exec::blocking::forget(&mut self.parts, &mut session);
+        crate::exec::blocking::forget(&mut self.parts.keyspace.watches.waits, &mut session);
         crate::exec::long::forget(&mut self.parts, session.conn);
         crate::forward::forget(
             &mut self.parts.forwarding,
@@ -250,7 +250,7 @@ impl Engine {
             session.conn,
         );
         crate::exec::pubsub::forget(&mut self.parts, &mut session);
-        crate::exec::monitor::forget(&mut self.parts, &mut session);
-        crate::exec::tracking::forget(&mut self.parts, &mut session);
+        crate::exec::monitor::forget(&mut self.parts.sessions, &mut session);
+        crate::exec::tracking::forget(&mut self.parts.keyspace.watches.tracking, &mut session);
     }
 }

@@ -274,7 +274,7 @@ fn process(
     };
     inner::before(parts, session.db, request.args, allowed);
     execute::process(parts, session, now, request);
-    let Some(write) = inner::after(parts, number, request.args) else {
+    let Some(write) = inner::after(&mut parts.keyspace, number, request.args) else {
         return true;
     };
     inner::prepare_for_primary(parts, session.conn, *write);

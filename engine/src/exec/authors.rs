@@ -3,8 +3,10 @@
 use super::describe;
 use super::parts::{Parts, condition};
 use super::table::{Command, Handler};
+use crate::acl::Acl;
 use crate::changes::{Author, Protocol};
 use crate::client::{Session, alert};
+use crate::data::effects::Effects;
 use crate::face::Now;
 
 /// After a command, if there is a log.
@@ -19,7 +21,7 @@ pub(super) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
         }
         // (The client of a suspended script may be gone when it ends.)
         if effects.is_nested() {
-            introduce(parts, session);
+            introduce(&mut parts.keyspace.effects, &parts.acl, session);
         }
     }
     if let Some(log) = &mut parts.keyspace.effects.log {
@@ -43,7 +45,7 @@ pub(crate) fn sign(parts: &mut Parts, session: &Session, command: &str) {
         return log.discard();
     }
     if !session.is_script() {
-        introduce(parts, session);
+        introduce(&mut parts.keyspace.effects, &parts.acl, session);
     }
     // (The primary's command gets into the journal after it was executed.)
     let offset = parts.keyspace.journal.end() + u64::from(is_from_primary(session));
@@ -58,8 +60,8 @@ fn is_from_primary(session: &Session) -> bool {
 }
 
 #[inline]
-fn introduce(parts: &mut Parts, session: &Session) {
-    let log = parts.keyspace.effects.log.as_mut();
+fn introduce(effects: &mut Effects, acl: &Acl, session: &Session) {
+    let log = effects.log.as_mut();
     let Some(log) = log.filter(|log| session.id != 0 && !log.knows(session.id)) else {
         return;
     };
@@ -72,6 +74,6 @@ fn introduce(parts: &mut Parts, session: &Session) {
         },
         address: describe::address(&session.peer).into(),
         name: session.name.to_vec(),
-        user: parts.acl.name(session.user).into(),
+        user: acl.name(session.user).into(),
     });
 }

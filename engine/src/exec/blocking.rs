@@ -15,7 +15,7 @@ use super::parts::Parts;
 use super::request::Request;
 use super::table::Command;
 use super::{execute, gates, locks, replies, revocation};
-use crate::client::{Blocked, Session, WaitKind, Waiting, alert};
+use crate::client::{Blocked, Session, WaitKind, Waiting, Waits, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
 use crate::store::{Object, Registered, ValueRef};
@@ -262,8 +262,8 @@ pub(crate) fn unblock_all_after_demotion(parts: &mut Parts, now: Now) {
 }
 
 /// Removes the blocked command of a session that ends.
-pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn forget(waits: &mut Waits, session: &mut Session) {
     if let Some(Blocked::Keys(waiting)) = session.blocked.take().as_deref() {
-        parts.keyspace.watches.waits.remove(session.conn, waiting);
+        waits.remove(session.conn, waiting);
     }
 }

@@ -16,7 +16,7 @@ use crate::data::keyspace::{DeletionCause, Keyspace};
 use alloc::vec::Vec;
 
 use super::parts::{Parts, condition};
-use crate::config::MaxmemoryPolicy;
+use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::face::Now;
 pub use crate::state::eviction::Pool;
@@ -168,15 +168,24 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
     let policy = parts.config.maxmemory_policy;
     match policy {
         NoEviction => None,
-        AllkeysLru | AllkeysLfu | VolatileLru | VolatileLfu | VolatileTtl => {
-            by_score(parts, now, policy)
-        }
+        AllkeysLru | AllkeysLfu | VolatileLru | VolatileLfu | VolatileTtl => by_score(
+            &mut parts.pool,
+            &mut parts.keyspace,
+            &parts.config,
+            now,
+            policy,
+        ),
         AllkeysRandom | VolatileRandom => {
             let count = parts.keyspace.store.databases().len();
             (0..count).find_map(|_| {
                 parts.pool.next_db = (parts.pool.next_db + 1) % count;
                 let db = parts.pool.next_db;
-                let place = sample(parts, db, policy == VolatileRandom)?;
+                let place = sample(
+                    &mut parts.pool,
+                    &mut parts.keyspace,
+                    db,
+                    policy == VolatileRandom,
+                )?;
                 Some((db, parts.keyspace.store.entry(db, place).key().to_vec()))
             })
         }
@@ -188,10 +197,10 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
 const SAMPLE_TRIES: usize = 16;
 
 /// A random key of a database that may be evicted; with `expiring`, one that expires.
-fn sample(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
+fn sample(pool: &mut Pool, keyspace: &mut Keyspace, db: usize, expiring: bool) -> Option<Place> {
     for _ in 0..SAMPLE_TRIES {
-        let place = sample_any(parts, db, expiring)?;
-        let store = &parts.keyspace.store;
+        let place = sample_any(pool, keyspace, db, expiring)?;
+        let store = &keyspace.store;
         if !store.hides(store.entry(db, place).key()) {
             return Some(place);
         }
@@ -199,9 +208,13 @@ fn sample(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
     None
 }
 
-fn sample_any(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
-    let Keyspace { store, random, .. } = &mut parts.keyspace;
-    let pool = &mut parts.pool;
+fn sample_any(
+    pool: &mut Pool,
+    keyspace: &mut Keyspace,
+    db: usize,
+    expiring: bool,
+) -> Option<Place> {
+    let Keyspace { store, random, .. } = keyspace;
     let database = store.database(db);
     if !expiring {
         return database.table().sample(|| random.word());
@@ -221,41 +234,47 @@ fn sample_any(parts: &mut Parts, db: usize, expiring: bool) -> Option<Place> {
 }
 
 /// Takes some more samples and returns the best candidate of the pool.
-fn by_score(parts: &mut Parts, now: Now, policy: MaxmemoryPolicy) -> Option<(usize, Vec<u8>)> {
+fn by_score(
+    pool: &mut Pool,
+    keyspace: &mut Keyspace,
+    config: &Config,
+    now: Now,
+    policy: MaxmemoryPolicy,
+) -> Option<(usize, Vec<u8>)> {
     use MaxmemoryPolicy::{VolatileLfu, VolatileLru, VolatileTtl};
-    let lfu = access::is_lfu(&parts.config);
+    let lfu = access::is_lfu(config);
     let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
-    if parts.pool.policy.replace(policy) != Some(policy) {
-        parts.pool.candidates.clear();
+    if pool.policy.replace(policy) != Some(policy) {
+        pool.candidates.clear();
     }
     for _ in 0..16 {
-        for db in 0..parts.keyspace.store.databases().len() {
-            if parts.keyspace.store.database(db).is_empty() {
+        for db in 0..keyspace.store.databases().len() {
+            if keyspace.store.database(db).is_empty() {
                 continue;
             }
-            for _ in 0..parts.config.maxmemory_samples {
-                let Some(place) = sample(parts, db, expiring) else {
+            for _ in 0..config.maxmemory_samples {
+                let Some(place) = sample(pool, keyspace, db, expiring) else {
                     break;
                 };
-                let entry = parts.keyspace.store.entry(db, place);
+                let entry = keyspace.store.entry(db, place);
                 let score = if policy == VolatileTtl {
                     u64::MAX - entry.deadline().unwrap_or(u64::MAX)
                 } else if lfu {
-                    let decay_time = parts.config.lfu_decay_time;
+                    let decay_time = config.lfu_decay_time;
                     u64::from(255 - access::frequency(decay_time, now, entry.access()))
                 } else {
                     access::idle_s(now, entry.access()).into()
                 };
-                parts.pool.offer(score, db, entry.key());
+                pool.offer(score, db, entry.key());
             }
         }
-        while let Some((_, db, key)) = parts.pool.candidates.pop() {
-            let hashed = parts.keyspace.store.hasher().key(&key);
-            let place = parts.keyspace.store.find(db, hashed);
-            let place = place.filter(|_| !parts.keyspace.store.hides_hash(hashed.hash));
+        while let Some((_, db, key)) = pool.candidates.pop() {
+            let hashed = keyspace.store.hasher().key(&key);
+            let place = keyspace.store.find(db, hashed);
+            let place = place.filter(|_| !keyspace.store.hides_hash(hashed.hash));
             // It may have been deleted or persisted since.
             if place.is_some_and(|place| {
-                !expiring || parts.keyspace.store.entry(db, place).deadline().is_some()
+                !expiring || keyspace.store.entry(db, place).deadline().is_some()
             }) {
                 return Some((db, key));
             }

@@ -13,6 +13,7 @@ use super::{
 use crate::client::{Blocked, Multi, Queued, Session, alert};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
 use crate::replication::to_acknowledge;
@@ -186,7 +187,7 @@ fn admit(
     let start = session.out.position();
     match gates::check(parts, session, now, (number, command), request) {
         Verdict::Pass => return Gated::Passed,
-        Verdict::Later => wait_for_pause(parts, session),
+        Verdict::Later => wait_for_pause(&mut parts.sessions, session),
         Verdict::Forward => return Gated::Forward(number),
         Verdict::Redirect(error) if command.is(flag::EXEC) => {
             parts.stats.commands[number].rejected += 1;
@@ -239,7 +240,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     let command = parts.index.all()[number];
     let word = transaction::end(ended, parts, session);
     super::demotion::after_transaction(parts, session, now);
-    count(parts, session, number, 1);
+    count(&mut parts.stats, session, number, 1);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, since, command, &[&word]);
     }
@@ -366,7 +367,7 @@ fn after_call(
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
         Some(_) => blocking::begin(parts, session, number, args),
-        None => count(parts, session, number, 1),
+        None => count(&mut parts.stats, session, number, 1),
     }
     if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
         monitor::show(parts, session, now, command, args);
@@ -398,7 +399,7 @@ pub(crate) fn call_in_place(
             Ok(())
         },
     );
-    count(parts, session, number, 1);
+    count(&mut parts.stats, session, number, 1);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, now, command, request.args);
     }
@@ -406,10 +407,10 @@ pub(crate) fn call_in_place(
 
 /// Counts calls of a command: afterwards, since INFO does not count itself.
 #[inline]
-pub(crate) fn count(parts: &mut Parts, session: &mut Session, number: usize, calls: u64) {
+pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize, calls: u64) {
     session.commands += calls;
-    parts.stats.commands[number].calls += calls;
-    parts.stats.processed += calls;
+    stats.commands[number].calls += calls;
+    stats.processed += calls;
 }
 
 /// Like [`call`], but does not count the command, nor block the session if it has to wait.

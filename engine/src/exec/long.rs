@@ -23,7 +23,7 @@ use super::parts::Parts;
 use super::replies;
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
-use crate::data::long::{Product, Views, Work};
+use crate::data::long::{Handover, Product, Views, Work};
 use crate::face::ConnId;
 use crate::state::long::{Call, KeptRequest, PartOf, Sources, abandon};
 use crate::store::Store;
@@ -47,10 +47,10 @@ pub(super) fn begin(
         (handover.begun, handover.request) = (None, None);
         session.is_held_up = true;
         session.long_write_at = session.commands;
-        replies::wait_for_pause(parts, session);
+        replies::wait_for_pause(&mut parts.sessions, session);
         return false;
     }
-    if let Some((request, work)) = take_begun(parts, number, args) {
+    if let Some((request, work)) = take_begun(&mut parts.keyspace.long, number, args) {
         let call = Call::new(session.conn, request, &work, PartOf::Nothing);
         block(session);
         enqueue(parts, call, work);
@@ -59,9 +59,13 @@ pub(super) fn begin(
 }
 
 /// What the handler of this command has left to do.
-fn take_begun(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<(KeptRequest, Work)> {
-    let work = parts.keyspace.long.begun.take()?;
-    let request = match parts.keyspace.long.request.take() {
+fn take_begun(
+    handover: &mut Handover,
+    number: usize,
+    args: &[&[u8]],
+) -> Option<(KeptRequest, Work)> {
+    let work = handover.begun.take()?;
+    let request = match handover.request.take() {
         Some((bytes, args)) => KeptRequest {
             number,
             bytes,

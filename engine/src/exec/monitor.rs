@@ -8,6 +8,7 @@ use super::table::{Command, flag};
 use crate::client::{Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::face::{ConnId, Now};
+use crate::state::sessions::Sessions;
 
 /// `MONITOR`. <https://redis.io/commands/monitor/>
 pub(crate) fn monitor(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
@@ -111,9 +112,9 @@ fn quote(line: &mut Vec<u8>, word: &[u8]) {
 }
 
 /// Stops monitoring: the session ends or is reset.
-pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn forget(sessions: &mut Sessions, session: &mut Session) {
     if session.is(alert::MONITORS) {
         session.set(alert::MONITORS, false);
-        parts.sessions.monitors.retain(|conn| *conn != session.conn);
+        sessions.monitors.retain(|conn| *conn != session.conn);
     }
 }

@@ -11,6 +11,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::face::{ConnId, Now};
 use crate::resp::{Output, Push};
+use crate::state::sessions::Sessions;
 use crate::value::glob::glob_match;
 
 /// Writes the confirmation of a subscription change.
@@ -304,23 +305,19 @@ pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
 }
 
 /// Ends the subscriptions to sharded channels whose slots have moved to other nodes, and tells the subscribers.
-pub(crate) fn drop_shard_channels(parts: &mut Parts, is_lost: impl Fn(&[u8]) -> bool) {
-    for name in parts.sessions.channels.shard_channels(is_lost) {
-        let conns: Vec<ConnId> = parts
-            .sessions
-            .channels
-            .listeners(Scope::Shard, &name)
-            .collect();
+pub(crate) fn drop_shard_channels(sessions: &mut Sessions, is_lost: impl Fn(&[u8]) -> bool) {
+    for name in sessions.channels.shard_channels(is_lost) {
+        let conns: Vec<ConnId> = sessions.channels.listeners(Scope::Shard, &name).collect();
         for conn in conns {
-            let Some(session) = parts.sessions.clients.get_mut(conn) else {
+            let Some(session) = sessions.clients.get_mut(conn) else {
                 continue;
             };
             let mut mine = session.subscriptions.take().unwrap_or_default();
-            (parts.sessions.channels).unsubscribe(conn, &mut mine, Scope::Shard, &name);
+            (sessions.channels).unsubscribe(conn, &mut mine, Scope::Shard, &name);
             let count = mine.count(Scope::Shard);
             announce(&mut session.out, "sunsubscribe", Some(&name), count);
             keep(session, mine);
-            parts.sessions.clients.queue_output(conn);
+            sessions.clients.queue_output(conn);
         }
     }
 }

@@ -9,6 +9,7 @@ use super::{forwardable, pubsub, tracking};
 use crate::client::{Blocked, ReplyMode, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
+use crate::state::sessions::Sessions;
 
 /// After a reply that begins at `start`: releases it, and sends keyspace events, messages and invalidations. The
 /// session itself gets its invalidations last, as in Redis.
@@ -154,7 +155,7 @@ pub fn cut_talking_replica(parts: &mut Parts, session: &mut Session, now: Now, s
 }
 
 /// Blocks a session until the server is no longer paused.
-pub(crate) fn wait_for_pause(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn wait_for_pause(sessions: &mut Sessions, session: &mut Session) {
     session.blocked = Some(Box::new(Blocked::Paused));
-    parts.sessions.blocked.push(session.conn);
+    sessions.blocked.push(session.conn);
 }

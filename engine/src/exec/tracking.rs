@@ -10,7 +10,7 @@ use super::client_memory;
 use super::describe::redirection;
 use super::parts::{Parts, Server, condition};
 use super::table::{Command, flag};
-use crate::client::tracking::{Listener, Mode, Notice};
+use crate::client::tracking::{Listener, Mode, Notice, Tracking};
 use crate::client::{Blocked, Session, alert, limits};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
@@ -83,7 +83,7 @@ pub(crate) fn tracking(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             s.parts.keyspace.update_listeners();
             s.session.tracking = Some(Box::new(mode));
         }
-        b"off" => forget(s.parts, s.session),
+        b"off" => forget(&mut s.parts.keyspace.watches.tracking, s.session),
         _ => return Err(CommandError::SYNTAX),
     }
     s.session.out.ok();
@@ -232,13 +232,9 @@ pub(crate) fn trackinginfo(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 }
 
 /// Turns tracking off for a session, or removes one that ends.
-pub(crate) fn forget(parts: &mut Parts, session: &mut Session) {
+pub(crate) fn forget(tracking: &mut Tracking, session: &mut Session) {
     if let Some(mode) = session.tracking.take() {
-        parts
-            .keyspace
-            .watches
-            .tracking
-            .remove_client(session.id, &mode);
+        tracking.remove_client(session.id, &mode);
     }
 }
 

@@ -228,7 +228,7 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
         allowed.writes &= can_be_repeated(s.parts, queued);
         if let Executed::InPart(write) = executed {
             take_back(s.parts, s.session, multi, db);
-            inner::pass_on(s.parts, *write);
+            inner::pass_on(&mut s.parts.keyspace.long, *write);
             return Ok(());
         }
     }
@@ -286,7 +286,7 @@ fn execute_queued(
     };
     inner::before(parts, session.db, &args, own);
     execute::call(parts, session, now, number, command, &request);
-    let begun = inner::after(parts, number, &args);
+    let begun = inner::after(&mut parts.keyspace, number, &args);
     replies::after_nested(parts, now);
     begun.map_or(Executed::Wholly, Executed::InPart)
 }

@@ -68,7 +68,7 @@ impl Call<'_> {
         let error = match gates::check(self.parts, self.session, self.now, found, &command) {
             Verdict::Pass => return Ok(command),
             Verdict::Later => {
-                replies::wait_for_pause(self.parts, self.session);
+                replies::wait_for_pause(&mut self.parts.sessions, self.session);
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
@@ -87,7 +87,7 @@ impl Call<'_> {
     /// Leaves the request to be executed again after the next round of periodic work.
     pub(super) fn wait(&mut self) -> Result<(), Stop> {
         self.parts.memcached.has_waiting = true;
-        replies::wait_for_pause(self.parts, self.session);
+        replies::wait_for_pause(&mut self.parts.sessions, self.session);
         Err(Stop::Later)
     }
 

@@ -64,7 +64,7 @@ pub(crate) fn process(
     session.skip_bytes = frame.skip();
     execute::after_command(parts, session, now, start);
     if goes_on {
-        replies::wait_for_pause(parts, session);
+        replies::wait_for_pause(&mut parts.sessions, session);
     }
     goes_on
 }

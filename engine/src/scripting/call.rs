@@ -16,7 +16,7 @@ use crate::exec::parts::Parts;
 use crate::exec::tracking;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
 use crate::script::{self, Event, Finished, Job, Vm};
-use crate::state::scripts::Running;
+use crate::state::scripts::{Running, Scripts};
 
 /// Parses the numkeys argument.
 ///
@@ -68,7 +68,7 @@ pub(super) fn start(
         vm: Some(vm),
         kind: call.kind,
         name: SmallVec::from_slice(call.name),
-        session: session_for(parts, caller, now),
+        session: session_for(&mut parts.scripts, caller, now),
         number: parts
             .index
             .find_original(call.all[0])
@@ -123,8 +123,8 @@ fn verbosity(level: config::LogLevel) -> LogLevel {
 }
 
 /// The session that executes the script's commands, with the caller's permissions and settings.
-fn session_for(parts: &mut Parts, caller: &Session, now: Now) -> Box<Session> {
-    let mut session = parts.scripts.session.take().unwrap_or_else(|| {
+fn session_for(scripts: &mut Scripts, caller: &Session, now: Now) -> Box<Session> {
+    let mut session = scripts.session.take().unwrap_or_else(|| {
         // MONITOR and ACL LOG show `lua` as its address; it has no connection.
         let lua = Address::Unix("lua".into());
         let conn = ConnId::outgoing(0);

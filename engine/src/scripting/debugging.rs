@@ -19,7 +19,8 @@ use crate::exec::{execute, replies};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
-use crate::state::scripts::{Debug, Running};
+use crate::state::scripts::{Debug, Running, Scripts};
+use crate::state::suspended::Suspended;
 
 /// Most sessions with rollback at the same time.
 const ROLLBACK_SESSIONS_MAX: usize = 64;
@@ -109,7 +110,7 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
 #[cold]
 pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     if parts.suspended.interleaving.is_some() {
-        replies::wait_for_pause(parts, session);
+        replies::wait_for_pause(&mut parts.sessions, session);
     } else {
         let start = session.out.position();
         session.active_ms = now.mono_ms();
@@ -121,7 +122,7 @@ pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
 
 /// Handles the next command of the debugger's client.
 fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
-    let Some(mut running) = take(parts, session) else {
+    let Some(mut running) = take(&mut parts.scripts, &mut parts.suspended, session) else {
         // (Unreachable: a session in this state has a stopped script.)
         return session.set(alert::CLOSING, true);
     };
@@ -150,13 +151,17 @@ fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
 }
 
 /// Takes the client's stopped script.
-fn take(parts: &mut Parts, session: &Session) -> Option<Box<Running>> {
+fn take(
+    scripts: &mut Scripts,
+    suspended: &mut Suspended,
+    session: &Session,
+) -> Option<Box<Running>> {
     let mine = |running: &Running| running.caller == session.conn && running.is_stopped();
-    if parts.suspended.script.as_deref().is_some_and(mine) {
-        return parts.suspended.script.take();
+    if suspended.script.as_deref().is_some_and(mine) {
+        return suspended.script.take();
     }
-    let at = parts.scripts.with_rollback.iter().position(mine)?;
-    Some(Box::new(parts.scripts.with_rollback.remove(at)))
+    let at = scripts.with_rollback.iter().position(mine)?;
+    Some(Box::new(scripts.with_rollback.remove(at)))
 }
 
 /// Runs the script until it stops, uses up its slice, or ends.

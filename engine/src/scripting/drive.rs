@@ -171,7 +171,7 @@ fn command(
             parts.keyspace.effects.wanted &= audience.is_some();
             parts.keyspace.effects.audience = audience.unwrap_or_default();
             execute::call(parts, session, running.start, number, command, &request);
-            running.begun = inner::after(parts, number, &args);
+            running.begun = inner::after(&mut parts.keyspace, number, &args);
             if let Some(begun) = &running.begun {
                 if begun.is_write() {
                     parts.suspended.used_by_scripts.truncate(used_before);

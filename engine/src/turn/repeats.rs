@@ -118,7 +118,7 @@ fn execute_all<const SIGNS: bool>(
 
     let stats = &mut parts.stats.commands[number];
     stats.add_instant_calls(calls - timed_calls, parts.config.latency_tracking);
-    execute::count(parts, session, number, calls.into());
+    execute::count(&mut parts.stats, session, number, calls.into());
     session.note_executed(item.start - batch.requests[first].start);
     (session.active_ms, session.last_command) = (now.mono_ms(), Some(shape.number));
     let before = (parts.stats.processed, reply_from);

@@ -14,7 +14,8 @@ use alloc::collections::VecDeque;
 use super::{block, enqueue, release, take_begun};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
-use crate::data::long::{Allowed, Product, Views, Work};
+use crate::data::keyspace::Keyspace;
+use crate::data::long::{Allowed, Handover, Product, Views, Work};
 use crate::exec::parts::Parts;
 use crate::exec::table::{Command, Handler, flag};
 use crate::face::ConnId;
@@ -57,26 +58,26 @@ fn hand_over(parts: &mut Parts, db: usize, args: &[&[u8]]) {
 
 /// After that command: returns what it has left to do.
 #[inline]
-pub(crate) fn after(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
-    let handover = &mut parts.keyspace.long;
+pub(crate) fn after(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    let handover = &mut keyspace.long;
     handover.allowed = Allowed::default();
     if handover.prepared.is_none() && handover.begun.is_none() {
         return None;
     }
-    take_over(parts, number, args)
+    take_over(keyspace, number, args)
 }
 
 #[cold]
-fn take_over(parts: &mut Parts, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
-    if let Some((views, unused)) = parts.keyspace.long.prepared.take() {
-        release(&mut parts.keyspace.store, views, unused);
+fn take_over(keyspace: &mut Keyspace, number: usize, args: &[&[u8]]) -> Option<Box<Begun>> {
+    if let Some((views, unused)) = keyspace.long.prepared.take() {
+        release(&mut keyspace.store, views, unused);
     }
-    take_begun(parts, number, args).map(|(request, work)| Box::new(Begun { request, work }))
+    take_begun(&mut keyspace.long, number, args)
+        .map(|(request, work)| Box::new(Begun { request, work }))
 }
 
 /// Makes the write of a transaction from the primary the work of its EXEC, which has had no effect either.
-pub(crate) fn pass_on(parts: &mut Parts, write: Begun) {
-    let handover = &mut parts.keyspace.long;
+pub(crate) fn pass_on(handover: &mut Handover, write: Begun) {
     handover.allowed.writes = true;
     handover.begun = Some(write.work);
     handover.request = Some((write.request.bytes, write.request.args));

@@ -14,7 +14,7 @@ use crate::exec::parts::Parts;
 use crate::exec::request::Request;
 use crate::face::Now;
 use crate::resp::{Output, Partial};
-use crate::state::long::{Call, PartOf, abandon};
+use crate::state::long::{Call, LongCommands, PartOf, abandon};
 
 /// So many commands take turns, and the others wait: each has an incomplete result in memory.
 const AT_A_TIME: usize = 4;
@@ -102,8 +102,8 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
 }
 
 /// Counts the time of the request that has just begun a long command, if it is that command itself.
-pub(crate) fn count_beginning(parts: &mut Parts, micros: u64) {
-    if let Some((call, _)) = parts.long.queue.back_mut()
+pub(crate) fn count_beginning(long: &mut LongCommands, micros: u64) {
+    if let Some((call, _)) = long.queue.back_mut()
         && matches!(call.part_of, PartOf::Nothing)
     {
         call.add_time(micros);
