@@ -41,7 +41,7 @@ use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::client::{Clients, Session, alert};
+use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::stats::Stats;
 use crate::exec::parts::{Parts, condition};
@@ -194,45 +194,13 @@ impl Engine {
             memcached: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
-            sessions: Sessions {
-                clients: Clients::default(),
-                primary: None,
-                blocked: Default::default(),
-                config_waits: Vec::new(),
-                monitors: Default::default(),
-                channels: Default::default(),
-            },
-            running: Running {
-                waiting: None,
-                nested: Default::default(),
-                reads_all_keys: false,
-            },
+            sessions: Sessions::default(),
+            running: Running::default(),
             suspended: Suspended::default(),
             long: Default::default(),
-            pauses: Pauses {
-                pause: None,
-                failover_pause_until_ms: None,
-                skipped_client: false,
-                shutting_down: false,
-                shutdown_deadline_us: None,
-                held_signal: None,
-            },
-            pending: PendingWork {
-                outbox: Default::default(),
-                requests: VecDeque::new(),
-                config_changes: VecDeque::new(),
-            },
-            logs: Logs {
-                slow_log: Default::default(),
-                large_requests: Default::default(),
-                large_replies: Default::default(),
-                latency: Default::default(),
-                hotkeys: None,
-                counts_keys: false,
-                acl_log: Default::default(),
-                recording: Default::default(),
-                certificates: Default::default(),
-            },
+            pauses: Pauses::default(),
+            pending: PendingWork::default(),
+            logs: Logs::default(),
             process: Process {
                 started: now,
                 run_id,

@@ -92,6 +92,7 @@ pub struct Parts {
 }
 
 /// State of the command that is being executed.
+#[derive(Default)]
 pub struct Running {
     /// What the command is about to block on.
     pub waiting: Option<Waiting>,
@@ -103,6 +104,7 @@ pub struct Running {
 }
 
 /// Why commands have to wait: CLIENT PAUSE, a failover, a shutdown.
+#[derive(Default)]
 pub struct Pauses {
     /// The current CLIENT PAUSE.
     pub pause: Option<Pause>,
@@ -120,6 +122,7 @@ pub struct Pauses {
 }
 
 /// Work to be done after the current command, or by the runtime.
+#[derive(Default)]
 pub struct PendingWork {
     /// Effects for the runtime.
     pub outbox: VecDeque<Effect>,

@@ -93,14 +93,8 @@ fn advance_migrations(cx: &mut Context<'_>, now: Now, may_copy: bool) {
 /// Does what migrations have left for the executor.
 fn tell_clients(parts: &mut Parts, now: Now) {
     for text in core::mem::take(&mut parts.moves.announcements) {
-        pubsub::deliver(
-            parts,
-            None,
-            now,
-            Scope::Channel,
-            rebalance::CHANNEL,
-            text.as_bytes(),
-        );
+        let (channel, text) = (rebalance::CHANNEL, text.as_bytes());
+        pubsub::deliver(parts, None, now, Scope::Channel, channel, text);
     }
     if core::mem::take(&mut parts.moves.has_changed_offers) {
         forward::redirect_moved(parts, now);

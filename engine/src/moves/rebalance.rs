@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use core::fmt::Write;
 
 use super::context::Context;
-use super::order;
+use super::orders::order;
 use crate::cluster::balance::{self, Rules, Share};
 use crate::cluster::bus::MessageFlags;
 use crate::cluster::ledger::Stage;
@@ -43,13 +43,6 @@ const MOST_SLOTS: usize = 512;
 /// cluster that is nearly empty, or nearly idle, is balanced by slots.
 const BASE_BYTES: u64 = 256;
 const BASE_CPU_US: u64 = 16;
-
-impl Rebalancer {
-    /// Whether it waits for something other than time.
-    pub(super) fn is_busy(&self) -> bool {
-        !matches!(self.activity, Activity::None)
-    }
-}
 
 /// The node that decides, if any does.
 pub(crate) fn decider(cluster: &Cluster) -> Option<NodeId> {

@@ -9,6 +9,7 @@ use crate::acl;
 use crate::config::Config;
 
 /// Logs for operators.
+#[derive(Default)]
 pub struct Logs {
     /// SLOWLOG.
     pub slow_log: SlowLog,

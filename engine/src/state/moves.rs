@@ -291,6 +291,13 @@ pub(crate) struct Rebalancer {
     pub earlier: Option<Figures>,
 }
 
+impl Rebalancer {
+    /// Whether it waits for something other than time.
+    pub fn is_busy(&self) -> bool {
+        !matches!(self.activity, Activity::None)
+    }
+}
+
 #[derive(Debug, Default)]
 pub(crate) enum Activity {
     #[default]

@@ -9,6 +9,7 @@ use crate::face::ConnId;
 use crate::resp::Output;
 
 /// All client sessions, and which of them are blocked, monitor or subscribe.
+#[derive(Default)]
 pub struct Sessions {
     /// All client connections.
     pub clients: Clients,
