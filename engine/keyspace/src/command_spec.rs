@@ -26,7 +26,7 @@ pub enum Begin {
     /// After this keyword, which is searched from the given word on; if the index is negative, backwards from there,
     /// counted from the end.
     Keyword(&'static str, i32),
-    /// Unknown to clients: it depends on the options ([`Command::key_parser`]) or on data. With a keyword, the key is
+    /// Unknown to clients: it depends on the options (`Command::key_parser`) or on data. With a keyword, the key is
     /// the word after that.
     Unknown(Option<&'static str>),
 }

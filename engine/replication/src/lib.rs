@@ -1,5 +1,5 @@
-//! Both sides of replication as pure state machines: serving replicas and [following a
-//! primary](replica), wire-compatible with Redis 7.0 in either role (PSYNC2).
+//! Both sides of replication as pure state machines: serving replicas and following a
+//! primary, wire-compatible with Redis 7.0 in either role (PSYNC2).
 //!
 //! [`Replication`] owns what both sides share (the IDs of the history and the queue of actions) and routes each
 //! event to one of them. A server can always serve replicas, also while it is a replica: then it passes its primary's

@@ -20,7 +20,7 @@ const MAX_DISTANCE: usize = 1 << 13;
 const MIN_MATCH: usize = 3;
 const MAX_MATCH: usize = 264;
 
-/// Maximum compression ratio: three bytes copy at most [`MAX_MATCH`].
+/// Maximum compression ratio: three bytes copy at most `MAX_MATCH`.
 pub const MAX_RATIO: usize = MAX_MATCH / 3;
 
 /// A compressor. Its table of recent positions is reused to avoid allocations; the output depends only on the input.

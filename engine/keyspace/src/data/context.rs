@@ -54,7 +54,7 @@ pub struct Data<'a> {
     pub stats: &'a mut Stats,
     /// What the command does with expired keys.
     pub overdue: Overdue,
-    /// Set by a command that blocks: what it waits for. See [`crate::exec::blocking`].
+    /// Set by a command that blocks: what it waits for. See `exec::blocking`.
     pub waiting: &'a mut Option<Waiting>,
     /// Whether the command may block: not in transactions, scripts, or commands from our primary.
     pub may_block: bool,

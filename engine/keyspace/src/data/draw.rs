@@ -139,7 +139,7 @@ impl Draw {
     }
 }
 
-/// Calls `emit` with `count` different elements of `all`, as [`Draw::in_steps`] takes them. It returns its units of work.
+/// Calls `emit` with `count` different elements of `all`, as `Draw::in_steps` takes them. It returns its units of work.
 pub async fn distinct<T>(
     count: usize,
     random: &mut Random,

@@ -1,13 +1,13 @@
 //! How a command on large values goes on in steps, while other clients are served.
 //!
 //! It works on *views*: clones of its values, which share all their memory with them. A write copies the piece that it
-//! changes, so a view stays as it was when the command began. [`crate::exec::long`] runs the steps.
+//! changes, so a view stays as it was when the command began. `exec::long` runs the steps.
 //!
 //! - A read has then taken effect, and only its reply is still to be written: [`reply`].
 //! - A write has not: its result is prepared, and then the command is executed once more and finds it: [`build`],
-//!   [`edit`], [`decode`] and [`prepare_string`].
+//!   [`edit`], [`decode`] and `prepare_string`.
 //! - A pop is first such a write, and then replies from a [`view`] of the old value.
-//! - A write whose reply and effects arise with its work is a [draft](super::draft).
+//! - A write whose reply and effects arise with its work is a draft.
 //!
 //! Small values, and commands that cannot wait, run through the same code without interruption.
 

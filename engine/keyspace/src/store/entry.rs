@@ -312,7 +312,7 @@ struct Header {
 /// An owned entry.
 ///
 /// Invariant: the pointer owns an allocation of [`size_class`]`(total)` bytes, aligned to 8, that begins with an
-/// initialised [`Header`], followed by the initialised parts that the header announces. The `Entry` also owns the
+/// initialised `Header`, followed by the initialised parts that the header announces. The `Entry` also owns the
 /// object in it.
 pub struct Entry(NonNull<Header>);
 
