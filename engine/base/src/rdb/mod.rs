@@ -72,13 +72,13 @@ pub use text::{HeldText, TextPosition};
 
 /// The version that [`Encoder`] writes by default.
 pub const VERSION: u32 = 10;
-/// The aux field with the stamp of a replication group (`replication/group/stamp.rs`). Other servers skip it.
+/// The aux field with the stamp of a replication group (`engine/replication/src/group/stamp.rs`). Other servers skip it.
 pub const GROUP_AUX: &str = "reprise-group";
-/// The aux field with the slots that are changing hands (`cluster/ledger.rs`). Other servers skip it.
+/// The aux field with the slots that are changing hands (`engine/cluster/src/ledger.rs`). Other servers skip it.
 pub const LEDGER_AUX: &str = "reprise-slots";
 /// The aux field with what memcached keeps with the next key (`store/item.rs`). Other servers skip it.
 pub const ITEM_AUX: &str = "reprise-item";
-/// The aux field of a replica whose data lacks something (`replication/unapplied.rs`). Other servers skip it.
+/// The aux field of a replica whose data lacks something (`engine/replication/src/unapplied.rs`). Other servers skip it.
 pub const UNAPPLIED_AUX: &str = "reprise-unapplied";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;
