@@ -14,7 +14,7 @@ use crate::cluster::{Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::evict;
 use crate::exec::execute;
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::exec::replies::finish_reply;
 use crate::exec::request::Request;
 use crate::face::{LogLevel, Now};
@@ -158,7 +158,7 @@ impl KeyImport {
             return Err("its client has left".into());
         }
         // The keys of a slot that changes hands could be passed over by both of its owners.
-        if parts.is(condition::REPLICA) || parts.in_cluster().nodes().me().slots != self.slots {
+        if parts.is(Conditions::REPLICA) || parts.in_cluster().nodes().me().slots != self.slots {
             return Err("this node's slots have changed".into());
         }
         while self.scans || !self.keys.is_empty() {

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::data::item::HASHED_VERSION;
 use crate::engine::Engine;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Now};
 use crate::store::{ItemMeta, Object, Registered, ValueRef};
 
@@ -165,7 +165,7 @@ impl Engine {
             (id, until)
         });
         Standing {
-            loading: self.parts.is(condition::LOADING),
+            loading: self.parts.is(Conditions::LOADING),
             primary: !replication.following(),
             replid,
             offset: self.parts.keyspace.journal.end(),

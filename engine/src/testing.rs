@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use core::fmt::Write as _;
 
 use crate::config::{Config, ProtectedAction};
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, Input,
     Listener, Now, OpenMode,
@@ -57,7 +57,7 @@ fn settle(engine: &mut Engine) {
     loop {
         let Some(effect) = engine.poll_effect() else {
             // Loading a large file continues without disk requests.
-            if engine.parts.is(condition::LOADING) && engine.deadline() == Some(0) {
+            if engine.parts.is(Conditions::LOADING) && engine.deadline() == Some(0) {
                 engine.handle(NOW, Input::Tick);
                 continue;
             }

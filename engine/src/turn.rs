@@ -21,7 +21,7 @@ use crate::cluster::slot_of;
 use crate::engine::Engine;
 use crate::exec::logs::{Ended, is_large};
 use crate::exec::long;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::{client_memory, transaction};
 use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
@@ -154,7 +154,7 @@ impl<'a> Turn<'a> {
             self.count_long_time(now);
         }
         // A running script blocks all clients until `busy-reply-threshold`; then they get BUSY.
-        if self.engine.parts.is(condition::SCRIPT) {
+        if self.engine.parts.is(Conditions::SCRIPT) {
             // The script or transaction may itself wait for MIGRATE. (Clients that get BUSY need not wait.)
             if self.engine.parts.suspended.transfers.suspends_server()
                 && self.engine.parts.suspended.busy().is_none()
@@ -243,7 +243,7 @@ impl<'a> Turn<'a> {
         scripting::count_step_time(parts, micros);
         let stats = &mut parts.stats.commands[usize::from(running.number)];
         stats.add_time(micros, parts.config.latency_tracking);
-        if parts.is(condition::CLUSTER) && parts.config.measures_slots() {
+        if parts.is(Conditions::CLUSTER) && parts.config.measures_slots() {
             self.count_for_slot(&running, micros);
         }
         let parts = &self.engine.parts;

@@ -17,7 +17,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::string::integer;
 use crate::data::waiting::timeout_milliseconds;
-use crate::exec::parts::{Server, condition};
+use crate::exec::parts::{Conditions, Server};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, slot_ledger, transaction};
 use crate::moves::{self, Context, rebalance, slot_orders};
@@ -274,7 +274,7 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     // Where no write may be lost, an owner must know after a crash whether missing keys are on another node: it must
     // neither forget a move nor find one again that was cancelled.
-    let must_be_durable = s.parts.is(condition::STRICT) && was_owner && owns(s);
+    let must_be_durable = s.parts.is(Conditions::STRICT) && was_owner && owns(s);
     if must_be_durable {
         cluster(s)?.flush(now);
     }

@@ -13,7 +13,7 @@ use crate::config::{Access, Config, ConfigError, Directive, ReplicaOf};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::config_confirmation::waits_for_runtime;
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::exec::{evict, permission};
 use crate::face::{ConnId, Effect, LogLevel, Refusal};
 use crate::state::requests::{DeferredRequest, PendingConfigChange};
@@ -51,7 +51,7 @@ pub(crate) fn set(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         protected: parts
             .config
             .protected_configs_allowed(is_local(&s.session.peer)),
-        loading: parts.is(condition::LOADING),
+        loading: parts.is(Conditions::LOADING),
     };
     let changed = parts
         .config

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::config::apply_changes;
 use crate::config::{Config, Directive, ReplicaOf};
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::face::{Effect, LogLevel};
 use crate::state::requests::PendingConfigChange;
 
@@ -29,7 +29,7 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let fixed = match name {
             "replicaof" => Some("REPLICAOF changes it"),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
-            _ if directive.is_fixed_while_loading() && parts.is(condition::LOADING) => {
+            _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")
             }
             _ => None,

@@ -4,7 +4,7 @@ use crate::acl::DEFAULT;
 use crate::client::{ReplyMode, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::string::integer;
-use crate::exec::parts::{Server, condition};
+use crate::exec::parts::{Conditions, Server};
 use crate::exec::{execute, permission};
 use crate::resp::is_plain_name;
 use crate::value::number::parse_i64;
@@ -93,7 +93,7 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let (cluster, replica) = (
         s.parts.config.cluster_enabled,
-        s.parts.is(condition::REPLICA),
+        s.parts.is(Conditions::REPLICA),
     );
     let id = s.session.id;
     let is_sentinel = s.parts.sentinel.is_some();

@@ -19,7 +19,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::object;
 use crate::data::string::integer;
-use crate::exec::parts::{Server, condition};
+use crate::exec::parts::{Conditions, Server};
 use crate::face::{Crash, Effect, LogLevel};
 use crate::resp::Output;
 use crate::snapshot::digest;
@@ -401,7 +401,7 @@ fn reload(s: &mut Server<'_>, options: &[&[u8]]) -> Outcome {
 /// Reloads the dataset from a file, and suspends the server until then.
 fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
     // A dataset that is still incomplete must not replace the file that it is loaded from.
-    if s.parts.is(condition::LOADING) {
+    if s.parts.is(Conditions::LOADING) {
         return Err(CommandError::fixed(
             "LOADING Redis is loading the dataset in memory",
         ));

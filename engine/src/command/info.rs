@@ -13,7 +13,7 @@ use super::{memory, sentinel};
 use crate::client::{Census, Scope, Session};
 use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::face::Now;
 use crate::resp::{list_value, one_line, unmarked, user_data};
 
@@ -351,7 +351,7 @@ fn persistence(s: &Report<'_>, out: &mut String) -> Result {
          rdb_last_cow_size:{rdb_copied}\r\n\
          rdb_last_load_keys_expired:{}\r\n\
          rdb_last_load_keys_loaded:{}\r\n",
-        u8::from(info.loading || s.parts.is(condition::LOADING) || other_history),
+        u8::from(info.loading || s.parts.is(Conditions::LOADING) || other_history),
         u8::from(s.parts.replication.synchronises() && !other_history),
         info.walked.percent(),
         info.walked.keys,

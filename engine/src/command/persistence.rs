@@ -6,7 +6,7 @@ use crate::client::{Blocked, alert};
 use crate::config::{ShutdownFlags, SlotHandover};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::generic::flush;
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::face::LogLevel;
 use crate::moves::retirement;
 use crate::state::requests::DeferredRequest;
@@ -199,7 +199,7 @@ pub(crate) fn shutdown(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     {
         return Err(busy);
     }
-    if s.parts.is(condition::LOADING) {
+    if s.parts.is(Conditions::LOADING) {
         options.nosave = true;
     }
     if !retirement::begin(s.parts, s.now, (options, handover), false) {

@@ -13,7 +13,7 @@ use crate::cluster::{
     Action, ClientAddress, Cluster, Decision, EndpointType, Settings, View, slot_of,
 };
 use crate::config::{self, Config};
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::exec::{pubsub, slot_ledger};
 use crate::face::{Address, ConnId, Effect, LogLevel, Now};
 use crate::forward;
@@ -359,7 +359,7 @@ impl Engine {
         // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
         let has_group = self.parts.config.min_replicas_to_ack > 0;
         // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
-        let has_all_marks = self.parts.is(condition::STRICT);
+        let has_all_marks = self.parts.is(Conditions::STRICT);
         self.with_cluster(now, |cluster| {
             if has_group && !cluster.is_replica() {
                 cluster.reopen_slots(now);

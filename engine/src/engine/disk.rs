@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::Engine;
 use crate::config::ClusterConfigSaveBehavior;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{
     DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, FileId, LogLevel, Now, OpId, OpenMode,
 };
@@ -131,7 +131,7 @@ impl Engine {
 
     /// Begins start-up: reads the users, then nodes.conf in cluster mode, then the data.
     pub(super) fn boot(&mut self) {
-        self.parts.set(condition::LOADING, true);
+        self.parts.set(Conditions::LOADING, true);
         self.boot = Some(Boot::Users);
         if !self.begin_users() {
             self.begin_data(self.now);

@@ -9,7 +9,7 @@ use super::applier::{LoadRules, event_cost};
 use super::reload::Reload;
 use crate::cluster::ledger;
 use crate::config::Config;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::exec::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
 use crate::exec::request::Request;
 use crate::exec::{execute, slot_ledger};
@@ -135,7 +135,8 @@ impl Engine {
     /// Whether expired keys are loaded, too. On a replica the primary deletes them. After a reload they expire
     /// as usual, so that our replicas and the append-only file hear of it.
     fn keeps_expired(&self) -> bool {
-        self.parts.is(condition::REPLICA) || self.reload.as_ref().is_some_and(Reload::keeps_expired)
+        self.parts.is(Conditions::REPLICA)
+            || self.reload.as_ref().is_some_and(Reload::keeps_expired)
     }
 
     /// Inserts the next keys if they have short string values; returns how many.

@@ -44,7 +44,7 @@ use alloc::vec::Vec;
 use crate::client::{Session, alert};
 use crate::config::Config;
 use crate::data::stats::Stats;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::permission;
 use crate::exec::table::Index;
 use crate::face::{
@@ -176,7 +176,7 @@ impl Engine {
             stats: Stats::new(index.all().len()),
             acl: users::new(&config, &index),
             index,
-            conditions: 0,
+            conditions: Conditions::empty(),
             pool: Pool::default(),
             scripts: Default::default(),
             own_keys: Default::default(),
@@ -476,7 +476,7 @@ impl Engine {
         let needed = others.map_or(replicas, |others| others.min(replicas));
         parts.keyspace.journal.retain_from(needed);
         let is_read = !parts.replication.following()
-            && !parts.is(condition::LOADING)
+            && !parts.is(Conditions::LOADING)
             && (parts.replication.wants_journal() || others.is_some());
         parts.keyspace.effects.want(is_read);
     }
@@ -535,7 +535,7 @@ impl Engine {
     fn apply_append_only(&mut self) {
         let parts = &mut self.parts;
         let wanted = parts.config.appendonly;
-        if wanted != parts.persistence.settings().append_only && !parts.is(condition::LOADING) {
+        if wanted != parts.persistence.settings().append_only && !parts.is(Conditions::LOADING) {
             let journal = &mut parts.keyspace.journal;
             journal.seal();
             parts.persistence.set_append_only(wanted, journal.sealed());
@@ -641,7 +641,7 @@ impl Engine {
     /// Whether the reply to a new request would have to wait for an fsync that is in progress.
     pub fn waits_for_disk(&self) -> bool {
         let parts = &self.parts;
-        parts.is(condition::STRICT)
+        parts.is(Conditions::STRICT)
             && parts.persistence.durable_offset() < parts.keyspace.journal.end()
             && parts.persistence.syncing()
     }

@@ -8,7 +8,7 @@ use super::{DiskOwner, Engine};
 use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
 use crate::rdb::Origin;
@@ -156,7 +156,7 @@ impl Engine {
     /// After FLUSHALL: aborts a snapshot in progress, and replaces the file with an empty one if there are save
     /// points.
     pub(super) fn emptied(&mut self, now: Now) {
-        if self.parts.is(condition::LOADING) {
+        if self.parts.is(Conditions::LOADING) {
             return;
         }
         self.parts.persistence.cancel_promised_save();
@@ -251,7 +251,7 @@ impl Engine {
     /// Start-up is complete.
     fn ready(&mut self, now: Now) {
         self.loader = None;
-        self.parts.set(condition::LOADING, false);
+        self.parts.set(Conditions::LOADING, false);
         self.apply_append_only();
         if !self.parts.replication.following() {
             // The AOF may end with any database selected by an earlier process: the next write begins with a SELECT.
@@ -278,14 +278,14 @@ impl Engine {
     /// Begins to load the data files.
     pub(super) fn begin_load(&mut self, now: Now) {
         self.loader = Some(crate::client::Session::trusted(now));
-        self.parts.set(condition::LOADING, true);
+        self.parts.set(Conditions::LOADING, true);
         self.parts.persistence.begin_load(now, Source::Configured);
     }
 
     /// Releases replies that waited for the append-only file or for replicas (`min-replicas-to-ack`).
     pub(super) fn release_replies(&mut self) {
         let durable = self.parts.persistence.durable_offset();
-        let is_logged = self.parts.is(condition::APPEND_ONLY);
+        let is_logged = self.parts.is(Conditions::APPEND_ONLY);
         let durable = match is_logged && durable < self.parts.keyspace.journal.data_end() {
             true => durable,
             false => u64::MAX,

@@ -3,7 +3,7 @@
 use super::Engine;
 use super::snapshot::Reader;
 use crate::changes::ChangeLog;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{Checkpoint, Now, RecordingReport};
 use crate::rdb::Origin;
 use crate::replication::Filter;
@@ -47,7 +47,7 @@ impl Engine {
             && self.may_begin_snapshot(Reader::Checkpoint)
             && !is_wanted
             && parts.pending.requests.is_empty()
-            && !(parts.is(condition::LOADING)
+            && !(parts.is(Conditions::LOADING)
                 || parts.debug.commands_held
                 || self.shutdown.is_some())
             && !(parts.persistence.saving() || parts.persistence.rewriting())

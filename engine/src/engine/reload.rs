@@ -12,7 +12,7 @@ use core::mem;
 
 use super::Engine;
 use super::snapshot::Reader;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
 use crate::scripting::libraries;
@@ -56,7 +56,7 @@ impl Reload {
 impl Engine {
     /// Begins a reload for a blocked client.
     pub(super) fn begin_reload(&mut self, conn: ConnId, source: ReloadSource) {
-        let is_replica = self.parts.is(condition::REPLICA);
+        let is_replica = self.parts.is(Conditions::REPLICA);
         self.reload = Some(Reload {
             conn,
             source,
@@ -86,7 +86,7 @@ impl Engine {
             Stage::Wait if busy || persistence.saving() || persistence.rewriting() => {}
             Stage::Wait => {
                 self.loader = Some(crate::client::Session::trusted(now));
-                self.parts.set(condition::LOADING, true);
+                self.parts.set(Conditions::LOADING, true);
                 match source {
                     ReloadSource::Snapshot { save: true, .. } => {
                         self.set_reload_stage(Stage::Save);
@@ -192,7 +192,7 @@ impl Engine {
         self.loader = None;
         let parts = &mut self.parts;
         mem::take(&mut self.applier).discard(&mut parts.keyspace.store);
-        parts.set(condition::LOADING, false);
+        parts.set(Conditions::LOADING, false);
         if reload.stage == Stage::Load {
             parts.keyspace.effects.data_replaced();
             parts.persistence.end_load(parts.keyspace.changes);

@@ -7,7 +7,7 @@ use super::snapshot::Reader;
 use crate::changes;
 use crate::client::{Session, alert};
 use crate::config::{Config, ProtectedAction};
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::exec::request::Request;
 use crate::exec::table::flag;
 use crate::exec::{execute, request};
@@ -47,7 +47,7 @@ impl Engine {
         let store = &mut state.keyspace.store;
         let empty = Store::new(store.databases().len(), *store.hasher());
         store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
-        state.set(condition::LOADING, false);
+        state.set(Conditions::LOADING, false);
         crate::scripting::libraries::refresh(state);
         Ok(engine)
     }
@@ -117,14 +117,14 @@ impl Engine {
                     first_hash: None,
                 };
                 // Expired keys are hidden, not deleted.
-                parts.set(condition::REHEARSAL, true);
+                parts.set(Conditions::REHEARSAL, true);
                 let debug = parts.config.enable_debug_command;
                 if command.name == "debug" {
                     parts.config.enable_debug_command = ProtectedAction::Yes;
                 }
                 execute::execute(parts, &mut session, now, number, command, &request);
                 parts.config.enable_debug_command = debug;
-                parts.set(condition::REHEARSAL, false);
+                parts.set(Conditions::REHEARSAL, false);
             }
             Some(Ok(_)) => (session.out).error("ERR a recording answers only commands that read"),
         }

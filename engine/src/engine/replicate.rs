@@ -8,7 +8,7 @@ use super::snapshot::Reader;
 use super::{DiskOwner, Engine, LinkKind};
 use crate::client::{Blocked, alert};
 use crate::config::{AppendFsync, Config};
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Effect, Now};
 use crate::rdb::Origin;
 use crate::replication::{Action, Filter, Settings};
@@ -111,7 +111,7 @@ impl Engine {
             self.replication_action(now, action);
         }
         // A transfer can end in many ways.
-        if any && self.parts.is(condition::FETCHING) {
+        if any && self.parts.is(Conditions::FETCHING) {
             self.parts.update_conditions();
         }
         any

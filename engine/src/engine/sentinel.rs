@@ -9,7 +9,7 @@ use super::clustering::ip;
 use super::links::LinkKind;
 use crate::client::{Blocked, Scope};
 use crate::config::Config;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::exec::pubsub;
 use crate::face::{Address, ConnId, Effect, LogLevel, Now, ProgramRequest, Status};
 use crate::random::Random;
@@ -51,7 +51,7 @@ impl Engine {
         let started = (self.parts.sentinel.as_mut()).map_or(Ok(()), |s| s.start(now, &lines));
         self.parts.config.sentinel = lines;
         let parts = &mut self.parts;
-        parts.set(condition::LOADING, false);
+        parts.set(Conditions::LOADING, false);
         let effect = match started {
             Ok(()) => Effect::Status(Status::Ready { replica: false }),
             Err(error) => {

@@ -5,7 +5,7 @@ use alloc::format;
 
 use super::Engine;
 use crate::client::Blocked;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{Effect, LogLevel, Now, Status};
 use crate::moves::retirement;
 use crate::persistence::FlushState;
@@ -189,7 +189,7 @@ impl Engine {
     /// Whether such a shutdown writes a final snapshot.
     fn saves_at(&self, options: ShutdownOptions) -> bool {
         let points = !self.parts.config.save.0.is_empty();
-        !options.nosave && (options.save || points) && !self.parts.is(condition::LOADING)
+        !options.nosave && (options.save || points) && !self.parts.is(Conditions::LOADING)
     }
 
     fn replicas_lag(&self) -> bool {

@@ -3,7 +3,7 @@
 use super::Engine;
 use crate::cluster::ledger::{self, Ledger};
 use crate::config::{MaxmemoryPolicy, RdbCompatibility};
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::{LogLevel, Now};
 use crate::persistence::Walked;
 use crate::rdb::{Encoder, GROUP_AUX, Header, Options, Origin, ReplicationPoint};
@@ -188,7 +188,7 @@ impl Engine {
         parts.stats.snapshots += 1;
         // The journal may have its first reader from here on, and this turn more changes.
         let is_continued = parts.replication.wants_journal() || parts.config.appendonly;
-        if is_continued && !parts.replication.following() && !parts.is(condition::LOADING) {
+        if is_continued && !parts.replication.following() && !parts.is(Conditions::LOADING) {
             parts.keyspace.effects.want(true);
         }
         let step_size = StepSize::new(parts.stats.processed);

@@ -20,7 +20,7 @@ use super::latency_events::UpkeepWork;
 use crate::exec::evict;
 use crate::exec::evict::Room;
 use crate::exec::field_upkeep::expire_fields;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::{own_keys, tracking};
 use crate::face::Now;
 
@@ -132,14 +132,14 @@ impl Engine {
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.
     pub(super) fn evict_some(&mut self, now: Now, most: usize) -> bool {
         let parts = &mut self.parts;
-        parts.is(condition::MAXMEMORY) && evict::evict(parts, now, most, 0) == Room::Evicting
+        parts.is(Conditions::MAXMEMORY) && evict::evict(parts, now, most, 0) == Room::Evicting
     }
 
     /// Whether this server may delete expired keys and fields now: not on a replica, while paused or in import mode.
     fn expires(&self) -> bool {
-        const STAY: u32 =
-            condition::REPLICA | condition::LOADING | condition::PAUSED | condition::IMPORT;
-        self.parts.debug.active_expire && self.parts.conditions & STAY == 0
+        let stay =
+            Conditions::REPLICA | Conditions::LOADING | Conditions::PAUSED | Conditions::IMPORT;
+        self.parts.debug.active_expire && !self.parts.is(stay)
     }
 
     /// Deletes up to `most` expired keys; true if there may be more.

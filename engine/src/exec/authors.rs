@@ -1,7 +1,7 @@
 //! Signs changes in the [change log](crate::changes) with the client that has made them.
 
 use super::describe;
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::table::{Command, Handler};
 use crate::acl::Acl;
 use crate::changes::{Author, Protocol};
@@ -32,7 +32,7 @@ pub(super) fn after_command(parts: &mut Parts, session: &Session, now: Now, comm
 
 /// Signs what the session's command has changed, unless that is a part of a transaction or script.
 pub(crate) fn sign(parts: &mut Parts, session: &Session, command: &str) {
-    let is_loading = parts.is(condition::LOADING);
+    let is_loading = parts.is(Conditions::LOADING);
     let effects = &mut parts.keyspace.effects;
     let is_nested = effects.is_nested();
     let Some(log) = &mut effects.log else {

@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 
 use super::describe::describe;
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::table::flag;
 use crate::client::{Session, alert};
 use crate::data::error::{CommandError, Outcome};
@@ -19,7 +19,7 @@ pub(crate) fn order(
 ) -> Outcome {
     if parts.replication.following() || !is_in_writing_transaction(parts, session) {
         follow(parts, session, now, &host, port);
-    } else if parts.is(condition::ACKNOWLEDGED) {
+    } else if parts.is(Conditions::ACKNOWLEDGED) {
         // The reply could not wait for replicas.
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed in a transaction that writes while min-replicas-to-ack is set.",
@@ -39,7 +39,7 @@ pub(crate) fn after_transaction(parts: &mut Parts, session: &Session, now: Now) 
 
 /// As in Redis, a script does not write after the order.
 pub(crate) fn is_replica_or_about_to_be(parts: &Parts) -> bool {
-    parts.is(condition::REPLICA) || parts.suspended.next_primary.is_some()
+    parts.is(Conditions::REPLICA) || parts.suspended.next_primary.is_some()
 }
 
 fn is_in_writing_transaction(parts: &Parts, session: &Session) -> bool {

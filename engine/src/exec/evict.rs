@@ -15,7 +15,7 @@
 use crate::data::keyspace::{DeletionCause, Keyspace};
 use alloc::vec::Vec;
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::face::Now;
@@ -70,7 +70,7 @@ pub fn make_room(parts: &mut Parts, now: Now) -> bool {
 
 /// Whether [`make_room`] has failed before the running command.
 pub(super) fn found_no_room(parts: &Parts) -> bool {
-    parts.is(condition::MAXMEMORY) && parts.pool.was_exhausted
+    parts.is(Conditions::MAXMEMORY) && parts.pool.was_exhausted
 }
 
 fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
@@ -153,10 +153,10 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
 fn may_exceed_limit(parts: &Parts) -> bool {
     // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
     // file that is being loaded relies on its beginning.
-    let follows = parts.is(condition::REPLICA) && parts.config.replica_ignore_maxmemory;
+    let follows = parts.is(Conditions::REPLICA) && parts.config.replica_ignore_maxmemory;
     // Other clients' requests come here while a script keeps the server busy or lets them pass. It must not see keys vanish.
     let is_suspended = parts.suspended.busy().is_some() || parts.suspended.interleaving.is_some();
-    parts.is(condition::PAUSED | condition::LOADING) || follows || is_suspended
+    parts.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended
 }
 
 /// Finds a key to evict.

@@ -1,7 +1,7 @@
 //! Executes a command: resolves its name, checks the gates, runs or queues it, journals and counts it.
 
 use super::gates::Verdict;
-use super::parts::{Parts, Server, condition};
+use super::parts::{Conditions, Parts, Server};
 pub use super::replies::cut_talking_replica;
 use super::replies::{after_reply, finish_refusal, wait_for_pause};
 pub use super::request::{Request, resolve};
@@ -307,7 +307,7 @@ pub fn reject(
     session.out.error(&error.0);
     finish_refusal(parts, session, start);
     // ASK shows that a key is not here. The client may create it elsewhere, so no failover may bring it back.
-    if parts.is(condition::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
+    if parts.is(Conditions::ACKNOWLEDGED) && error.0.starts_with(b"ASK ") {
         let offset = to_acknowledge(&parts.keyspace.journal);
         session.out.hold(start, offset);
         parts.sessions.clients.hold(session.conn, offset);
@@ -505,7 +505,7 @@ fn after_handler(
     }
     // (Only commands with the WRITE flag: the commands of a script call this function themselves.)
     if command.flags & flag::WRITE != 0
-        && parts.is(condition::REPLICA)
+        && parts.is(Conditions::REPLICA)
         && parts.keyspace.effects.dirty > 0
     {
         // (A copy, so that the request itself can stay in registers.)

@@ -5,7 +5,7 @@
 use smallvec::SmallVec;
 
 use super::long::interleaving;
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag};
 use super::{compatibility, evict, locks, permission, tracking};
@@ -59,7 +59,7 @@ pub fn check(
 /// Whether every command of the session passes.
 #[inline(always)]
 pub(super) fn are_open(parts: &Parts, session: &Session) -> bool {
-    session.alerts == 0 && !parts.is(!condition::HELD_REPLIES)
+    session.alerts == 0 && !parts.is(!Conditions::HELD_REPLIES)
 }
 
 /// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
@@ -114,16 +114,16 @@ fn check_all(
             ));
         }
     }
-    if parts.is(condition::COMPATIBILITY) && !trusted {
+    if parts.is(Conditions::COMPATIBILITY) && !trusted {
         compatibility::sample(parts, session, command, request.args);
     }
-    if parts.is(condition::CLUSTER)
+    if parts.is(Conditions::CLUSTER)
         && !trusted
         && let Some(verdict) = redirect::check(parts, session, now, command, request)
     {
         return verdict;
     }
-    if parts.is(condition::MAXMEMORY) && !trusted {
+    if parts.is(Conditions::MAXMEMORY) && !trusted {
         let fits = evict::make_room(parts, now);
         if parts.keyspace.watches.tracking.any_due() {
             tracking::deliver(parts, Some(session), now);
@@ -135,11 +135,11 @@ fn check_all(
             return refuse("OOM command not allowed when used memory > 'maxmemory'.");
         }
     }
-    let checked = condition::HELD_REPLIES | condition::CLUSTER | condition::MAXMEMORY;
+    let checked = Conditions::HELD_REPLIES | Conditions::CLUSTER | Conditions::MAXMEMORY;
     if !parts.is(!checked) && !session.is(!alert::ORDINARY) {
         return Pass;
     }
-    if parts.is(condition::TRACKING_FULL) && !trusted {
+    if parts.is(Conditions::TRACKING_FULL) && !trusted {
         tracking::limit(parts, Some(session), now);
     }
     let exec = command.is(flag::EXEC);
@@ -149,33 +149,33 @@ fn check_all(
     };
     let writes = any(flag::WRITE);
     if !trusted {
-        if parts.is(condition::DISK_ERROR)
+        if parts.is(Conditions::DISK_ERROR)
             && (writes || command.name == "ping")
             && let Some(gate) = parts.persistence.write_gate()
         {
             return Refuse(CommandError::text(gate.message()));
         }
-        if parts.is(condition::FETCHING) && lacks(flag::LOADING) {
+        if parts.is(Conditions::FETCHING) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
         if writes
-            && parts.is(condition::MIN_REPLICAS)
+            && parts.is(Conditions::MIN_REPLICAS)
             && lacks_replicas(parts, now, command, request)
         {
             return refuse("NOREPLICAS Not enough good replicas to write.");
         }
         if session.follows_redirects
-            && parts.is(condition::REPLICA)
-            && !parts.is(condition::CLUSTER)
+            && parts.is(Conditions::REPLICA)
+            && !parts.is(Conditions::CLUSTER)
             && (writes || (any(flag::READONLY) && !session.is(alert::READONLY)))
             && let Some((host, port)) = parts.replication.primary()
         {
             return Refuse(CommandError::text(alloc::format!("REDIRECT {host}:{port}")));
         }
-        if writes && parts.is(condition::REPLICA) && parts.config.replica_read_only {
+        if writes && parts.is(Conditions::REPLICA) && parts.config.replica_read_only {
             return refuse("READONLY You can't write against a read only replica.");
         }
-        if parts.is(condition::STALE)
+        if parts.is(Conditions::STALE)
             && !parts.config.replica_serve_stale_data
             && lacks(flag::STALE)
             && !is_fetch(parts, session, command)
@@ -184,7 +184,7 @@ fn check_all(
                 "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.",
             );
         }
-        if parts.is(condition::LOADING) && lacks(flag::LOADING) {
+        if parts.is(Conditions::LOADING) && lacks(flag::LOADING) {
             return refuse(LOADING);
         }
     }
@@ -196,14 +196,14 @@ fn check_all(
         return refuse("ERR Replica can't interact with the keyspace");
     }
     // (Commands of our primary's stream cannot be refused.)
-    if parts.is(condition::SCRIPT)
+    if parts.is(Conditions::SCRIPT)
         && !trusted
         && !is(flag::ALLOW_BUSY)
         && let Some(busy) = parts.suspended.busy()
     {
         return Refuse(busy);
     }
-    if parts.is(condition::PAUSED) && !trusted && !session.is(alert::REPLICA) {
+    if parts.is(Conditions::PAUSED) && !trusted && !session.is(alert::REPLICA) {
         let all = parts.pauses.pause.is_some_and(|p| p.all);
         let waits = |(command, flags)| is_paused(parts, command, flags);
         if all
@@ -215,7 +215,7 @@ fn check_all(
         }
     }
     // (Messages go on: a sentinel sends them on the connection on which it waits for PING.)
-    if parts.is(condition::NO_BASE)
+    if parts.is(Conditions::NO_BASE)
         && !trusted
         && !is(flag::PUBSUB)
         && (any(CHANGES)
@@ -223,7 +223,7 @@ fn check_all(
     {
         return Later;
     }
-    if parts.is(condition::LOCKS)
+    if parts.is(Conditions::LOCKS)
         && !trusted
         && locks::must_wait(parts, session, command, own, request)
     {

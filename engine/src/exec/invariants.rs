@@ -23,7 +23,7 @@ pub(crate) fn check(parts: &Parts) {
     check_blocked(parts);
     super::long::invariants(parts);
     for (condition, holds) in parts.derived_conditions() {
-        assert_eq!(parts.is(condition), holds, "condition {condition:#x}");
+        assert_eq!(parts.is(condition), holds, "condition {condition:?}");
     }
     assert!(parts.running.waiting.is_none());
     assert!(!keyspace.effects.is_open() || parts.suspended.owns_data());

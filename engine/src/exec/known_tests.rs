@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::parts::condition;
+use super::parts::Conditions;
 use crate::Engine;
 use crate::config::Config;
 use crate::face::{ConnId, Effect, Input};
@@ -495,7 +495,7 @@ fn searches_end_if_all_keys_have_expired() {
     for n in 0..100 {
         run(&mut engine, &format!("SET k{n} v PX 1"));
     }
-    engine.parts.set(condition::REPLICA, true);
+    engine.parts.set(Conditions::REPLICA, true);
     let reply = run_at(&mut engine, after_ms(10), "RANDOMKEY");
     assert!(reply == "$-1" || reply.contains(" k"), "{reply}");
     let scanned = run_at(&mut engine, after_ms(10), "SCAN 0 COUNT 1000");

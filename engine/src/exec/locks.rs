@@ -5,7 +5,7 @@
 //!
 //! REPLICAOF waits for a long write of the primary: what has arrived behind that would be lost.
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, key};
 use crate::client::{Session, alert};
@@ -56,7 +56,7 @@ pub(super) fn must_keep_waiting(
     args: &[&[u8]],
 ) -> bool {
     let word = |i: usize| args[i];
-    let holds = parts.is(condition::MIGRATING)
+    let holds = parts.is(Conditions::MIGRATING)
         && writes_locked_key(parts, Some(db), command, command.flags, args.len(), word);
     if holds {
         parts.suspended.transfers.note_skipped_client();
@@ -82,7 +82,7 @@ fn writes_locked_key<'a>(
     let db = match command.name {
         // These may write any key.
         "eval" | "evalsha" | "fcall" | "flushall" | "flushdb" | "swapdb"
-            if parts.is(condition::MIGRATING) =>
+            if parts.is(Conditions::MIGRATING) =>
         {
             return true;
         }

@@ -3,7 +3,7 @@
 //! A replica does not expire keys: it waits for its primary's DEL. For keys that only exist on the replica none will
 //! come. So these keys are tracked, and the replica deletes them itself when they expire.
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::Command;
 use crate::changes::Cause;
@@ -49,7 +49,7 @@ pub(crate) fn adopt(parts: &mut Parts) {
 
 /// Deletes up to `most` of the tracked keys that have expired; true if there are more.
 pub(crate) fn expire(parts: &mut Parts, now: Now, most: usize) -> bool {
-    if parts.own_keys.is_empty() || !parts.is(condition::REPLICA) {
+    if parts.own_keys.is_empty() || !parts.is(Conditions::REPLICA) {
         parts.own_keys.deadlines.clear();
         parts.own_keys.by_time.clear();
         return false;

@@ -1,6 +1,6 @@
 //! The engine's state, as commands on the server and the executor see it.
 
-pub use super::conditions::condition;
+pub use super::conditions::{Conditions, condition};
 use crate::data::keyspace::Keyspace;
 pub use crate::state::logs::Logs;
 pub use crate::state::suspended::Suspended;
@@ -51,8 +51,8 @@ pub struct Parts {
     pub acl: Acl,
     /// Logs for operators: SLOWLOG, COMMANDLOG, LATENCY, ACL LOG.
     pub logs: Logs,
-    /// Bits of [`condition`].
-    pub conditions: u32,
+    /// What commands have to respect now.
+    pub conditions: Conditions,
     /// Work to be done after the current command, or by the runtime.
     pub pending: PendingWork,
     /// Facts about this process.
@@ -264,7 +264,7 @@ impl Parts {
             || self.replication.failing_over()
             || self.pauses.shutting_down;
         self.set(
-            condition::PAUSED,
+            Conditions::PAUSED,
             holds_writes || self.pauses.pause.is_some(),
         );
         self.retry_waiting_commands();
@@ -298,16 +298,17 @@ impl Parts {
     /// How this session treats expired keys.
     #[inline]
     pub fn overdue(&self, session: &Session) -> Overdue {
-        const KEPT: u32 =
-            condition::REPLICA | condition::PAUSED | condition::IMPORT | condition::REHEARSAL;
+        let kept =
+            Conditions::REPLICA | Conditions::PAUSED | Conditions::IMPORT | Conditions::REHEARSAL;
         if session.is(alert::TRUSTED) {
             Overdue::Keep
-        } else if self.conditions & KEPT != 0 {
-            if session.imports && self.is(condition::IMPORT) && !self.is(condition::REPLICA) {
+        } else if self.is(kept) {
+            if session.imports && self.is(Conditions::IMPORT) && !self.is(Conditions::REPLICA) {
                 return Overdue::Show;
             }
             // Replicas and the append-only file must see the keys that a write does.
-            match !self.is(condition::REPLICA | condition::REHEARSAL) && self.is_writing(session) {
+            match !self.is(Conditions::REPLICA | Conditions::REHEARSAL) && self.is_writing(session)
+            {
                 true => Overdue::Delete,
                 false => Overdue::Hide,
             }
@@ -321,7 +322,7 @@ impl Parts {
     fn is_writing(&self, session: &Session) -> bool {
         let flags = match session.last_command {
             _ if session.is(alert::MULTI) => session.transaction_flags,
-            Some(number) if !self.is(condition::PAUSED) => {
+            Some(number) if !self.is(Conditions::PAUSED) => {
                 self.index.all()[usize::from(number)].flags
             }
             _ => 0,
@@ -373,7 +374,7 @@ impl Parts {
 
     /// Whether neither the data nor the journal may be touched now.
     pub(crate) fn is_data_frozen(&self) -> bool {
-        self.is(condition::LOADING | condition::PAUSED | condition::REHEARSAL)
+        self.is(Conditions::LOADING | Conditions::PAUSED | Conditions::REHEARSAL)
             || self.debug.commands_held
             || self.suspended.owns_data()
     }

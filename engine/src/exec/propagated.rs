@@ -5,7 +5,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag};
 use crate::client::{Session, alert};
@@ -52,9 +52,9 @@ pub(crate) fn note_error(
 ) {
     // (Errors of commands within a script are left to the script.)
     if session.is(alert::TRUSTED) && !session.is_script() {
-        let origin = match parts.is(condition::LOADING) {
+        let origin = match parts.is(Conditions::LOADING) {
             true => Origin::File,
-            false if parts.is(condition::REPLICA) => Origin::Primary,
+            false if parts.is(Conditions::REPLICA) => Origin::Primary,
             // An import of keys, which reports its own failure.
             false => return,
         };
@@ -120,7 +120,7 @@ pub(crate) fn fatal_error(parts: &Parts, origin: Origin, errors_before: u64) -> 
 /// The reason to exit after a command of the primary, if it is a write that our files may never get.
 #[inline]
 pub(crate) fn fatal_disk_error(parts: &Parts, request: &Request<'_>) -> Option<String> {
-    if !parts.is(condition::DISK_ERROR) || parts.config.replica_ignore_disk_write_errors {
+    if !parts.is(Conditions::DISK_ERROR) || parts.config.replica_ignore_disk_write_errors {
         return None;
     }
     (request.command).filter(|(_, command)| command.flags & flag::WRITE != 0)?;

@@ -5,7 +5,7 @@
 
 use super::forwardable::{self, CROSS_SLOT};
 use super::gates::{LOADING, Verdict};
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::request::{self, Request};
 use super::table::{Command, flag, key};
 use crate::client::{Session, alert};
@@ -167,7 +167,7 @@ pub(crate) fn redirect(
             cluster.route(now, &channels)
         }
         // The key may be among those that are not loaded yet.
-        Route::Ask(_) if parts.is(condition::LOADING | condition::FETCHING) => {
+        Route::Ask(_) if parts.is(Conditions::LOADING | Conditions::FETCHING) => {
             return Some(CommandError::fixed(LOADING));
         }
         // The target would say that the key does not exist, or accept a write, and then receive the old value.

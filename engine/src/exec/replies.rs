@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::format;
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use super::table::flag;
 use super::{forwardable, pubsub, tracking};
 use crate::client::{Blocked, ReplyMode, Session, alert};
@@ -35,7 +35,7 @@ pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
 pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
-    match parts.is(condition::ACKNOWLEDGED) {
+    match parts.is(Conditions::ACKNOWLEDGED) {
         true => finish_at_once(session, start),
         false => finish_reply(parts, session, start),
     }
@@ -59,7 +59,7 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
         // The replication stream is not held back.
         return;
     }
-    if parts.is(condition::HELD_REPLIES) && !session.is(alert::TRUSTED) {
+    if parts.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
         hold_reply(parts, session, start);
     }
 }
@@ -67,7 +67,7 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 #[inline(never)]
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
     let data_end = parts.keyspace.journal.data_end();
-    if data_end <= parts.persistence.durable_offset() && !parts.is(condition::ACKNOWLEDGED) {
+    if data_end <= parts.persistence.durable_offset() && !parts.is(Conditions::ACKNOWLEDGED) {
         return;
     }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
@@ -78,7 +78,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
     if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session) {
         return;
     }
-    let offset = match parts.is(condition::ACKNOWLEDGED) {
+    let offset = match parts.is(Conditions::ACKNOWLEDGED) {
         true => to_acknowledge(&parts.keyspace.journal),
         false => data_end,
     };
@@ -98,7 +98,7 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     };
     let command = parts.index.all()[usize::from(number)];
     let durable = || {
-        !parts.is(condition::STRICT)
+        !parts.is(Conditions::STRICT)
             || parts.persistence.durable_offset() >= parts.keyspace.journal.data_end()
     };
     let read_waits = || !(session.dirty_reads && durable());

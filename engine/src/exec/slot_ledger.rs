@@ -1,7 +1,7 @@
 //! The [ledger](crate::cluster::ledger) of the slots that are changing hands is a part of the data: it is journalled and
 //! loaded with that.
 
-use super::parts::{Parts, condition};
+use super::parts::{Conditions, Parts};
 use crate::cluster::{Cluster, DataState, ledger};
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
@@ -51,7 +51,7 @@ pub(crate) fn journal_ledger(
 
 /// What the cluster has to know about the data.
 pub(crate) fn data_state(parts: &Parts) -> DataState {
-    match parts.is(condition::LOADING) {
+    match parts.is(Conditions::LOADING) {
         true => DataState::Loading,
         false if leads(parts) => DataState::Current,
         false => DataState::Unconfirmed,

@@ -8,7 +8,7 @@ use alloc::collections::{BTreeSet, VecDeque};
 
 use super::client_memory;
 use super::describe::redirection;
-use super::parts::{Parts, Server, condition};
+use super::parts::{Conditions, Parts, Server};
 use super::table::{Command, flag};
 use crate::client::tracking::{Listener, Mode, Notice, Tracking};
 use crate::client::{Blocked, Session, alert, limits};
@@ -294,7 +294,7 @@ pub(crate) fn upkeep(parts: &mut Parts, now: Now, most: usize) -> bool {
     if (parts.keyspace.watches.tracking).exceeds(parts.config.tracking_table_max_keys) {
         limit(parts, None, now);
     }
-    !parts.keyspace.watches.tracking.free_some(most) || parts.is(condition::TRACKING_FULL)
+    !parts.keyspace.watches.tracking.free_some(most) || parts.is(Conditions::TRACKING_FULL)
 }
 
 /// Sends the changes that were collected for clients in BCAST mode, before the event loop waits.

@@ -6,7 +6,7 @@ use super::call::{Call, Stop};
 use crate::client::Session;
 use crate::data::item;
 use crate::exec::execute;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::request::Request as Command;
 use crate::face::Now;
 use crate::memcached::{Mode, Request};
@@ -103,14 +103,14 @@ impl Call<'_> {
 
 /// Carries out a `flush_all` whose time has come, as soon as the data may be changed. A replica forgets it.
 pub(super) fn flush_if_due(parts: &mut Parts, now: Now) {
-    if parts.is(condition::PAUSED | condition::LOADING) {
+    if parts.is(Conditions::PAUSED | Conditions::LOADING) {
         return;
     }
     let due = parts
         .memcached
         .flush_at_ms
         .take_if(|at| *at <= now.unix_ms());
-    if due.is_some() && !parts.is(condition::REPLICA) {
+    if due.is_some() && !parts.is(Conditions::REPLICA) {
         let command = Command {
             args: &[b"flushdb", b"async"],
             raw: None,

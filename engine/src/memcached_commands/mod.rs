@@ -18,7 +18,7 @@ mod text;
 use alloc::format;
 
 use crate::client::{Blocked, Session, alert};
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::{execute, replies};
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
@@ -80,7 +80,7 @@ pub(crate) fn refuse_connection(out: &mut Output, error: &str) {
 impl Call<'_> {
     fn frame(&mut self, frame: Frame, bytes: &[u8], hash: Option<u64>) -> Result<(), Stop> {
         let started_us = self.parts.process.started.mono_us;
-        if self.parts.is(condition::LOADING)
+        if self.parts.is(Conditions::LOADING)
             && self.now.mono_us.saturating_sub(started_us) < START_US
         {
             return self.wait();

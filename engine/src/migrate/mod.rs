@@ -27,7 +27,7 @@ use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::exec::replies;
 use crate::exec::table::{Command, key};
 use crate::face::Now;
@@ -145,7 +145,7 @@ fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]
     if any {
         parts.suspended.transfers.begin_nested(options);
         parts.update_conditions();
-        parts.set(condition::SCRIPT, true);
+        parts.set(Conditions::SCRIPT, true);
     }
     any
 }
@@ -153,7 +153,7 @@ fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]
 /// Completes the MIGRATE of a transaction or script: deletes the keys that were moved.
 fn complete_nested(s: &mut Server<'_>, over: TransferOutcome) -> Result<(), CommandError> {
     s.parts.set(
-        condition::MIGRATING,
+        Conditions::MIGRATING,
         !s.parts.suspended.transfers.is_empty(),
     );
     delete_moved(s.parts, over.db, &over.moved);
@@ -264,7 +264,7 @@ pub(crate) fn build_commands(
         );
         setup_commands += 1;
     }
-    let verb: &[u8] = if parts.is(condition::CLUSTER) {
+    let verb: &[u8] = if parts.is(Conditions::CLUSTER) {
         b"RESTORE-ASKING"
     } else {
         b"RESTORE"
@@ -357,8 +357,8 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
 
 /// Whether ended transfers can be completed: not while a script is suspended, nor while writes are paused.
 pub(crate) fn can_complete(parts: &Parts) -> bool {
-    let waits = condition::PAUSED | condition::SCRIPT | condition::LOADING;
+    let waits = Conditions::PAUSED | Conditions::SCRIPT | Conditions::LOADING;
     parts.suspended.transfers.has_ended()
         && !parts.debug.commands_held
-        && (parts.conditions & waits == 0 || parts.is(condition::REPLICA))
+        && (!parts.is(waits) || parts.is(Conditions::REPLICA))
 }

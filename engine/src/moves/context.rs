@@ -10,7 +10,7 @@ use crate::cluster::slots::SlotSet;
 use crate::config::Config;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
-use crate::exec::parts::{Parts, PendingWork, condition};
+use crate::exec::parts::{Conditions, Parts, PendingWork};
 use crate::exec::slot_ledger::{has_newest_data, journal_ledger};
 use crate::exec::table::Index;
 use crate::face::{ConnId, LogLevel, Now};
@@ -53,7 +53,7 @@ impl Context<'_> {
     /// Only in cluster mode.
     pub(crate) fn of(parts: &mut Parts) -> Context<'_> {
         Context {
-            is_loading: parts.is(condition::LOADING),
+            is_loading: parts.is(Conditions::LOADING),
             moves: &mut parts.moves,
             cluster: parts.cluster.as_deref_mut().expect("cluster mode"),
             calls: &mut parts.calls,

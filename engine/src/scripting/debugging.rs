@@ -13,7 +13,7 @@ use super::permit::{Call, check_script};
 use super::rollback;
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::{CommandError, Outcome};
-use crate::exec::parts::{Parts, Server, condition};
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::exec::request::Request;
 use crate::exec::{execute, replies};
 use crate::face::{LogLevel, Now};
@@ -177,7 +177,7 @@ fn go_on(
     match drive(parts, &mut running, None, event, false) {
         Driven::Done(finished) => {
             if !running.rolls_back() {
-                parts.set(condition::SCRIPT, false);
+                parts.set(Conditions::SCRIPT, false);
             }
             end_session(&running, session);
             return end_script(parts, session, *running, finished);

@@ -14,7 +14,7 @@ use crate::data::error::CommandError;
 use crate::exec::logs::Ended;
 use crate::exec::long::inner;
 use crate::exec::long::interleaving;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::{blocking, pubsub, replies, tracking};
 use crate::face::{LogLevel, Now};
 use crate::script::{self, Event, Finished, Kind};
@@ -24,7 +24,7 @@ use crate::state::scripts::{BUSY_EVAL, BUSY_FUNCTION, EndedScript, Running};
 /// Suspends a script; other clients wait until it continues.
 pub fn park(parts: &mut Parts, caller: &mut Session, running: Box<Running>) {
     parts.suspended.script = Some(running);
-    parts.set(condition::SCRIPT, true);
+    parts.set(Conditions::SCRIPT, true);
     caller.blocked = Some(Box::new(Blocked::Script));
     parts.keyspace.effects.begin();
 }
@@ -53,13 +53,13 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
         return true;
     }
     if let Some(ended) = parts.scripts.ended.take() {
-        parts.set(condition::SCRIPT, false);
+        parts.set(Conditions::SCRIPT, false);
         count_total_time(parts, *ended, now);
         return true;
     }
     let Some(mut running) = parts.suspended.script.take() else {
         // (It was a transaction that waited for MIGRATE or a long write.)
-        parts.set(condition::SCRIPT, false);
+        parts.set(Conditions::SCRIPT, false);
         return true;
     };
     if !debugging::can_continue(parts, &mut running) {
@@ -112,7 +112,7 @@ pub fn advance(parts: &mut Parts, now: Now) -> bool {
 
 /// Gives up a script that has only read so far: it is run again when its first write is prepared.
 fn postpone(parts: &mut Parts, mut running: Running, write: Begun) {
-    parts.set(condition::SCRIPT, false);
+    parts.set(Conditions::SCRIPT, false);
     (running.wrote, running.session.commands) = (false, 0);
     // (Keys that it has found expired stay deleted.)
     journal_writes(parts, &running, &running.session);
@@ -152,7 +152,7 @@ pub fn finish_parked(parts: &mut Parts, mut running: Running, finished: Finished
             step_us: running.step_us,
         }));
     } else if !running.rolls_back() {
-        parts.set(condition::SCRIPT, false);
+        parts.set(Conditions::SCRIPT, false);
     }
     match parts.sessions.clients.take(conn) {
         Some(mut caller) => {

@@ -10,7 +10,7 @@ use crate::cluster::slot_of;
 use crate::data::error::CommandError;
 use crate::exec::describe::client_line;
 use crate::exec::forwardable::CROSS_SLOT;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::redirect::redirect;
 use crate::exec::request::Request;
 use crate::exec::table::{Command, flag};
@@ -31,9 +31,9 @@ pub(super) fn check_script(
     let trusted = caller.is(alert::TRUSTED);
     let is_admitted = is_in_writing_transaction(parts, caller);
     let stale =
-        parts.is(condition::STALE) && !parts.config.replica_serve_stale_data && !is_admitted;
+        parts.is(Conditions::STALE) && !parts.config.replica_serve_stale_data && !is_admitted;
     let fail = |text: &'static str| Err(CommandError::fixed(text));
-    let oom = parts.is(condition::MAXMEMORY) && !trusted && lacks_room(parts, caller, now);
+    let oom = parts.is(Conditions::MAXMEMORY) && !trusted && lacks_room(parts, caller, now);
     if is(script::flag::COMPATIBLE) {
         if stale {
             return fail(
@@ -58,7 +58,7 @@ pub(super) fn check_script(
         {
             return fail("READONLY Can not run script with write flag on readonly replica");
         }
-        if parts.is(condition::DISK_ERROR)
+        if parts.is(Conditions::DISK_ERROR)
             && !is_exempt
             && let Some(gate) = parts.persistence.write_gate()
         {
@@ -74,7 +74,7 @@ pub(super) fn check_script(
         if call.read_only {
             return fail("ERR Can not execute a script with write flag using *_ro command.");
         }
-        if parts.is(condition::MIN_REPLICAS)
+        if parts.is(Conditions::MIN_REPLICAS)
             && !is_admitted
             && !parts.replication.writes_allowed(now)
         {
@@ -130,9 +130,9 @@ pub(super) fn check_command(
     }
     // It must not end halfway, whatever has become of the server since it began; nor must its transaction.
     let must_finish = running.wrote || running.in_writing_transaction;
-    if parts.conditions != 0
+    if !parts.conditions.is_empty()
         && !must_finish
-        && parts.is(condition::STALE)
+        && parts.is(Conditions::STALE)
         && !parts.config.replica_serve_stale_data
         && !is(flag::STALE)
     {
@@ -154,7 +154,7 @@ pub(super) fn check_command(
             ));
         }
     }
-    if parts.is(condition::COMPATIBILITY) {
+    if parts.is(Conditions::COMPATIBILITY) {
         compatibility::sample(parts, &running.session, command, args);
     }
     if running.read_only && is(flag::WRITE | flag::MAY_REPLICATE) {
@@ -165,12 +165,12 @@ pub(super) fn check_command(
         if demotion::is_replica_or_about_to_be(parts) && parts.config.replica_read_only {
             return fail("READONLY You can't write against a read only replica.");
         }
-        if parts.is(condition::DISK_ERROR)
+        if parts.is(Conditions::DISK_ERROR)
             && let Some(gate) = parts.persistence.write_gate()
         {
             return fail(&gate.message());
         }
-        if parts.is(condition::MIN_REPLICAS) && !parts.replication.writes_allowed(running.start) {
+        if parts.is(Conditions::MIN_REPLICAS) && !parts.replication.writes_allowed(running.start) {
             return fail("NOREPLICAS Not enough good replicas to write.");
         }
     }

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use super::permit::Refusal;
 use crate::client::Scope;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::table::{Command, flag, key};
 use crate::state::scripts::{Aside, Debug, Rollback, Running, Versions};
 use crate::store::{OwnedValue, Parts as Version, Store};
@@ -79,7 +79,7 @@ impl Rollback {
         if self.aside.is_some() {
             return;
         }
-        parts.set(condition::REHEARSAL, true);
+        parts.set(Conditions::REHEARSAL, true);
         let own = core::mem::take(&mut self.own);
         let mut real = Versions::new();
         for ((db, name), version) in own {
@@ -122,7 +122,7 @@ impl Rollback {
         parts.keyspace.effects.wanted = aside.wanted;
         parts.keyspace.effects.log = aside.log;
         parts.keyspace.changes = aside.changes;
-        parts.set(condition::REHEARSAL, false);
+        parts.set(Conditions::REHEARSAL, false);
     }
 }
 

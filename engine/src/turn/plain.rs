@@ -10,7 +10,7 @@ use crate::client::limits;
 use crate::exec::execute;
 use crate::exec::execute::Gated;
 use crate::exec::logs::is_large;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::Now;
 use crate::forward;
 
@@ -134,8 +134,8 @@ impl Turn<'_> {
     #[inline(always)]
     fn has_only_requests(&self) -> bool {
         let parts = &self.engine.parts;
-        let counts_slots = parts.is(condition::CLUSTER) && parts.config.measures_slots();
-        !parts.is(condition::SCRIPT)
+        let counts_slots = parts.is(Conditions::CLUSTER) && parts.config.measures_slots();
+        !parts.is(Conditions::SCRIPT)
             && self.exec.is_none()
             && !self.resumes_exec
             && parts.running.nested.is_empty()

@@ -32,7 +32,7 @@ pub(super) struct Last {
 #[inline]
 pub(super) fn are_possible(parts: &Parts, session: &Session) -> bool {
     session.alerts == 0
-        && parts.conditions == 0
+        && parts.conditions.is_empty()
         && limits::is_exempt(session)
         && parts.sessions.monitors.is_empty()
         && !parts.keyspace.watches.tracking.any_due()

@@ -184,7 +184,7 @@ fn replication_does_not_begin_while_loading() {
             if loading
                 .engine
                 .parts
-                .is(crate::exec::parts::condition::LOADING)
+                .is(crate::exec::parts::Conditions::LOADING)
             {
                 break;
             }

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use super::node::{Node, client, config};
 use crate::client::alert;
-use crate::exec::parts::condition;
+use crate::exec::parts::Conditions;
 use crate::face::Now;
 use reprise_test_disk::{Disk, Loss};
 
@@ -184,7 +184,7 @@ pub fn told(node: &Node) -> Vec<u8> {
 fn replica(told: &[u8], now: Now) -> Node {
     let late = super::node::later(now, HOUR_MS);
     let mut node = Node::start_at(config(""), Disk::default(), late);
-    node.engine.parts.set(condition::REPLICA, true);
+    node.engine.parts.set(Conditions::REPLICA, true);
     let session = node
         .engine
         .parts
@@ -194,7 +194,7 @@ fn replica(told: &[u8], now: Now) -> Node {
         .unwrap();
     session.set(alert::TRUSTED, true);
     node.feed(0, told, 0);
-    node.engine.parts.set(condition::REPLICA, true);
+    node.engine.parts.set(Conditions::REPLICA, true);
     node
 }
 

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 
 use crate::client::{Blocked, Session, alert};
 use crate::exec::evict;
-use crate::exec::parts::{Parts, condition};
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::table::{Command, Handler, flag, key};
 use crate::exec::used_keys::{add_command, each_use, names_all_it_uses};
 use crate::face::{ConnId, Now};
@@ -27,7 +27,7 @@ pub(crate) fn begin(parts: &mut Parts, now: Now, caller: ConnId, begun: Begun) {
         since_us: now.mono_us,
         reads_all_keys: parts.running.reads_all_keys,
     });
-    parts.set(condition::SCRIPT, true);
+    parts.set(Conditions::SCRIPT, true);
     parts.keyspace.effects.suspend();
     if let Some(session) = parts.sessions.clients.get_mut(caller) {
         session.blocked = Some(Box::new(Blocked::Script));
@@ -122,7 +122,7 @@ pub(crate) fn admits(
         return session.is(alert::REPLICA) && command.name == "replconf";
     }
     // (A primary that has been demoted meanwhile journals the rest of the suspended request, and nothing else.)
-    let is_open = !interleaving.locked.has_all() && !parts.is(condition::REPLICA);
+    let is_open = !interleaving.locked.has_all() && !parts.is(Conditions::REPLICA);
     if command.is(flag::ALLOW_SUSPENDED) {
         return true;
     }
@@ -133,7 +133,7 @@ pub(crate) fn admits(
         return false;
     }
     let needs_room = command.flags & flag::DENYOOM != 0
-        && parts.is(condition::MAXMEMORY)
+        && parts.is(Conditions::MAXMEMORY)
         && evict::used(parts) > parts.config.maxmemory;
     let mut admits = is_open
         && matches!(command.handler, Handler::Data(_))
