@@ -1,10 +1,11 @@
 // Runs the tests one after the other. Each has servers of its own.
 
+import { readdirSync } from "node:fs";
 import { parseArgs } from "node:util";
 import { Servers } from "./servers.js";
 import { Tab, launchBrowser } from "./tab.js";
 
-const FILES = ["units", "frame", "now", "keys", "values", "prompt", "topology", "timeline"];
+const FILES = readdirSync(new URL("tests", import.meta.url));
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -17,7 +18,7 @@ if (positionals.length !== 1) {
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
 
-const modules = await Promise.all(FILES.map((file) => import(`./tests/${file}.js`)));
+const modules = await Promise.all(FILES.map((file) => import(`./tests/${file}`)));
 const tests = modules
   .flatMap((module) => Object.entries(module.default))
   .filter(([name]) => name.includes(options.only ?? ""));
