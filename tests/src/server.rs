@@ -454,9 +454,9 @@ fn build(name: &str) -> PathBuf {
         beside
     };
     let mut cargo = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    let profile = match profile_dir.ends_with("release") {
-        true => "release",
-        false => "test",
+    let profile = match profile_dir.file_name().and_then(|name| name.to_str()) {
+        Some("debug") | None => "test",
+        Some(other) => other,
     };
     // With the features of the whole workspace it can use the libraries that `cargo test --workspace` has built.
     cargo.args(["build", "--quiet", "--workspace", "--bin", name]);
