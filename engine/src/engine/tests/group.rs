@@ -351,3 +351,26 @@ fn a_primary_that_is_reset_leaves_its_group() {
     acknowledge(&mut node, 5, "0");
     assert_eq!(node.info("group_state"), "leader");
 }
+
+/// It restarts before its group has a leader, and its first replica has begun another group.
+#[test]
+fn a_founder_keeps_the_name_that_a_replica_waits_for() {
+    for has_told_its_name in [true, false] {
+        let mut node = primary("");
+        if has_told_its_name {
+            node.send(2, "REPLCONF GROUP -");
+        }
+        let mut node = node.restart(Loss::All, 0);
+        node.join(1);
+        let other = "000000000000000b";
+        report(
+            &mut node,
+            1,
+            "0.0000000000000000.0",
+            other,
+            "1.000000000000000c",
+        );
+        let answer = node.send(1, "REPLCONF GROUP -");
+        assert_eq!(&answer[1..17] != other, has_told_its_name, "{answer}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Slots move while a shard elects a primary that knows nothing of it. The test plays the other nodes.
 
 use alloc::format;
+use alloc::string::String;
 
 use super::group::report;
 use super::node::{Node, client, config};
@@ -426,4 +427,85 @@ fn a_source_sends_nobody_to_the_target_for_a_key_that_it_may_be_fetching() {
     assert_eq!(node.info("group_state"), "fetching");
     let reply = node.run("GET {b}");
     assert!(reply.starts_with("-LOADING"), "{reply}");
+}
+
+fn my_shard(pair: &Pair) -> String {
+    format!("{}", pair.node.engine.parts.in_cluster().my_shard())
+}
+
+/// A primary that has lost all slots to another shard, and then hears that its replica was elected before that.
+fn replaced_without_slots(ledger: &str) -> Pair {
+    let mut pair = Pair::with_replica_of(ME, "cluster-allow-replica-migration no");
+    pair.answer_for(200, &claim(OTHER, "0-16383", 6, OTHER));
+    pair.load_ledger(ledger);
+    assert_eq!(pair.node.info("role"), "master");
+    pair.hear(&claim(REPLICA, "", 5, &my_shard(&pair)));
+    pair
+}
+
+#[test]
+fn a_returning_primary_follows_a_successor_without_slots() {
+    let pair = replaced_without_slots("");
+    assert_eq!(pair.node.logged(&format!("as a replica of {REPLICA}")), 1);
+}
+
+/// Its ledger keeps it from following its successor at once.
+#[test]
+fn a_replaced_primary_imports_no_slots() {
+    let mut pair = replaced_without_slots(&format!("taken {MIGRATION} {OTHER} 15495"));
+    assert_eq!(pair.node.info("role"), "master");
+    let reply = (pair.node).run(&format!(
+        "CLUSTER TRANSFER BEGIN {} {OTHER} 9000",
+        "5".repeat(40)
+    ));
+    assert!(reply.contains("The target is a replica"), "{reply}");
+}
+
+/// Its replica was elected without knowing of the slot that it has taken, or that an offered one has gone to its target.
+#[test]
+fn a_primary_that_offers_slots_notices_its_replacement() {
+    let mut pair = Pair::with_replica_of(ME, "");
+    let offer = "5".repeat(40);
+    pair.load_ledger(&format!(
+        "taken {MIGRATION} {OTHER} 3300;offered {offer} {OTHER} 0-1"
+    ));
+    pair.hear(&claim(REPLICA, "1-3299 3301-7999", 9, &my_shard(&pair)));
+    assert_eq!(pair.node.logged(&format!("as a replica of {REPLICA}")), 1);
+}
+
+/// The other offer comes while the slots are being copied.
+#[test]
+fn a_slot_is_not_offered_to_two_targets() {
+    let mut pair = Pair::new("");
+    let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3301 NODE {OTHER}");
+    assert_eq!(pair.node.run(&order), "+OK");
+    let call = pair.node.called_with("BEGIN");
+    pair.load_ledger(&format!("offered {MIGRATION} {REPLICA} 3300"));
+    pair.node.receive(call, b"+OK\r\n");
+    let why = format!("migration {MIGRATION} has some of the slots");
+    assert_eq!(pair.node.logged(&why), 1);
+}
+
+/// Only this shard's ledger defends it against that claim.
+#[test]
+fn a_slot_is_offered_on_only_when_its_source_has_stopped_claiming_it() {
+    let mut pair = Pair::new("");
+    pair.load_ledger(&format!("taken {MIGRATION} {OTHER} 3300"));
+    let order = format!("CLUSTER MIGRATESLOTS SLOTSRANGE 3300 3300 NODE {OTHER}");
+    assert_eq!(pair.node.run(&order), "+OK");
+    let call = pair.node.called_with("BEGIN");
+    pair.node.receive(call, b"+OK\r\n");
+    for (slots, is_offered) in [("3300 8000-16383", false), ("8000-16383", true)] {
+        pair.answer_for(200, &claim(OTHER, slots, 1, OTHER));
+        assert_eq!(pair.node.sent(call).ends_with(b"PREPARE\r\n"), is_offered);
+    }
+}
+
+/// For a moment the other one claims just what was ours, as a successor would.
+#[test]
+fn two_primaries_can_swap_their_slots() {
+    let mut pair = Pair::new("cluster-allow-replica-migration no");
+    pair.answer_for(200, &claim(OTHER, "0-7999", 9, OTHER));
+    assert!(pair.node.engine.parts.in_cluster().shard_slots().is_empty());
+    assert_eq!(pair.node.info("role"), "master");
 }
