@@ -1,7 +1,7 @@
 //! Coverage marks: rare events that worlds must reach, or the checkers check nothing.
 //!
 //! Most marks are recognised by the server's log lines; the world counts the others itself. Each test in
-//! `sim/tests/worlds.rs` names the marks that its worlds must reach.
+//! `sim/tests/worlds.rs` names the marks that its worlds must reach, and so does each scenario file without a planted bug.
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,6 +53,8 @@ const LOGS: &[(&str, &str)] = &[
         "failover.handed-over",
         "MASTER MODE enabled (failover request",
     ),
+    ("failover.manual-suspended", "Manual failover suspended"),
+    ("failover.manually-aborted", "Failover manually aborted"),
     ("failover.manual-timed-out", "Manual failover timed out."),
     (
         "failover.rejected",
@@ -104,6 +106,10 @@ const LOGS: &[(&str, &str)] = &[
     ("sentinel.returned-primary", "+convert-to-slave"),
     ("sentinel.tilt", "+tilt"),
     ("shutdown.aborted", "Shutdown manually aborted"),
+    (
+        "shutdown.waits-for-base",
+        "The shutdown waits for the initial AOF",
+    ),
     ("sync.last-replica-dropped", "last replica dropped"),
     ("sync.snapshot-failed", "BGSAVE child returned an error"),
     ("vote.denied.config", "> reqEpoch ("),
@@ -176,10 +182,33 @@ const COUNTED: &[&str] = &[
     "waitaof.replicas",
 ];
 
-/// All marks, in order.
+/// The same, but too rare for random worlds: each is for a scenario file.
+pub const RARE: &[&str] = &[
+    "audit.waited",
+    "cluster.forgotten-owner-spared",
+    "cluster.replica-sent-back",
+    "cluster.reset-and-met",
+    "disk.rot-left",
+    "operator.asked-replica-for-keys",
+    "operator.found-misled-replica",
+    "operator.found-second-primary",
+    "operator.gave-move-up",
+    "operator.hurried",
+    "operator.redirected-replica",
+    "operator.took-slots-back",
+    "phase.outlasted-by-load",
+    "shutdown.expired-by-primary",
+];
+
+/// The marks that random worlds reach, in order.
 pub fn all() -> BTreeSet<&'static str> {
     let logged = LOGS.iter().map(|(mark, _)| mark);
     logged.chain(COUNTED).copied().collect()
+}
+
+/// Whether a mark has this name.
+pub fn exists(mark: &str) -> bool {
+    COUNTED.contains(&mark) || RARE.contains(&mark) || LOGS.iter().any(|(name, _)| *name == mark)
 }
 
 /// How often each mark was hit.
@@ -190,8 +219,7 @@ impl Marks {
     /// Counts a mark.
     pub fn hit(&mut self, mark: &'static str) {
         let hits = self.0.entry(mark).or_default();
-        let is_listed = || COUNTED.contains(&mark) || LOGS.iter().any(|(name, _)| *name == mark);
-        assert!(*hits > 0 || is_listed(), "{mark} is not listed");
+        assert!(*hits > 0 || exists(mark), "{mark} is not listed");
         *hits += 1;
     }
 

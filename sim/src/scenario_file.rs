@@ -9,6 +9,7 @@ use crate::client::ClientSettings;
 use crate::disk::DiskSettings;
 use crate::faults::{CLIENTS_BIT, Fault};
 use crate::layout::Layout;
+use crate::marks;
 use crate::network::NetSettings;
 use crate::node::Program;
 use crate::plan::{ClientPlan, Durability, Kind, Plan, TimedOperation};
@@ -30,6 +31,8 @@ pub struct Scenario {
     pub plan: Plan,
     /// The invariant that it broke when it was found.
     pub breaks: Invariant,
+    /// The coverage mark that shows its fault, if no planted bug does.
+    pub reaches: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -37,6 +40,7 @@ pub struct Scenario {
 struct File {
     breaks: String,
     planted: Option<String>,
+    reaches: Option<String>,
     faults: Vec<(Micros, Fault)>,
     #[serde(default)]
     blunders: Vec<Blunder>,
@@ -155,15 +159,22 @@ pub fn parse(text: &str) -> Result<Scenario, String> {
     };
     file.operations.sort_by_key(|op| op.at_us);
     plan.set_operations(&file.operations);
-    Ok(Scenario { plan, breaks })
+    Ok(Scenario {
+        plan,
+        breaks,
+        reaches: file.reaches,
+    })
 }
 
 impl File {
-    /// Whether all nodes and clients exist that it names.
+    /// Whether all nodes, clients and marks exist that it names.
     fn check(&self) -> Result<(), String> {
         let nodes = self.nodes.len();
         if !(1..=usize::from(CLIENTS_BIT)).contains(&nodes) {
             return Err(format!("a world has 1 to {CLIENTS_BIT} nodes"));
+        }
+        if let Some(mark) = self.reaches.as_ref().filter(|mark| !marks::exists(mark)) {
+            return Err(format!("there is no mark {mark}"));
         }
         if self.clients.is_empty() && self.kind != Kind::FullLoad {
             return Err("a world needs a client, for its audit".into());
@@ -224,6 +235,7 @@ pub fn write(plan: &Plan, violation: &Violation) -> String {
     let fields = [
         ("breaks", one_line(&violation.invariant.name())),
         ("planted", one_line(&plan.planted)),
+        ("reaches", "None".into()),
         ("faults", list(faults)),
         ("blunders", list(plan.blunders.iter().map(one_line))),
         ("operations", list(operations)),
@@ -332,7 +344,15 @@ mod tests {
             let mut plan = scenario::plan(seed, kind);
             plan.planted = Some("VotesTwice");
             let (text, breaks) = (text(&plan), Invariant::Descent);
-            assert!(parse(&text) == Ok(Scenario { plan, breaks }), "{text}");
+            assert!(
+                parse(&text)
+                    == Ok(Scenario {
+                        plan,
+                        breaks,
+                        reaches: None
+                    }),
+                "{text}"
+            );
         }
     }
 
@@ -344,6 +364,11 @@ mod tests {
             ("Promote(node: 0)", "Promote(node: 1)", "there is no node 1"),
             ("client: 0", "client: 9", "there is no client 9"),
             ("\"descent\"", "\"decent\"", "there is no invariant decent"),
+            (
+                "reaches: None",
+                "reaches: Some(\"moth\")",
+                "there is no mark moth",
+            ),
             ("groups:", "gropus:", "gropus"),
         ] {
             let refusal = parse(&text(&plan).replace(right, wrong)).err();

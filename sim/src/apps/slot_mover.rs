@@ -120,9 +120,13 @@ impl SlotMover {
         // A source that has become a replica may have lost its disk since. A tool would have lost its connection.
         let source = env.nodes[usize::from(current.source)].cluster();
         let is_primary = source.is_some_and(|view| view.primary);
+        let is_disowned = says("ERR I'm not the owner");
+        if is_disowned && !has_left() {
+            env.marks.hit("operator.found-second-primary");
+        }
         current.step = match (&current.step, &reply) {
             _ if says("ERR I'm already the owner") => Step::AssignOnTarget,
-            _ if says("ERR I'm not the owner") && has_left() => Step::AssignOnTarget,
+            _ if is_disowned && has_left() => Step::AssignOnTarget,
             _ if says("ERR Target instance replied with error: OOM") && env.now >= self.until => {
                 Step::MakeRoom
             }
@@ -136,7 +140,10 @@ impl SlotMover {
                 Step::Migrate(keys.iter().map(crate::history::show).collect())
             }
             (Step::ListKeys, _) if is_primary => Step::AssignOnTarget,
-            (Step::ListKeys, _) => Step::Importing,
+            (Step::ListKeys, _) => {
+                env.marks.hit("operator.asked-replica-for-keys");
+                Step::Importing
+            }
             (Step::Migrating, _) => Step::ListKeys,
             (Step::Migrate(_), _) => {
                 env.marks.hit("keys.migrated");
@@ -202,8 +209,13 @@ impl Application for SlotMover {
     fn tick(&mut self, env: &mut Context<'_>) {
         self.wake_at = Some(env.now + 100 * MS);
         if env.now >= self.until {
+            if self.current.take_if(|_| self.gives_up).is_some() {
+                env.marks.hit("operator.gave-move-up");
+            }
+            if self.current.is_some() && self.pause_us > LAST_PAUSE_US {
+                env.marks.hit("operator.hurried");
+            }
             self.pause_us = self.pause_us.min(LAST_PAUSE_US);
-            self.current.take_if(|_| self.gives_up);
         }
         if let Some(current) = &mut self.current
             && matches!(current.step, Step::Importing)

@@ -6,6 +6,7 @@
 
 use crate::checkers::{Invariant, Violation};
 use crate::history::{History, Op, Outcome, Shape, show};
+use crate::marks::Marks;
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::plan::Plan;
 use crate::resp::{self, Reply};
@@ -91,6 +92,8 @@ pub struct Context<'a> {
     pub history: &'a mut History,
     /// Violations seen.
     pub violations: &'a mut Vec<Violation>,
+    /// Coverage marks.
+    pub marks: &'a mut Marks,
     /// What operators may have caused.
     pub expected: ExpectedErrors,
 }
@@ -268,6 +271,7 @@ impl Client {
             match self.links.get_mut(&node).filter(is_late) {
                 // The audit judges the servers, not how long large values take on a slow network.
                 Some(link) if self.auditor && env.net.is_arriving(link.end) => {
+                    env.marks.hit("audit.waited");
                     link.sent.iter_mut().for_each(|sent| sent.at = env.now);
                 }
                 Some(_) => self.on_connection_end(env, node),
@@ -814,4 +818,19 @@ fn garbage(rng: &mut Rng) -> Vec<u8> {
         bytes.push(rng.next_u64() as u8);
     }
     bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The user of a forwarded transaction has lost its rights just before EXEC.
+    #[test]
+    fn an_exec_is_refused_if_each_of_its_commands_is() {
+        let refusal = || Reply::Error(b"NOPERM No permissions to access a key".into());
+        let is_lockout = |replies| ExpectedErrors::Lockouts.is_lockout(&Reply::Array(replies));
+        assert!(is_lockout(vec![refusal(), refusal()]));
+        assert!(!is_lockout(vec![refusal(), Reply::Nil]));
+        assert!(!is_lockout(Vec::new()));
+    }
 }

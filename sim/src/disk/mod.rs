@@ -394,6 +394,11 @@ impl Disk {
         self.corrupted.is_some()
     }
 
+    /// Whether a file was corrupted, and has not been restored.
+    pub fn has_corruption(&self) -> bool {
+        self.corrupted.is_some()
+    }
+
     /// Restores the corrupted file; returns whether there was one.
     pub fn restore_corrupted(&mut self) -> bool {
         let Some((path, bytes)) = self.corrupted.take() else {

@@ -264,6 +264,9 @@ impl World<'_> {
         let mut before = self.cluster.views.remove(&id);
         if let Some(before) = before.take_if(is_reset) {
             self.marks.hit("cluster.reset");
+            if view.members.len() > 1 {
+                self.marks.hit("cluster.reset-and-met");
+            }
             self.terms.on_data_deleted(&mut self.history, id);
             self.cluster.bans.gone(id);
             self.cluster.epochs.on_reset(id);
@@ -288,6 +291,11 @@ impl World<'_> {
             // A replica that is sent to another primary and back may not know that its data is still the shard's.
             if before.me().map(|me| &me.follows) != view.me().map(|me| &me.follows) {
                 self.followed.remove(&id);
+                let follows = |view: &View| number(view.me()?.follows.as_ref()?);
+                let source = self.terms.last_primary(&standing.replid, &self.history);
+                if follows(&before).is_some() && source.is_some() && follows(&view) == source {
+                    self.marks.hit("cluster.replica-sent-back");
+                }
             }
         }
         if !self.cluster.has_unelected_epochs {

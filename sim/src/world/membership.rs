@@ -25,6 +25,12 @@ impl World<'_> {
             return;
         };
         if let Some((slot, ..)) = view.slots.iter().find(|(.., owner)| *owner == primary) {
+            if node
+                .follows(&self.net)
+                .is_some_and(|at| name(at) != primary)
+            {
+                self.marks.hit("operator.found-misled-replica");
+            }
             self.dismissed.insert(id, *slot);
             self.operate(id, "CLUSTER RESET".into());
         }
@@ -88,6 +94,7 @@ impl World<'_> {
                 let order = format!(
                     "CLUSTER DELSLOTSRANGE{ranges} ; CLUSTER ADDSLOTSRANGE{ranges} ; CLUSTER BUMPEPOCH"
                 );
+                self.marks.hit("operator.took-slots-back");
                 self.operate(leader, order);
             }
         }
@@ -189,6 +196,7 @@ impl World<'_> {
                 })
         };
         for id in Vec::from_iter((0..self.plan.servers()).filter(is_left)) {
+            self.marks.hit("operator.redirected-replica");
             self.operate(id, format!("REPLICAOF {} {PORT}", ip(primary)));
         }
     }

@@ -454,6 +454,7 @@ impl<'p> World<'p> {
                     net: &mut self.net,
                     history: &mut self.history,
                     violations: &mut self.violations,
+                    marks: &mut self.marks,
                     expected: self.expected_errors,
                 };
                 let before = client.wake_at;
@@ -520,6 +521,7 @@ impl<'p> World<'p> {
                         net: &mut self.net,
                         history: &mut self.history,
                         violations: &mut self.violations,
+                        marks: &mut self.marks,
                         expected: self.expected_errors,
                     };
                     client.tick(&mut env);

@@ -345,8 +345,14 @@ impl World<'_> {
             let deciders = (self.nodes.iter()).filter(|other| other.id == id || !standing.primary);
             let times = deciders.map(|node| node.clock.now(self.now).unix_ms());
             let unix_ms = times.max().unwrap_or(0);
-            self.violations
-                .extend(round_trip::compare(id, self.now, unix_ms, &before, &dump));
+            let compare = |unix_ms| round_trip::compare(id, self.now, unix_ms, &before, &dump);
+            match compare(unix_ms) {
+                Some(violation) => self.violations.push(violation),
+                None if compare(node.clock.now(self.now).unix_ms()).is_some() => {
+                    self.marks.hit("shutdown.expired-by-primary");
+                }
+                None => {}
+            }
         }
     }
 
@@ -487,6 +493,8 @@ impl World<'_> {
             !orderly && standing.loading && self.nodes[usize::from(id)].disk.restore_corrupted();
         if found_corruption {
             self.marks.hit("disk.rot-found");
+        } else if !orderly && self.nodes[usize::from(id)].disk.has_corruption() {
+            self.marks.hit("disk.rot-left");
         }
         if !orderly && self.nodes[usize::from(id)].disk.faults().read_eio > 0 {
             self.marks.hit("disk.read-failed");

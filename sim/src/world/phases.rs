@@ -117,9 +117,15 @@ impl World<'_> {
                     .any(|&id| self.nodes[usize::from(id)].running());
                 let mut kept_away = BTreeSet::new();
                 for id in wanted {
-                    if (!running || kept_away.is_empty())
-                        && self.can_stay_away(id, &kept_away, &owners)
+                    if running && !kept_away.is_empty()
+                        || !self.can_stay_away(id, &kept_away, &owners)
                     {
+                        continue;
+                    }
+                    // A replica may have been forgotten in the moment of its election: then nobody replaces it.
+                    if owners.contains(&id) && self.is_ever_forgotten(id) {
+                        self.marks.hit("cluster.forgotten-owner-spared");
+                    } else {
                         kept_away.insert(id);
                     }
                 }
@@ -136,6 +142,11 @@ impl World<'_> {
             .iter()
             .filter(|node| node.program.is_synchronous());
         members.all(|node| node.spare_members() > 0 && !node.shutdown_requested)
+    }
+
+    fn is_ever_forgotten(&self, id: u16) -> bool {
+        let mut faults = self.plan.faults.iter();
+        faults.any(|(_, fault)| matches!(fault, Fault::Forget { other, .. } if *other == id))
     }
 
     fn can_stay_away(&self, id: u16, kept_away: &BTreeSet<u16>, owners: &BTreeSet<u16>) -> bool {
@@ -178,12 +189,6 @@ impl World<'_> {
                     && self.terms.last_primary(replid, &self.history) == Some(owner)
             })
         };
-        // A replica may have been forgotten in the moment of its election: then nobody replaces it.
-        let forgets_it =
-            |(_, fault): &(_, Fault)| matches!(fault, Fault::Forget { other, .. } if *other == id);
-        if owners.contains(&id) && self.plan.faults.iter().any(forgets_it) {
-            return false;
-        }
         // After a takeover that is still to come, the replicas of a shard may not know that their data is the shard's.
         let mut takers = self.operator.waits_for("CLUSTER FAILOVER TAKEOVER");
         if takers.any(|node| self.nodes[usize::from(node)].follows(&self.net) == Some(id)) {
@@ -338,6 +343,9 @@ impl World<'_> {
             Phase::Core => 15 * self.cluster.node_timeouts.end() + 15 * SEC,
             _ => self.plan.recovery_us,
         };
+        if self.phase_since + limit < self.slow_load_at {
+            self.marks.hit("phase.outlasted-by-load");
+        }
         if self.phase_since.max(self.slow_load_at) + limit < now && self.phase != Phase::Over {
             let text = format!(
                 "{} s after the end of all faults the phase {:?} is not over{}",
