@@ -44,6 +44,8 @@ mod key_import;
 mod memcached_commands;
 mod migrate;
 mod moves;
+#[doc(hidden)]
+pub mod planted;
 #[cfg(feature = "verify")]
 #[doc(hidden)]
 pub mod probe;
@@ -56,7 +58,7 @@ mod testing;
 mod turn;
 
 #[doc(hidden)]
-pub use reprise_base::{acl, journal, memcached, planted, value};
+pub use reprise_base::{acl, journal, memcached, value};
 use reprise_base::{certificates, face, random, saver};
 pub use reprise_base::{changes, config, rdb, resp};
 #[doc(hidden)]

@@ -18,7 +18,7 @@ const LAYERS: &[&[&str]] = &[
 ];
 
 /// What is there for tests and the simulator alone.
-const HARNESS: &[&str] = &["fuzz", "probe", "testing"];
+const HARNESS: &[&str] = &["fuzz", "planted", "probe", "testing"];
 
 /// The most modules in one circle.
 const CIRCLE_MAX: usize = 5;

@@ -13,7 +13,6 @@ pub mod data_type;
 pub mod face;
 pub mod journal;
 pub mod memcached;
-pub mod planted;
 pub mod random;
 pub mod rdb;
 pub mod resp;

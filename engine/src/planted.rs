@@ -1,5 +1,4 @@
 //! Kept for programs that name these paths. No bug can be planted through them: the bugs are patches in `sim/planted/`.
-#![doc(hidden)]
 #![allow(missing_docs)]
 
 macro_rules! bugs {
