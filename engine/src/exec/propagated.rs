@@ -1,6 +1,6 @@
 //! Errors of commands that come from our primary or from a file. They succeeded there, so our data may differ from
 //! now on: the error is logged and counted, and the process exits if `propagation-error-behavior` says so. Otherwise a
-//! replica goes on as an incomplete one (`replication/unapplied.rs`).
+//! replica goes on as an incomplete one (`engine/replication/src/unapplied.rs`).
 
 use alloc::format;
 use alloc::string::String;
