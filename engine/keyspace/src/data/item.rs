@@ -62,9 +62,13 @@ pub enum Unchanged {
 
 /// A write of a value.
 pub struct Write<'a> {
+    /// What happens to an item that exists.
     pub mode: Mode,
+    /// The new value, or what is added to the old one.
     pub value: &'a [u8],
+    /// The client's own flags.
     pub flags: u32,
+    /// When the item expires, in Unix milliseconds.
     pub deadline: Option<u64>,
     /// The item's new version.
     pub cas: u64,
