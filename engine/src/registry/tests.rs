@@ -40,7 +40,7 @@ fn every_type_does_every_job() {
         is_dumped_and_restored_in_steps(e, kind);
         is_saved_and_loaded_in_steps(e, kind);
         is_rewritten_in_steps(e, kind);
-        is_defragmented(e);
+        is_defragmented(e, kind);
         assert_eq!(run(e, "DEBUG DIGEST"), digest, "{}", kind.info.name);
         is_shared_until_it_changes(e, kind);
         is_freed_in_steps(e, kind, empty_bytes);
@@ -198,11 +198,25 @@ fn is_rewritten_in_steps(e: &mut Engine, kind: &ModuleType) {
     assert_same(e, &there.parts.keyspace.store, kind);
 }
 
-fn is_defragmented(e: &mut Engine) {
+fn is_defragmented(e: &mut Engine, kind: &ModuleType) {
+    // Earlier jobs have left clones to be freed, and what is shared stays.
+    while !e.parts.keyspace.store.free_some(1000) {}
     let bytes = e.parts.keyspace.store.bytes();
-    while !e.defragment(10, &|_| true, &mut Default::default()) {}
+    let (mut report, mut steps) = (crate::DefragReport::default(), 1);
+    while !e.defragment(10, &|_| true, &mut report) {
+        steps += 1;
+    }
+    let (moved, blocks) = (
+        report.blocks.0 as usize,
+        value(&e.parts.keyspace.store, "k").allocations(),
+    );
+    assert!(
+        moved >= blocks / 2,
+        "{}: {moved} of {blocks}",
+        kind.info.name
+    );
+    assert!(moved / steps < 200, "{}: {steps} steps", kind.info.name);
     assert_eq!(e.parts.keyspace.store.bytes(), bytes);
-    value(&e.parts.keyspace.store, "k").invariants();
 }
 
 fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {

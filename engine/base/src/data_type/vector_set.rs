@@ -78,9 +78,8 @@ impl DataType for VectorSet {
         self.free_step(budget)
     }
 
-    /// Nothing is moved.
-    fn defrag(&mut self, _: usize, _: &mut Mover<'_>) -> Option<usize> {
-        None
+    fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        self.defrag(from, mover)
     }
 
     fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {

@@ -21,6 +21,7 @@ use core::cmp::Ordering;
 
 use super::paged::Paged;
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 use crate::value::stream::tree::Tree;
 
 /// The highest level.
@@ -339,6 +340,17 @@ impl Graph {
     /// Frees about `count` elements; returns whether none is left. Only for graphs that are given up.
     pub fn free_step(&mut self, count: usize) -> bool {
         self.nodes.free_step(count) && self.tops.free_step(count)
+    }
+
+    /// Moves the links of an element.
+    pub(super) fn defrag(&mut self, element: usize, mover: &mut Mover<'_>) {
+        let Some(Node { ground, above }) = self.nodes.defrag(element, mover) else {
+            return;
+        };
+        let above = above.as_mut().and_then(|above| mover.move_counted(above));
+        for links in above.into_iter().flatten().chain([ground]) {
+            mover.move_slice(&mut links.to);
+        }
     }
 
     /// Checks the consistency; O(n).

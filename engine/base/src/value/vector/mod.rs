@@ -16,6 +16,7 @@ mod tests;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use crate::value::mover::Mover;
 use crate::value::stream::tree::Tree;
 pub use code::{Code, Quantisation};
 pub use filter::Filter;
@@ -342,6 +343,28 @@ impl VectorSet {
             && self.vectors.free_step(count)
             && self.graph.free_step(count)
             && self.elements.free_step(count)
+    }
+
+    /// Moves the blocks of some elements, from this number on; returns the next. Names stay: the index shares them.
+    pub(crate) fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        // At most about 64 KB of vectors.
+        let end = self
+            .len()
+            .min(from + (16_384 / self.shape.dim.max(1)).clamp(1, 32));
+        for number in from..end {
+            match self.vectors.defrag(number, mover) {
+                Some(Code::Float(values)) => mover.move_slice(values),
+                Some(Code::Q8 { values, .. }) => mover.move_slice(values),
+                Some(Code::Binary { bits, .. }) => mover.move_slice(bits),
+                None => {}
+            }
+            let element = self.elements.defrag(number, mover);
+            if let Some(attributes) = element.and_then(|element| element.attributes.as_mut()) {
+                mover.move_slice(attributes);
+            }
+            self.graph.defrag(number, mover);
+        }
+        (end < self.len()).then_some(end)
     }
 
     /// Checks the consistency; O(n).

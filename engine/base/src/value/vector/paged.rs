@@ -4,6 +4,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 
 /// Elements of a page.
 const PAGE: usize = 64;
@@ -58,6 +59,20 @@ impl<T> Paged<T> {
             self.pages.pop();
         }
         self.pages.is_empty()
+    }
+
+    /// The element at an index, to move its blocks; `None` if its page is shared. A page moves with its first element.
+    pub fn defrag(&mut self, index: usize, mover: &mut Mover<'_>) -> Option<&mut T> {
+        let page = self.pages.get_mut(index / PAGE)?;
+        if index.is_multiple_of(PAGE) {
+            let page = mover.move_counted(page)?;
+            if mover.wants(&page[..]) {
+                let mut moved = Vec::with_capacity(page.capacity());
+                moved.append(page);
+                *page = moved;
+            }
+        }
+        Rc::get_mut(page)?.get_mut(index % PAGE)
     }
 
     /// Heap memory of the pages.
