@@ -250,8 +250,8 @@ impl KeyImport {
             request.args = &words;
         } else if let Some((_, entry)) = found.filter(|_| !self.replaces) {
             // (SCAN may name a key twice, and an import may be repeated.)
-            let is_same =
-                deadline.is_some() == (ttl_ms > 0) && holds(parts, entry.value(), payload);
+            let is_same = deadline.is_some() == (ttl_ms > 0)
+                && holds(&Limits::new(&parts.config, store), entry.value(), payload);
             if !is_same && self.conflicts == 0 {
                 let shown = &key[..key.len().min(SHOWN_KEY_BYTES)];
                 self.first_conflict = shown.escape_ascii().to_string();
@@ -270,9 +270,8 @@ impl KeyImport {
 }
 
 /// Whether a value is the one in a payload of DUMP.
-fn holds(parts: &Parts, value: ValueRef<'_>, payload: &[u8]) -> bool {
-    let limits = Limits::new(&parts.config, &parts.keyspace.store);
+fn holds(limits: &Limits, value: ValueRef<'_>, payload: &[u8]) -> bool {
     let dumped = rdb::dump::restore_with(payload, crate::registry::TYPES).ok();
-    let dumped = dumped.and_then(|dumped| decode_value(dumped, &limits).ok());
+    let dumped = dumped.and_then(|dumped| decode_value(dumped, limits).ok());
     dumped.is_some_and(|dumped| digest::are_equal([value, dumped.view()]))
 }

@@ -31,8 +31,13 @@ impl Engine {
                     let Some(options) = self.parts.suspended.transfers.options(ticket) else {
                         continue;
                     };
-                    let (bytes, setup_commands, keys) =
-                        migrate::build_commands(&self.parts, now, options, selected);
+                    let (bytes, setup_commands, keys) = migrate::build_commands(
+                        &self.parts.keyspace.store,
+                        &self.parts.config,
+                        now,
+                        options,
+                        selected,
+                    );
                     self.links.send(conn, Bytes::from(bytes));
                     (self.parts.suspended.transfers).sent(ticket, conn, setup_commands, keys, now);
                 }

@@ -23,7 +23,7 @@ use crate::state::transfers::{CANNOT_CONNECT, Outcome as TransferOutcome};
 
 use crate::client::{Blocked, Session, alert};
 use crate::cluster::{Cluster, slot_of};
-use crate::config::NotifyEvents;
+use crate::config::{Config, NotifyEvents};
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
@@ -33,7 +33,7 @@ use crate::exec::table::{Command, key};
 use crate::face::Now;
 use crate::resp::write_command;
 use crate::snapshot::dump;
-use crate::store::Signal;
+use crate::store::{Signal, Store};
 use crate::value::number::{ItoaBuffer, parse_i64};
 
 /// The timeout in milliseconds, if the command gives 0 or less.
@@ -246,7 +246,8 @@ fn parse(args: &[&[u8]]) -> Result<(MigrateOptions, Range<usize>), CommandError>
 /// The commands to send to the target. Also returns how many of them come before the keys (AUTH, SELECT), and the
 /// indexes of the keys that are sent; keys that have expired meanwhile are left out.
 pub(crate) fn build_commands(
-    parts: &Parts,
+    store: &Store,
+    config: &Config,
     now: Now,
     options: &MigrateOptions,
     selected: Option<i64>,
@@ -264,23 +265,22 @@ pub(crate) fn build_commands(
         );
         setup_commands += 1;
     }
-    let verb: &[u8] = if parts.is(Conditions::CLUSTER) {
+    let verb: &[u8] = if config.cluster_enabled {
         b"RESTORE-ASKING"
     } else {
         b"RESTORE"
     };
     for (index, name) in options.keys.iter().enumerate() {
-        let key = parts.keyspace.store.hasher().key(name);
-        let Some(place) = parts.keyspace.store.find(options.db, key) else {
+        let Some(place) = store.find(options.db, store.hasher().key(name)) else {
             continue;
         };
-        let entry = parts.keyspace.store.entry(options.db, place);
+        let entry = store.entry(options.db, place);
         let span = match entry.deadline().map(|at| at.checked_sub(now.unix_ms())) {
             None => 0,
             Some(None) => continue,
             Some(Some(left)) => left.max(1),
         };
-        let payload = dump::payload(entry, &parts.config);
+        let payload = dump::payload(entry, config);
         let span = ItoaBuffer::new(span as i64);
         let words: [&[u8]; 5] = [verb, name, &span, &payload, b"REPLACE"];
         write_command(&mut bytes, &words[..4 + usize::from(options.replace)]);
