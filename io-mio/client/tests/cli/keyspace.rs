@@ -43,7 +43,7 @@ fn surveys_are_those_of_redis_cli() {
     // Before 7.4, names have other quotes; after 8.0, there are more types and sections.
     let survey = |args| {
         cli(server.port(), args)
-            .compare_with(|version| version == [8, 0])
+            .compare_with(|version| ([7, 4]..=[8, 0]).contains(&version))
             .out
     };
     assert!(survey("--hotkeys").contains("hot key found with counter: 17\tkeyname: \"list:"));
