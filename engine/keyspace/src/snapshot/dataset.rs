@@ -507,7 +507,7 @@ impl Building {
     }
 
     /// The number of elements so far.
-    pub fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.as_ref().map_or(0, Object::len)
     }
 
