@@ -6,6 +6,7 @@ mod decode;
 mod error;
 mod line;
 mod lines;
+mod number_line;
 mod output;
 mod push;
 mod reply;
@@ -22,6 +23,8 @@ pub use lines::{lines, wide_encoding};
 pub use output::Output;
 pub use push::Push;
 pub use reply::{InvalidReply, RawReply, ReplyFramer, ReplyHead};
+#[doc(hidden)]
+pub use request::word_positions;
 pub use request::{write_command, write_header, write_word};
 pub use user_data::{unmarked, user_data, user_error};
 pub(crate) use words::split_words_until;

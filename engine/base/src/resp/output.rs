@@ -8,6 +8,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::number_line::{push_number_line, push_word};
 use crate::value::hashtable::prefetch_lines;
 use crate::value::long_text::LongText;
 use crate::value::number;
@@ -26,25 +27,6 @@ const TAIL_KEEP: usize = 16 * 1024;
 
 /// In place of a journal offset: the hold of [`Output::suspend`], which no offset releases.
 const SUSPENDED: u64 = u64::MAX;
-
-/// The line for each small number, little-endian: room for its kind, digits and line end; in the last byte its length.
-static SHORT_HEADERS: [u64; 1000] = {
-    let (mut lines, mut n) = ([0; 1000], 0);
-    while n < lines.len() {
-        let (hundreds, tens, ones) = (
-            b'0' + (n / 100) as u8,
-            b'0' + (n / 10 % 10) as u8,
-            b'0' + (n % 10) as u8,
-        );
-        lines[n] = u64::from_le_bytes(match n {
-            0..10 => [0, ones, b'\r', b'\n', 0, 0, 0, 4],
-            10..100 => [0, tens, ones, b'\r', b'\n', 0, 0, 5],
-            _ => [0, hundreds, tens, ones, b'\r', b'\n', 0, 6],
-        });
-        n += 1;
-    }
-    lines
-};
 
 #[derive(Debug)]
 enum Chunk {
@@ -387,36 +369,7 @@ impl Output {
         if self.tail.len() + 32 > TAIL_MAX {
             self.seal();
         }
-        self.header_in_tail(kind, n);
-    }
-
-    #[inline(always)]
-    fn header_in_tail(&mut self, kind: u8, n: i64) {
-        match n {
-            0..1000 => {
-                let line = SHORT_HEADERS[n as usize];
-                self.word_in_tail((line | u64::from(kind), (line >> 56) as usize));
-            }
-            _ => self.long_header(kind, n),
-        }
-    }
-
-    /// Appends the lowest bytes of a word. All eight are one store; the others are taken back.
-    #[inline(always)]
-    fn word_in_tail(&mut self, (word, len): (u64, usize)) {
-        let end = self.tail.len() + len;
-        self.tail.extend_from_slice(&word.to_le_bytes());
-        self.tail.truncate(end);
-    }
-
-    #[inline(never)]
-    fn long_header(&mut self, kind: u8, n: i64) {
-        self.tail.push(kind);
-        match n {
-            1..100_000_000 => self.word_in_tail(number::eight_digits(n as u64)),
-            _ => number::write_i64(&mut self.tail, n),
-        }
-        self.tail.extend_from_slice(b"\r\n");
+        push_number_line(&mut self.tail, kind, n);
     }
 
     /// `+OK`.
@@ -467,7 +420,7 @@ impl Output {
         if self.tail.len() + bytes.len() + 32 > TAIL_MAX {
             return self.bulk_across_chunks(bytes);
         }
-        self.header_in_tail(b'$', bytes.len() as i64);
+        push_number_line(&mut self.tail, b'$', bytes.len() as i64);
         self.tail.extend_from_slice(bytes);
         self.tail.extend_from_slice(b"\r\n");
     }
@@ -518,7 +471,7 @@ impl Output {
         }
         let (digits, len) = number::eight_digits(n as u64);
         self.header(b'$', len as i64);
-        self.word_in_tail((digits, len));
+        push_word(&mut self.tail, (digits, len));
         self.tail.extend_from_slice(b"\r\n");
     }
 

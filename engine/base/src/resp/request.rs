@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use crate::value::number::write_i64;
+use super::Arg;
+use super::number_line::push_number_line;
 
 /// Appends a request: an array of bulk strings.
 pub fn write_command(out: &mut Vec<u8>, words: &[&[u8]]) {
@@ -11,19 +12,46 @@ pub fn write_command(out: &mut Vec<u8>, words: &[&[u8]]) {
 }
 
 /// Appends the header of a request; that many calls of [`write_word`] must follow.
+#[inline]
 pub fn write_header(out: &mut Vec<u8>, words: usize) {
-    write_length(out, b'*', words);
+    push_number_line(out, b'*', words as i64);
 }
 
 /// Appends a word of a request.
+#[inline]
 pub fn write_word(out: &mut Vec<u8>, word: &[u8]) {
-    write_length(out, b'$', word.len());
+    push_number_line(out, b'$', word.len() as i64);
     out.extend_from_slice(word);
     out.extend_from_slice(b"\r\n");
 }
 
-fn write_length(out: &mut Vec<u8>, kind: u8, n: usize) {
-    out.push(kind);
-    write_i64(out, n as i64);
-    out.extend_from_slice(b"\r\n");
+/// Where each word is in what [`write_command`] appends.
+#[inline]
+pub fn word_positions(words: &[&[u8]]) -> impl ExactSizeIterator<Item = Arg> {
+    let line = |n: usize| n.checked_ilog10().unwrap_or(0) + 4;
+    let mut next = line(words.len());
+    words.iter().map(move |word| {
+        let start = next + line(word.len());
+        let end = start + word.len() as u32;
+        next = end + 2;
+        Arg { start, end }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_are_at_their_positions_whatever_their_lengths_and_number() {
+        let text: Vec<u8> = (0..100_000).map(|at| at as u8).collect();
+        let lengths = [0, 1, 9, 10, 99, 100, 999, 1000, 9999, 10_000, 100_000];
+        for count in [1, 9, 10, 100] {
+            let words = lengths.iter().cycle().take(count).map(|len| &text[..*len]);
+            let (words, mut bytes) = (Vec::from_iter(words), Vec::new());
+            write_command(&mut bytes, &words);
+            let found = word_positions(&words).map(|arg| arg.of(&bytes));
+            assert!(found.eq(words.iter().copied()), "{count}");
+        }
+    }
 }

@@ -122,17 +122,5 @@ pub(crate) fn timeout_ms(arg: &[u8]) -> Result<u64, CommandError> {
 pub fn keep(args: &[&[u8]]) -> (Box<[u8]>, Box<[Arg]>) {
     let mut bytes = Vec::new();
     super::effects::encode(&mut bytes, args);
-    // Each argument follows the line with its length.
-    let mut at = 0;
-    let words = args.iter().map(|arg| {
-        let line = memchr::memchr(b'$', &bytes[at..]).unwrap_or(0) + at;
-        let start = memchr::memchr(b'\n', &bytes[line..]).unwrap_or(0) + line + 1;
-        at = start + arg.len();
-        Arg {
-            start: start as u32,
-            end: at as u32,
-        }
-    });
-    let words = words.collect();
-    (bytes.into(), words)
+    (bytes.into(), crate::resp::word_positions(args).collect())
 }
