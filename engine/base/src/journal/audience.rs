@@ -28,6 +28,9 @@ pub(super) type Differences = VecDeque<(u64, Bytes)>;
 impl Journal {
     /// Appends an encoded command for some readers; the others get a command of the same length without effect.
     pub fn append_for(&mut self, audience: Audience, command: &[u8]) {
+        if audience == Audience::Everyone {
+            return self.append_raw(command);
+        }
         let at = self.end();
         match (audience, command_without_effect(command.len())) {
             (Audience::Everyone, _) | (_, None) => self.append_raw(command),

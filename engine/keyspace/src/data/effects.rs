@@ -4,17 +4,19 @@
 //! state replaces it by commands with a fixed result ([`Effects::instead`]). The DEL of each expired key that it found
 //! comes first. Several effects of one command are wrapped in MULTI and EXEC.
 
+mod pending;
+
 use alloc::boxed::Box;
-use alloc::vec::Vec;
 
 use crate::changes::{Cause, ChangeLog};
 use crate::journal::{Audience, Journal};
-use crate::resp::{RawReply, write_command};
+use crate::resp::RawReply;
+use pending::Pending;
 // Its path in the first release.
 pub use crate::resp::write_command as encode;
 
-/// The size of a run of commands. One that is long and fills most of its memory becomes a chunk of the journal as it is.
-const RUN_BYTES: usize = 64 << 10;
+const MULTI: &[u8] = b"*1\r\n$5\r\nMULTI\r\n";
+const EXEC: &[u8] = b"*1\r\n$4\r\nEXEC\r\n";
 
 /// The effects of the running command.
 #[derive(Debug, Default)]
@@ -27,11 +29,8 @@ pub struct Effects {
     pub audience: Audience,
     /// The change log, if there is one: it gets all effects, whether the journal does or not.
     pub log: Option<Box<ChangeLog>>,
-    /// Commands in RESP with their databases. Those of a draft are joined in runs, except for its first: so there is more
-    /// than one item if there is more than one command.
-    commands: Vec<(usize, Vec<u8>, Audience)>,
-    /// These are the effects of a [draft](super::draft); and the journal had a reader when that began.
-    is_draft: bool,
+    commands: Pending,
+    /// For the effects of a [draft](super::draft): the journal had a reader when that began.
     was_wanted: bool,
     replaced: bool,
     /// The effects are independent of each other: no transaction is needed.
@@ -39,7 +38,7 @@ pub struct Effects {
     /// Whether a transaction or script is running, whose commands share one MULTI and EXEC.
     nested: bool,
     /// The commands of a transaction or script, while other clients are served in its middle.
-    suspended: Option<Vec<(usize, Vec<u8>, Audience)>>,
+    suspended: Option<Pending>,
     /// What `wanted` becomes when the open transaction ends, if it stays as it is until then.
     wanted_after_close: Option<bool>,
 }
@@ -63,24 +62,9 @@ impl Effects {
         if let Some(log) = &mut self.log {
             log.add(db, cause, args, None);
         }
-        if !self.wanted {
-            return;
+        if self.wanted {
+            self.commands.push(db, self.audience, args, None);
         }
-        let mut bytes = Vec::new();
-        if self.is_draft
-            && let [_, runs @ ..] = &mut self.commands[..]
-        {
-            // (Sixteen bytes are enough for the lines around a word.)
-            let most = 16 + args.iter().map(|word| word.len() + 16).sum::<usize>();
-            match runs.last_mut() {
-                Some((own, run, _)) if *own == db && run.len() + most <= RUN_BYTES => {
-                    return write_command(run, args);
-                }
-                _ => bytes.reserve_exact(most.max(RUN_BYTES)),
-            }
-        }
-        write_command(&mut bytes, args);
-        self.commands.push((db, bytes, self.audience));
     }
 
     /// Adds a command to the change log that has changed data, although it is no write.
@@ -94,7 +78,6 @@ impl Effects {
     pub(crate) fn draft(&self) -> Effects {
         Effects {
             wanted: self.are_read(),
-            is_draft: true,
             was_wanted: self.wanted,
             ..Effects::default()
         }
@@ -113,15 +96,15 @@ impl Effects {
             return self.nothing();
         }
         self.replaced |= draft.replaced;
-        for (db, run, _) in draft.commands {
-            if let Some(log) = &mut self.log {
-                for command in RawReply::all_in(&run) {
+        if let Some(log) = &mut self.log {
+            for (db, run) in draft.commands.runs() {
+                for command in RawReply::all_in(run) {
                     log.add(db, Cause::Request, &[], Some(command.0));
                 }
             }
-            if self.wanted {
-                self.commands.push((db, run, self.audience));
-            }
+        }
+        if self.wanted {
+            self.commands.append(draft.commands, self.audience);
         }
     }
 
@@ -230,25 +213,15 @@ impl Effects {
         let wrap = self.commands.len() > 1;
         self.write_list(journal, wrap);
         if wrap {
-            journal.append_command(&[b"EXEC"]);
+            journal.append_raw(EXEC);
         }
     }
 
     fn write_list(&mut self, journal: &mut Journal, wrap: bool) {
         if wrap {
-            journal.append_command(&[b"MULTI"]);
+            journal.append_raw(MULTI);
         }
-        for (db, bytes, audience) in self.commands.drain(..) {
-            journal.select(db as u32);
-            if audience == Audience::Everyone
-                && bytes.len() >= RUN_BYTES / 2
-                && bytes.capacity() <= bytes.len() / 3 * 4
-            {
-                journal.append_chunk(bytes.into());
-            } else {
-                journal.append_for(audience, &bytes);
-            }
-        }
+        self.commands.drain_into(journal);
     }
 
     /// Called after each command: journals its effects. `write`: whether the command itself may be journalled; `raw`:
@@ -288,12 +261,7 @@ impl Effects {
         let verbatim = write && self.dirty > 0 && !self.replaced;
         if self.nested {
             if verbatim {
-                let mut bytes = Vec::new();
-                match raw {
-                    Some(raw) => bytes.extend_from_slice(raw),
-                    None => write_command(&mut bytes, args),
-                }
-                self.commands.push((db, bytes, self.audience));
+                self.commands.push(db, self.audience, args, raw);
             }
             return;
         }
@@ -310,7 +278,7 @@ impl Effects {
             }
         }
         if wrap {
-            journal.append_command(&[b"EXEC"]);
+            journal.append_raw(EXEC);
         }
     }
 }
@@ -318,6 +286,8 @@ impl Effects {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use alloc::vec::Vec;
+    use proptest::prelude::*;
 
     fn text(journal: &mut Journal) -> alloc::string::String {
         journal.seal();
@@ -328,6 +298,42 @@ mod tests {
         alloc::string::String::from_utf8(bytes)
             .unwrap()
             .replace("\r\n", " ")
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(50))]
+
+        #[test]
+        fn joined_commands_reach_each_reader_as_single_ones_would(
+            transactions in prop::collection::vec(prop::collection::vec((
+                0usize..2,
+                prop::sample::select(&[Audience::Everyone, Audience::Everyone, Audience::File, Audience::Replicas][..]),
+                prop::sample::select(&[0, 10, 20_000, 40_000, 70_000][..]),
+            ), 2..8), 1..4),
+        ) {
+            let (mut effects, mut journal, mut model) = (Effects::default(), Journal::new(0), Journal::new(0));
+            effects.wanted = true;
+            for commands in transactions {
+                effects.open();
+                model.append_raw(MULTI);
+                for (db, audience, len) in commands {
+                    let (words, mut raw) = ([&b"SET"[..], b"key", &alloc::vec![7; len]], Vec::new());
+                    encode(&mut raw, &words);
+                    effects.audience = audience;
+                    effects.also(db, &words);
+                    model.select(db as u32);
+                    model.append_for(audience, &raw);
+                }
+                effects.close(&mut journal);
+                model.append_raw(EXEC);
+            }
+            let [ours, expected] = [journal, model].map(|mut journal| {
+                journal.seal();
+                let file = Vec::from_iter(journal.read_for_file(0, u64::MAX)).concat();
+                (file, Vec::from_iter(journal.read(0, u64::MAX)).concat())
+            });
+            prop_assert!(ours == expected);
+        }
     }
 
     #[test]
