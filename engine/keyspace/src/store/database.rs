@@ -1,8 +1,7 @@
 //! One numbered database: its table of keys, its expiry indexes, and the account of its memory.
 
-use alloc::collections::BTreeSet;
-
 use super::entry::{Collection, Entry, Object, ValueRef};
+use super::expiry::ExpiryIndex;
 use super::key::Hasher;
 use super::sizes::{Bin, Sizes};
 use super::slots::SlotSizes;
@@ -15,9 +14,9 @@ pub const DEADLINE_BYTES: usize = 24;
 pub struct Database {
     pub(super) table: Table,
     /// (expiry, hash) of every key with an expiry.
-    pub(super) deadlines: BTreeSet<(u64, u64)>,
+    pub(super) deadlines: ExpiryIndex,
     /// (earliest field expiry, hash) of every key whose hash has expiring fields.
-    pub(super) field_times: BTreeSet<(u64, u64)>,
+    pub(super) field_times: ExpiryIndex,
     /// Memory of the entries, their values, and the expiry indexes.
     pub(super) bytes: usize,
     pub(super) sizes: Sizes,
@@ -30,8 +29,8 @@ impl Database {
     pub(super) fn new() -> Database {
         Database {
             table: Table::default(),
-            deadlines: BTreeSet::new(),
-            field_times: BTreeSet::new(),
+            deadlines: ExpiryIndex::default(),
+            field_times: ExpiryIndex::default(),
             bytes: 0,
             sizes: Sizes::default(),
             slots: SlotSizes::default(),
@@ -108,7 +107,7 @@ impl Database {
             .deadlines
             .iter()
             .take(64)
-            .fold((0, 0), |(sum, n), &(at, _)| {
+            .fold((0, 0), |(sum, n), (at, _)| {
                 (sum + u128::from(at.saturating_sub(now_ms)), n + 1)
             });
         sum.checked_div(n).unwrap_or(0) as u64
@@ -127,6 +126,8 @@ impl Database {
     /// Checks the indexes and accounts; O(n).
     pub(super) fn invariants(&self, hasher: &Hasher, is_walking: bool) {
         self.table.invariants(|key| hasher.hash(key));
+        self.deadlines.invariants();
+        self.field_times.invariants();
         let mut bytes = self.deadlines.len() * DEADLINE_BYTES;
         let (mut expiring, mut timed) = (0, 0);
         let (mut sizes, mut slots) = (Sizes::default(), SlotSizes::default());
@@ -143,7 +144,7 @@ impl Database {
                     expiring += 1;
                     let hash = hasher.hash(entry.key());
                     assert!(
-                        self.deadlines.contains(&(deadline, hash)),
+                        self.deadlines.contains((deadline, hash)),
                         "a deadline is in the index"
                     );
                 }
@@ -151,7 +152,7 @@ impl Database {
                     timed += 1;
                     let hash = hasher.hash(entry.key());
                     assert!(
-                        self.field_times.contains(&(time, hash)),
+                        self.field_times.contains((time, hash)),
                         "a field's time is in the index"
                     );
                 }
@@ -213,7 +214,7 @@ impl Measures {
 /// Moves a key in an expiry index from its old time to the new one.
 #[inline]
 fn move_in_index(
-    times: &mut BTreeSet<(u64, u64)>,
+    times: &mut ExpiryIndex,
     bytes: &mut usize,
     hash: u64,
     old: Option<u64>,
@@ -223,7 +224,7 @@ fn move_in_index(
         return;
     }
     if let Some(old) = old {
-        times.remove(&(old, hash));
+        times.remove((old, hash));
         *bytes -= DEADLINE_BYTES;
     }
     if let Some(new) = new {

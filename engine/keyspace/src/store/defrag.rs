@@ -4,15 +4,11 @@
 //! Like SCAN it keeps only a position, so keys that change meanwhile may be missed, or visited twice.
 
 use alloc::boxed::Box;
-use alloc::collections::{BTreeSet, VecDeque};
-use alloc::vec::Vec;
-use core::ops::Bound;
+use alloc::collections::VecDeque;
 
 use super::Store;
+use super::expiry::Expiry;
 use crate::value::mover::Mover;
-
-/// So many neighbours in an index of expiry are moved together: those of a dozen nodes.
-const TIMES_PER_STEP: usize = 128;
 
 /// Where a pass is.
 #[derive(Debug, Default)]
@@ -32,8 +28,8 @@ enum Stage {
     /// The table, from this position on.
     Keys(u64),
     /// The expiry of keys, and that of fields.
-    Deadlines(Bound<(u64, u64)>),
-    FieldTimes(Bound<(u64, u64)>),
+    Deadlines(Expiry),
+    FieldTimes(Expiry),
 }
 
 impl Default for Stage {
@@ -69,11 +65,11 @@ impl Store {
                     pass.key_hits += u64::from(mover.hits > hits);
                     pass.key_misses += u64::from(mover.hits == hits);
                 }
-                next.map_or(Stage::Deadlines(Bound::Unbounded), Stage::Keys)
+                next.map_or(Stage::Deadlines((0, 0)), Stage::Keys)
             }
-            Stage::Deadlines(from) => defrag_times(&mut database.deadlines, from, mover)
-                .map_or(Stage::FieldTimes(Bound::Unbounded), Stage::Deadlines),
-            Stage::FieldTimes(from) => match defrag_times(&mut database.field_times, from, mover) {
+            Stage::Deadlines(from) => (database.deadlines.defrag(from, mover))
+                .map_or(Stage::FieldTimes((0, 0)), Stage::Deadlines),
+            Stage::FieldTimes(from) => match database.field_times.defrag(from, mover) {
                 Some(next) => Stage::FieldTimes(next),
                 None => {
                     let later = self.databases.iter().skip(pass.db + 1);
@@ -84,24 +80,4 @@ impl Store {
         };
         false
     }
-}
-
-/// Moves some nodes of an index; returns where to go on. A B-tree does not lend its nodes, but frees them when their
-/// elements are removed, and makes new ones when they come back.
-fn defrag_times(
-    times: &mut BTreeSet<(u64, u64)>,
-    from: Bound<(u64, u64)>,
-    mover: &mut Mover<'_>,
-) -> Option<Bound<(u64, u64)>> {
-    let some = || times.range((from, Bound::Unbounded)).take(TIMES_PER_STEP);
-    let last = *some().last()?;
-    // (A node has at least five elements.)
-    if some().step_by(5).filter(|time| mover.wants(*time)).count() > 0 {
-        let moved: Vec<(u64, u64)> = some().copied().collect();
-        for time in &moved {
-            times.remove(time);
-        }
-        times.extend(moved);
-    }
-    Some(Bound::Excluded(last))
 }

@@ -22,7 +22,7 @@ impl Store {
 
     /// The key of `db` that expired first before `now_ms`, with its place.
     pub fn due(&self, db: usize, now_ms: u64) -> Option<(Vec<u8>, Place)> {
-        let &(deadline, hash) = self.databases[db].deadlines.first()?;
+        let (deadline, hash) = self.databases[db].deadlines.first()?;
         let place = self.expiring(db, deadline, hash)?;
         (deadline < now_ms).then(|| (self.entry(db, place).key().to_vec(), place))
     }
@@ -49,7 +49,7 @@ impl Store {
             let due = database.deadlines.iter().take_while(|d| d.0 < now_ms);
             let due = due.filter(|d| !self.hides_hash(d.1));
             let due: SmallVec<[(u64, u64); LOOKUPS]> =
-                due.take(LOOKUPS.min(most - count)).copied().collect();
+                due.take(LOOKUPS.min(most - count)).collect();
             if due.is_empty() {
                 break;
             }
@@ -73,7 +73,7 @@ impl Store {
     pub fn due_fields(&self, db: usize, now_ms: u64) -> Option<(Vec<u8>, Place)> {
         let database = &self.databases[db];
         let mut due = database.field_times.iter().take_while(|d| d.0 < now_ms);
-        let &(time, hash) = due.find(|d| !self.hides_hash(d.1))?;
+        let (time, hash) = due.find(|d| !self.hides_hash(d.1))?;
         let place = database.table.find_by(hash, |e| {
             e.value().next_time() == Some(time) && self.hasher.hash(e.key()) == hash
         })?;

@@ -2,10 +2,11 @@
 
 #![warn(clippy::wildcard_enum_match_arm)]
 
-use alloc::collections::{BTreeSet, VecDeque};
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::entry::{Entry, Object, Registered, ValueRef};
+use super::expiry::ExpiryIndex;
 use super::table::Table;
 
 /// Values with more heap memory than this are freed in steps, others immediately.
@@ -34,7 +35,7 @@ enum Contents {
     /// A table with its entries.
     Table(Table),
     /// The expiry index of a removed table.
-    Times(BTreeSet<(u64, u64)>),
+    Times(ExpiryIndex),
     /// A large value.
     Value {
         object: Object,
@@ -87,8 +88,8 @@ impl Garbage {
     }
 
     /// Frees an expiry index later.
-    pub fn add_times(&mut self, times: BTreeSet<(u64, u64)>) {
-        if !times.is_empty() {
+    pub fn add_times(&mut self, times: ExpiryIndex) {
+        if times.len() > 0 {
             // Its memory is included in that of the entries.
             self.add(Contents::Times(times), 0);
         }
@@ -152,10 +153,7 @@ impl Garbage {
                 (!done).then_some((Contents::Table(table), left))
             }
             Contents::Times(mut times) => {
-                while *budget > 0 && times.pop_first().is_some() {
-                    *budget -= 1;
-                }
-                (!times.is_empty()).then_some((Contents::Times(times), bytes))
+                (!times.free_some(budget)).then_some((Contents::Times(times), bytes))
             }
             Contents::Value {
                 mut object,

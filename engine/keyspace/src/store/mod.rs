@@ -5,6 +5,7 @@ mod databases;
 mod defrag;
 mod due;
 mod entry;
+mod expiry;
 mod garbage;
 mod item;
 mod key;

@@ -4,7 +4,6 @@
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
-use core::ops::Bound;
 
 use super::database::{Database, Measures};
 use super::databases::Databases;
@@ -702,8 +701,7 @@ impl Store {
     /// The first key after `from` in the order of (expiry, hash), or the first of all if none follows; with its place.
     pub fn next_expiring(&self, db: usize, from: (u64, u64)) -> Option<((u64, u64), Place)> {
         let database = &self.databases[db];
-        let after = (Bound::Excluded(from), Bound::Unbounded);
-        let &at = (database.deadlines.range(after).next()).or(database.deadlines.first())?;
+        let at = (database.deadlines.after(from)).or_else(|| database.deadlines.first())?;
         let place = database.table.find_by(at.1, |e| {
             e.deadline() == Some(at.0) && self.hasher.hash(e.key()) == at.1
         })?;
