@@ -170,7 +170,7 @@ impl<'a> Turn<'a> {
             self.step_exec(now);
             return true;
         }
-        if self.engine.parts.debug.commands_held {
+        if self.engine.parts.debug.reloading {
             return self.serve_only_links(now);
         }
         loop {

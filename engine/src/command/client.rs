@@ -219,7 +219,7 @@ pub(crate) fn import_source(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `CLIENT CAPA capability [capability …]`, of Valkey 8.0. Unknown capabilities are ignored.
 /// <https://valkey.io/commands/client-capa/>
 pub(crate) fn capa(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    s.session.follows_redirects |= args[2..]
+    s.session.goes_elsewhere |= args[2..]
         .iter()
         .any(|c| c.eq_ignore_ascii_case(b"redirect"));
     s.session.out.ok();

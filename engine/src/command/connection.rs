@@ -167,7 +167,7 @@ pub(crate) fn reset(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     session.forwards = None;
     session.imports = false;
     session.no_evict = false;
-    session.follows_redirects = false;
+    session.goes_elsewhere = false;
     session.out.resp3 = false;
     session.set(alert::ASKING | alert::READONLY | alert::MUTED, false);
     permission::begin(&s.parts.acl, session);

@@ -416,7 +416,7 @@ fn reload_dataset(s: &mut Server<'_>, source: ReloadSource) -> Outcome {
         .pending
         .requests
         .push_back(DeferredRequest::Reload { conn, source });
-    s.parts.debug.commands_held = true;
+    s.parts.debug.reloading = true;
     client::block(s, Blocked::Reload);
     Ok(())
 }

@@ -213,7 +213,7 @@ impl Engine {
             debug: Debug {
                 pause_housekeeping: false,
                 active_expire: true,
-                commands_held: false,
+                reloading: false,
                 stall_us: 0,
             },
             config,

@@ -126,7 +126,7 @@ impl Engine {
 
     /// Whether the data must not change now: DEBUG RELOAD is running, or a script or transaction is suspended.
     pub(super) fn data_is_frozen(&self) -> bool {
-        self.parts.debug.commands_held || self.parts.suspended.owns_data()
+        self.parts.debug.reloading || self.parts.suspended.owns_data()
     }
 
     /// Applies all complete commands of the replication stream. They are held back while CLIENT PAUSE blocks writes

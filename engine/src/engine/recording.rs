@@ -48,7 +48,7 @@ impl Engine {
             && !is_wanted
             && parts.pending.requests.is_empty()
             && !(parts.is(Conditions::LOADING)
-                || parts.debug.commands_held
+                || parts.debug.reloading
                 || self.shutdown.is_some())
             && !(parts.persistence.saving() || parts.persistence.rewriting())
     }

@@ -94,7 +94,7 @@ impl Engine {
         }
         if in_file {
             parts.acl.lock();
-            parts.debug.commands_held = true;
+            parts.debug.reloading = true;
             self.queue_acl_job(Job::Boot);
         }
         in_file

@@ -13,7 +13,7 @@ use crate::value::number::write_i64;
 
 /// The letters of a session's capabilities (CLIENT CAPA).
 pub fn capabilities(session: &Session) -> &'static [u8] {
-    match session.follows_redirects {
+    match session.goes_elsewhere {
         true => b"r",
         false => b"",
     }

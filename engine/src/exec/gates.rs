@@ -164,7 +164,7 @@ fn check_all(
         {
             return refuse("NOREPLICAS Not enough good replicas to write.");
         }
-        if session.follows_redirects
+        if session.goes_elsewhere
             && parts.is(Conditions::REPLICA)
             && !parts.is(Conditions::CLUSTER)
             && (writes || (any(flag::READONLY) && !session.is(alert::READONLY)))

@@ -54,7 +54,7 @@ fn check_blocked(parts: &Parts) {
         let monitors = parts.sessions.monitors.contains(&session.conn);
         assert_eq!(monitors, session.is(alert::MONITORS));
         // (During DEBUG RELOAD replication stands still, and does not close what it has dropped.)
-        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !parts.debug.commands_held {
+        if session.is(alert::REPLICA) && !session.is(alert::CLOSING) && !parts.debug.reloading {
             assert!(parts.replication.is_replica(session.conn));
         }
     }

@@ -165,7 +165,7 @@ pub struct Debug {
     /// DEBUG SET-ACTIVE-EXPIRE.
     pub active_expire: bool,
     /// DEBUG RELOAD, or reading the ACL file at start-up: no command is executed.
-    pub commands_held: bool,
+    pub reloading: bool,
     /// DEBUG SLEEP: how long the whole server must stop now, in microseconds.
     pub stall_us: u64,
 }
@@ -290,7 +290,7 @@ impl Parts {
 
     /// Lets commands run again after DEBUG RELOAD, or after the ACL file was read.
     pub fn reloaded(&mut self) {
-        self.debug.commands_held = false;
+        self.debug.reloading = false;
         self.unblock_all(&Blocked::Reload, Output::ok);
         self.resume_all();
     }
@@ -375,7 +375,7 @@ impl Parts {
     /// Whether neither the data nor the journal may be touched now.
     pub(crate) fn is_data_frozen(&self) -> bool {
         self.is(Conditions::LOADING | Conditions::PAUSED | Conditions::REHEARSAL)
-            || self.debug.commands_held
+            || self.debug.reloading
             || self.suspended.owns_data()
     }
 }

@@ -359,6 +359,6 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
 pub(crate) fn can_complete(parts: &Parts) -> bool {
     let waits = Conditions::PAUSED | Conditions::SCRIPT | Conditions::LOADING;
     parts.suspended.transfers.has_ended()
-        && !parts.debug.commands_held
+        && !parts.debug.reloading
         && (!parts.is(waits) || parts.is(Conditions::REPLICA))
 }

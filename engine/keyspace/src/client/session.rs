@@ -289,7 +289,7 @@ pub struct Session {
     /// CLIENT IMPORT-SOURCE.
     pub imports: bool,
     /// CLIENT CAPA REDIRECT: it follows redirections from a replica to its primary.
-    pub follows_redirects: bool,
+    pub goes_elsewhere: bool,
     /// Its memory, as last tracked.
     pub(super) weight: Weight,
 }
@@ -357,7 +357,7 @@ impl Session {
             is_held_up: false,
             long_write_at: u64::MAX,
             imports: false,
-            follows_redirects: false,
+            goes_elsewhere: false,
             last_command: None,
             last_offset: 0,
             above_soft_limit_since_ms: None,

@@ -38,7 +38,7 @@ pub(crate) fn can_step(parts: &Parts) -> bool {
     !parts.long.is_empty()
         && (!parts.suspended.owns_data() || parts.suspended.interleaving.is_some())
         && !parts.suspended.transfers.suspends_server()
-        && !parts.debug.commands_held
+        && !parts.debug.reloading
 }
 
 /// Does a step of the next command. [`count_time`] must be called before anything else happens.
