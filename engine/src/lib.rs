@@ -58,7 +58,7 @@ mod testing;
 mod turn;
 
 #[doc(hidden)]
-pub use reprise_base::{acl, journal, memcached, value};
+pub use reprise_base::{acl, journal, memcached};
 use reprise_base::{certificates, face, random, saver};
 pub use reprise_base::{changes, config, rdb, resp};
 #[doc(hidden)]
@@ -79,3 +79,14 @@ pub use engine::{Engine, Timer};
 pub use face::*;
 pub use reprise_base::{REDIS_VERSION, VALKEY_VERSION};
 pub use turn::{Precision, StepClock, Turn};
+
+#[doc(hidden)]
+pub mod value {
+    pub use reprise_base::value::*;
+
+    pub mod vector {
+        /// What the cases `Vectors` hold was released under this name.
+        pub use reprise_base::data_type::AnyValue as VectorSet;
+        pub use reprise_base::value::vector::*;
+    }
+}

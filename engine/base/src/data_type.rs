@@ -2,6 +2,7 @@
 //!
 //! No method has a default, so a type cannot forget a job. `docs/adding-a-type.md` has the whole way.
 
+mod any_value;
 mod fields;
 mod vector_set;
 
@@ -12,6 +13,7 @@ use core::fmt::Debug;
 
 pub use crate::rdb::reader::{ReadError, ReadResult};
 pub use crate::value::mover::Mover;
+pub use any_value::AnyValue;
 pub(crate) use fields::Loading;
 pub use fields::{FieldReader, FieldWriter, LongString, Saving};
 pub use vector_set::{VECTOR_SET, VectorPosition};
@@ -69,7 +71,7 @@ pub type ShowElement<'a> = dyn FnMut(&[u8], Option<&[u8]>) + 'a;
 /// The types that a decoder knows.
 pub type Types = &'static [&'static TypeInfo];
 
-/// Those that it knows if it is given none.
+/// Those that it knows if it is given none. Any other is [`Unsupported`](crate::rdb::RdbErrorKind::Unsupported).
 pub const RELEASED_TYPES: Types = &[&VECTOR_SET];
 
 /// What is the same for all values of a type.
@@ -133,35 +135,4 @@ pub trait Loader {
 
     /// The value, after the last step.
     fn finish(self: Box<Self>) -> Box<dyn DataType>;
-}
-
-impl dyn DataType {
-    /// The value, if it is a `T`.
-    #[inline]
-    pub fn downcast<T: DataType>(&self) -> Option<&T> {
-        (self as &dyn Any).downcast_ref()
-    }
-
-    /// The same to change it. If it is shared, a clone takes its place first.
-    #[inline]
-    pub fn make_mut<T: DataType + Clone>(shared: &mut Rc<dyn DataType>) -> Option<&mut T> {
-        if Rc::get_mut(shared).is_none() {
-            *shared = Rc::new(shared.downcast::<T>()?.clone());
-        }
-        (Rc::get_mut(shared)? as &mut dyn Any).downcast_mut()
-    }
-}
-
-impl Clone for Box<dyn DataType> {
-    fn clone(&self) -> Self {
-        self.copy()
-    }
-}
-
-/// Values are equal if they are saved alike.
-impl PartialEq for dyn DataType {
-    fn eq(&self, other: &Self) -> bool {
-        let payload = |value| crate::rdb::dump::dump(crate::rdb::ValueView::Vectors(value), false);
-        payload(self) == payload(other)
-    }
 }

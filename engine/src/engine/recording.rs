@@ -47,9 +47,7 @@ impl Engine {
             && self.may_begin_snapshot(Reader::Checkpoint)
             && !is_wanted
             && parts.pending.requests.is_empty()
-            && !(parts.is(Conditions::LOADING)
-                || parts.debug.reloading
-                || self.shutdown.is_some())
+            && !(parts.is(Conditions::LOADING) || parts.debug.reloading || self.shutdown.is_some())
             && !(parts.persistence.saving() || parts.persistence.rewriting())
     }
 

@@ -23,7 +23,7 @@ use crate::snapshot::examine::Examiner;
 use crate::snapshot::rebuild::CommandWriter;
 use crate::store::{Object, Registered, Store};
 use crate::testing::{NOW, conn, engine_with, run};
-use reprise_base::data_type::{DataType, Format};
+use reprise_base::data_type::{AnyValue, Format};
 
 /// A large value takes at least so many steps for any job.
 const STEPS_MIN: usize = 3;
@@ -67,7 +67,7 @@ fn object<'a>(store: &'a Store, key: &str) -> &'a Object {
     store.object(0, store.hasher().key(key.as_bytes())).unwrap()
 }
 
-fn value(store: &Store, key: &str) -> Rc<dyn DataType> {
+fn value(store: &Store, key: &str) -> Rc<AnyValue> {
     let Registered(value) = object(store, key) else {
         panic!("{key} has a core type");
     };
@@ -248,7 +248,9 @@ fn is_shared_until_it_changes(e: &mut Engine, kind: &ModuleType) {
     assert!(after[0] != before[0] && after[1] != before[1], "{after:?}");
 
     let small = value(&e.parts.keyspace.store, "small");
-    assert!(*small.copy() == *small && *small != *value(&e.parts.keyspace.store, "copy"));
+    assert!(
+        AnyValue::from(small.copy()) == *small && *small != *value(&e.parts.keyspace.store, "copy")
+    );
     assert_eq!(run(e, "DEL small copy"), ":2");
 }
 
@@ -341,6 +343,20 @@ fn a_module_value_needs_its_own_name_and_a_known_version() {
 }
 
 #[test]
+fn the_decoder_of_a_released_program_refuses_newer_types_by_name() {
+    let e = &mut engine();
+    run(e, "TAGGED.APPEND k text");
+    let mut encoder = Encoder::new(Options::default());
+    let value = value(&e.parts.keyspace.store, "k");
+    encoder.key(b"k", &rdb::KeyMeta::default(), ValueView::Vectors(&value));
+    let mut decoder = rdb::Decoder::new(None, false);
+    decoder.feed(&[&b"REDIS0010"[..], &encoder.take()].concat());
+    let error = decoder.next_event().unwrap_err().kind;
+    assert!(matches!(error, rdb::RdbErrorKind::Unsupported { .. }));
+    assert!(decoder.explain(&error).contains(value.info().name));
+}
+
+#[test]
 fn a_native_value_has_its_own_type_byte_and_version() {
     let e = &mut engine();
     run(e, "NATIVE.APPEND k ''");
@@ -362,28 +378,4 @@ fn long_strings_are_read_in_each_form_that_redis_writes() {
             value.digest(&mut |parts| assert_eq!(parts, [text]));
         }
     }
-}
-
-#[test]
-
-fn released_programs_get_vector_sets_as_such() {
-    use crate::value::vector::{Shape, VectorSet};
-    let mut set = VectorSet::new(Shape {
-        dim: 2,
-        m: 4,
-        ..Shape::default()
-    });
-    set.add(b"a", &[1.0, 2.0], 10, None);
-    let payload = dump::dump(ValueView::Vectors(&set), true);
-    let Ok(rdb::Value::Vectors(read)) = dump::restore(&payload) else {
-        panic!("no vector set");
-    };
-    assert_eq!((read.shape().dim, &*read.element(0).name), (2, &b"a"[..]));
-    assert_eq!(
-        rdb::Value::Vectors(read),
-        rdb::Value::Vectors(alloc::boxed::Box::new(set.clone()))
-    );
-    let mut in_steps = dump::VectorDump::new(true);
-    assert_eq!((0..9).find_map(|_| in_steps.step(&set, 1)), Some(payload));
-    assert_eq!(Object::Vectors(Rc::new(set)).len(), 1);
 }

@@ -10,7 +10,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use super::{DataType, Format, Loader, Purpose, Saver, TypeInfo, Types};
+use super::{AnyValue, Format, Loader, Purpose, Saver, TypeInfo, Types};
 use crate::rdb::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use crate::rdb::steps::InSteps;
 use crate::rdb::{self, Encoder, Value, kind, lzf};
@@ -55,16 +55,16 @@ impl TypeInfo {
 
 /// A value that is being written, in its state at the beginning.
 pub struct Saving {
-    value: Rc<dyn DataType>,
+    value: Rc<AnyValue>,
     saver: Box<dyn Saver>,
     begun: bool,
 }
 
 impl Saving {
     /// Nothing is written yet.
-    pub fn new(value: Rc<dyn DataType>, key: &[u8], purpose: Purpose) -> Saving {
+    pub fn new(value: Rc<AnyValue>, key: &[u8], purpose: Purpose) -> Saving {
         Saving {
-            saver: Rc::clone(&value).save(key, purpose),
+            saver: value.share().save(key, purpose),
             value,
             begun: false,
         }
@@ -82,7 +82,7 @@ impl Saving {
     }
 
     /// The value. This may be the last reference to it.
-    pub fn into_value(self) -> Rc<dyn DataType> {
+    pub fn into_value(self) -> Rc<AnyValue> {
         self.value
     }
 }
@@ -212,7 +212,7 @@ impl InSteps for Loading {
     }
 
     fn value(self: Box<Self>) -> Value {
-        Value::Vectors(self.loader.finish())
+        Value::Vectors(Box::new(self.loader.finish().into()))
     }
 
     fn expected(&self) -> &'static str {

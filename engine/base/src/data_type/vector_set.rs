@@ -1,15 +1,15 @@
 //! Vector sets under the contract.
 //!
-//! Their value and codec are in this crate, unlike those of other registered types: released programs get a [`VectorSet`]
+//! Their value and codec are in this crate, unlike those of other registered types: released programs get vector sets
 //! from a [`Decoder`](crate::rdb::Decoder) to which they have given no types. All else is in `reprise-vectorset`.
 
 mod codec;
+mod released;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::string::ToString;
 use alloc::vec::Vec;
-use core::ops::Deref;
 
 use super::{DataType, Format, Mover, Purpose, Saver, ShowElement, TypeInfo};
 use crate::value::vector::VectorSet;
@@ -92,15 +92,5 @@ impl DataType for VectorSet {
 
     fn invariants(&self) {
         self.invariants();
-    }
-}
-
-/// For released programs, to which the cases named `Vectors` hold a [`VectorSet`]. They get no other type, for which this
-/// panics. New code uses `downcast`.
-impl Deref for dyn DataType {
-    type Target = VectorSet;
-
-    fn deref(&self) -> &VectorSet {
-        self.downcast().expect("only vector sets were released")
     }
 }

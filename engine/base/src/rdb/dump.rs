@@ -11,10 +11,9 @@ use super::stream::kind_of;
 use super::{
     CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
 };
-use crate::data_type::{RELEASED_TYPES, TypeInfo, Types, VECTOR_SET};
+use crate::data_type::{AnyValue, RELEASED_TYPES, TypeInfo, Types, VECTOR_SET};
 use crate::value::listpack::Entry;
 use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use core::mem;
@@ -191,7 +190,7 @@ impl VectorDump {
 
     /// Writes about `bytes` more bytes; returns the payload when it is complete. The set must not change between the
     /// steps.
-    pub fn step(&mut self, set: &VectorSet, bytes: usize) -> Option<Vec<u8>> {
+    pub fn step(&mut self, set: &AnyValue, bytes: usize) -> Option<Vec<u8>> {
         let is_complete = self.1.step(set, &mut self.0.encoder, bytes);
         is_complete.then(|| mem::replace(self, VectorDump::new(true)).0.end().concat())
     }

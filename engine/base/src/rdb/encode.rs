@@ -3,7 +3,7 @@
 
 use super::stream::{ACTIVE_TIMES, StreamPosition, active_times, kind_of};
 use super::{CRC, Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
-use crate::data_type::{DataType, Purpose, Saving, TypeInfo, VECTOR_SET};
+use crate::data_type::{AnyValue, Purpose, Saving, TypeInfo, VECTOR_SET};
 use crate::value::hash::Hash;
 use crate::value::list::List;
 use crate::value::listpack::Listpack;
@@ -91,7 +91,7 @@ pub enum ValueView<'a> {
     /// A hash with expiring fields.
     HashTimed(&'a Hash),
     /// A value of a registered type, such as a vector set.
-    Vectors(&'a dyn DataType),
+    Vectors(&'a AnyValue),
 }
 
 /// Maximum length of a string that may be stored as a 32-bit integer: `-2147483648` has eleven characters.
@@ -438,7 +438,7 @@ impl Encoder {
                 while !at.step(stream, self, usize::MAX) {}
             }
             ValueView::Vectors(value) => {
-                let mut saving = Saving::new(value.copy().into(), b"", Purpose::Dump);
+                let mut saving = Saving::new(value.clone().into(), b"", Purpose::Dump);
                 while !saving.step(self, usize::MAX) {}
             }
         }

@@ -2,7 +2,7 @@
 
 use super::legacy;
 use super::list::ListPart;
-use crate::data_type::DataType;
+use crate::data_type::AnyValue;
 use crate::value::stream::Stream;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -98,7 +98,7 @@ pub enum Value {
     /// A stream, fully checked.
     Stream(Box<Stream>),
     /// A value of a registered type, fully checked: a vector set, unless the decoder was given other types.
-    Vectors(Box<dyn DataType>),
+    Vectors(Box<AnyValue>),
     /// A small sorted set as a listpack of members and scores. Only the listpack's frame was checked, not its entries.
     ZSetListpack(Vec<u8>),
     /// The members of a sorted set, in any order, without NaN scores. A corrupt file may contain duplicates, which the

@@ -18,245 +18,18 @@
 #![allow(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
-use crate::value::copy_on_write::make_mut;
+mod object;
+
 use alloc::alloc::{Layout, alloc, dealloc, handle_alloc_error};
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::marker::PhantomData;
 use core::ops::Deref;
 use core::ptr::{self, NonNull};
 
 use super::item::ItemMeta;
-use crate::data_type::DataType;
-use crate::value::hash::Hash;
-use crate::value::hashtable::Ahead;
-use crate::value::list::List;
-use crate::value::long_text::LongText;
 use crate::value::mover::Mover;
-use crate::value::set::Set;
 use crate::value::size_class::size_class;
-use crate::value::stream::Stream;
-use crate::value::vector::VectorSet;
-use crate::value::zset::ZSet;
-
-/// A value stored outside of the entry, at least partly: small hashes, sets and sorted sets have one allocation of
-/// their own. Clones share large data.
-#[derive(Clone, Debug)]
-pub enum Object {
-    /// A string too long to be stored inline.
-    Str(LongText),
-    /// A hash.
-    Hash(Hash),
-    /// A set.
-    Set(Set),
-    /// A stream.
-    Stream(Rc<Stream>),
-    /// A sorted set.
-    ZSet(ZSet),
-    /// A list.
-    List(Rc<List>),
-    /// A value of any registered type. Released programs know this case by the first such type; we write [`Registered`].
-    Vectors(Rc<dyn DataType>),
-}
-
-#[doc(hidden)]
-pub use Object::Vectors as Registered;
-
-/// Collection types, which are stored in an [`Object`] and changed in place: the operations that commands need for all
-/// of them.
-pub trait Collection: Clone + Default {
-    /// The collection, if the object has this type.
-    fn of(object: &Object) -> Option<&Self>;
-
-    /// Mutable access. Data shared with a snapshot or a copy is copied first.
-    fn of_mut(object: &mut Object) -> Option<&mut Self>;
-
-    /// Wraps it in an object.
-    fn into_object(self) -> Object;
-
-    /// Whether it has no elements; then its key must be deleted.
-    fn is_empty(&self) -> bool;
-}
-
-macro_rules! collections {
-    ($($variant:ident: $ty:ty, $holds:ident;)*) => {
-        $(impl Collection for $ty {
-            #[inline]
-            fn of(object: &Object) -> Option<&Self> {
-                match object {
-                    Object::$variant(value) => Some(value),
-                    _ => None,
-                }
-            }
-
-            #[inline]
-            fn of_mut(object: &mut Object) -> Option<&mut Self> {
-                match object {
-                    Object::$variant(value) => Some(collections!(@$holds value)),
-                    _ => None,
-                }
-            }
-
-            fn into_object(self) -> Object {
-                Object::$variant(self.into())
-            }
-
-            fn is_empty(&self) -> bool {
-                <$ty>::is_empty(self)
-            }
-        })*
-    };
-    (@itself $value:ident) => { $value };
-    (@counted $value:ident) => { make_mut($value) };
-}
-
-collections! {
-    Hash: Hash, itself;
-    Set: Set, itself;
-    Stream: Stream, counted;
-    ZSet: ZSet, itself;
-    List: List, counted;
-}
-
-/// Makes a registered type a [`Collection`].
-#[doc(hidden)]
-pub trait RegisteredCollection: DataType + Clone + Default {}
-
-impl RegisteredCollection for VectorSet {}
-
-impl<T: RegisteredCollection> Collection for T {
-    #[inline]
-    fn of(object: &Object) -> Option<&T> {
-        let Registered(value) = object else {
-            return None;
-        };
-        value.downcast()
-    }
-
-    #[inline]
-    fn of_mut(object: &mut Object) -> Option<&mut T> {
-        let Registered(value) = object else {
-            return None;
-        };
-        <dyn DataType>::make_mut(value)
-    }
-
-    fn into_object(self) -> Object {
-        Registered(Rc::new(self))
-    }
-
-    fn is_empty(&self) -> bool {
-        DataType::is_empty(self)
-    }
-}
-
-impl Object {
-    /// Length of a string in bytes, or number of elements or stream entries.
-    #[inline(always)]
-    pub fn len(&self) -> usize {
-        match self {
-            Object::Str(s) => s.len(),
-            Object::Hash(h) => h.len(),
-            Object::Set(s) => s.len(),
-            Object::Stream(s) => s.entries.len() as usize,
-            Object::ZSet(z) => z.len(),
-            Object::List(l) => l.len(),
-            Registered(v) => v.len(),
-        }
-    }
-
-    /// Whether it is empty.
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-
-    /// Heap memory that the object owns.
-    #[inline(always)]
-    pub fn memory(&self) -> usize {
-        match self {
-            Object::Str(s) => s.memory(),
-            Object::Hash(h) => h.memory_bytes(),
-            Object::Set(s) => s.memory_bytes(),
-            Object::Stream(s) => s.memory_bytes() + size_of::<Stream>() + 16,
-            Object::ZSet(z) => z.memory_bytes(),
-            Object::List(l) => l.memory_bytes() + size_of::<List>() + 16,
-            Registered(v) => v.memory() + size_of_val(&**v) + 16,
-        }
-    }
-
-    /// Its memory if nothing in it were compressed: the time to read all of it depends on this.
-    pub(crate) fn content_bytes(&self) -> usize {
-        match self {
-            Object::List(list) => list.content_bytes(),
-            Object::Str(_)
-            | Object::Hash(_)
-            | Object::Set(_)
-            | Object::Stream(_)
-            | Object::ZSet(_)
-            | Registered(_) => self.memory(),
-        }
-    }
-
-    /// Whether one of two values is a clone of the other, and neither has changed since. Large ones share their
-    /// root until they change; short strings, small sets and sorted sets are compared. If it cannot be told, the answer is no.
-    pub(crate) fn is_clone_of(&self, other: &Object) -> bool {
-        match (self, other) {
-            (Object::Hash(a), Object::Hash(b)) => {
-                let tables = a.as_table().zip(b.as_table());
-                a.timed_len() + b.timed_len() == 0 && tables.is_some_and(|(a, b)| a.is_clone_of(b))
-            }
-            (Object::Set(a), Object::Set(b)) => match (a.as_table(), b.as_table()) {
-                (None, None) => a.iter().eq(b.iter()),
-                (a, b) => a.zip(b).is_some_and(|(a, b)| a.is_clone_of(b)),
-            },
-            (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
-            (Object::Str(a), Object::Str(b)) => {
-                core::ptr::eq(&a[..], &b[..]) || a.len() <= INLINE_MAX && a[..] == b[..]
-            }
-            (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
-            (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),
-            (Registered(a), Registered(b)) => Rc::ptr_eq(a, b),
-            (
-                Object::Str(_)
-                | Object::Hash(_)
-                | Object::Set(_)
-                | Object::Stream(_)
-                | Object::ZSet(_)
-                | Object::List(_)
-                | Registered(_),
-                _,
-            ) => false,
-        }
-    }
-
-    /// Prepares a prefetch for the lookup of `element`, if that is worthwhile.
-    #[inline]
-    pub fn ahead(&self, element: &[u8]) -> Option<Ahead<'_>> {
-        match self {
-            Object::Hash(hash) => hash.ahead(element),
-            Object::Set(set) => set.ahead(element),
-            Object::Str(_)
-            | Object::Stream(_)
-            | Object::ZSet(_)
-            | Object::List(_)
-            | Registered(_) => None,
-        }
-    }
-
-    /// Frees about `budget` elements of a deleted value. Returns true once everything is freed or only other owners are
-    /// left.
-    pub fn free_some(&mut self, budget: usize) -> bool {
-        match self {
-            Object::Str(_) => true,
-            Object::Hash(h) => h.free_step(budget),
-            Object::Set(s) => s.free_step(budget),
-            Object::Stream(s) => Rc::get_mut(s).is_none_or(|s| s.free_step(budget)),
-            Object::ZSet(z) => z.free_step(budget),
-            Object::List(l) => Rc::get_mut(l).is_none_or(|l| l.free_step(budget)),
-            Registered(v) => Rc::get_mut(v).is_none_or(|v| v.free_step(budget)),
-        }
-    }
-}
+pub use object::{Collection, Object, Registered, RegisteredCollection};
 
 /// A borrowed value.
 #[derive(Clone, Copy, Debug)]
@@ -701,18 +474,7 @@ impl<'a> EntryMut<'a> {
             return None;
         }
         // SAFETY: as in `object_mut`.
-        match unsafe { &mut *self.at(self.slot_at()).cast::<Object>() } {
-            Object::Hash(hash) => hash.defrag(from, mover),
-            Object::List(list) => mover.move_counted(list)?.defrag(from, mover),
-            Object::Set(set) => set.defrag(from, mover),
-            Object::ZSet(set) => set.defrag(from, mover),
-            Object::Str(text) => {
-                text.defrag(mover);
-                None
-            }
-            Registered(value) => Rc::get_mut(value)?.defrag(from, mover),
-            Object::Stream(_) => None,
-        }
+        unsafe { &mut *self.at(self.slot_at()).cast::<Object>() }.defrag(from, mover)
     }
 
     /// Overwrites the value in place if kind and size class allow it; otherwise returns false and changes nothing.

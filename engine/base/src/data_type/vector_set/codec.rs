@@ -22,7 +22,9 @@ use alloc::vec::Vec;
 use hashbrown::HashMap;
 
 use super::VECTOR_SET;
-use crate::data_type::{DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver};
+use crate::data_type::{
+    AnyValue, DataType, FieldReader, FieldWriter, Loader, ReadError, ReadResult, Saver,
+};
 use crate::rdb::Encoder;
 use crate::rdb::reader::corrupt;
 use crate::value::vector::graph::MAX_LEVEL;
@@ -51,7 +53,8 @@ pub struct VectorPosition {
 
 impl VectorPosition {
     /// Writes up to about `bytes` more bytes; returns whether the set is complete.
-    pub fn step(&mut self, set: &VectorSet, out: &mut Encoder, bytes: usize) -> bool {
+    pub fn step(&mut self, set: &AnyValue, out: &mut Encoder, bytes: usize) -> bool {
+        let set = set.vector_set();
         let write = |out: &mut FieldWriter<'_>| write_parts(set, &mut self.parts, out);
         FieldWriter::step(&VECTOR_SET, &mut self.begun, out, bytes, write)
     }
