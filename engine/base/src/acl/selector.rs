@@ -100,6 +100,8 @@ pub struct Selector {
     /// All keys are permitted; `keys` is empty.
     pub(super) all_keys: bool,
     pub(super) keys: Vec<KeyPattern>,
+    /// For each of `keys`: the length of its text before the `*` if it has no other special character, as most have; else 0.
+    prefix_lens: Vec<usize>,
     /// The index of each pattern in `keys`.
     key_places: BTreeMap<Box<[u8]>, usize>,
     /// All channels are permitted; `channels` is empty.
@@ -120,6 +122,7 @@ impl Selector {
             first_args: BTreeMap::new(),
             all_keys: false,
             keys: Vec::new(),
+            prefix_lens: Vec::new(),
             key_places: BTreeMap::new(),
             all_channels,
             channels: Vec::new(),
@@ -146,9 +149,28 @@ impl Selector {
 
     /// Whether it permits reading this key.
     pub fn may_read(&self, name: &[u8]) -> bool {
-        let fits =
-            |key: &KeyPattern| key.allows & READ != 0 && glob_match(&key.pattern, name, false);
-        self.all_keys || self.keys.iter().any(fits)
+        self.permits_key(name, READ)
+    }
+
+    /// Whether it permits this access to a key: [`READ`], [`WRITE`], both, or neither.
+    #[doc(hidden)]
+    #[inline]
+    pub fn permits_key(&self, name: &[u8], needs: u8) -> bool {
+        let fits = |(key, prefix_len): (&KeyPattern, &usize)| {
+            key.allows & needs == needs
+                && match *prefix_len {
+                    0 => glob_match(&key.pattern, name, false),
+                    len => name.starts_with(&key.pattern[..len]),
+                }
+        };
+        self.all_keys || self.keys.iter().zip(&self.prefix_lens).any(fits)
+    }
+
+    /// Whether it permits a command in every database and with any first argument, so that only keys and channels matter.
+    #[doc(hidden)]
+    #[inline]
+    pub fn permits_command(&self, number: u16) -> bool {
+        (self.all_commands || self.commands.has(number)) && self.databases.is_all()
     }
 
     pub(super) fn has_channel_pattern(&self, pattern: &[u8]) -> bool {
@@ -169,10 +191,7 @@ impl Selector {
         if !self.all_keys {
             for key in question.keys {
                 let name = question.words.get(key.at).copied().unwrap_or_default();
-                let fits = |own: &KeyPattern| {
-                    own.allows & key.needs == key.needs && glob_match(&own.pattern, name, false)
-                };
-                if !self.keys.iter().any(fits) {
+                if !self.permits_key(name, key.needs) {
                     return Err(Denied::Key(key.at));
                 }
             }
@@ -243,6 +262,7 @@ impl Selector {
     fn set_all_keys(&mut self, on: bool) {
         self.all_keys = on;
         self.keys.clear();
+        self.prefix_lens.clear();
         self.key_places.clear();
     }
 
@@ -329,10 +349,13 @@ impl Selector {
             .or_insert(self.keys.len());
         match self.keys.get_mut(place) {
             Some(known) => known.allows |= allows,
-            None => self.keys.push(KeyPattern {
-                pattern: pattern.into(),
-                allows,
-            }),
+            None => {
+                let is_literal = |text: &&[u8]| !text.iter().any(|byte| b"*?[\\".contains(byte));
+                let prefix = pattern.strip_suffix(b"*").filter(is_literal);
+                self.prefix_lens.push(prefix.map_or(0, <[u8]>::len));
+                let pattern = pattern.into();
+                self.keys.push(KeyPattern { pattern, allows });
+            }
         }
         Ok(())
     }

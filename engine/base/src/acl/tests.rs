@@ -514,3 +514,17 @@ proptest! {
         prop_assert_eq!(ask(&acl, "u", "set k", &[]).is_ok(), allowed[1]);
     }
 }
+
+proptest! {
+    #[test]
+    fn a_key_pattern_permits_what_it_matches(
+        pattern in "[ab*?\\[\\]\\\\]{0,3}\\*?",
+        name in "[ab*\\\\]{0,4}",
+    ) {
+        let mut selector = Selector::new(false);
+        selector.apply(format!("%R~{pattern}").as_bytes(), &catalogue()).unwrap();
+        let matches = crate::value::glob::glob_match(pattern.as_bytes(), name.as_bytes(), false);
+        prop_assert_eq!(selector.permits_key(name.as_bytes(), READ), matches);
+        prop_assert!(!selector.permits_key(name.as_bytes(), WRITE));
+    }
+}
