@@ -34,7 +34,7 @@ pub(crate) fn enforce(parts: &mut Parts, current: Option<&mut Session>, now: Now
     }
 }
 
-#[cold]
+#[inline(never)]
 fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now) {
     let limit = limit(&parts.config);
     // (Clients' memory also counts against `maxmemory`.)
@@ -43,10 +43,24 @@ fn enforce_limit(parts: &mut Parts, mut current: Option<&mut Session>, now: Now)
         parts.sessions.clients.unweigh(session);
     }
     parts.sessions.clients.set_weighing(weighs);
-    parts.sessions.clients.set_total_only(limit.is_none());
     let Some(limit) = limit else {
-        return;
+        return parts.sessions.clients.set_total_only(true);
     };
+    if let Some(session) = current.as_deref_mut() {
+        parts.sessions.clients.weigh_session(session);
+    }
+    // To keep clients in order costs with every request. So that begins when the limit is exceeded, and ends far below it.
+    let weight = parts.sessions.clients.weight();
+    if weight > limit {
+        evict_clients(parts, current, now, limit);
+    } else if weight < limit / 2 {
+        parts.sessions.clients.set_total_only(true);
+    }
+}
+
+#[cold]
+fn evict_clients(parts: &mut Parts, mut current: Option<&mut Session>, now: Now, limit: u64) {
+    parts.sessions.clients.set_total_only(false);
     if let Some(session) = current.as_deref_mut() {
         parts.sessions.clients.weigh_session(session);
     }
@@ -123,7 +137,7 @@ mod tests {
     use crate::testing::*;
 
     #[test]
-    fn clients_are_ordered_by_memory_as_soon_as_they_have_a_limit() {
+    fn clients_are_ordered_by_memory_as_soon_as_they_exceed_a_limit() {
         let mut e = engine();
         run(&mut e, "CONFIG SET maxmemory 1gb");
         let heavy = join(&mut e, 1);
@@ -131,6 +145,8 @@ mod tests {
         send_raw(&mut e, heavy, &b"x".repeat(500_000));
         let clients = &e.parts.sessions.clients;
         assert!(clients.weight() > 500_000 && clients.heaviest().is_none());
+        run(&mut e, "CONFIG SET maxmemory-clients 100mb");
+        assert!(e.parts.sessions.clients.heaviest().is_none());
         run(&mut e, "CONFIG SET maxmemory-clients 300kb");
         assert_eq!(e.parts.sessions.clients.conns(), [conn()]);
         e.invariants();

@@ -9,7 +9,7 @@ use alloc::collections::BTreeSet;
 #[derive(Debug, Default)]
 pub(super) struct Weights {
     pub on: bool,
-    /// No client is evicted, so `order` stays empty: it would change with each request.
+    /// No client has to be evicted, so `order` stays empty: it would change with each request.
     pub is_total_only: bool,
     total: u64,
     /// Memory in bytes and client id.
@@ -42,7 +42,18 @@ impl Weights {
     }
 
     /// Replaces a session's entry.
+    #[inline]
     pub fn set(&mut self, id: u64, weight: &mut Weight, bytes: usize, evictable: bool) {
+        if self.is_total_only && !weight.ordered {
+            self.total = self.total - weight.bytes as u64 + bytes as u64;
+            weight.bytes = bytes;
+        } else {
+            self.set_in_order(id, weight, bytes, evictable);
+        }
+    }
+
+    #[cold]
+    fn set_in_order(&mut self, id: u64, weight: &mut Weight, bytes: usize, evictable: bool) {
         let new = Weight {
             bytes,
             ordered: evictable && !self.is_total_only,
