@@ -1,5 +1,7 @@
 //! Executes a command: resolves its name, checks the gates, runs or queues it, journals and counts it.
 
+use alloc::boxed::Box;
+
 use super::gates::Verdict;
 use super::parts::{Conditions, Parts, Server};
 pub use super::replies::cut_talking_replica;
@@ -17,7 +19,7 @@ use crate::data::stats::Stats;
 use crate::data::waiting::keep;
 use crate::face::Now;
 use crate::replication::to_acknowledge;
-use crate::resp::Arg;
+use crate::resp::{Arg, word_positions};
 use crate::state::transaction::Transaction;
 
 /// How a request has fared at the gates.
@@ -60,69 +62,6 @@ pub(crate) fn after_request(
     }
 }
 
-/// What is left of [`process`] if nobody uses tracking, the session has only [ordinary](alert::ORDINARY) alerts, and the
-/// request is a command on data that needs no [resolving](resolve) and is not renamed.
-#[inline(always)]
-pub(crate) fn process_plain(
-    parts: &mut Parts,
-    session: &mut Session,
-    now: Now,
-    request: Request<'_>,
-) -> Gated {
-    let (number, command, handler) = request.plain_command();
-    let start = session.out.position();
-    session.active_ms = now.mono_ms();
-    session.last_command = Some(number as u16);
-    // (A copy, so that the request itself can stay in registers.)
-    if !gates::are_open(parts, session)
-        && let gated @ (Gated::Stopped | Gated::Forward(_)) =
-            admit(parts, session, now, (number, command), &{ request })
-    {
-        return gated;
-    }
-    parts.process.current = Some((session.id, session.conn, command.name));
-    parts.keyspace.effects.begin();
-    let mut data = plain_data(parts, session, now, request.first_hash);
-    let outcome = handler(&mut data, request.args);
-    end_plain(parts, session, now, request, start, outcome);
-    Gated::Passed
-}
-
-/// The context for the handler of a [plain](process_plain) request.
-#[inline(always)]
-pub(crate) fn plain_data<'a>(
-    parts: &'a mut Parts,
-    session: &'a mut Session,
-    now: Now,
-    first_hash: Option<u64>,
-) -> Data<'a> {
-    // What is known of a plain session need not be worked out.
-    Data {
-        may_block: true,
-        may_step: true,
-        scripted: false,
-        subscribed: false,
-        ..parts.data(session, now, first_hash)
-    }
-}
-
-/// All that follows the handler of a [plain](process_plain) request, whose reply begins at `start`.
-#[inline(always)]
-pub(crate) fn end_plain(
-    parts: &mut Parts,
-    session: &mut Session,
-    now: Now,
-    request: Request<'_>,
-    start: u64,
-    outcome: Outcome,
-) {
-    let (number, command, _) = request.plain_command();
-    let (called, before) = ((number, command), (start, session.db));
-    after_handler(parts, session, now, called, &request, before, outcome);
-    after_call(parts, session, now, called, request.args);
-    after_command(parts, session, now, start);
-}
-
 #[cold]
 fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     let start = session.out.position();
@@ -139,7 +78,7 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
     gated
 }
 
-#[inline]
+#[inline(never)]
 fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     session.active_ms = now.mono_ms();
     let start = session.out.position();
@@ -157,11 +96,9 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
         }
     };
     session.last_command = Some(number as u16);
-    if !gates::are_open(parts, session)
-        && let gated @ (Gated::Stopped | Gated::Forward(_)) =
-            admit(parts, session, now, (number, command), &request)
-    {
-        return gated;
+    match gates::check(parts, session, now, (number, command), &request) {
+        Verdict::Pass => {}
+        verdict => return stop(parts, session, (number, command), start, verdict),
     }
     if session.is(alert::MULTI) && !command.is(flag::UNQUEUED) {
         let flags = request::effective_flags(parts, command, request.args);
@@ -175,17 +112,16 @@ fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Requ
     Gated::Passed
 }
 
-/// Checks the gates; refuses a command, or lets its session wait, if they say so.
-#[inline(never)]
-fn admit(
+/// Refuses a command, or lets its session wait, as the gates have said.
+#[cold]
+fn stop(
     parts: &mut Parts,
     session: &mut Session,
-    now: Now,
     (number, command): (usize, &'static Command),
-    request: &Request<'_>,
+    start: u64,
+    verdict: Verdict,
 ) -> Gated {
-    let start = session.out.position();
-    match gates::check(parts, session, now, (number, command), request) {
+    match verdict {
         Verdict::Pass => return Gated::Passed,
         Verdict::Later => wait_for_pause(&mut parts.sessions, session),
         Verdict::Forward => return Gated::Forward(number),
@@ -212,7 +148,7 @@ pub(crate) fn after_command(parts: &mut Parts, session: &mut Session, now: Now, 
 
 /// Whether the command is an EXEC whose transaction now begins to run step by step: see [`Transaction`].
 /// Transactions from a file or a link run at once, since their commands need not be timed.
-#[cold]
+#[inline(never)]
 fn begin_exec(
     parts: &mut Parts,
     session: &mut Session,
@@ -228,7 +164,6 @@ fn begin_exec(
 }
 
 /// Ends a transaction after its last command, and counts EXEC.
-#[cold]
 pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Transaction) {
     let (since, number, start) = (ended.since, ended.exec, ended.start);
     if ended.interrupted {
@@ -240,7 +175,7 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     let command = parts.index.all()[number];
     let word = transaction::end(ended, parts, session);
     super::demotion::after_transaction(parts, session, now);
-    count(&mut parts.stats, session, number, 1);
+    count(&mut parts.stats, session, number);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, since, command, &[&word]);
     }
@@ -253,11 +188,16 @@ pub fn end_exec(parts: &mut Parts, session: &mut Session, now: Now, ended: Trans
     }
 }
 
+#[inline(never)]
 fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>) {
     let multi = session
         .multi
-        .get_or_insert_with(|| alloc::boxed::Box::new(Multi::default()));
-    let (kept, args) = keep(request.args);
+        .get_or_insert_with(|| Box::new(Multi::default()));
+    let (kept, args): (Box<[u8]>, Box<[Arg]>) = match request.raw {
+        Some(raw) => (raw.into(), word_positions(request.args).collect()),
+        None => keep(request.args),
+    };
+    debug_assert!((args.iter().map(|arg| arg.of(&kept))).eq(request.args.iter().copied()));
     multi.word_bytes += args
         .iter()
         .map(|a| (a.end - a.start) as usize)
@@ -270,7 +210,7 @@ fn queue(session: &mut Session, number: usize, flags: u32, request: &Request<'_>
     });
     multi.flags |= flags;
     multi.lacking |= !flags;
-    session.out.simple("QUEUED");
+    session.out.raw(b"+QUEUED\r\n");
 }
 
 /// Replies with an error instead of executing the command; in MULTI, EXEC will then fail.
@@ -367,7 +307,7 @@ fn after_call(
     match parts.running.waiting {
         // (A command that waits is counted when it ends.)
         Some(_) => blocking::begin(parts, session, number, args),
-        None => count(&mut parts.stats, session, number, 1),
+        None => count(&mut parts.stats, session, number),
     }
     if !parts.sessions.monitors.is_empty() && !session.is(alert::TRUSTED) {
         monitor::show(parts, session, now, command, args);
@@ -399,22 +339,22 @@ pub(crate) fn call_in_place(
             Ok(())
         },
     );
-    count(&mut parts.stats, session, number, 1);
+    count(&mut parts.stats, session, number);
     if !parts.sessions.monitors.is_empty() {
         monitor::show(parts, session, now, command, request.args);
     }
 }
 
-/// Counts calls of a command: afterwards, since INFO does not count itself.
+/// Counts a call of a command: afterwards, since INFO does not count itself.
 #[inline]
-pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize, calls: u64) {
-    session.commands += calls;
-    stats.commands[number].calls += calls;
-    stats.processed += calls;
+pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize) {
+    session.commands += 1;
+    stats.commands[number].calls += 1;
+    stats.processed += 1;
 }
 
 /// Like [`call`], but does not count the command, nor block the session if it has to wait.
-#[inline]
+#[inline(never)]
 pub(crate) fn execute(
     parts: &mut Parts,
     session: &mut Session,
@@ -432,6 +372,7 @@ pub(crate) fn execute(
         now,
         (number, command),
         request,
+        #[inline(always)]
         |parts, session| match command.handler {
             Handler::Data(handler) => handler(
                 &mut parts.data(session, now, request.first_hash),

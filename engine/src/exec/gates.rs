@@ -1,6 +1,7 @@
 //! The checks before a command is executed, in Redis's order.
 //!
-//! Usually neither the session nor the server has a condition set, and all checks together cost one comparison.
+//! Each is behind a bit of the session or the server. Those that are set in production (users, cluster mode, `maxmemory`) are
+//! checked in line; the others cost one comparison together.
 
 use smallvec::SmallVec;
 
@@ -42,7 +43,7 @@ const CHANGES: u32 = flag::WRITE | flag::MAY_REPLICATE;
 pub(super) const LOADING: &str = "LOADING Redis is loading the dataset in memory";
 
 /// Checks whether the command may be executed (or queued, in MULTI).
-#[inline]
+#[inline(always)]
 pub fn check(
     parts: &mut Parts,
     session: &mut Session,
@@ -50,58 +51,20 @@ pub fn check(
     (number, command): (usize, &'static Command),
     request: &Request<'_>,
 ) -> Verdict {
-    if are_open(parts, session) {
+    if session.alerts == 0 && !parts.is(!Conditions::HELD_REPLIES) {
         return Pass;
     }
-    check_all(parts, session, now, (number, command), request)
-}
-
-/// Whether every command of the session passes.
-#[inline(always)]
-pub(super) fn are_open(parts: &Parts, session: &Session) -> bool {
-    session.alerts == 0 && !parts.is(!Conditions::HELD_REPLIES)
-}
-
-/// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
-fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
-    command.name == "psync" && parts.replication.fetches(session.conn)
-}
-
-#[inline(never)]
-fn check_all(
-    parts: &mut Parts,
-    session: &mut Session,
-    now: Now,
-    (number, command): (usize, &'static Command),
-    request: &Request<'_>,
-) -> Verdict {
-    if let Some(interleaving) = &parts.suspended.interleaving
-        && !interleaving::admits(interleaving, parts, session, now, command, request.args)
+    if (session.is(alert::SUBSCRIBED | alert::UNAUTHENTICATED)
+        || command.is(flag::NO_MULTI)
+        || parts.suspended.interleaving.is_some())
+        && let Some(verdict) = check_session(parts, session, now, command, request)
     {
-        session.is_held_up = true;
-        return Later;
-    }
-    let own = request::effective_flags(parts, command, request.args);
-    let is = |flags: u32| own & flags != 0;
-    if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !command.is(flag::ALLOW_SUBSCRIBED) {
-        return Refuse(CommandError::showing(&[
-            b"ERR Can't execute '",
-            command.name.as_bytes(),
-            b"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
-        ]));
-    }
-    let trusted = session.is(alert::TRUSTED);
-    if session.is(alert::UNAUTHENTICATED) && !is(flag::NO_AUTH) {
-        return refuse("NOAUTH Authentication required.");
-    }
-    if session.is(alert::MULTI) && is(flag::NO_MULTI) {
-        return refuse("ERR Command not allowed inside a transaction");
+        return verdict;
     }
     if session.is(alert::LIMITED) {
-        let context = if session.is(alert::MULTI) {
-            Context::Multi
-        } else {
-            Context::TopLevel
+        let context = match session.is(alert::MULTI) {
+            true => Context::Multi,
+            false => Context::TopLevel,
         };
         let named = (number, command);
         let verdict = permission::check(parts, session, now, named, request.args, context, None);
@@ -114,31 +77,90 @@ fn check_all(
             ));
         }
     }
-    if parts.is(Conditions::COMPATIBILITY) && !trusted {
-        compatibility::sample(parts, session, command, request.args);
-    }
-    if parts.is(Conditions::CLUSTER)
-        && !trusted
-        && let Some(verdict) = redirect::check(parts, session, now, command, request)
-    {
-        return verdict;
-    }
-    if parts.is(Conditions::MAXMEMORY) && !trusted {
-        let fits = evict::make_room(parts, now);
-        if parts.keyspace.watches.tracking.any_due() {
-            tracking::deliver(parts, Some(session), now);
+    if !session.is(alert::TRUSTED) {
+        if parts.is(Conditions::COMPATIBILITY) {
+            compatibility::sample(parts, session, command, request.args);
         }
-        if !fits
-            && (is(flag::DENYOOM)
-                || (command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0))
+        if parts.is(Conditions::CLUSTER)
+            && let Some(verdict) = redirect::check(parts, session, now, command, request)
         {
-            return refuse("OOM command not allowed when used memory > 'maxmemory'.");
+            return verdict;
+        }
+        if parts.is(Conditions::MAXMEMORY) {
+            let fits = evict::make_room(parts, now);
+            if parts.keyspace.watches.tracking.any_due() {
+                tracking::deliver(parts, Some(session), now);
+            }
+            if !fits && needs_room(parts, session, command, request) {
+                return refuse("OOM command not allowed when used memory > 'maxmemory'.");
+            }
         }
     }
     let checked = Conditions::HELD_REPLIES | Conditions::CLUSTER | Conditions::MAXMEMORY;
-    if !parts.is(!checked) && !session.is(!alert::ORDINARY) {
+    if !parts.is(!checked) && !session.is(alert::REPLICA | alert::MONITORS) {
         return Pass;
     }
+    check_server(parts, session, now, command, request)
+}
+
+/// The checks before permissions: whether the session may send this command now.
+#[cold]
+fn check_session(
+    parts: &Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Verdict> {
+    if let Some(interleaving) = &parts.suspended.interleaving
+        && !interleaving::admits(interleaving, parts, session, now, command, request.args)
+    {
+        session.is_held_up = true;
+        return Some(Later);
+    }
+    if session.is(alert::SUBSCRIBED) && !session.out.resp3 && !command.is(flag::ALLOW_SUBSCRIBED) {
+        return Some(Refuse(CommandError::showing(&[
+            b"ERR Can't execute '",
+            command.name.as_bytes(),
+            b"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context",
+        ])));
+    }
+    if session.is(alert::UNAUTHENTICATED) && !command.is(flag::NO_AUTH) {
+        return Some(refuse("NOAUTH Authentication required."));
+    }
+    (session.is(alert::MULTI) && command.is(flag::NO_MULTI))
+        .then(|| refuse("ERR Command not allowed inside a transaction"))
+}
+
+/// Whether a command is refused if no room can be made.
+#[cold]
+fn needs_room(
+    parts: &Parts,
+    session: &Session,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> bool {
+    request::effective_flags(parts, command, request.args) & flag::DENYOOM != 0
+        || command.is(flag::EXEC) && queued(session) & flag::DENYOOM != 0
+}
+
+/// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
+fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
+    command.name == "psync" && parts.replication.fetches(session.conn)
+}
+
+/// The checks after `maxmemory`: whether the server's role and state allow the command.
+#[inline(never)]
+fn check_server(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Verdict {
+    let own = request::effective_flags(parts, command, request.args);
+    let is = |flags: u32| own & flags != 0;
+    let trusted = session.is(alert::TRUSTED);
     if parts.is(Conditions::TRACKING_FULL) && !trusted {
         tracking::limit(parts, Some(session), now);
     }

@@ -8,10 +8,8 @@ use smallvec::SmallVec;
 
 use super::database_use::databases;
 use super::parts::{Parts, Server};
-use super::table::{Command, flag, key};
-use crate::acl::{
-    self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, READ, Reason, UserId, WRITE,
-};
+use super::table::{Command, Uses, access, flag, key};
+use crate::acl::{self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, UserId};
 use crate::client::{Session, alert};
 use crate::config::TlsAuthClientsUser;
 use crate::data::comparison::Comparison;
@@ -24,10 +22,8 @@ fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
     let mut found = SmallVec::new();
     let each = |at: usize, flags: u16| {
         let flags = key_flags(command, args, flags);
-        let reads = flags & key::ACCESS != 0;
-        let writes = flags & (key::INSERT | key::DELETE | key::UPDATE) != 0;
         if flags & key::NOT_KEY == 0 {
-            let needs = if reads { READ } else { 0 } | if writes { WRITE } else { 0 };
+            let needs = access(flags);
             found.push(KeyUse { at, needs });
         }
     };
@@ -37,8 +33,11 @@ fn keys(command: &Command, args: &[&[u8]]) -> SmallVec<[KeyUse; 2]> {
     }
 }
 
-/// How a command uses a key, where its options decide that.
+/// How a command uses a key, where its options decide that. It never needs more access than its row says.
 pub(crate) fn key_flags(command: &Command, args: &[&[u8]], flags: u16) -> u16 {
+    if flags & key::VARIABLE_FLAGS == 0 {
+        return flags;
+    }
     match command.name {
         "bitfield" if only_reads_bits(args) => key::RO | key::ACCESS,
         "set" => {
@@ -117,6 +116,37 @@ fn check_user(
     )
 }
 
+/// Whether the user's main selector permits a command whatever its options are, as it does for most. If not, [`check_user`]
+/// has to decide.
+#[inline]
+fn is_plainly_permitted(
+    parts: &Parts,
+    user: UserId,
+    (number, command): (usize, &Command),
+    args: &[&[u8]],
+) -> bool {
+    let root = parts.acl.user(user).map(|user| user.root());
+    let Some(root) = root.filter(|root| root.permits_command(number as u16)) else {
+        return false;
+    };
+    let shape = parts.index.shape(number);
+    match shape.uses {
+        Uses::Nothing => true,
+        Uses::OneKey(needs) => {
+            (args.get(usize::from(shape.key))).is_none_or(|key| root.permits_key(key, needs))
+        }
+        Uses::Keys => root.ignores_keys() || permits_keys(root, command, args),
+        Uses::More => false,
+    }
+}
+
+#[inline(never)]
+fn permits_keys(selector: &acl::Selector, command: &Command, args: &[&[u8]]) -> bool {
+    let mut all = true;
+    let each = |at: usize, flags: u16| all &= selector.permits_key(args[at], access(flags));
+    command.each_key(args.len(), |i| args[i], each).is_ok() && all
+}
+
 /// Whether a user may execute a command in a database.
 ///
 /// # Errors
@@ -135,7 +165,29 @@ pub(crate) fn verdict(
 ///
 /// # Errors
 /// What is denied.
+#[inline]
 pub(crate) fn check(
+    parts: &mut Parts,
+    session: &Session,
+    now: Now,
+    named: (usize, &Command),
+    args: &[&[u8]],
+    context: Context,
+    client: Option<&dyn Fn(&Parts) -> String>,
+) -> Result<(), Denied> {
+    if is_plainly_permitted(parts, session.user, named, args) {
+        debug_assert_eq!(
+            check_user(parts, (session.user, session.db), named, args),
+            (Ok(()), false)
+        );
+        parts.running.reads_all_keys = false;
+        return Ok(());
+    }
+    check_and_log(parts, session, now, named, args, context, client)
+}
+
+#[inline(never)]
+fn check_and_log(
     parts: &mut Parts,
     session: &Session,
     now: Now,

@@ -60,16 +60,18 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
         return;
     }
     if parts.is(Conditions::HELD_REPLIES) && !session.is(alert::TRUSTED) {
-        hold_reply(parts, session, start);
+        let data_end = parts.keyspace.journal.data_end();
+        if parts.is(Conditions::ACKNOWLEDGED)
+            || session.out.last_hold() != Some(data_end)
+                && data_end > parts.persistence.durable_offset()
+        {
+            hold_reply(parts, session, start, data_end);
+        }
     }
 }
 
 #[inline(never)]
-fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64) {
-    let data_end = parts.keyspace.journal.data_end();
-    if data_end <= parts.persistence.durable_offset() && !parts.is(Conditions::ACKNOWLEDGED) {
-        return;
-    }
+fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
     if session.multi.is_some() && forwardable::is_on(parts, session) {
         return;

@@ -4,9 +4,9 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::parts::Parts;
-use super::table::{Command, DataHandler, Handler, flag};
+use super::table::{Command, flag};
 use crate::data::error::CommandError;
-use crate::resp::shown;
+use crate::resp::{Arg, shown};
 use crate::script;
 
 /// A decoded request.
@@ -22,21 +22,24 @@ pub struct Request<'a> {
     pub first_hash: Option<u64>,
 }
 
-impl Request<'_> {
-    /// The number, command and handler of a [plain](super::execute::process_plain) request.
-    #[inline(always)]
-    pub(crate) fn plain_command(&self) -> (usize, &'static Command, DataHandler) {
-        match self.command {
-            Some((
-                number,
-                command @ Command {
-                    handler: Handler::Data(handler),
-                    ..
-                },
-            )) => (number, command, *handler),
-            _ => unreachable!("a plain request is a command on data"),
+/// Calls `execute` with the words at these places of a request.
+#[inline(always)]
+pub(crate) fn with_words<R>(
+    places: &[Arg],
+    bytes: &[u8],
+    execute: impl FnOnce(&[&[u8]]) -> R,
+) -> R {
+    let (mut few, many): ([&[u8]; 12], Vec<_>);
+    execute(if places.len() <= 12 {
+        few = [bytes; 12];
+        for (word, place) in few.iter_mut().zip(places) {
+            *word = place.of(bytes);
         }
-    }
+        &few[..places.len()]
+    } else {
+        many = places.iter().map(|place| place.of(bytes)).collect();
+        &many
+    })
 }
 
 /// Resolves a command, or its subcommand.
@@ -118,7 +121,15 @@ pub fn unknown_command(args: &[&[u8]]) -> CommandError {
 }
 
 /// The flags of a command for the gates; for a script, those that the script declares.
+#[inline]
 pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
+    match command.is(flag::SCRIPT) {
+        true => flags_of_script(parts, command, args),
+        false => command.flags,
+    }
+}
+
+fn flags_of_script(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
     let declared = match (command.name, args.get(1)) {
         ("eval" | "eval_ro", Some(body)) => script::shebang(body).ok().map(|s| s.flags),
         ("evalsha" | "evalsha_ro", Some(sha)) => script::sha_of(sha)
@@ -146,14 +157,6 @@ pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[
                 own |= flag::STALE;
             }
             own
-        }
-        // These may be propagated although they have no WRITE flag. (COMMAND INFO does not show this.)
-        _ if matches!(
-            command.name,
-            "eval" | "evalsha" | "fcall" | "pfcount" | "publish" | "spublish"
-        ) =>
-        {
-            command.flags | flag::MAY_REPLICATE
         }
         _ => command.flags,
     }

@@ -1,5 +1,7 @@
 //! The command table: the properties of each command, and lookup by name.
 
+mod shape;
+
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec;
@@ -14,6 +16,7 @@ pub use crate::data::error::Outcome;
 pub use crate::data::keys::ParsedKeys;
 use crate::registry::CATEGORIES;
 pub use reprise_keyspace::command_spec::*;
+pub(crate) use shape::{Shape, Uses, access};
 
 /// How a command is executed.
 #[derive(Clone, Copy, Debug)]
@@ -285,6 +288,7 @@ pub struct Index {
     all: Vec<&'static Command>,
     /// The name of each command, by number.
     names: Vec<Name>,
+    shapes: Vec<Shape>,
     /// Commands with a new name (`rename-command`), by that name in lower case.
     renamed: BTreeMap<Vec<u8>, u16>,
     /// Commands that `rename-command` has disabled.
@@ -300,6 +304,7 @@ impl Index {
             places: vec![0; Name::PLACES],
             all: Vec::new(),
             names: Vec::new(),
+            shapes: Vec::new(),
             renamed: BTreeMap::new(),
             removed: Vec::new(),
             original: None,
@@ -315,6 +320,7 @@ impl Index {
         }
         let names = index.all.iter().map(|c| Name::of(c.name.as_bytes()));
         index.names = names.collect();
+        index.shapes = index.all.iter().map(|c| Shape::of(c)).collect();
         index
     }
 
@@ -432,6 +438,12 @@ impl Index {
     /// All commands and subcommands, by number.
     pub fn all(&self) -> &[&'static Command] {
         &self.all
+    }
+
+    /// The shape of the command with this number.
+    #[inline]
+    pub(crate) fn shape(&self, number: usize) -> Shape {
+        self.shapes[number]
     }
 
     /// The number of a command or subcommand of the table.

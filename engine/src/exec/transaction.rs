@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::long::inner;
 use super::parts::{Parts, Server};
-use super::request::Request;
+use super::request::{Request, with_words};
 use super::table::{Command, Handler, flag};
 use super::{evict, execute, permission, replies, revocation};
 use crate::acl::Context;
@@ -57,11 +57,18 @@ pub(crate) fn step(
         reads: transaction.is_plain,
         writes: transaction.is_plain,
     };
+    let first_hash = hash_first_key(
+        parts,
+        &transaction.multi,
+        transaction.next,
+        &mut transaction.last_key,
+    );
+    let since = transaction.since;
     match execute_queued(
         parts,
         session,
-        transaction.since,
-        queued,
+        since,
+        (queued, first_hash),
         allowed,
         must_wait,
     ) {
@@ -76,6 +83,27 @@ pub(crate) fn step(
     transaction.can_be_repeated &= transaction.write.is_some() || can_be_repeated(parts, queued);
     parts.scripts.step_us = None;
     true
+}
+
+/// The hash of the first key of the command at this index. `last` is the last key that was hashed: most transactions work on one.
+#[inline]
+fn hash_first_key(
+    parts: &Parts,
+    multi: &Multi,
+    at: usize,
+    last: &mut Option<(usize, u64)>,
+) -> Option<u64> {
+    let key_of = |at: usize| {
+        let queued: &Queued = &multi.queue[at];
+        let word = usize::from(parts.index.shape(queued.number.into()).key);
+        let place = queued.args.get(word).filter(|_| word > 0)?;
+        Some(place.of(&queued.request))
+    };
+    let key = key_of(at)?;
+    if last.is_none_or(|(earlier, _)| key_of(earlier) != Some(key)) {
+        *last = Some((at, parts.keyspace.store.hasher().hash(key)));
+    }
+    last.map(|(_, hash)| hash)
 }
 
 /// Takes the transaction back, which has only read so far: it is executed again when its first write is prepared.
@@ -152,6 +180,7 @@ pub(crate) fn begin(
         word: SmallVec::from_slice(word),
         multi,
         next: 0,
+        last_key: None,
         db: session.db,
         is_plain,
         can_be_repeated: true,
@@ -221,7 +250,7 @@ pub(crate) fn exec(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
             s.parts,
             s.session,
             s.now,
-            queued,
+            (queued, None),
             allowed,
             |_, _, _, _, _| false,
         );
@@ -252,43 +281,49 @@ fn execute_queued(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
-    queued: &Queued,
+    (queued, first_hash): (&Queued, Option<u64>),
     allowed: Allowed,
     must_wait: impl FnOnce(&mut Parts, &Session, Now, &'static Command, &[&[u8]]) -> bool,
 ) -> Executed {
-    let args: SmallVec<[&[u8]; 8]> = queued.args.iter().map(|a| a.of(&queued.request)).collect();
-    let number = usize::from(queued.number);
-    let command = parts.index.all()[number];
-    // A script was queued with the flags that it declared then, which do not even say that it reads.
-    session.transaction_flags |= command.flags;
-    let request = Request {
-        args: &args,
-        raw: Some(&queued.request),
-        command: Some((number, command)),
-        first_hash: None,
-    };
-    if session.is(alert::LIMITED) {
-        let (named, multi) = ((number, command), Context::Multi);
-        let verdict = permission::check(parts, session, now, named, &args, multi, None);
-        if let Err(denied) = verdict {
-            let error = permission::late_refusal(denied);
-            parts.stats.error(&error.0);
-            session.out.error(&error.0);
-            return Executed::Wholly;
-        }
-    }
-    if must_wait(parts, session, now, command, &args) {
-        return Executed::NotYet;
-    }
-    let own = match command.handler {
-        Handler::Data(_) => allowed,
-        _ => Allowed::default(),
-    };
-    inner::before(parts, session.db, &args, own);
-    execute::call(parts, session, now, number, command, &request);
-    let begun = inner::after(&mut parts.keyspace, number, &args);
-    replies::after_nested(parts, now);
-    begun.map_or(Executed::Wholly, Executed::InPart)
+    with_words(
+        &queued.args,
+        &queued.request,
+        #[inline(always)]
+        |args| {
+            let number = usize::from(queued.number);
+            let command = parts.index.all()[number];
+            // A script was queued with the flags that it declared then, which do not even say that it reads.
+            session.transaction_flags |= command.flags;
+            let request = Request {
+                args,
+                raw: Some(&queued.request),
+                command: Some((number, command)),
+                first_hash,
+            };
+            if session.is(alert::LIMITED) {
+                let (named, multi) = ((number, command), Context::Multi);
+                let verdict = permission::check(parts, session, now, named, args, multi, None);
+                if let Err(denied) = verdict {
+                    let error = permission::late_refusal(denied);
+                    parts.stats.error(&error.0);
+                    session.out.error(&error.0);
+                    return Executed::Wholly;
+                }
+            }
+            if must_wait(parts, session, now, command, args) {
+                return Executed::NotYet;
+            }
+            let own = match command.handler {
+                Handler::Data(_) => allowed,
+                _ => Allowed::default(),
+            };
+            inner::before(parts, session.db, args, own);
+            execute::call(parts, session, now, number, command, &request);
+            let begun = inner::after(&mut parts.keyspace, number, args);
+            replies::after_nested(parts, now);
+            begun.map_or(Executed::Wholly, Executed::InPart)
+        },
+    )
 }
 
 /// Journals the transaction's writes and ends it.

@@ -40,6 +40,8 @@ pub struct Transaction {
     pub(crate) word: SmallVec<[u8; 8]>,
     pub(crate) multi: Box<Multi>,
     pub(crate) next: usize,
+    /// The index of the last command whose first key was hashed, and the hash.
+    pub(crate) last_key: Option<(usize, u64)>,
     /// The database that was selected when it began.
     pub(crate) db: usize,
     /// Its commands may go on in steps.

@@ -6,19 +6,17 @@
 
 use alloc::vec::Vec;
 use core::mem;
-use core::ops::Range;
 
 use smallvec::SmallVec;
 
-use super::heads::{Head, Heads, Shape};
 use super::{ADOPT_MIN_BYTES, Turn};
 use crate::client::{Session, alert};
 use crate::config::MemcachedProtocol;
-use crate::exec::table::Recent;
+use crate::exec::table::{Command, Index, Shape};
 use crate::exec::{client_memory, login};
 use crate::face::ConnId;
 use crate::memcached::{self, Dialect, Frame};
-use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode, decode_after_name};
+use crate::resp::{Arg, Decoded, Limits, Partial, ProtocolError, decode};
 use crate::store::{Key, Located, Object, Store, Table, same_key};
 use crate::value::hashtable::{fetch, prefetch_lines};
 use crate::value::long_text::LongText;
@@ -46,8 +44,6 @@ pub(super) struct Batch {
     pub requests: Vec<BatchedRequest>,
     /// The words of all of them.
     pub args: Vec<Arg>,
-    heads: Heads,
-    recent: Recent,
     /// The databases and hashes of the batch's first keys.
     lookups: Vec<(usize, Located)>,
     /// The batch has a command that looks up an element of a collection.
@@ -101,8 +97,6 @@ pub(super) struct BatchedRequest {
     pub(super) start: usize,
     pub(super) len: usize,
     pub(super) kind: RequestKind,
-    /// It has the head of the request before it, and both can be [repeats](super::repeats).
-    pub(super) repeats: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -111,6 +105,10 @@ pub(super) enum RequestKind {
         /// The range of its words in `Batch::args`.
         args: (u32, u32),
         canonical: bool,
+        /// The command and its number, if the name is known.
+        command: Option<&'static Command>,
+        number: u16,
+        /// Without a key or an element for which the request has too few words.
         shape: Shape,
         /// The hash of its first key, if the shape has one.
         hash: u64,
@@ -126,12 +124,27 @@ pub(super) enum RequestKind {
 }
 
 impl RequestKind {
-    /// A command with these of the batch's words, whose key is not hashed yet.
+    /// A command whose words begin at `first` among those of the batch, and whose key is not hashed yet.
     #[inline(always)]
-    fn command(args: Range<usize>, canonical: bool, shape: Shape) -> RequestKind {
+    fn command(
+        index: &Index,
+        bytes: &[u8],
+        args: &[Arg],
+        first: usize,
+        canonical: bool,
+    ) -> RequestKind {
+        let found = index.find(args[first].of(bytes));
+        let mut shape = found.map_or(Shape::default(), |(number, _)| index.shape(number));
+        for at in [&mut shape.key, &mut shape.element] {
+            if first + usize::from(*at) >= args.len() {
+                *at = 0;
+            }
+        }
         RequestKind::Command {
-            args: (args.start as u32, args.end as u32),
+            args: (first as u32, args.len() as u32),
             canonical,
+            command: found.map(|(_, command)| command),
+            number: found.map_or(0, |(number, _)| number as u16),
             shape,
             hash: 0,
         }
@@ -239,6 +252,7 @@ impl Turn<'_> {
     }
 
     /// Decodes requests of the current source, as many as the batch takes.
+    #[inline(never)]
     fn decode_source(&mut self) -> Decode {
         let parts = &mut self.engine.parts;
         let scratch = &mut self.scratch;
@@ -264,15 +278,6 @@ impl Turn<'_> {
         let (db, earlier) = (session.db, scratch.batch.requests.len());
         let all = source.origin.bytes(self.reads);
         let next = loop {
-            if source.partial.is_at_start() {
-                let before = scratch.batch.requests.len();
-                let from = (self.source as u32, source.decoded);
-                source.decoded = scratch.batch.decode_known(all, from, db, limits);
-                source.requests += (scratch.batch.requests.len() - before) as u32;
-                if scratch.batch.requests.len() == BATCH {
-                    break Decode::More;
-                }
-            }
             let first = scratch.batch.args.len();
             if !source.partial_args.is_empty() {
                 scratch.batch.args.append(&mut source.partial_args);
@@ -281,15 +286,11 @@ impl Turn<'_> {
             let (len, kind) =
                 match decode(bytes, &mut source.partial, &mut scratch.batch.args, &limits) {
                     Ok(Decoded::Command { len, canonical }) => {
-                        let args = &scratch.batch.args[first..];
-                        let name = args[0].of(bytes);
-                        let found = parts.index.find_again(name, &mut scratch.batch.recent);
-                        let shape = Shape::new(&parts.index, found, name, args.len());
-                        if canonical {
-                            scratch.batch.heads.remember(bytes, args, shape);
-                        }
-                        let args = first..scratch.batch.args.len();
-                        (len, RequestKind::command(args, canonical, shape))
+                        let (index, args) = (&parts.index, &scratch.batch.args);
+                        (
+                            len,
+                            RequestKind::command(index, bytes, args, first, canonical),
+                        )
                     }
                     Ok(Decoded::Inline { len, line }) => (len, RequestKind::Inline { line }),
                     Ok(Decoded::Empty { len }) => {
@@ -319,7 +320,6 @@ impl Turn<'_> {
                 start,
                 len,
                 kind,
-                repeats: false,
             });
             if scratch.batch.requests.len() == BATCH || limits.unauthenticated {
                 break Decode::More;
@@ -376,7 +376,6 @@ impl Turn<'_> {
             start,
             len,
             kind: RequestKind::Memcached { frame, hash },
-            repeats: false,
         });
         match frame.skip() {
             0 => Decode::More,
@@ -430,37 +429,6 @@ impl Batch {
         self.args.clear();
         self.lookups.clear();
         self.has_elements = false;
-    }
-
-    /// Adds requests from `start` on to the batch, as long as they are short and complete, and have known heads. Returns
-    /// where the next one begins.
-    #[inline(never)]
-    fn decode_known(
-        &mut self,
-        all: &[u8],
-        (source, mut start): (u32, usize),
-        db: usize,
-        limits: Limits,
-    ) -> usize {
-        let mut last: Option<&Head> = None;
-        while self.requests.len() < BATCH
-            && let (bytes, first) = (&all[start..], self.args.len())
-            && let again = last.filter(|head| head.begins(bytes))
-            && let Some(head) = again.or_else(|| self.heads.find(bytes))
-            && let Some(len) =
-                decode_after_name(bytes, (head.words, head.name), &mut self.args, &limits)
-        {
-            self.requests.push(BatchedRequest {
-                source,
-                db,
-                start,
-                len,
-                kind: RequestKind::command(first..self.args.len(), true, head.shape),
-                repeats: again.is_some() & head.may_repeat,
-            });
-            (start, last) = (start + len, Some(head));
-        }
-        start
     }
 
     /// Hashes the first keys of the requests from the index `from` on, whose bytes are in `all`, and begins to prefetch them.

@@ -1,4 +1,4 @@
-//! The short ways through a turn give what the long one does.
+//! A turn gives the same results however its requests arrive, and however its steps are asked for.
 
 use alloc::format;
 use alloc::string::String;
@@ -10,7 +10,7 @@ use crate::resp::write_command;
 use crate::testing::*;
 use crate::{Now, Precision};
 
-/// Many have heads that differ only in their number of words, in case, or near their end.
+/// Many differ only in their number of words, in case, or near the end of their name.
 const COMMANDS: &[&str] = &[
     "ACL SETUSER default -incr resetkeys ~c*",
     "BLPOP list 0",
@@ -170,7 +170,7 @@ proptest! {
     }
 
     #[test]
-    fn damage_to_a_request_with_a_known_head_is_found_as_it_is_byte_by_byte(
+    fn damage_to_a_whole_request_is_found_as_it_is_byte_by_byte(
         at in any::<prop::sample::Index>(),
         byte in prop::sample::select(&b"*$019\r\n-x"[..]),
     ) {
@@ -180,74 +180,6 @@ proptest! {
         let bytes = [&whole[..], &damaged, &whole].concat();
         prop_assert_eq!(outcome(&bytes, 9999), outcome(&bytes, 1));
     }
-}
-
-/// In each case one call among the repeats leaves something to do.
-#[test]
-fn repeats_end_where_a_call_concerns_others() {
-    for (first, second) in [
-        ("BLPOP list 0", "RPUSH other a;RPUSH list a"),
-        ("PING", "RPUSH list a;BLPOP list 0;BLPOP list 0"),
-        (
-            "HELLO 3;PSUBSCRIBE *;CONFIG SET notify-keyspace-events EA",
-            "INCR counter;PUBLISH done 1",
-        ),
-        (
-            "CONFIG SET long-command-step 1",
-            "RPUSH list a b c;LRANGE none 0 -1;LRANGE list 0 -1",
-        ),
-        (
-            "CONFIG SET commandlog-reply-larger-than 20",
-            "SETRANGE wide 30 x;GET wide",
-        ),
-        (
-            "CONFIG SET client-output-buffer-limit normal|1|0|0",
-            "SETRANGE wide 9000 x;GET wide",
-        ),
-        ("MONITOR", "INCR counter"),
-        ("RPUSH list a", "INCR list"),
-        // (A reader is the author of a deletion.)
-        ("SET key a;PEXPIRE key 1", "GET key"),
-    ] {
-        let repeated = |command| request(command).repeat(6);
-        let pipelines = [
-            first.split(';').flat_map(request).collect(),
-            second.split(';').flat_map(repeated).collect(),
-            request("PING"),
-        ];
-        for (micros, logs_changes) in [([0, 0, 9], false), ([0, 0, 1500], true)] {
-            let [repeats, single] =
-                [false, true].map(|one| timed_outcome(&pipelines, &micros, logs_changes, one));
-            assert_eq!(repeats, single, "{first}");
-        }
-    }
-}
-
-#[test]
-fn each_repeat_is_a_change_of_its_own_in_a_recording() {
-    let [repeats, single] = [false, true].map(|single_steps| {
-        let (mut e, bytes) = (engine(), request("INCR counter").repeat(6));
-        e.log_changes(true);
-        let (reads, mut changes) = ([(conn(), &bytes[..])], Vec::new());
-        let mut turn = e.receive(&reads);
-        match single_steps {
-            true => while turn.step(NOW) {},
-            false => while turn.steps(&mut |_| NOW) {},
-        }
-        turn.drain_changes(&mut changes);
-        changes
-    });
-    assert!(!single.is_empty());
-    assert_eq!(repeats, single);
-}
-
-#[test]
-fn a_known_head_does_not_lift_the_limits_before_authentication() {
-    let (mut e, many) = (engine(), request("MGET a b c d e f g h i j k"));
-    assert!(send_raw(&mut e, conn(), &many).starts_with("*11 "));
-    run(&mut e, "CONFIG SET requirepass secret");
-    let stranger = join(&mut e, 1);
-    assert!(send_raw(&mut e, stranger, &many).ends_with("unauthenticated multibulk length"));
 }
 
 #[test]
@@ -281,7 +213,7 @@ fn one_call_does_a_pipeline_with_rough_times_only_between_like_quick_commands() 
         asked.push(precision);
         NOW
     });
-    assert_eq!(asked, [Exact, Rough, Exact, Rough, Exact, Exact]);
+    assert_eq!(asked, [Exact, Rough, Exact, Rough, Exact, Exact, Exact]);
 }
 
 #[test]

@@ -276,25 +276,12 @@ fn fits_request(at: usize, len: u64) -> bool {
 /// without changing anything.
 #[inline(always)]
 fn decode_short(buf: &[u8], args: &mut Vec<Arg>, limits: &Limits) -> Option<usize> {
-    let (count, rest) = short_line(buf, b'*').filter(|&(count, _)| count > 0)?;
-    let (name, _) = short_word(buf, rest)?;
-    decode_after_name(buf, (count, name), args, limits)
-}
-
-/// Like `decode_short`, for a request whose number of words and first word are known, and valid.
-#[inline(always)]
-pub fn decode_after_name(
-    buf: &[u8],
-    (count, name): (usize, Arg),
-    args: &mut Vec<Arg>,
-    limits: &Limits,
-) -> Option<usize> {
-    if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX || count as u64 > SHORT_NUMBER_MAX {
+    let (count, mut rest) = short_line(buf, b'*').filter(|&(count, _)| count > 0)?;
+    if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX {
         return None;
     }
-    let (first, mut rest) = (args.len(), buf.get(name.end as usize + 2..)?);
-    args.push(name);
-    for _ in 1..count {
+    let first = args.len();
+    for _ in 0..count {
         let Some((arg, after)) = short_word(buf, rest) else {
             args.truncate(first);
             return None;

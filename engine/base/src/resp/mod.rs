@@ -14,8 +14,8 @@ mod request;
 mod user_data;
 mod words;
 
+pub use decode::FILE_NOTES;
 pub use decode::{Arg, Decoded, INLINE_MAX, Limits, Partial, ProtocolError, decode};
-pub use decode::{FILE_NOTES, decode_after_name};
 pub use error::{c_string, error_text, shown};
 pub use line::{field_name_byte, list_value};
 pub use line::{is_host, is_node_address, is_one_line, is_plain_name, one_line};

@@ -144,6 +144,13 @@ impl Output {
         self.holds.front().map(|&(_, need)| need)
     }
 
+    /// The journal offset that the last hold waits for, and so all that is written from now on.
+    #[doc(hidden)]
+    #[inline]
+    pub fn last_hold(&self) -> Option<u64> {
+        self.holds.back().map(|&(_, need)| need)
+    }
+
     /// Number of bytes that can be sent now.
     #[inline]
     pub fn sendable(&self) -> u64 {
@@ -258,11 +265,13 @@ impl Output {
     }
 
     /// Memory use in bytes, including shared data.
+    #[inline]
     pub fn memory(&self) -> usize {
         self.chunk_bytes() + self.tail.capacity()
     }
 
     /// Memory of the chunks, in bytes.
+    #[inline]
     fn chunk_bytes(&self) -> usize {
         if self.chunks.is_empty() {
             return 0;

@@ -115,12 +115,6 @@ impl Clients {
             .take_if(|s| s.conn == conn)
     }
 
-    /// Like [`Clients::take`], if the session [is plain](Session::is_plain).
-    #[inline(always)]
-    pub fn take_plain(&mut self, conn: ConnId) -> Option<Box<Session>> {
-        (self.slots.get_mut(conn.index())?).take_if(|s| s.conn == conn && s.is_plain())
-    }
-
     /// Puts a session back.
     #[inline]
     pub fn put(&mut self, session: Box<Session>) {
@@ -158,12 +152,17 @@ impl Clients {
     }
 
     /// Switches the tracking of the sessions' memory on or off.
+    #[inline]
     pub fn set_weighing(&mut self, on: bool) {
-        if core::mem::replace(&mut self.weights.on, on) == on {
-            return;
+        if self.weights.on != on {
+            self.weigh_anew(on);
         }
+    }
+
+    #[cold]
+    fn weigh_anew(&mut self, on: bool) {
         self.weights = Weights::default();
-        self.weights.on = on;
+        (self.weights.on, self.weights.is_total_only) = (on, true);
         for conn in self.conns() {
             if let Some(session) = self.get_mut(conn) {
                 session.weight = Default::default();
@@ -173,6 +172,7 @@ impl Clients {
     }
 
     /// Says whether only [`Clients::weight`] is needed, and not [`Clients::heaviest`].
+    #[inline]
     pub fn set_total_only(&mut self, on: bool) {
         if core::mem::replace(&mut self.weights.is_total_only, on) != on {
             self.conns().into_iter().for_each(|conn| self.weigh(conn));
@@ -271,6 +271,11 @@ impl Clients {
             let Some((_, conn)) = self.awaiting_journal.pop_front() else {
                 return;
             };
+            // (A pipeline has an entry for each of its writes.)
+            let next = self.awaiting_journal.front();
+            if next.is_some_and(|&(need, other)| other == conn && need <= offset) {
+                continue;
+            }
             let Some(session) = self.get_mut(conn) else {
                 continue;
             };

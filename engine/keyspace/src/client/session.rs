@@ -414,12 +414,6 @@ impl Session {
         self.conn.is_outgoing() && !self.is_script()
     }
 
-    /// Whether it is not blocked, and has only [ordinary](alert::ORDINARY) alerts.
-    #[inline(always)]
-    pub fn is_plain(&self) -> bool {
-        self.alerts & !alert::ORDINARY == 0 && self.blocked.is_none()
-    }
-
     /// Whether commands can be executed for it, because it is neither blocked nor closing.
     #[inline]
     pub fn runs(&self) -> bool {
@@ -484,6 +478,7 @@ impl Session {
     }
 
     /// Memory of the session in bytes. Takes constant time.
+    #[inline]
     pub fn memory(&self) -> usize {
         let blocked = match self.blocked.as_deref() {
             Some(Blocked::Keys(waiting)) => waiting.request.len() + waiting.keys.len() * 64,

@@ -125,11 +125,6 @@ impl Effects {
         }
     }
 
-    /// Whether the change log has something of the running command, or may get it when that ends.
-    pub fn may_need_signature(&self) -> bool {
-        (self.log.as_ref()).is_some_and(|log| self.dirty > 0 || log.is_unsigned())
-    }
-
     /// The data has changed in a way that the change log does not tell.
     pub fn data_replaced(&mut self) {
         if let Some(log) = &mut self.log {

@@ -48,14 +48,6 @@ impl CommandStats {
             self.times.get_or_insert_default().add(micros);
         }
     }
-
-    /// Counts the time of calls during which the clock has not advanced.
-    #[inline]
-    pub fn add_instant_calls(&mut self, calls: u32, latency_tracking: bool) {
-        if latency_tracking && calls > 0 {
-            self.times.get_or_insert_default().add_many(0, calls);
-        }
-    }
 }
 
 /// How often a kind of request found its key.

@@ -1,0 +1,55 @@
+//! What every request needs to know of its command's row, worked out once.
+
+use super::{Command, Handler, flag, key};
+use crate::acl::{READ, WRITE};
+
+/// See the module's documentation.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Shape {
+    /// The index of the first key among the words, and that of the element which is looked up in it; 0 if there is none.
+    pub key: u8,
+    pub element: u8,
+    /// Its time hardly depends on the data.
+    pub is_quick: bool,
+    pub uses: Uses,
+}
+
+/// What a command uses that needs a permission, apart from databases.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Uses {
+    #[default]
+    Nothing,
+    /// Its first key alone, with at most this access.
+    OneKey(u8),
+    /// Keys among its words.
+    Keys,
+    /// Channels, or keys that it does not name.
+    More,
+}
+
+impl Shape {
+    pub fn of(command: &Command) -> Shape {
+        let uses = match command.keys {
+            _ if command.is(flag::PUBSUB) || command.reads_unnamed_keys() => Uses::More,
+            _ if command.has_key(key::NOT_KEY) => Uses::More,
+            [] => Uses::Nothing,
+            [spec] if command.has_one_key() => Uses::OneKey(access(spec.flags)),
+            _ => Uses::Keys,
+        };
+        Shape {
+            key: command.first_key().unwrap_or(0) as u8,
+            element: command.element().map_or(0, |(_, element)| element as u8),
+            is_quick: matches!(command.handler, Handler::Data(_))
+                && (command.is(flag::FAST) || command.name == "set"),
+            uses,
+        }
+    }
+}
+
+/// The access that these [flags](key) of a key need.
+#[inline]
+pub(crate) fn access(flags: u16) -> u8 {
+    let reads = flags & key::ACCESS != 0;
+    let writes = flags & (key::INSERT | key::DELETE | key::UPDATE) != 0;
+    (if reads { READ } else { 0 }) | if writes { WRITE } else { 0 }
+}

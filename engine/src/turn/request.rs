@@ -1,0 +1,245 @@
+//! The step of a request: it goes to the executor, and its session is made ready for the next.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use super::batch::{Origin, RequestKind};
+use super::timing::{LongPart, Running};
+use super::{ADOPT_MIN_BYTES, Turn};
+use crate::client::{Blocked, ReplyMode, Session, alert, limits};
+use crate::exec::execute::{self, Gated};
+use crate::exec::logs::is_large;
+use crate::exec::parts::Parts;
+use crate::exec::request::{Request, with_words};
+use crate::exec::{client_memory, replies};
+use crate::face::Now;
+use crate::resp::{ProtocolError, split_words};
+use crate::scripting::debugging;
+use crate::{forward, memcached_commands};
+
+impl Turn<'_> {
+    /// Executes the request at this index of the batch.
+    #[inline(always)]
+    pub(super) fn execute_request(&mut self, now: Now, at: usize) {
+        let item = &self.scratch.batch.requests[at];
+        let source = &mut self.scratch.sources[item.source as usize];
+        let parts = &mut self.engine.parts;
+        let Some(mut session) = parts.sessions.clients.take(source.conn) else {
+            source.halted = true;
+            source.done = usize::MAX;
+            return;
+        };
+        // Another client's command may have closed it.
+        if session.is(alert::CLOSING) {
+            source.halted = true;
+            return parts.sessions.clients.put(session);
+        }
+        let all = source.origin.bytes(self.reads);
+        let bytes = &all[item.start..item.start + item.len];
+        if parts.config.maxmemory_clients != 0 {
+            client_memory::enforce(parts, Some(&mut session), now);
+            if session.is(alert::CLOSING) {
+                source.halted = true;
+                return parts.sessions.clients.put(session);
+            }
+        }
+        let (processed, reply_from) = (parts.stats.processed, session.out.position());
+        let mut goes_on = false;
+        if let RequestKind::Command {
+            args,
+            canonical,
+            command,
+            number,
+            shape,
+            hash,
+        } = item.kind
+        {
+            let lends = item.len >= ADOPT_MIN_BYTES && item.len == all.len();
+            if let (true, Origin::Kept(kept)) = (lends, &source.origin) {
+                parts.keyspace.store.set_request_buffer(kept.clone());
+            }
+            let places = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
+            with_words(
+                places,
+                bytes,
+                #[inline(always)]
+                |args| {
+                    let request = Request {
+                        args,
+                        raw: canonical.then_some(bytes),
+                        command: command.map(|command| (usize::from(number), command)),
+                        first_hash: (shape.key != 0).then_some(hash),
+                    };
+                    dispatch(parts, &mut session, now, request);
+                },
+            );
+            if lends {
+                parts.keyspace.store.clear_request_buffer();
+            }
+        } else {
+            goes_on = execute_other(parts, &mut session, now, &item.kind, bytes);
+        }
+        let conn = session.conn;
+        self.end_request(now, at, session, (processed, reply_from));
+        if goes_on {
+            self.engine.parts.unblock(conn);
+        }
+    }
+
+    /// Finds out what has become of a request. `processed` is the command count before it ran.
+    #[inline(always)]
+    fn end_request(
+        &mut self,
+        now: Now,
+        at: usize,
+        session: Box<Session>,
+        (processed, reply_from): (u64, u64),
+    ) {
+        let (item, parts) = (&self.scratch.batch.requests[at], &mut self.engine.parts);
+        let source = &mut self.scratch.sources[item.source as usize];
+        // (The transaction may be another client's, whose script keeps the server busy.)
+        if (parts.suspended.transaction.as_ref()).is_some_and(|begun| begun.conn == source.conn) {
+            source.done = item.start + item.len;
+            self.exec = Some(at);
+            return parts.sessions.clients.put(session);
+        }
+        // Keep a request that waits for the end of a pause.
+        if session.blocked.as_deref() != Some(&Blocked::Paused) {
+            source.done = item.start + item.len;
+        }
+        if session.blocked.as_deref() == Some(&Blocked::Steps) {
+            self.long_part = Some((LongPart::Beginning, now.mono_us));
+        }
+        let waits = || matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
+        let ran = (parts.stats.processed != processed || waits()).then_some(session.last_command);
+        let since = (now.mono_us, reply_from);
+        self.after_request(now, at, session, ran.flatten(), since);
+        self.wait_for_deferred_requests(at);
+    }
+
+    /// Leaves a client's further requests to the next turn, if the engine has a deferred request to perform after this one. Else a
+    /// snapshot would have the writes that follow its BGSAVE, and INFO would not know of it.
+    #[inline]
+    pub(super) fn wait_for_deferred_requests(&mut self, at: usize) {
+        let parts = &mut self.engine.parts;
+        if parts.pending.requests.is_empty() {
+            return;
+        }
+        let source = &mut self.scratch.sources[self.scratch.batch.requests[at].source as usize];
+        if !source.halted
+            && source.done < source.origin.bytes(self.reads).len()
+            && let Some(session) = parts.sessions.clients.get_mut(source.conn)
+        {
+            source.halted = true;
+            session.is_held_up = true;
+            parts.sessions.clients.resume(source.conn);
+        }
+    }
+
+    /// After a request: `ran` is the command that was executed, which began at `since_us` and whose reply begins at
+    /// `reply_from`.
+    #[inline(always)]
+    pub(super) fn after_request(
+        &mut self,
+        now: Now,
+        at: usize,
+        mut session: Box<Session>,
+        ran: Option<u16>,
+        (since_us, reply_from): (u64, u64),
+    ) {
+        let item = &self.scratch.batch.requests[at];
+        let source = &mut self.scratch.sources[item.source as usize];
+        let parts = &mut self.engine.parts;
+        source.halted = !session.runs();
+        session.note_executed(item.len);
+        let conn = source.conn;
+        if session.is(alert::CLOSING) && session.out.pending() == 0 {
+            parts.sessions.clients.doom(conn);
+        }
+        let overrun = limits::overrun(&mut session, &parts.config, now);
+        if let Some(number) = ran {
+            let len = item.len as u64;
+            let (waits, goes_on) = match session.blocked.as_deref() {
+                Some(Blocked::Keys(_)) => (true, true),
+                Some(Blocked::Script | Blocked::Steps) => (false, true),
+                _ => (false, false),
+            };
+            let replied = session.out.position().saturating_sub(reply_from);
+            self.running = Some(Running {
+                number,
+                since_us,
+                at: Some(at),
+                reply_bytes: replied,
+                large: is_large(&parts.config, len, replied),
+                waits,
+                goes_on,
+            });
+        }
+        if !overrun {
+            return parts.sessions.clients.put_with_output(session);
+        }
+        parts.sessions.clients.put(session);
+        client_memory::close_for_output(parts, conn, now);
+        source.halted = true;
+        parts.sessions.clients.queue_output(conn);
+    }
+}
+
+/// Gives a client's request to the executor, or to the feature above it whose business it is.
+#[inline(always)]
+pub(super) fn dispatch(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+    if session.is(alert::DEBUGGING) {
+        debugging::process(parts, session, now, request);
+    } else if let Gated::Forward(number) = execute::process(parts, session, now, request) {
+        forward::process(parts, session, now, number, request.args);
+    }
+}
+
+/// Executes a request that is no array of RESP. True if its session is to be unblocked afterwards.
+#[inline(never)]
+fn execute_other(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    kind: &RequestKind,
+    bytes: &[u8],
+) -> bool {
+    match *kind {
+        RequestKind::Command { .. } => unreachable!("the caller executes it"),
+        RequestKind::Inline { line } => match split_words(&bytes[..line]) {
+            // A replica that is loading sends empty lines as keepalives.
+            Some(words) if words.is_empty() => parts.replication.keepalive(now, session.conn),
+            Some(words) => {
+                let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
+                let command = parts.index.find(words[0]);
+                let request = Request {
+                    args: &words,
+                    raw: None,
+                    command,
+                    first_hash: None,
+                };
+                dispatch(parts, session, now, request);
+            }
+            None => refuse_invalid(parts, session, now, ProtocolError::UnbalancedQuotes),
+        },
+        RequestKind::Broken(error) => refuse_invalid(parts, session, now, error),
+        RequestKind::Memcached { frame, hash } => {
+            return memcached_commands::process(parts, session, now, (frame, bytes), hash);
+        }
+    }
+    false
+}
+
+/// Replies to a protocol error, and closes the connection.
+fn refuse_invalid(parts: &mut Parts, session: &mut Session, now: Now, error: ProtocolError) {
+    let reply = error.reply();
+    parts.stats.error(&reply);
+    let start = session.out.position();
+    if session.reply_mode == ReplyMode::On {
+        session.out.error(&reply);
+    }
+    if session.is(alert::REPLICA) {
+        replies::cut_talking_replica(parts, session, now, start);
+    }
+    session.set(alert::CLOSING, true);
+}
