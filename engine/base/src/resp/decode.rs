@@ -276,31 +276,55 @@ fn fits_request(at: usize, len: u64) -> bool {
 /// without changing anything.
 #[inline(always)]
 fn decode_short(buf: &[u8], args: &mut Vec<Arg>, limits: &Limits) -> Option<usize> {
-    let (count, mut rest) = short_line(buf, b'*').filter(|&(count, _)| count > 0)?;
+    let (count, rest) = short_line(buf, b'*').filter(|&(count, _)| count > 0)?;
     if limits.unauthenticated || limits.bulk < SHORT_NUMBER_MAX {
         return None;
     }
-    let first = args.len();
-    for _ in 0..count {
-        let Some((arg, after)) = short_word(buf, rest) else {
-            args.truncate(first);
-            return None;
+    // `end` is before the line end of the last element.
+    let (first, mut end) = (args.len(), buf.len() - rest.len() - 2);
+    let is_whole = (0..count).all(|_| {
+        let next = buf.get(end..end + 8).and_then(|next| next.try_into().ok());
+        let Some((skipped, len)) = next.and_then(short_length) else {
+            return false;
         };
-        args.push(arg);
-        rest = after;
+        let start = (end + skipped) as u32;
+        end += skipped + len;
+        args.push(Arg {
+            start,
+            end: end as u32,
+        });
+        true
+    });
+    if is_whole && buf.get(end..end + 2) == Some(b"\r\n") {
+        return Some(end + 2);
     }
-    Some(buf.len() - rest.len())
+    args.truncate(first);
+    None
 }
 
-/// The short bulk string at the start of `rest`, which is the end of `buf`, and what follows it.
+/// Reads a line end, and the line after it with a bulk length of up to three digits. Returns their size and that length.
+/// Needs eight bytes, which every complete request has there.
 #[inline(always)]
-fn short_word<'a>(buf: &[u8], rest: &'a [u8]) -> Option<(Arg, &'a [u8])> {
-    let (len, rest) = short_line(rest, b'$')?;
-    let (word, after) = rest.split_at_checked(len + 2)?;
-    let start = (buf.len() - rest.len()) as u32;
-    let end = start + len as u32;
-    word.ends_with(b"\r\n")
-        .then_some((Arg { start, end }, after))
+fn short_length(bytes: [u8; 8]) -> Option<(usize, usize)> {
+    // The digits' values from the lowest byte up, and above them zeros if the rest is as in the pattern.
+    let digits = |pattern: &[u8; 8], len: usize| {
+        let difference = u64::from_le_bytes(bytes) ^ u64::from_le_bytes(*pattern);
+        (difference & u64::MAX >> (64 - 8 * len)).rotate_right(24)
+    };
+    let one = digits(b"\r\n$0\r\n..", 6);
+    if one < 10 {
+        return Some((6, one as usize));
+    }
+    let two = digits(b"\r\n$00\r\n.", 7);
+    let (first, second) = (two & 0xFF, two >> 8);
+    if !(1..10).contains(&first) {
+        return None;
+    }
+    if second < 10 {
+        return Some((7, (first * 10 + second) as usize));
+    }
+    let (second, third) = (second & 0xFF, digits(b"\r\n$000\r\n", 8) >> 16);
+    (second < 10 && third < 10).then_some((8, (first * 100 + second * 10 + third) as usize))
 }
 
 /// The largest number that [`short_line`] reads.
@@ -510,6 +534,34 @@ mod tests {
             assert_eq!(decoded, Ok(Decoded::Command { len, canonical }), "{wire:?}");
             let words: Vec<&[u8]> = args.iter().map(|arg| arg.of(wire)).collect();
             assert_eq!(words, [&b"GET"[..], b"k"]);
+        }
+    }
+
+    #[test]
+    fn the_way_for_short_requests_agrees_with_the_general_one_on_any_damage() {
+        let limits = Limits {
+            bulk: 1 << 20,
+            unauthenticated: false,
+        };
+        let mut whole = Vec::new();
+        super::super::write_command(&mut whole, &[&[7; 9], b"", &[7; 10], &[7; 109]]);
+        for (at, byte) in (0..whole.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte))) {
+            let (mut bytes, mut short, mut any) = (whole.repeat(2), Vec::new(), Vec::new());
+            bytes[at] = byte;
+            match decode_short(&bytes, &mut short, &limits) {
+                Some(len) => {
+                    let decoded = decode_any(&bytes, &mut Partial::default(), &mut any, &limits);
+                    assert_eq!(
+                        decoded,
+                        Ok(Decoded::Command {
+                            len,
+                            canonical: true
+                        })
+                    );
+                }
+                None => assert_ne!(byte, whole[at]),
+            }
+            assert_eq!(short, any);
         }
     }
 

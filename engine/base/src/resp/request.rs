@@ -28,7 +28,11 @@ pub fn write_word(out: &mut Vec<u8>, word: &[u8]) {
 /// Where each word is in what [`write_command`] appends.
 #[inline]
 pub fn word_positions(words: &[&[u8]]) -> impl ExactSizeIterator<Item = Arg> {
-    let line = |n: usize| n.checked_ilog10().unwrap_or(0) + 4;
+    let line = |n: usize| match n {
+        0..10 => 4,
+        10..100 => 5,
+        _ => n.ilog10() + 4,
+    };
     let mut next = line(words.len());
     words.iter().map(move |word| {
         let start = next + line(word.len());
