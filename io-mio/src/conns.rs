@@ -66,7 +66,8 @@ impl Stream {
     pub fn write(&mut self, slices: &[IoSlice<'_>], offered: usize) -> io::Result<(usize, bool)> {
         let taken = match (self, slices) {
             (Stream::Tcp(stream), [one]) => stream.write(one)?,
-            (Stream::Tcp(stream), _) => stream.write_vectored(slices)?,
+            // (`writev` would go through the kernel's layer for files first.)
+            (Stream::Tcp(stream), _) => socket2::SockRef::from(&*stream).send_vectored(slices)?,
             (Stream::Tls(stream), _) => return stream.write(slices),
             (Stream::Unix(stream), [one]) => stream.write(one)?,
             (Stream::Unix(stream), _) => stream.write_vectored(slices)?,

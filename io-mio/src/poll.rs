@@ -4,7 +4,7 @@
 //! wait → record events → disk answers, new connections
 //!      → read all ready sockets into one arena, and take what I/O threads have read
 //!      → the engine executes all requests as one batch → apply effects, among them the write to the append-only file
-//!      → one writev for each connection with output, or one batch of output for each I/O thread
+//!      → one send for each connection with output, or one batch of output for each I/O thread
 //! ```
 
 mod accept;
