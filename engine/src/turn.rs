@@ -106,18 +106,7 @@ impl<'a> Turn<'a> {
     }
 
     /// Does a step; with a clock, maybe more.
-    fn step_on(&mut self, mut now: Now, mut clock: Option<&mut StepClock<'_>>) -> bool {
-        while self.step_once(now) {
-            let (Some(clock), Some(precision)) = (&mut clock, self.precision_of_next()) else {
-                return true;
-            };
-            now = clock(precision);
-        }
-        false
-    }
-
-    #[inline(always)]
-    fn step_once(&mut self, now: Now) -> bool {
+    fn step_on(&mut self, now: Now, clock: Option<&mut StepClock<'_>>) -> bool {
         // (The time of DEBUG SLEEP counts for the command.)
         if self.engine.parts.debug.stall_us > 0 {
             return false;
@@ -155,8 +144,8 @@ impl<'a> Turn<'a> {
             let item = &self.scratch.batch.requests[self.at];
             self.at += 1;
             if !self.scratch.sources[item.source as usize].halted {
-                self.execute_request(now, self.at - 1);
-                return true;
+                let begun = self.execute_pipeline(now, self.at - 1, clock);
+                return begun.is_none_or(|now| self.step_on(now, None));
             }
         }
     }

@@ -36,8 +36,19 @@ pub enum Gated {
 
 /// Executes, queues or refuses a client's request. If the server is paused, blocks the session ([`Blocked::Paused`])
 /// instead: then keep the request and process it again later.
-#[inline(always)]
+#[inline(never)]
 pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+    process_inlined(parts, session, now, request)
+}
+
+/// [`process`] for the loop over a pipeline.
+#[inline(always)]
+pub(crate) fn process_inlined(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> Gated {
     let gated = match session.is(alert::ASKING | alert::REPLICA) {
         true => process_rare(parts, session, now, request),
         false => process_one(parts, session, now, request),
@@ -63,6 +74,7 @@ pub(crate) fn after_request(
 }
 
 #[cold]
+#[inline(never)]
 fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     let start = session.out.position();
     let gated = process_one(parts, session, now, request);
@@ -78,7 +90,7 @@ fn process_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Req
     gated
 }
 
-#[inline(never)]
+#[inline(always)]
 fn process_one(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
     session.active_ms = now.mono_ms();
     let start = session.out.position();
@@ -354,7 +366,7 @@ pub(crate) fn count(stats: &mut Stats, session: &mut Session, number: usize) {
 }
 
 /// Like [`call`], but does not count the command, nor block the session if it has to wait.
-#[inline(never)]
+#[inline(always)]
 pub(crate) fn execute(
     parts: &mut Parts,
     session: &mut Session,
@@ -457,6 +469,7 @@ fn after_handler(
 /// Like [`execute`], for a command that was called by its new name (`rename-command`). It is journalled by its
 /// original name, since files and replicas may be read with other names.
 #[cold]
+#[inline(never)]
 fn execute_renamed(
     parts: &mut Parts,
     session: &mut Session,

@@ -29,16 +29,32 @@ pub(crate) fn with_words<R>(
     bytes: &[u8],
     execute: impl FnOnce(&[&[u8]]) -> R,
 ) -> R {
-    let (mut few, many): ([&[u8]; 12], Vec<_>);
-    execute(if places.len() <= 12 {
-        few = [bytes; 12];
-        for (word, place) in few.iter_mut().zip(places) {
-            *word = place.of(bytes);
+    let word = |place: Arg| place.of(bytes);
+    let (two, three, four, mut few, many): (_, _, _, _, Vec<_>);
+    execute(match *places {
+        [a, b] => {
+            two = [word(a), word(b)];
+            &two
         }
-        &few[..places.len()]
-    } else {
-        many = places.iter().map(|place| place.of(bytes)).collect();
-        &many
+        [a, b, c] => {
+            three = [word(a), word(b), word(c)];
+            &three
+        }
+        [a, b, c, d] => {
+            four = [word(a), word(b), word(c), word(d)];
+            &four
+        }
+        _ if places.len() <= 12 => {
+            few = [bytes; 12];
+            for (at, place) in places.iter().enumerate() {
+                few[at] = word(*place);
+            }
+            &few[..places.len()]
+        }
+        _ => {
+            many = places.iter().copied().map(word).collect();
+            &many
+        }
     })
 }
 

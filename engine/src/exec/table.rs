@@ -4,7 +4,6 @@ mod shape;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
-use alloc::vec;
 use alloc::vec::Vec;
 
 use smallvec::SmallVec;
@@ -244,35 +243,49 @@ impl Name {
         Name { first, last, len }
     }
 
-    /// The name in lower case.
-    #[inline]
-    fn lower(self) -> Name {
-        let (first, last) = (lower(self.first), lower(self.last));
-        Name {
-            first,
-            last,
-            ..self
-        }
-    }
-
+    /// The same for either case of a letter.
     #[inline]
     fn place(self) -> usize {
-        let mixed = (self.first ^ self.last.rotate_left(23) ^ self.len as u64)
+        const CASE: u64 = u64::from_le_bytes([CASE_BIT; 8]);
+        let mixed = ((self.first | CASE) ^ (self.last | CASE).rotate_left(23))
             .wrapping_mul(0x9E37_79B9_7F4A_7C15);
-        (mixed >> 32) as usize % Name::PLACES
+        (mixed >> (64 - Name::PLACES.ilog2())) as usize
     }
 }
 
-/// Eight bytes with their letters in lower case.
-#[inline]
-fn lower(word: u64) -> u64 {
-    const EACH: u64 = u64::from_le_bytes([1; 8]);
-    let low = word & (EACH * 0x7F);
-    // (The top bit of each byte is the result of its comparison.)
-    let from_a = low + EACH * u64::from(0x80 - b'A');
-    let above_z = low + EACH * u64::from(0x7F - b'Z');
-    let upper = (from_a & !above_z & !word) & (EACH * 0x80);
-    word | upper >> 2
+/// The bit in which the two cases of a letter differ.
+const CASE_BIT: u8 = 0x20;
+
+/// What the index has for a command.
+#[derive(Debug)]
+struct Known {
+    name: Name,
+    /// [`CASE_BIT`] in the place of each letter of the name.
+    letters: Name,
+    command: &'static Command,
+    shape: Shape,
+}
+
+impl Known {
+    fn new(command: &'static Command) -> Known {
+        let letters = (command.name.bytes()).map(|c| CASE_BIT * u8::from(c.is_ascii_lowercase()));
+        Known {
+            name: Name::of(command.name.as_bytes()),
+            letters: Name::of(&Vec::from_iter(letters)),
+            command,
+            shape: Shape::of(command),
+        }
+    }
+
+    /// Whether it has this name, in any case.
+    #[inline(always)]
+    fn is(&self, wanted: Name, name: &[u8]) -> bool {
+        wanted.first | self.letters.first == self.name.first
+            && wanted.last | self.letters.last == self.name.last
+            && wanted.len == self.name.len
+            && (name.len() <= Name::WHOLE
+                || self.command.name.as_bytes().eq_ignore_ascii_case(name))
+    }
 }
 
 /// The name that was looked up last, and its command: many requests use the command of the one before.
@@ -283,12 +296,11 @@ pub struct Recent(Option<(Name, usize, &'static Command)>);
 #[derive(Debug)]
 pub struct Index {
     /// A hash table with open addressing by [`Name::place`]: command number + 1, or 0 if free.
-    places: Vec<u16>,
+    places: Box<[u16; Name::PLACES]>,
     /// All commands, each followed by its subcommands.
     all: Vec<&'static Command>,
-    /// The name of each command, by number.
-    names: Vec<Name>,
-    shapes: Vec<Shape>,
+    /// More on each, by number.
+    known: Vec<Known>,
     /// Commands with a new name (`rename-command`), by that name in lower case.
     renamed: BTreeMap<Vec<u8>, u16>,
     /// Commands that `rename-command` has disabled.
@@ -301,10 +313,9 @@ impl Index {
     /// An index of all commands in these groups.
     pub fn new(groups: &[&'static [Command]]) -> Index {
         let mut index = Index {
-            places: vec![0; Name::PLACES],
+            places: Box::new([0; Name::PLACES]),
             all: Vec::new(),
-            names: Vec::new(),
-            shapes: Vec::new(),
+            known: Vec::new(),
             renamed: BTreeMap::new(),
             removed: Vec::new(),
             original: None,
@@ -318,9 +329,7 @@ impl Index {
             index.all.push(command);
             index.all.extend(command.subcommands);
         }
-        let names = index.all.iter().map(|c| Name::of(c.name.as_bytes()));
-        index.names = names.collect();
-        index.shapes = index.all.iter().map(|c| Shape::of(c)).collect();
+        index.known = index.all.iter().copied().map(Known::new).collect();
         index
     }
 
@@ -354,17 +363,18 @@ impl Index {
     /// Finds a command by name, in any case; returns its number, too.
     #[inline]
     pub fn find(&self, name: &[u8]) -> Option<(usize, &'static Command)> {
-        let wanted = Name::of(name).lower();
+        let wanted = Name::of(name);
         let mut at = wanted.place();
         loop {
             let Some(number) = usize::from(self.places[at]).checked_sub(1) else {
                 return self.find_renamed(name);
             };
-            if self.names.get(number) == Some(&wanted) {
-                let command = self.all[number];
-                if name.len() <= Name::WHOLE || command.name.as_bytes().eq_ignore_ascii_case(name) {
-                    return Some((number, command));
-                }
+            if let Some(known) = self
+                .known
+                .get(number)
+                .filter(|known| known.is(wanted, name))
+            {
+                return Some((number, known.command));
             }
             at = (at + 1) % Name::PLACES;
         }
@@ -443,7 +453,7 @@ impl Index {
     /// The shape of the command with this number.
     #[inline]
     pub(crate) fn shape(&self, number: usize) -> Shape {
-        self.shapes[number]
+        self.known[number].shape
     }
 
     /// The number of a command or subcommand of the table.
@@ -458,6 +468,7 @@ impl Index {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use alloc::vec;
 
     #[test]
     fn commands_are_found_in_any_case() {

@@ -1,15 +1,15 @@
-//! The step of a request: it goes to the executor, and its session is made ready for the next.
+//! The steps of requests: each goes to the executor, and its session is made ready for the next.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::batch::{Origin, RequestKind};
-use super::timing::{LongPart, Running};
-use super::{ADOPT_MIN_BYTES, Turn};
+use super::batch::{Batch, BatchedRequest, Origin, RequestKind};
+use super::timing::{self, LongPart, Running};
+use super::{ADOPT_MIN_BYTES, Precision, StepClock, Turn};
 use crate::client::{Blocked, ReplyMode, Session, alert, limits};
 use crate::exec::execute::{self, Gated};
 use crate::exec::logs::is_large;
-use crate::exec::parts::Parts;
+use crate::exec::parts::{Conditions, Parts};
 use crate::exec::request::{Request, with_words};
 use crate::exec::{client_memory, replies};
 use crate::face::Now;
@@ -18,76 +18,77 @@ use crate::scripting::debugging;
 use crate::{forward, memcached_commands};
 
 impl Turn<'_> {
-    /// Executes the request at this index of the batch.
-    #[inline(always)]
-    pub(super) fn execute_request(&mut self, now: Now, at: usize) {
-        let item = &self.scratch.batch.requests[at];
+    /// Executes the request at this index of the batch. With a clock, also does the steps of the requests that follow it in its
+    /// pipeline, for as long as each leaves nothing but its reply. Returns the time of the next step if the clock has given it.
+    #[inline(never)]
+    pub(super) fn execute_pipeline(
+        &mut self,
+        mut now: Now,
+        mut at: usize,
+        mut clock: Option<&mut StepClock<'_>>,
+    ) -> Option<Now> {
+        let (batch, parts) = (&self.scratch.batch, &mut self.engine.parts);
+        let mut item = &batch.requests[at];
         let source = &mut self.scratch.sources[item.source as usize];
-        let parts = &mut self.engine.parts;
         let Some(mut session) = parts.sessions.clients.take(source.conn) else {
-            source.halted = true;
-            source.done = usize::MAX;
-            return;
+            (source.halted, source.done) = (true, usize::MAX);
+            return None;
         };
-        // Another client's command may have closed it.
-        if session.is(alert::CLOSING) {
-            source.halted = true;
-            return parts.sessions.clients.put(session);
-        }
         let all = source.origin.bytes(self.reads);
-        let bytes = &all[item.start..item.start + item.len];
-        if parts.config.maxmemory_clients != 0 {
-            client_memory::enforce(parts, Some(&mut session), now);
+        let (before, next_step, unblocks) = loop {
+            if parts.config.maxmemory_clients != 0 && !session.is(alert::CLOSING) {
+                client_memory::enforce(parts, Some(&mut session), now);
+            }
+            // Another client's command may have closed it, too.
             if session.is(alert::CLOSING) {
-                source.halted = true;
-                return parts.sessions.clients.put(session);
+                (source.halted, self.at) = (true, at + 1);
+                parts.sessions.clients.put(session);
+                return None;
             }
-        }
-        let (processed, reply_from) = (parts.stats.processed, session.out.position());
-        let mut goes_on = false;
-        if let RequestKind::Command {
-            args,
-            canonical,
-            command,
-            number,
-            shape,
-            hash,
-        } = item.kind
-        {
-            let lends = item.len >= ADOPT_MIN_BYTES && item.len == all.len();
-            if let (true, Origin::Kept(kept)) = (lends, &source.origin) {
-                parts.keyspace.store.set_request_buffer(kept.clone());
-            }
-            let places = &self.scratch.batch.args[args.0 as usize..args.1 as usize];
-            with_words(
-                places,
-                bytes,
-                #[inline(always)]
-                |args| {
-                    let request = Request {
-                        args,
-                        raw: canonical.then_some(bytes),
-                        command: command.map(|command| (usize::from(number), command)),
-                        first_hash: (shape.key != 0).then_some(hash),
-                    };
-                    dispatch(parts, &mut session, now, request);
-                },
+            let before @ (processed, reply_from) = (parts.stats.processed, session.out.position());
+            let unblocks = execute_request(
+                parts,
+                &mut session,
+                now,
+                (batch, item),
+                (&source.origin, all),
             );
-            if lends {
-                parts.keyspace.store.clear_request_buffer();
+            let replied = session.out.position().wrapping_sub(reply_from);
+            let next = (batch.requests.get(at + 1)).filter(|next| next.source == item.source);
+            let (Some(next), Some(clock)) = (next, &mut clock) else {
+                break (before, None, unblocks);
+            };
+            if !leaves_nothing(parts, &session) || is_large(&parts.config, item.len as u64, replied)
+            {
+                break (before, None, unblocks);
             }
-        } else {
-            goes_on = execute_other(parts, &mut session, now, &item.kind, bytes);
-        }
+            let then = clock(precision_between(item, next));
+            if let Some(number) = session
+                .last_command
+                .filter(|_| parts.stats.processed != processed)
+            {
+                let micros = then.mono_us.saturating_sub(now.mono_us);
+                if parts.logs.want(&parts.config, micros) {
+                    break (before, Some(then), unblocks);
+                }
+                timing::add_time(parts, number, micros);
+            }
+            source.done = item.start + item.len;
+            session.note_executed(item.len);
+            parts.sessions.clients.note_output(&mut session);
+            (now, at, item) = (then, at + 1, next);
+        };
         let conn = session.conn;
-        self.end_request(now, at, session, (processed, reply_from));
-        if goes_on {
+        self.at = at + 1;
+        self.end_request(now, at, session, before);
+        if unblocks {
             self.engine.parts.unblock(conn);
         }
+        next_step
     }
 
     /// Finds out what has become of a request. `processed` is the command count before it ran.
-    #[inline(always)]
+    #[inline(never)]
     fn end_request(
         &mut self,
         now: Now,
@@ -104,10 +105,10 @@ impl Turn<'_> {
             return parts.sessions.clients.put(session);
         }
         // Keep a request that waits for the end of a pause.
-        if session.blocked.as_deref() != Some(&Blocked::Paused) {
+        if !matches!(session.blocked.as_deref(), Some(Blocked::Paused)) {
             source.done = item.start + item.len;
         }
-        if session.blocked.as_deref() == Some(&Blocked::Steps) {
+        if matches!(session.blocked.as_deref(), Some(Blocked::Steps)) {
             self.long_part = Some((LongPart::Beginning, now.mono_us));
         }
         let waits = || matches!(session.blocked.as_deref(), Some(Blocked::Keys(_)));
@@ -185,12 +186,89 @@ impl Turn<'_> {
     }
 }
 
-/// Gives a client's request to the executor, or to the feature above it whose business it is.
+/// Whether nothing has to be done between a session's request and its next, except to count it and to note its reply.
 #[inline(always)]
+fn leaves_nothing(parts: &Parts, session: &Session) -> bool {
+    session.runs()
+        && limits::is_exempt(session)
+        && !parts.is(Conditions::SCRIPT)
+        && parts.suspended.transaction.is_none()
+        && parts.pending.requests.is_empty()
+        && parts.debug.stall_us == 0
+        && !parts.debug.reloading
+        && !timing::counts_slots(parts)
+}
+
+/// How exact the time between two requests has to be.
+#[inline(always)]
+fn precision_between(last: &BatchedRequest, next: &BatchedRequest) -> Precision {
+    match (&last.kind, &next.kind) {
+        (
+            RequestKind::Command { number, shape, .. },
+            RequestKind::Command { number: again, .. },
+        ) if number == again && shape.is_quick => Precision::Rough,
+        _ => Precision::Exact,
+    }
+}
+
+/// Executes a request of the batch; `all` is the bytes of its origin. True if its session is blocked, and is to be unblocked
+/// afterwards.
+#[inline(always)]
+fn execute_request(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (batch, item): (&Batch, &BatchedRequest),
+    (origin, all): (&Origin, &[u8]),
+) -> bool {
+    let bytes = &all[item.start..][..item.len];
+    let RequestKind::Command {
+        args,
+        canonical,
+        command,
+        number,
+        shape,
+        hash,
+    } = item.kind
+    else {
+        return execute_other(parts, session, now, &item.kind, bytes);
+    };
+    let lends = item.len >= ADOPT_MIN_BYTES && item.len == all.len();
+    if let (true, Origin::Kept(kept)) = (lends, origin) {
+        parts.keyspace.store.set_request_buffer(kept.clone());
+    }
+    let places = &batch.args[args.0 as usize..args.1 as usize];
+    with_words(
+        places,
+        bytes,
+        #[inline(always)]
+        |args| {
+            let request = Request {
+                args,
+                raw: canonical.then_some(bytes),
+                command: command.map(|command| (usize::from(number), command)),
+                first_hash: (shape.key != 0).then_some(hash),
+            };
+            dispatch_inlined(parts, session, now, request);
+        },
+    );
+    if lends {
+        parts.keyspace.store.clear_request_buffer();
+    }
+    false
+}
+
+/// Gives a client's request to the executor, or to the feature above it whose business it is.
+#[inline(never)]
 pub(super) fn dispatch(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
+    dispatch_inlined(parts, session, now, request);
+}
+
+#[inline(always)]
+fn dispatch_inlined(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
     if session.is(alert::DEBUGGING) {
         debugging::process(parts, session, now, request);
-    } else if let Gated::Forward(number) = execute::process(parts, session, now, request) {
+    } else if let Gated::Forward(number) = execute::process_inlined(parts, session, now, request) {
         forward::process(parts, session, now, number, request.args);
     }
 }

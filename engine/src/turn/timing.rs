@@ -2,13 +2,13 @@
 
 use alloc::vec::Vec;
 
+use super::Turn;
 use super::batch::RequestKind;
-use super::{Precision, Turn};
 use crate::client::Blocked;
 use crate::cluster::slot_of;
 use crate::exec::logs::Ended;
 use crate::exec::long::steps;
-use crate::exec::parts::Conditions;
+use crate::exec::parts::{Conditions, Parts};
 use crate::face::{ConnId, Now};
 use crate::resp::{Arg, split_words};
 use crate::scripting;
@@ -38,22 +38,21 @@ pub(super) enum LongPart {
     Step,
 }
 
-impl Turn<'_> {
-    /// How exact the time of the next step has to be, if a command has just ended and the batch has another request.
-    #[inline(always)]
-    pub(super) fn precision_of_next(&self) -> Option<Precision> {
-        let last = self
-            .running
-            .as_ref()
-            .filter(|_| !self.engine.has_long_command())?;
-        let next = self.scratch.batch.requests.get(self.at)?;
-        let is_like_last = matches!(next.kind, RequestKind::Command { number, shape, .. } if number == last.number && shape.is_quick);
-        Some(match is_like_last && self.exec.is_none() {
-            true => Precision::Rough,
-            false => Precision::Exact,
-        })
-    }
+/// Adds the time of a command that has ended to its statistics, and to those of the commands that it has called.
+#[inline(always)]
+pub(super) fn add_time(parts: &mut Parts, number: u16, micros: u64) {
+    scripting::count_step_time(parts, micros);
+    let stats = &mut parts.stats.commands[usize::from(number)];
+    stats.add_time(micros, parts.config.latency_tracking);
+}
 
+/// Whether commands are also counted for the slot of their keys.
+#[inline(always)]
+pub(super) fn counts_slots(parts: &Parts) -> bool {
+    parts.is(Conditions::CLUSTER) && parts.config.measures_slots()
+}
+
+impl Turn<'_> {
     /// Counts the time of the last part of a long command, which is now over.
     #[cold]
     pub(super) fn count_long_time(&mut self, now: Now) {
@@ -79,10 +78,8 @@ impl Turn<'_> {
             }
             return;
         }
-        scripting::count_step_time(parts, micros);
-        let stats = &mut parts.stats.commands[usize::from(running.number)];
-        stats.add_time(micros, parts.config.latency_tracking);
-        if parts.is(Conditions::CLUSTER) && parts.config.measures_slots() {
+        add_time(parts, running.number, micros);
+        if counts_slots(parts) {
             self.count_for_slot(&running, micros);
         }
         let parts = &self.engine.parts;
