@@ -10,12 +10,9 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::client::{Blocked, Session};
-use crate::cluster::{Offer, slot_of};
+use crate::cluster::{Cluster, Offer, slot_of};
 use crate::data::error::{CommandError, Outcome};
-use crate::exec::evict;
-use crate::exec::execute;
 use crate::exec::parts::{Conditions, Parts, Server};
-use crate::exec::replies::finish_reply;
 use crate::exec::request::Request;
 use crate::face::{LogLevel, Now};
 use crate::rdb;
@@ -27,6 +24,8 @@ use crate::state::calls::{Calls, Greeting, Peer, reply_timeout_us};
 use crate::state::key_import::KeyImport;
 use crate::store::ValueRef;
 use crate::value::number::parse_i64;
+
+type Executor<'a> = crate::executor::Executor<'a, Vec<KeyImport>>;
 
 /// How many keys the other server is asked for at a time.
 const COUNT: &[u8] = b"256";
@@ -66,20 +65,24 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         greeting.demand(&[b"SELECT", db]);
     }
     let host = String::from_utf8_lossy(args[2]).into_owned();
-    s.parts.log(
+    let executor = &mut Executor::of(s.parts);
+    executor.log(
         LogLevel::Notice,
         format!("Importing the keys of my slots from {host}:{port}"),
     );
-    let call = s.parts.calls.open(Peer { host, port }, greeting);
-    s.parts.calls.send(call, &[b"SCAN", b"0", b"COUNT", COUNT]);
+    let call = executor.calls().open(Peer { host, port }, greeting);
+    executor
+        .calls()
+        .send(call, &[b"SCAN", b"0", b"COUNT", COUNT]);
     let mut session = Session::trusted(s.now);
     session.db = s.session.db;
-    s.parts.key_imports.push(KeyImport {
+    let slots = cluster(executor).shard_slots().clone();
+    executor.own_mut().push(KeyImport {
         caller: Caller::of(s.session),
         call,
         session,
         replaces,
-        slots: s.parts.in_cluster().shard_slots().clone(),
+        slots,
         keys: Vec::new(),
         scans: true,
         ttl_ms: None,
@@ -94,16 +97,17 @@ pub(crate) fn begin(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Handles what the servers have sent.
 pub(crate) fn advance(parts: &mut Parts, now: Now) {
-    if parts.is_data_frozen() {
+    let executor = &mut Executor::of(parts);
+    if executor.is_data_frozen() {
         return;
     }
-    for mut import in core::mem::take(&mut parts.key_imports) {
-        let result = import.advance(parts, now);
+    for mut import in core::mem::take(executor.own_mut()) {
+        let result = import.advance(executor, now);
         if result.is_ok() && (import.scans || !import.keys.is_empty()) {
-            parts.key_imports.push(import);
+            executor.own_mut().push(import);
             continue;
         }
-        parts.calls.close(import.call);
+        executor.calls().close(import.call);
         let count = import.imported;
         match result {
             Ok(()) if import.conflicts > 0 => {
@@ -113,57 +117,52 @@ pub(crate) fn advance(parts: &mut Parts, now: Now) {
                 );
                 let key = &import.first_conflict;
                 let error = format!("{text}, such as '{key}'. REPLACE overwrites them");
-                fail(parts, import.caller, &error);
-                parts.log(LogLevel::Warning, text);
+                executor.fail(import.caller, &error);
+                executor.log(LogLevel::Warning, text);
             }
             Ok(()) => {
-                parts.log(LogLevel::Notice, format!("{count} keys were imported"));
-                acknowledge_writes(parts, import.caller, count);
+                executor.log(LogLevel::Notice, format!("{count} keys were imported"));
+                acknowledge_writes(executor, import.caller, count);
             }
             Err(why) => {
                 let text = format!("The import has stopped after {count} keys");
-                fail(parts, import.caller, &format!("{text}: {why}"));
+                executor.fail(import.caller, &format!("{text}: {why}"));
                 let why = crate::resp::user_data(why);
-                parts.log(LogLevel::Warning, format!("{text}: {why}"));
+                executor.log(LogLevel::Warning, format!("{text}: {why}"));
             }
         }
     }
 }
 
-/// Answers with the number of keys that were written for it. As after any write, the reply may wait for the disk and
-/// for replicas, and so does a `WAIT` that follows.
-fn acknowledge_writes(parts: &mut Parts, caller: Caller, count: u64) {
-    let clients = &mut parts.sessions.clients;
+/// Answers with the number of keys that were written for it.
+fn acknowledge_writes(executor: &mut Executor<'_>, caller: Caller, count: u64) {
+    let clients = &mut executor.sessions_mut().clients;
     if (clients.get(caller.conn)).is_some_and(|session| caller.waits_in(session))
-        && let Some(mut session) = clients.take(caller.conn)
+        && let Some(session) = clients.take(caller.conn)
     {
-        let start = session.out.position();
-        session.out.int(count as i64);
-        session.last_offset = parts.keyspace.journal.end();
-        finish_reply(parts, &mut session, start);
-        parts.sessions.clients.put(session);
-        parts.unblock(caller.conn);
+        executor.answer_write(session, |session| session.out.int(count as i64));
     }
 }
 
-fn fail(parts: &mut Parts, caller: Caller, why: &str) {
-    let waits = &mut parts.keyspace.watches.waits;
-    caller.answer(&mut parts.sessions, waits, &mut parts.stats, Err(why));
+fn cluster<'a>(executor: &'a Executor<'_>) -> &'a Cluster {
+    executor
+        .cluster()
+        .expect("keys are imported in cluster mode")
 }
 
 impl KeyImport {
-    fn advance(&mut self, parts: &mut Parts, now: Now) -> Result<(), String> {
+    fn advance(&mut self, executor: &mut Executor<'_>, now: Now) -> Result<(), String> {
         const INVALID: &str = "the server's reply is not valid";
-        if !self.caller.is_connected(&parts.sessions.clients) {
+        if !self.caller.is_connected(&executor.sessions().clients) {
             return Err("its client has left".into());
         }
         // The keys of a slot that changes hands could be passed over by both of its owners.
-        if parts.is(Conditions::REPLICA) || parts.in_cluster().nodes().me().slots != self.slots {
+        if executor.is(Conditions::REPLICA) || cluster(executor).nodes().me().slots != self.slots {
             return Err("this node's slots have changed".into());
         }
         while self.scans || !self.keys.is_empty() {
-            let Some(reply) = parts.calls.success(self.call)? else {
-                let is_silent = now.mono_us - self.heard_us > reply_timeout_us(&parts.config);
+            let Some(reply) = executor.calls().success(self.call)? else {
+                let is_silent = now.mono_us - self.heard_us > reply_timeout_us(executor.config());
                 return if is_silent {
                     Err("the server does not answer".into())
                 } else {
@@ -172,7 +171,7 @@ impl KeyImport {
             };
             self.heard_us = now.mono_us;
             if self.keys.is_empty() {
-                self.on_scan(&mut parts.calls, &reply).ok_or(INVALID)?;
+                self.on_scan(executor.calls(), &reply).ok_or(INVALID)?;
             } else if let Some(ttl_ms) = self.ttl_ms.take() {
                 let key = self.keys.pop().unwrap_or_default();
                 // (Otherwise it was deleted meanwhile.)
@@ -180,7 +179,7 @@ impl KeyImport {
                     .text()
                     .filter(|_| ttl_ms == -1 || ttl_ms > 0)
                 {
-                    self.restore(parts, now, &key, ttl_ms.max(0), payload)?;
+                    self.restore(executor, now, &key, ttl_ms.max(0), payload)?;
                 }
             } else {
                 self.ttl_ms = Some(RawReply(&reply).integer().ok_or(INVALID)?);
@@ -215,35 +214,38 @@ impl KeyImport {
 
     fn restore(
         &mut self,
-        parts: &mut Parts,
+        executor: &mut Executor<'_>,
         now: Now,
         key: &[u8],
         ttl_ms: i64,
         payload: &[u8],
     ) -> Result<(), String> {
-        let (cluster, slot) = (parts.in_cluster(), slot_of(key));
+        let (cluster, slot) = (cluster(executor), slot_of(key));
         if cluster.is_open(slot) || cluster.offer_of(slot) != Offer::Open {
             return Err(format!("slot {slot} is moving"));
         }
-        if let Some(gate) = parts.persistence.write_gate() {
-            return Err(gate.message());
+        if let Some(why) = executor.disk_refusal() {
+            return Err(why);
         }
-        if !parts.replication.writes_allowed(now) {
+        if !executor.has_enough_replicas(now) {
             return Err("there are not enough replicas".into());
         }
-        if !evict::make_room(parts, now) {
+        if !executor.make_room(now) {
             return Err("this node has reached its maxmemory".into());
         }
         let ttl = ttl_ms.to_string();
         let words: [&[u8]; 5] = [b"RESTORE", key, ttl.as_bytes(), payload, b"REPLACE"];
-        let (number, command) = parts.index.find_original(words[0]).expect("a command");
+        let command = executor
+            .commands()
+            .find_original(words[0])
+            .expect("a command");
         let mut request = Request {
             args: &words[..4 + usize::from(self.replaces)],
             raw: None,
-            command: Some((number, command)),
+            command: Some(command),
             first_hash: None,
         };
-        let store = &parts.keyspace.store;
+        let store = &executor.keyspace().store;
         let found = store.find_entry(self.session.db, store.hasher().key(key));
         let deadline = found.as_ref().and_then(|(_, entry)| entry.deadline());
         if deadline.is_some_and(|at| at < now.unix_ms()) {
@@ -251,7 +253,11 @@ impl KeyImport {
         } else if let Some((_, entry)) = found.filter(|_| !self.replaces) {
             // (SCAN may name a key twice, and an import may be repeated.)
             let is_same = deadline.is_some() == (ttl_ms > 0)
-                && holds(&Limits::new(&parts.config, store), entry.value(), payload);
+                && holds(
+                    &Limits::new(executor.config(), store),
+                    entry.value(),
+                    payload,
+                );
             if !is_same && self.conflicts == 0 {
                 let shown = &key[..key.len().min(SHOWN_KEY_BYTES)];
                 self.first_conflict = shown.escape_ascii().to_string();
@@ -259,7 +265,7 @@ impl KeyImport {
             self.conflicts += u64::from(!is_same);
             return Ok(());
         }
-        execute::execute(parts, &mut self.session, now, number, command, &request);
+        executor.execute(&mut self.session, now, command, &request);
         let out = &mut self.session.out;
         let error = out.whole().and_then(|reply| RawReply(reply).error());
         let error = error.map(|error| format!("{}: {}", key.escape_ascii(), error.escape_ascii()));

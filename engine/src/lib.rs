@@ -36,6 +36,7 @@ mod data_tests;
 mod engine;
 #[doc(hidden)]
 pub mod exec;
+mod executor;
 mod forward;
 #[cfg(any(test, feature = "fuzz"))]
 #[doc(hidden)]

@@ -11,11 +11,15 @@ use std::path::Path;
 const LAYERS: &[&[&str]] = &[
     &["registry", "state"],
     &["exec"],
+    &["executor"],
     &["forward", "key_import", "memcached_commands", "migrate"],
     &["moves", "scripting"],
     &["command"],
     &["engine"],
 ];
+
+/// The features that have the executor's handle instead of the whole state.
+const WITH_HANDLE: &[&str] = &["key_import", "memcached_commands", "migrate"];
 
 /// What is there for tests and the simulator alone.
 const HARNESS: &[&str] = &["fuzz", "planted", "probe", "testing"];
@@ -217,26 +221,54 @@ fn circles(graph: &Graph) -> BTreeSet<Vec<&str>> {
         .collect()
 }
 
-fn graph_of_engine() -> Graph {
+/// The lines that do more with `Parts` than import it, take it as an argument, or make a handle of it.
+fn uses_of_whole_state(code: &str) -> Vec<&str> {
+    let allowed = [
+        "parts: &mut Parts",
+        "Executor::of(parts)",
+        "Executor::of(s.parts)",
+    ];
+    let uses_it = |line: &&str| {
+        let rest = (allowed.iter()).fold(line.to_string(), |rest, text| rest.replace(text, ""));
+        let mut names = rest.split(|c| !is_in_name(c));
+        !line.starts_with("use ") && names.any(|name| name.eq_ignore_ascii_case("parts"))
+    };
+    code.lines().filter(uses_it).collect()
+}
+
+fn source_of_engine() -> Crate {
     let mut source = Crate::default();
     source.read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), "crate");
-    source.graph()
+    source
 }
 
 #[test]
 fn no_module_imports_a_higher_layer() {
-    let graph = graph_of_engine();
+    let graph = source_of_engine().graph();
     assert!(graph["exec::execute"].contains("exec::gates"));
     assert_eq!(wrong_imports(&graph), [""; 0]);
 }
 
 #[test]
 fn no_circle_of_imports_is_large() {
-    let graph = graph_of_engine();
+    let graph = source_of_engine().graph();
     for circle in circles(&graph) {
         println!("a circle: {}", circle.join(", "));
         assert!(circle.len() <= CIRCLE_MAX, "{} modules", circle.len());
     }
+}
+
+#[test]
+fn features_with_a_handle_leave_the_rest_of_the_state_alone() {
+    let source = source_of_engine();
+    for feature in WITH_HANDLE {
+        let modules = (source.0.iter()).filter(|(module, _)| top(&node(module)) == *feature);
+        let code = String::from_iter(modules.map(|(_, code)| format!("{code}\n")));
+        assert!(code.contains("Executor::of("), "{feature}");
+        assert_eq!(uses_of_whole_state(&code), [""; 0], "{feature}");
+    }
+    let sly = "fn f(all: &mut Parts)\ng(s.parts)\nlet x = Executor::of(parts);";
+    assert_eq!(uses_of_whole_state(sly).len(), 2);
 }
 
 #[test]

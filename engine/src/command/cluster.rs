@@ -20,6 +20,7 @@ use crate::data::waiting::timeout_milliseconds;
 use crate::exec::parts::{Conditions, Server};
 use crate::exec::redirect::client_side;
 use crate::exec::{slot_keys, slot_ledger, transaction};
+use crate::executor::Executor;
 use crate::moves::{self, Context, rebalance, slot_orders};
 use crate::resp::Output;
 use crate::state::caller::Caller;
@@ -197,7 +198,7 @@ pub(crate) fn flushslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let slots = [slot].into_iter().collect();
     for db in 0..s.parts.keyspace.store.databases().len() {
         let keys = slot_keys::keys_in(&s.parts.keyspace.store, db, &slots, usize::MAX);
-        migrate::delete_moved(s.parts, db, &keys);
+        migrate::delete_moved(&mut Executor::of(s.parts), db, &keys);
         s.parts.keyspace.effects.dirty += keys.len() as u64;
         for keys in keys.chunks(KEYS_PER_DEL) {
             s.parts.keyspace.effects.also(db, &migrate::del(keys));
@@ -448,7 +449,7 @@ pub(crate) fn getkeysinslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed("ERR Invalid slot or number of keys"));
     };
     transaction::depends_on_data(s.session);
-    let next = migrate::next_database_of_moving_slot(s.parts, s.session, slot);
+    let next = migrate::next_database_of_moving_slot(&Executor::of(s.parts), s.session, slot);
     let db = next.unwrap_or(s.session.db);
     let keys = s.parts.keyspace.store.some_slot_keys(db, slot, limit);
     s.session.out.bulks(keys);

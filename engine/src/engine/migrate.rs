@@ -48,9 +48,7 @@ impl Engine {
             // meanwhile.
             self.parts.resume_all();
         }
-        if migrate::can_complete(&self.parts) {
-            migrate::complete(&mut self.parts);
-        }
+        migrate::complete(&mut self.parts);
         while let Some(conn) = self.parts.suspended.transfers.next_to_close() {
             self.close(conn);
         }

@@ -2,11 +2,10 @@
 
 use alloc::format;
 
-use super::call::{Call, Stop};
+use super::call::{Call, Executor, Stop};
 use crate::client::Session;
 use crate::data::item;
-use crate::exec::execute;
-use crate::exec::parts::{Conditions, Parts};
+use crate::exec::parts::Conditions;
 use crate::exec::request::Request as Command;
 use crate::face::Now;
 use crate::memcached::{Mode, Request};
@@ -41,18 +40,18 @@ impl Call<'_> {
             return Err(Stop::Later);
         }
         self.session.out.truncate(start);
-        self.parts.stats.items.auth.count(outcome.is_ok());
+        self.executor.stats_mut().items.auth.count(outcome.is_ok());
         Ok(outcome.is_ok())
     }
 
     /// Whether a login can make a difference.
     pub(super) fn has_logins(&self) -> bool {
-        self.parts.acl.wants_authentication() || self.parts.acl.len() > 1
+        self.executor.acl().wants_authentication() || self.executor.acl().len() > 1
     }
 
     /// `flush_all`: empties the database, at once or at a time. A success has no reply yet.
     pub(super) fn flush(&mut self, time: i64) -> Result<(), Stop> {
-        if self.parts.index.find(b"flushdb").is_none() {
+        if self.executor.commands().find(b"flushdb").is_none() {
             return self.refuse("CLIENT_ERROR flush_all not allowed");
         }
         let later = item::deadline(self.now, time).filter(|at| *at > self.now.unix_ms());
@@ -60,8 +59,8 @@ impl Call<'_> {
             Some(_) => _ = self.admit(&[b"flushdb"])?,
             None => self.as_redis(&[b"flushdb", b"async"])?,
         }
-        self.parts.memcached.flush_at_ms = later;
-        self.parts.stats.items.flushes += 1;
+        self.executor.own_mut().flush_at_ms = later;
+        self.executor.stats_mut().items.flushes += 1;
         Ok(())
     }
 
@@ -77,7 +76,7 @@ impl Call<'_> {
 
     /// `shutdown`.
     pub(super) fn shut_down(&mut self) -> Result<(), Stop> {
-        if !self.parts.config.memcached_shutdown {
+        if !self.executor.config().memcached_shutdown {
             return self.refuse("ERROR: shutdown not enabled");
         }
         self.as_redis(&[b"shutdown"])
@@ -89,10 +88,10 @@ impl Call<'_> {
         let command = Command {
             args: words,
             raw: None,
-            command: self.parts.index.find(words[0]),
+            command: self.executor.commands().find(words[0]),
             first_hash: None,
         };
-        execute::process(self.parts, self.session, self.now, command);
+        self.executor.process(self.session, self.now, command);
         match &self.session.out.take_back(start)[..] {
             [] => Err(Stop::Later),
             [b'-', error @ ..] => Err(self.translate_error(error.trim_ascii_end())),
@@ -102,21 +101,21 @@ impl Call<'_> {
 }
 
 /// Carries out a `flush_all` whose time has come, as soon as the data may be changed. A replica forgets it.
-pub(super) fn flush_if_due(parts: &mut Parts, now: Now) {
-    if parts.is(Conditions::PAUSED | Conditions::LOADING) {
+pub(super) fn flush_if_due(executor: &mut Executor<'_>, now: Now) {
+    if executor.is(Conditions::PAUSED | Conditions::LOADING) {
         return;
     }
-    let due = parts
-        .memcached
+    let due = executor
+        .own_mut()
         .flush_at_ms
         .take_if(|at| *at <= now.unix_ms());
-    if due.is_some() && !parts.is(Conditions::REPLICA) {
+    if due.is_some() && !executor.is(Conditions::REPLICA) {
         let command = Command {
             args: &[b"flushdb", b"async"],
             raw: None,
-            command: parts.index.find_original(b"flushdb"),
+            command: executor.commands().find_original(b"flushdb"),
             first_hash: None,
         };
-        execute::process(parts, &mut Session::trusted(now), now, command);
+        executor.process(&mut Session::trusted(now), now, command);
     }
 }

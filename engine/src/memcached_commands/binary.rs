@@ -39,7 +39,7 @@ impl Call<'_> {
         };
         if is_oversized && packet.operation != Operation::Unknown {
             self.forget_replaced(replaced)?;
-            self.parts.stats.items.store_too_large += 1;
+            self.executor.stats_mut().items.store_too_large += 1;
             return self.fail(packet, Status::TooLarge);
         }
         let start = self.session.out.position();
@@ -48,7 +48,7 @@ impl Call<'_> {
             Ok(()) | Err(Stop::Later) => outcome,
             Err(Stop::Full) => {
                 self.session.out.truncate(start);
-                self.parts.stats.items.store_no_memory += 1;
+                self.executor.stats_mut().items.store_no_memory += 1;
                 self.forget_replaced(replaced)?;
                 self.fail(packet, Status::OutOfMemory)
             }

@@ -6,17 +6,18 @@ use alloc::string::String;
 use crate::client::{Session, alert};
 use crate::data::context::Data;
 use crate::data::item::Unchanged;
-use crate::exec::gates::{self, Verdict};
-use crate::exec::parts::Parts;
+use crate::exec::gates::Verdict;
+use crate::exec::replies;
 use crate::exec::request::Request as Command;
-use crate::exec::{execute, replies};
 use crate::face::Now;
 use crate::resp::Output;
 use crate::value::number::ItoaBuffer;
 
+pub(super) type Executor<'a> = crate::executor::Executor<'a, crate::state::memcached::State>;
+
 /// A request that is being executed.
 pub(super) struct Call<'a> {
-    pub parts: &'a mut Parts,
+    pub executor: Executor<'a>,
     pub session: &'a mut Session,
     pub now: Now,
     /// It has done a step, and is to be executed again in the next turn.
@@ -55,7 +56,7 @@ impl Call<'_> {
 
     /// Passes the gates of the Redis command with these words.
     pub(super) fn admit<'w>(&mut self, words: &'w [&'w [u8]]) -> Result<Command<'w>, Stop> {
-        let Some(found) = self.parts.index.find(words[0]) else {
+        let Some(found) = self.executor.commands().find(words[0]) else {
             let name = words[0].escape_ascii();
             return self.refuse(&format!("CLIENT_ERROR not allowed: {name} is disabled"));
         };
@@ -65,10 +66,13 @@ impl Call<'_> {
             command: Some(found),
             first_hash: None,
         };
-        let error = match gates::check(self.parts, self.session, self.now, found, &command) {
+        let error = match self
+            .executor
+            .check_gates(self.session, self.now, found, &command)
+        {
             Verdict::Pass => return Ok(command),
             Verdict::Later => {
-                replies::wait_for_pause(&mut self.parts.sessions, self.session);
+                replies::wait_for_pause(self.executor.sessions_mut(), self.session);
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
@@ -79,20 +83,21 @@ impl Call<'_> {
 
     /// Counts that the command with this number was refused, and replies with the error.
     pub(super) fn reject(&mut self, number: usize, error: &[u8]) -> Stop {
-        self.parts.stats.commands[number].rejected += 1;
-        self.parts.stats.error(error);
+        self.executor.stats_mut().commands[number].rejected += 1;
+        self.executor.stats_mut().error(error);
         self.translate_error(error)
     }
 
     /// Leaves the request to be executed again after the next round of periodic work.
     pub(super) fn wait(&mut self) -> Result<(), Stop> {
-        self.parts.memcached.has_waiting = true;
-        replies::wait_for_pause(&mut self.parts.sessions, self.session);
+        self.executor.own_mut().has_waiting = true;
+        replies::wait_for_pause(self.executor.sessions_mut(), self.session);
         Err(Stop::Later)
     }
 
     pub(super) fn run_admitted(&mut self, command: Command<'_>, body: impl FnOnce(&mut Data<'_>)) {
-        execute::call_in_place(self.parts, self.session, self.now, &command, body);
+        self.executor
+            .call_in_place(self.session, self.now, &command, body);
     }
 
     /// Replies with an error of Redis's.
@@ -116,7 +121,7 @@ impl Call<'_> {
     }
 
     pub(super) fn next_version(&mut self) -> u64 {
-        self.parts.memcached.versions.next(self.now)
+        self.executor.own_mut().versions.next(self.now)
     }
 
     pub(super) fn answer(&mut self, line: &str) -> Result<(), Stop> {

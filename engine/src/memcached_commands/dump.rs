@@ -66,7 +66,7 @@ impl Call<'_> {
     }
 
     fn dump_step(&mut self, format: DumpFormat, mut cursor: Cursor) -> Result<Cursor, Stop> {
-        if !self.parts.config.memcached_dump {
+        if !self.executor.config().memcached_dump {
             return self.refuse(match format {
                 DumpFormat::Metadata => "ERROR metadump not allowed",
                 DumpFormat::Keys => "ERROR key dump not allowed",
@@ -81,7 +81,7 @@ impl Call<'_> {
         let command = self.admit(&[b"scan", b"0"])?;
         // Who lacks a command is told so. The keys of others are left out.
         for right in rights {
-            if right.verdict(self.parts, self.session, b"") == Err(Denied::Command) {
+            if right.verdict(&self.executor, self.session, b"") == Err(Denied::Command) {
                 self.require(*right, b"")?;
             }
         }
@@ -99,14 +99,14 @@ impl Call<'_> {
 
     /// Moves the cursor on for a step, and returns the items that the user may see.
     fn next_items(&self, cursor: &mut Cursor, rights: &[Right]) -> Vec<Place> {
-        let (parts, session) = (&*self.parts, &*self.session);
-        let store = &parts.keyspace.store;
-        let units = match parts.config.long_command_step as usize {
+        let (executor, session) = (&self.executor, &*self.session);
+        let store = &executor.keyspace().store;
+        let units = match executor.config().long_command_step as usize {
             0 => STEP_UNITS_MAX,
             at_once => pace::step_units(at_once).min(STEP_UNITS_MAX),
         };
         let may_see = |key: &[u8]| {
-            let has = |right: &Right| right.verdict(parts, session, key).is_ok();
+            let has = |right: &Right| right.verdict(executor, session, key).is_ok();
             !session.is(alert::LIMITED) || rights.iter().all(has)
         };
         let (mut found, mut spent) = (Vec::new(), 0);

@@ -17,13 +17,13 @@ mod text;
 
 use alloc::format;
 
-use crate::client::{Blocked, Session, alert};
+use crate::client::{Session, alert};
 use crate::exec::parts::{Conditions, Parts};
-use crate::exec::{execute, replies};
+use crate::exec::replies;
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
 use crate::resp::Output;
-use call::{Call, Stop, reply};
+use call::{Call, Executor, Stop, reply};
 
 /// For so long after the start requests wait for the files instead of failing, in microseconds: memcached's clients
 /// expect a server that listens to serve.
@@ -31,13 +31,14 @@ const START_US: u64 = 1_000_000;
 
 /// Periodic work.
 pub(crate) fn housekeeping(parts: &mut Parts, now: Now) {
-    if core::mem::take(&mut parts.memcached.has_waiting) {
-        parts.unblock_all(&Blocked::Paused, |_| {});
+    let executor = &mut Executor::of(parts);
+    if core::mem::take(&mut executor.own_mut().has_waiting) {
+        executor.retry_commands();
     }
-    admin::flush_if_due(parts, now);
+    admin::flush_if_due(executor, now);
 }
 
-/// Executes or refuses the request in `bytes`. Like [`execute::process`], it may block the session instead.
+/// Executes or refuses the request in `bytes`. Like [`Executor::process`], it may block the session instead.
 ///
 /// Returns whether the request has only done a step. Then its session is blocked so that it is kept: unblock that.
 pub(crate) fn process(
@@ -51,7 +52,7 @@ pub(crate) fn process(
     session.last_command = None;
     let start = session.out.position();
     let mut call = Call {
-        parts,
+        executor: Executor::of(parts),
         session,
         now,
         goes_on: false,
@@ -60,11 +61,16 @@ pub(crate) fn process(
         session.out.truncate(start);
         return false;
     }
-    let goes_on = call.goes_on;
+    let Call {
+        mut executor,
+        session,
+        goes_on,
+        ..
+    } = call;
     session.skip_bytes = frame.skip();
-    execute::after_command(parts, session, now, start);
+    executor.after_command(session, now, start);
     if goes_on {
-        replies::wait_for_pause(&mut parts.sessions, session);
+        replies::wait_for_pause(executor.sessions_mut(), session);
     }
     goes_on
 }
@@ -79,8 +85,8 @@ pub(crate) fn refuse_connection(out: &mut Output, error: &str) {
 
 impl Call<'_> {
     fn frame(&mut self, frame: Frame, bytes: &[u8], hash: Option<u64>) -> Result<(), Stop> {
-        let started_us = self.parts.process.started.mono_us;
-        if self.parts.is(Conditions::LOADING)
+        let started_us = self.executor.process_facts().started.mono_us;
+        if self.executor.is(Conditions::LOADING)
             && self.now.mono_us.saturating_sub(started_us) < START_US
         {
             return self.wait();
@@ -109,7 +115,7 @@ impl Call<'_> {
         let words: Words<'_> = memcached::words(line).collect();
         let outcome = match (memcached::parse(line, &words), block) {
             (Ok(Request::Http), _) => {
-                crate::exec::http::close_http(self.parts, self.session, self.now);
+                self.executor.close_http(self.session, self.now);
                 Ok(())
             }
             (Ok(request), _)
@@ -172,7 +178,7 @@ impl Call<'_> {
             }
         };
         if outcome == Err(Stop::Full) {
-            self.parts.stats.items.store_no_memory += 1;
+            self.executor.stats_mut().items.store_no_memory += 1;
             self.forget_replaced(replaced_key(request))?;
         }
         outcome
@@ -180,7 +186,7 @@ impl Call<'_> {
 
     fn refuse_oversized(&mut self, request: &Request<'_>) -> Result<(), Stop> {
         self.forget_replaced(replaced_key(request))?;
-        self.parts.stats.items.store_too_large += 1;
+        self.executor.stats_mut().items.store_too_large += 1;
         self.refuse("SERVER_ERROR object too large for cache")
     }
 }

@@ -2,10 +2,9 @@
 
 use smallvec::SmallVec;
 
-use super::call::{Call, Stop};
-use crate::acl::{Context, Denied};
+use super::call::{Call, Executor, Stop};
+use crate::acl::Denied;
 use crate::client::{Session, alert};
-use crate::exec::parts::Parts;
 use crate::exec::permission;
 use crate::exec::table::Command;
 use crate::memcached::{Meta, MetaCommand, Mode, Operation, Packet, Request};
@@ -48,17 +47,16 @@ impl Right {
     /// Whether the session's user has it for a key.
     pub(super) fn verdict(
         self,
-        parts: &Parts,
+        executor: &Executor<'_>,
         session: &Session,
         key: &[u8],
     ) -> Result<(), Denied> {
         let mut denied = Denied::Command;
         for name in self.commands() {
-            let Some(named) = find(parts, name) else {
+            let Some(named) = find(executor, name) else {
                 continue;
             };
-            let user = (session.user, session.db);
-            match permission::verdict(parts, user, named, &with_key(name, key)) {
+            match executor.permits(session, named, &with_key(name, key)) {
                 Ok(()) => return Ok(()),
                 Err(other) => denied = denied.max(other),
             }
@@ -68,13 +66,13 @@ impl Right {
 }
 
 /// A command by its original name, which is that of the rules.
-fn find(parts: &Parts, name: &[&[u8]]) -> Option<(usize, &'static Command)> {
-    let found = parts.index.find_original(name[0])?;
+fn find(executor: &Executor<'_>, name: &[&[u8]]) -> Option<(usize, &'static Command)> {
+    let found = executor.commands().find_original(name[0])?;
     let Some(word) = name.get(1) else {
         return Some(found);
     };
     let subcommand = found.1.subcommand(word)?;
-    Some((parts.index.number(subcommand), subcommand))
+    Some((executor.commands().number(subcommand), subcommand))
 }
 
 fn with_key<'a>(name: &[&'a [u8]], key: &'a [u8]) -> SmallVec<[&'a [u8]; 3]> {
@@ -121,18 +119,17 @@ impl Call<'_> {
 
     /// Refuses the request like a command that is denied, unless the user has the right for this key.
     pub(super) fn require(&mut self, right: Right, key: &[u8]) -> Result<(), Stop> {
-        let (parts, session) = (&mut *self.parts, &*self.session);
-        if !session.is(alert::LIMITED) || right.verdict(parts, session, key).is_ok() {
+        let (executor, session) = (&mut self.executor, &*self.session);
+        if !session.is(alert::LIMITED) || right.verdict(executor, session, key).is_ok() {
             return Ok(());
         }
         let name = right.commands()[0];
-        let Some(named) = find(parts, name) else {
+        let Some(named) = find(executor, name) else {
             return self.refuse("CLIENT_ERROR not allowed");
         };
-        let (words, context) = (with_key(name, key), Context::TopLevel);
-        let logged = permission::check(parts, session, self.now, named, &words, context, None);
+        let logged = executor.check_permission(session, self.now, named, &with_key(name, key));
         let denied = logged.err().unwrap_or(Denied::Command);
-        let error = permission::refusal(&parts.acl, session.user, denied, named.1);
+        let error = permission::refusal(executor.acl(), session.user, denied, named.1);
         Err(self.reject(named.0, &error.0))
     }
 }

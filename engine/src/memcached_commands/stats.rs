@@ -5,11 +5,10 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::Display;
 
-use super::call::{Call, Stop, reply};
+use super::call::{Call, Executor, Stop, reply};
 use super::rights::Right;
 use crate::config::{MaxmemoryPolicy, MemcachedProtocol};
 use crate::data::stats::{ItemStats, Outcomes};
-use crate::exec::parts::Parts;
 use crate::face::Now;
 use crate::memcached;
 
@@ -35,15 +34,15 @@ impl Call<'_> {
         self.admit(&[b"info"])?;
         match which {
             b"" => {
-                stats.add_process(self.parts, self.now);
-                stats.add_commands(self.parts);
+                stats.add_process(&self.executor, self.now);
+                stats.add_commands(&self.executor);
             }
             b"settings" => {
                 self.require(Right::Settings, b"*")?;
-                stats.add_settings(self.parts);
+                stats.add_settings(&self.executor);
             }
-            b"items" => stats.add_items(self.parts),
-            b"slabs" => stats.add_slabs(self.parts),
+            b"items" => stats.add_items(&self.executor),
+            b"slabs" => stats.add_slabs(&self.executor),
             b"sizes" => stats.add("sizes_status", "disabled"),
             _ => return Ok(None),
         }
@@ -64,8 +63,8 @@ impl Stats {
         self.0.push((name.into(), value.to_string()));
     }
 
-    fn add_process(&mut self, parts: &Parts, now: Now) {
-        let (process, stats) = (&parts.process, &parts.stats);
+    fn add_process(&mut self, executor: &Executor<'_>, now: Now) {
+        let (process, stats) = (executor.process_facts(), executor.stats());
         let report = &process.memory_report;
         self.add("pid", report.process_id);
         self.add(
@@ -77,24 +76,24 @@ impl Stats {
         self.add("pointer_size", usize::BITS);
         self.add("rusage_user", format_args!("{:.6}", report.cpu_user));
         self.add("rusage_system", format_args!("{:.6}", report.cpu_sys));
-        self.add("threads", parts.process.threads_report.threads.len().max(1));
-        self.add("max_connections", parts.config.maxclients);
-        self.add("curr_connections", parts.sessions.clients.len());
+        self.add("threads", process.threads_report.threads.len().max(1));
+        self.add("max_connections", executor.config().maxclients);
+        self.add("curr_connections", executor.sessions().clients.len());
         self.add("total_connections", stats.connections);
         self.add("rejected_connections", stats.rejected_connections);
         self.add("accepting_conns", 1);
         self.add("bytes_read", stats.bytes_in);
         self.add("bytes_written", stats.bytes_out);
-        self.add("limit_maxbytes", parts.config.maxmemory);
-        self.add("bytes", parts.keyspace.store.bytes());
-        self.add("curr_items", parts.keyspace.store.database(0).len());
+        self.add("limit_maxbytes", executor.config().maxmemory);
+        self.add("bytes", executor.keyspace().store.bytes());
+        self.add("curr_items", executor.keyspace().store.database(0).len());
         self.add("evictions", stats.evicted);
         self.add("reclaimed", stats.expired);
         self.add("get_expired", stats.expired - stats.expired_in_background);
     }
 
-    fn add_commands(&mut self, parts: &Parts) {
-        let items = &parts.stats.items;
+    fn add_commands(&mut self, executor: &Executor<'_>) {
+        let items = &executor.stats().items;
         self.add("total_items", items.stored);
         self.add("cmd_get", items.get.hits + items.get.misses);
         self.add("cmd_set", items.sets);
@@ -113,35 +112,38 @@ impl Stats {
     }
 
     /// There are no slabs. Tools that go through the classes find all items in the first.
-    fn add_items(&mut self, parts: &Parts) {
-        let count = parts.keyspace.store.database(0).len();
+    fn add_items(&mut self, executor: &Executor<'_>) {
+        let count = executor.keyspace().store.database(0).len();
         if count == 0 {
             return;
         }
         self.add("items:1:number", count);
         self.add("items:1:age", 0);
-        self.add("items:1:mem_requested", parts.keyspace.store.bytes());
-        self.add("items:1:evicted", parts.stats.evicted);
+        self.add("items:1:mem_requested", executor.keyspace().store.bytes());
+        self.add("items:1:evicted", executor.stats().evicted);
         self.add("items:1:evicted_time", 0);
-        self.add("items:1:outofmemory", parts.stats.items.store_no_memory);
-        self.add("items:1:reclaimed", parts.stats.expired);
+        self.add(
+            "items:1:outofmemory",
+            executor.stats().items.store_no_memory,
+        );
+        self.add("items:1:reclaimed", executor.stats().expired);
     }
 
     /// That class has chunks of the average size of an item.
-    fn add_slabs(&mut self, parts: &Parts) {
+    fn add_slabs(&mut self, executor: &Executor<'_>) {
         const PAGE_BYTES: usize = 1 << 20;
-        let store = &parts.keyspace.store;
+        let store = &executor.keyspace().store;
         let (count, bytes) = (store.database(0).len(), store.bytes());
         if count > 0 {
             let chunk = bytes.div_ceil(count).max(1);
-            let total = count.max(parts.config.maxmemory as usize / chunk);
+            let total = count.max(executor.config().maxmemory as usize / chunk);
             self.add("1:chunk_size", chunk);
             self.add("1:chunks_per_page", (PAGE_BYTES / chunk).max(1));
             self.add("1:total_pages", bytes.div_ceil(PAGE_BYTES));
             self.add("1:total_chunks", total);
             self.add("1:used_chunks", count);
             self.add("1:free_chunks", total - count);
-            let items = &parts.stats.items;
+            let items = &executor.stats().items;
             self.add("1:cmd_set", items.sets);
             self.add("1:cas_badval", items.cas_mismatches);
             for (name, outcomes) in outcomes(items) {
@@ -152,8 +154,8 @@ impl Stats {
         self.add("total_malloced", bytes);
     }
 
-    fn add_settings(&mut self, parts: &Parts) {
-        let config = &parts.config;
+    fn add_settings(&mut self, executor: &Executor<'_>) {
+        let config = executor.config();
         let yes = |is: bool| if is { "yes" } else { "no" };
         let socket = Some(&config.memcached_unixsocket[..]).filter(|path| !path.is_empty());
         let evicts = config.maxmemory_policy != MaxmemoryPolicy::NoEviction;
@@ -175,9 +177,18 @@ impl Stats {
             },
         );
         self.add("cas_enabled", "yes");
-        self.add("flush_enabled", yes(parts.index.find(b"flushdb").is_some()));
-        self.add("auth_enabled_ascii", yes(parts.acl.wants_authentication()));
-        self.add("auth_enabled_sasl", yes(parts.acl.wants_authentication()));
+        self.add(
+            "flush_enabled",
+            yes(executor.commands().find(b"flushdb").is_some()),
+        );
+        self.add(
+            "auth_enabled_ascii",
+            yes(executor.acl().wants_authentication()),
+        );
+        self.add(
+            "auth_enabled_sasl",
+            yes(executor.acl().wants_authentication()),
+        );
         self.add("dump_enabled", yes(config.memcached_dump));
         self.add("lru_crawler", "yes");
         self.add("ssl_enabled", yes(config.memcached_tls_port != 0));

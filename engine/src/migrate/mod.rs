@@ -18,8 +18,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use crate::state::transfers::MigrateOptions;
-use crate::state::transfers::{CANNOT_CONNECT, Outcome as TransferOutcome};
+use crate::state::transfers::{
+    CANNOT_CONNECT, MigrateOptions, Outcome as TransferOutcome, Transfers,
+};
 
 use crate::client::{Blocked, Session, alert};
 use crate::cluster::{Cluster, slot_of};
@@ -28,13 +29,14 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::{ParsedKeys, option_positions};
 use crate::data::string::integer;
 use crate::exec::parts::{Conditions, Parts, Server};
-use crate::exec::replies;
 use crate::exec::table::{Command, key};
 use crate::face::Now;
 use crate::resp::write_command;
 use crate::snapshot::dump;
 use crate::store::{Signal, Store};
 use crate::value::number::{ItoaBuffer, parse_i64};
+
+type Executor<'a> = crate::executor::Executor<'a, Transfers>;
 
 /// The timeout in milliseconds, if the command gives 0 or less.
 const DEFAULT_TIMEOUT_MS: i64 = 1000;
@@ -43,7 +45,8 @@ const DEFAULT_TIMEOUT_MS: i64 = 1000;
 /// [KEYS key [key …]]`. <https://redis.io/commands/migrate/>
 pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (mut options, keys) = parse(args)?;
-    let mut data = s.parts.data(s.session, s.now, None);
+    let executor = &mut Executor::of(s.parts);
+    let mut data = executor.data(s.session, s.now);
     for &name in &args[keys.clone()] {
         let key = data.key(name);
         if data.lookup_read(key).is_some() {
@@ -52,7 +55,7 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     options.db = s.session.db;
     if options.keys.is_empty()
-        && let Some(db) = database_of_moving_slot(s.parts, s.session, &args[keys.clone()])
+        && let Some(db) = database_of_moving_slot(executor, s.session, &args[keys.clone()])
     {
         (options.db, options.target_db) = (db, db as i64);
         options.keys = args[keys].iter().map(|name| name.to_vec()).collect();
@@ -62,44 +65,46 @@ pub(crate) fn migrate(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Ok(());
     }
     options.port = port(args[2]).ok_or_else(|| CommandError::text(CANNOT_CONNECT))?;
-    if let Some(over) = s.parts.suspended.transfers.take_nested() {
-        return complete_nested(s, over);
+    if let Some(over) = executor.own_mut().take_nested() {
+        return complete_nested(executor, s.session, over);
     }
     if s.session.alerts & (alert::MULTI | alert::TRUSTED) != 0 {
         return Err(CommandError::fixed("ERR MIGRATE cannot wait here"));
     }
-    s.parts.suspended.transfers.begin(s.session.conn, options);
-    s.parts.update_conditions();
+    executor.own_mut().begin(s.session.conn, options);
+    executor.update_conditions();
     s.session.blocked = Some(Box::new(Blocked::Migrate));
-    s.parts.sessions.blocked.push(s.session.conn);
+    executor.sessions_mut().blocked.push(s.session.conn);
     Ok(())
 }
 
 /// `redis-cli --cluster reshard` knows only database 0. So while a slot moves, and that database has no keys of it left,
 /// CLUSTER GETKEYSINSLOT names the keys of the next one that has some, and MIGRATE finds them there: this is the
 /// database, for a client that has selected 0.
-fn database_of_moving_slot(parts: &Parts, session: &Session, keys: &[&[u8]]) -> Option<usize> {
-    let db = next_database_of_moving_slot(parts, session, slot_of(keys.first()?))?;
-    let has = |name: &&[u8]| {
-        let key = parts.keyspace.store.hasher().key(name);
-        parts.keyspace.store.find(db, key).is_some()
-    };
+fn database_of_moving_slot(
+    executor: &Executor<'_>,
+    session: &Session,
+    keys: &[&[u8]],
+) -> Option<usize> {
+    let db = next_database_of_moving_slot(executor, session, slot_of(keys.first()?))?;
+    let store = &executor.keyspace().store;
+    let has = |name: &&[u8]| store.find(db, store.hasher().key(name)).is_some();
     keys.iter().all(has).then_some(db)
 }
 
 /// The first database that has keys of a slot which is being moved to another node, if database 0 is selected and has
 /// none, and the user may use all databases.
 pub(crate) fn next_database_of_moving_slot(
-    parts: &Parts,
+    executor: &Executor<'_>,
     session: &Session,
     slot: u16,
 ) -> Option<usize> {
-    let store = &parts.keyspace.store;
+    let store = &executor.keyspace().store;
     let moves = |cluster: &Cluster| cluster.nodes().slots.migrating.contains_key(&slot);
-    if session.db != 0 || !parts.cluster.as_deref().is_some_and(moves) {
+    if session.db != 0 || !executor.cluster().is_some_and(moves) {
         return None;
     }
-    if parts.acl.user(session.user)?.limits_databases() {
+    if executor.acl().user(session.user)?.limits_databases() {
         return None;
     }
     let has_keys = |db: &usize| !store.some_slot_keys(*db, slot, 1).is_empty();
@@ -118,11 +123,16 @@ pub(crate) fn begin_nested(
     command: &'static Command,
     args: &[&[u8]],
 ) -> bool {
-    command.has_key(key::SENT) && begin_transfer(parts, session, now, args)
+    command.has_key(key::SENT) && begin_transfer(&mut Executor::of(parts), session, now, args)
 }
 
-fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]) -> bool {
-    if parts.suspended.transfers.nested_has_ended() || session.is(alert::TRUSTED) {
+fn begin_transfer(
+    executor: &mut Executor<'_>,
+    session: &Session,
+    now: Now,
+    args: &[&[u8]],
+) -> bool {
+    if executor.own().nested_has_ended() || session.is(alert::TRUSTED) {
         return false;
     }
     // (Invalid arguments are reported when the command is executed.)
@@ -132,10 +142,10 @@ fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]
     let Some(port) = port(args[2]) else {
         return false;
     };
+    let store = &executor.keyspace().store;
     let is_there = |name: &&&[u8]| {
-        let place =
-            (parts.keyspace.store).find(session.db, parts.keyspace.store.hasher().key(name));
-        let deadline = place.map(|place| parts.keyspace.store.entry(session.db, place).deadline());
+        let place = store.find(session.db, store.hasher().key(name));
+        let deadline = place.map(|place| store.entry(session.db, place).deadline());
         deadline.is_some_and(|at| at.is_none_or(|at| at >= now.unix_ms()))
     };
     let keys = args[keys].iter().filter(is_there).map(|name| name.to_vec());
@@ -143,29 +153,31 @@ fn begin_transfer(parts: &mut Parts, session: &Session, now: Now, args: &[&[u8]]
     (options.port, options.db) = (port, session.db);
     let any = !options.keys.is_empty();
     if any {
-        parts.suspended.transfers.begin_nested(options);
-        parts.update_conditions();
-        parts.set(Conditions::SCRIPT, true);
+        executor.own_mut().begin_nested(options);
+        executor.update_conditions();
+        executor.set(Conditions::SCRIPT, true);
     }
     any
 }
 
 /// Completes the MIGRATE of a transaction or script: deletes the keys that were moved.
-fn complete_nested(s: &mut Server<'_>, over: TransferOutcome) -> Result<(), CommandError> {
-    s.parts.set(
-        Conditions::MIGRATING,
-        !s.parts.suspended.transfers.is_empty(),
-    );
-    delete_moved(s.parts, over.db, &over.moved);
-    s.parts.keyspace.effects.dirty += over.moved.len() as u64;
-    s.parts.keyspace.effects.nothing();
+fn complete_nested(
+    executor: &mut Executor<'_>,
+    session: &mut Session,
+    over: TransferOutcome,
+) -> Result<(), CommandError> {
+    executor.set(Conditions::MIGRATING, !executor.own().is_empty());
+    delete_moved(executor, over.db, &over.moved);
+    let effects = &mut executor.keyspace_mut().effects;
+    effects.dirty += over.moved.len() as u64;
+    effects.nothing();
     if !over.moved.is_empty() {
-        s.parts.keyspace.effects.also(over.db, &del(&over.moved));
+        effects.also(over.db, &del(&over.moved));
     }
     match over.error {
         Some(error) => Err(CommandError::text(error)),
         None => {
-            s.session.out.ok();
+            session.out.ok();
             Ok(())
         }
     }
@@ -289,61 +301,70 @@ pub(crate) fn build_commands(
     (bytes, setup_commands, sent)
 }
 
-/// Completes transfers that have ended: deletes the moved keys, answers the clients, and lets commands continue that
+/// Completes transfers that have ended, if it may: deletes the moved keys, answers the clients, and lets commands continue that
 /// waited for the keys.
 pub(crate) fn complete(parts: &mut Parts) {
-    while let Some(over) = parts.suspended.transfers.next_ended() {
+    let executor = &mut Executor::of(parts);
+    if !can_complete(executor) {
+        return;
+    }
+    while let Some(over) = executor.own_mut().next_ended() {
         let Some(client) = over.client else {
             continue;
         };
-        let session = parts.sessions.clients.take(client);
-        let mut session = session.filter(|s| s.blocked.as_deref() == Some(&Blocked::Migrate));
+        let session = executor.sessions_mut().clients.take(client);
+        let session = session.filter(|s| s.blocked.as_deref() == Some(&Blocked::Migrate));
         if !over.moved.is_empty() {
-            delete_moved(parts, over.db, &over.moved);
-            parts.keyspace.changes += over.moved.len() as u64;
-            parts.keyspace.effects.begin();
-            parts.keyspace.effects.also(over.db, &del(&over.moved));
-            (parts.keyspace.effects).end(&mut parts.keyspace.journal, over.db, false, &[], None);
-            match &session {
-                Some(session) => crate::exec::authors::sign(parts, session, "migrate"),
-                None => (parts.keyspace.effects).sign_by_server(&parts.keyspace.journal),
+            delete_and_journal(executor, &over, session.as_deref());
+        }
+        let Some(session) = session else {
+            continue;
+        };
+        if let Some(error) = &over.error {
+            executor.stats_mut().error(error);
+            if let Some(number) = session.last_command {
+                executor.stats_mut().commands[usize::from(number)].failed += 1;
             }
         }
-        if let Some(session) = session.as_deref_mut() {
-            let start = session.out.position();
-            session.last_offset = parts.keyspace.journal.end();
-            match &over.error {
-                None => session.out.ok(),
-                Some(error) => {
-                    parts.stats.error(error);
-                    if let Some(number) = session.last_command {
-                        parts.stats.commands[usize::from(number)].failed += 1;
-                    }
-                    session.out.error(error);
-                }
-            }
-            replies::finish_reply(parts, session, start);
-        }
-        if let Some(session) = session {
-            parts.sessions.clients.put(session);
-            parts.unblock(client);
-        }
+        executor.answer_write(session, |session| match &over.error {
+            None => session.out.ok(),
+            Some(error) => session.out.error(error),
+        });
     }
-    parts.update_conditions();
-    // Commands that still have to wait are blocked again.
-    parts.unblock_all(&Blocked::Paused, |_| {});
-    if parts.suspended.transfers.take_skipped_client() {
-        parts.keyspace.watches.waits.touch_database(None);
+    executor.update_conditions();
+    executor.retry_commands();
+    if executor.own_mut().take_skipped_client() {
+        executor.keyspace_mut().watches.waits.touch_database(None);
+    }
+}
+
+/// Deletes the moved keys after their command has ended; `author` has sent it, if that client is still there.
+fn delete_and_journal(
+    executor: &mut Executor<'_>,
+    over: &TransferOutcome,
+    author: Option<&Session>,
+) {
+    delete_moved(executor, over.db, &over.moved);
+    let keyspace = executor.keyspace_mut();
+    keyspace.changes += over.moved.len() as u64;
+    keyspace.effects.begin();
+    keyspace.effects.also(over.db, &del(&over.moved));
+    (keyspace.effects).end(&mut keyspace.journal, over.db, false, &[], None);
+    match author {
+        Some(session) => executor.sign(session, "migrate"),
+        None => keyspace.effects.sign_by_server(&keyspace.journal),
     }
 }
 
 /// Deletes keys, which are no longer here, with a `del` event for each.
-pub(crate) fn delete_moved(parts: &mut Parts, db: usize, keys: &[Vec<u8>]) {
+pub(crate) fn delete_moved(executor: &mut Executor<'_>, db: usize, keys: &[Vec<u8>]) {
+    let chosen = executor.config().notify_keyspace_events;
+    let keyspace = executor.keyspace_mut();
     for name in keys {
-        let key = parts.keyspace.store.hasher().key(name);
-        if let Some(place) = parts.keyspace.store.find(db, key) {
-            (parts.keyspace).write(Signal::All, |store| store.delete(db, key, place));
-            parts.notify(NotifyEvents::GENERIC, db, "del", name);
+        let key = keyspace.store.hasher().key(name);
+        if let Some(place) = keyspace.store.find(db, key) {
+            keyspace.write(Signal::All, |store| store.delete(db, key, place));
+            (keyspace.events).note(chosen, NotifyEvents::GENERIC, db, "del", name);
         }
     }
 }
@@ -356,9 +377,9 @@ pub(crate) fn del(keys: &[Vec<u8>]) -> Vec<&[u8]> {
 }
 
 /// Whether ended transfers can be completed: not while a script is suspended, nor while writes are paused.
-pub(crate) fn can_complete(parts: &Parts) -> bool {
+fn can_complete(executor: &Executor<'_>) -> bool {
     let waits = Conditions::PAUSED | Conditions::SCRIPT | Conditions::LOADING;
-    parts.suspended.transfers.has_ended()
-        && !parts.debug.reloading
-        && (!parts.is(waits) || parts.is(Conditions::REPLICA))
+    executor.own().has_ended()
+        && !executor.is_reloading()
+        && (!executor.is(waits) || executor.is(Conditions::REPLICA))
 }

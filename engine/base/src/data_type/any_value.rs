@@ -5,6 +5,7 @@ use alloc::rc::Rc;
 use core::any::Any;
 use core::fmt::{self, Debug};
 use core::ops::Deref;
+use core::panic::{RefUnwindSafe, UnwindSafe};
 
 use super::DataType;
 use crate::rdb::{ValueView, dump};
@@ -92,6 +93,10 @@ impl Deref for AnyValue {
         &*self.0
     }
 }
+
+// As `VectorSet` was, and with it the enums that hold one.
+impl UnwindSafe for AnyValue {}
+impl RefUnwindSafe for AnyValue {}
 
 impl Debug for AnyValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
