@@ -7,11 +7,6 @@
 //! A number is scaled by a power of ten so that its integer part has 32 bits at most. Then digits are produced until
 //! what is left is less than the distance to the neighbouring doubles.
 
-use smallvec::SmallVec;
-
-/// Digits as ASCII characters.
-pub(super) type Digits = SmallVec<[u8; 24]>;
-
 /// Number of significant bits of a double, without the hidden one.
 const FRACTION_BITS: u32 = 52;
 
@@ -45,8 +40,8 @@ impl Scaled {
     }
 }
 
-/// The digits of a positive, finite number, and the power of ten of the last one.
-pub(super) fn digits(value: f64) -> (Digits, i32) {
+/// The digits of a positive, finite number as an integer, and the power of ten of the last one.
+pub(super) fn digits(value: f64) -> (u64, i32) {
     let (fraction, biased) = (
         value.to_bits() & ((1 << FRACTION_BITS) - 1),
         (value.to_bits() >> FRACTION_BITS) as i32,
@@ -87,8 +82,8 @@ pub(super) fn digits(value: f64) -> (Digits, i32) {
 
 /// A power of ten that scales numbers with this binary exponent as described above, and its exponent.
 fn scale_for(exponent: i32) -> (Scaled, i32) {
-    const LOG10_OF_2: f64 = 0.301_029_995_663_981_14;
-    let wanted = libm::ceil(f64::from(-61 - exponent) * LOG10_OF_2 + 347.0) as i32;
+    // ceil((−61 − exponent) × log10(2)) + 347
+    let wanted = 347 - (((61 + exponent) * 78_913) >> 18);
     let index = (wanted >> 3) + 1;
     let power = FIRST_POWER + index * STEP;
     let scale = Scaled {
@@ -101,50 +96,33 @@ fn scale_for(exponent: i32) -> (Scaled, i32) {
 
 /// Produces the digits of `high`, a number with `point` binary digits after the point, until the rest is within `range`.
 /// Then lowers the last digit as long as that brings the result closer to the number that is `distance` below `high`.
-fn generate(high: u64, point: u32, mut range: u64, mut distance: u64) -> (Digits, i32) {
-    let one = 1u64 << point;
-    let (mut integer, mut rest) = (high >> point, high & (one - 1));
-    let mut digits = Digits::new();
-    let mut left = integer.checked_ilog10().map_or(0, |power| power + 1);
-    while left > 0 {
-        left -= 1;
-        let unit = 10u64.pow(left);
-        digits.push(b'0' + (integer / unit) as u8);
-        integer %= unit;
-        let after = (integer << point) + rest;
-        if after <= range {
-            approach(&mut digits, range, after, unit << point, distance);
-            return (digits, left as i32);
+fn generate(high: u64, point: u32, mut range: u64, mut distance: u64) -> (u64, i32) {
+    let mut unit = 1u64 << point;
+    let (mut digits, mut rest, mut power) = (high >> point, high & (unit - 1), 0);
+    if digits > 0 && rest <= range {
+        // The integer part is enough, and may have digits to spare.
+        while digits >= 10 && rest + digits % 10 * unit <= range {
+            rest += digits % 10 * unit;
+            (digits, unit, power) = (digits / 10, unit * 10, power + 1);
+        }
+    } else {
+        loop {
+            (rest, range, distance) = (rest * 10, range * 10, distance * 10);
+            (digits, rest) = (digits * 10 + (rest >> point), rest & (unit - 1));
+            power -= 1;
+            if rest < range {
+                break;
+            }
         }
     }
-    let mut power = 0;
-    loop {
-        (rest, range, distance) = (rest * 10, range * 10, distance * 10);
-        let digit = (rest >> point) as u8;
-        if digit > 0 || !digits.is_empty() {
-            digits.push(b'0' + digit);
-        }
-        rest &= one - 1;
-        power -= 1;
-        if rest < range {
-            approach(&mut digits, range, rest, one, distance);
-            return (digits, power);
-        }
-    }
-}
-
-/// Lowers the last digit, which is worth `unit`, while the result stays in range and gets closer.
-fn approach(digits: &mut Digits, range: u64, mut rest: u64, unit: u64, distance: u64) {
-    let Some(last) = digits.last_mut() else {
-        return;
-    };
     while rest < distance
         && range - rest >= unit
         && (rest + unit < distance || distance - rest > rest + unit - distance)
     {
-        *last -= 1;
+        digits -= 1;
         rest += unit;
     }
+    (digits, power)
 }
 
 /// The significands of 10^-348, 10^-340, …, 10^340, rounded to 64 bits.
@@ -179,7 +157,7 @@ mod tests {
 
     fn text(value: f64) -> String {
         let (digits, power) = digits(value);
-        format!("{}e{power}", core::str::from_utf8(&digits).unwrap())
+        format!("{digits}e{power}")
     }
 
     /// Compared with Redis 8.0.6, which also gives more digits than necessary for some of these.

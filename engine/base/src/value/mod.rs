@@ -3,6 +3,7 @@
 pub mod bitmap;
 mod compact_bytes;
 pub mod copy_on_write;
+mod digits;
 mod element;
 pub mod float_text;
 pub mod geohash;

@@ -1,6 +1,8 @@
 //! Parsing and formatting numbers exactly like Redis. Which strings count as integers determines encodings (OBJECT
 //! ENCODING, snapshots), and clients see how doubles are formatted.
 
+pub(crate) use super::digits::eight_digits;
+use super::digits::{self, SAFE_DIGITS};
 use super::float_text::{FloatText, Magnitude};
 use super::grisu;
 use alloc::vec::Vec;
@@ -12,29 +14,23 @@ pub const I64_TEXT_MAX: usize = 20;
 
 /// Parses an integer in canonical form: no `+`, leading zeros, `-0` or spaces, within 64 bits. So the text can be
 /// restored from the number.
+#[inline]
 pub fn parse_i64(text: &[u8]) -> Option<i64> {
-    let (negative, digits) = match text {
-        [b'-', digits @ ..] => (true, digits),
-        _ => (false, text),
-    };
-    match digits {
-        [b'1'..=b'9', ..] if digits.len() <= 19 => {}
-        [b'0'] if !negative => return Some(0),
-        _ => return None,
-    }
-    let mut value = 0u64; // 19 digits stay below 2^64
-    for digit in digits {
-        let digit = digit.wrapping_sub(b'0');
-        if digit > 9 {
-            return None;
-        }
-        value = value * 10 + u64::from(digit);
-    }
-    match negative {
-        true if value <= 1 << 63 => Some((value as i64).wrapping_neg()),
-        false if value < 1 << 63 => Some(value as i64),
+    match *text {
+        [digit @ b'0'..=b'9'] => Some((digit - b'0').into()),
+        [b'1'..=b'9', ..] => i64::try_from(parse_digits(text)?).ok(),
+        [b'-', b'1'..=b'9', ..] => 0i64.checked_sub_unsigned(parse_digits(&text[1..])?),
         _ => None,
     }
+}
+
+/// Parses a text that consists of up to [`SAFE_DIGITS`] digits.
+fn parse_digits(text: &[u8]) -> Option<u64> {
+    if text.len() > SAFE_DIGITS {
+        return None;
+    }
+    let (value, rest) = digits::read(0, text);
+    rest.is_empty().then_some(value)
 }
 
 /// The text of an integer, on the stack.
@@ -48,22 +44,7 @@ impl ItoaBuffer {
     /// Formats `value`.
     pub fn new(value: i64) -> ItoaBuffer {
         let mut bytes = [0; I64_TEXT_MAX];
-        let mut start = I64_TEXT_MAX;
-        let mut rest = value.unsigned_abs();
-        while rest >= 100 {
-            let pair = (rest % 100) as usize * 2;
-            rest /= 100;
-            start -= 2;
-            bytes[start..start + 2].copy_from_slice(&PAIRS[pair..pair + 2]);
-        }
-        if rest >= 10 {
-            let pair = rest as usize * 2;
-            start -= 2;
-            bytes[start..start + 2].copy_from_slice(&PAIRS[pair..pair + 2]);
-        } else {
-            start -= 1;
-            bytes[start] = b'0' + rest as u8;
-        }
+        let mut start = digits::write_at_end(&mut bytes, value.unsigned_abs());
         if value < 0 {
             start -= 1;
             bytes[start] = b'-';
@@ -78,6 +59,7 @@ impl ItoaBuffer {
 impl Deref for ItoaBuffer {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
         &self.bytes[usize::from(self.start)..]
     }
@@ -98,23 +80,6 @@ pub fn write_i64(out: &mut Vec<u8>, value: i64) {
     }
 }
 
-/// The digits of a number from 1 to 99,999,999, first digit in the lowest byte, and how many they are.
-///
-/// Each round divides all lanes of the word at once, by a multiplication that is exact in their range.
-#[inline]
-pub(crate) fn eight_digits(value: u64) -> (u64, usize) {
-    let fours = (value / 10_000) | (value % 10_000) << 32;
-    let hundreds = (fours * 10_486) >> 20 & 0x0000_007F_0000_007F;
-    let twos = hundreds | (fours - hundreds * 100) << 16;
-    let tens = (twos * 103) >> 10 & 0x000F_000F_000F_000F;
-    let digits = tens | (twos - tens * 10) << 8;
-    let zeros = digits.trailing_zeros() / 8;
-    (
-        (digits | 0x3030_3030_3030_3030) >> (8 * zeros),
-        8 - zeros as usize,
-    )
-}
-
 /// Length of the text of `value`.
 pub fn i64_text_len(value: i64) -> usize {
     let digits = value.unsigned_abs().checked_ilog10().unwrap_or(0) as usize + 1;
@@ -124,15 +89,18 @@ pub fn i64_text_len(value: i64) -> usize {
 /// Parses a double as in scores and increments (ZADD, GEOADD, …): everything that `strtod` consumes completely, but no
 /// NaN, overflow, or underflow to zero. For the grammar see [`super::float_text`].
 pub fn parse_f64(text: &[u8]) -> Option<f64> {
-    match read_f64(text)? {
+    parse_plain(text).or_else(|| match read_f64(text)? {
         (value, Range::Within) => Some(value),
         _ => None,
-    }
+    })
 }
 
 /// Parses a double as in score ranges (ZRANGEBYSCORE, after the `(`) and in SORT: the text ends at the first NUL byte, an
 /// empty text is 0, overflow gives infinity, and underflow zero. NaN and hexadecimal numbers are rejected.
 pub fn parse_f64_bound(text: &[u8]) -> Option<f64> {
+    if let Some(value) = parse_plain(text) {
+        return Some(value);
+    }
     let text = &text[..memchr::memchr(0, text).unwrap_or(text.len())];
     if text.is_empty() {
         return Some(0.0);
@@ -151,7 +119,7 @@ pub fn parse_c_double(text: &[u8]) -> Option<f64> {
     let start = text.iter().position(|b| !is_space(b)).unwrap_or(text.len());
     match &text[start..] {
         [] => Some(0.0),
-        text => read_f64(text).map(|(value, _)| value),
+        text => parse_plain(text).or_else(|| Some(read_f64(text)?.0)),
     }
 }
 
@@ -164,9 +132,6 @@ enum Range {
 }
 
 fn read_f64(text: &[u8]) -> Option<(f64, Range)> {
-    if let Some(small) = parse_small(text) {
-        return Some((small, Range::Within));
-    }
     let number = FloatText::parse(text)?;
     let (value, is_zero) = match number.magnitude {
         Magnitude::Decimal {
@@ -201,20 +166,37 @@ fn read_f64(text: &[u8]) -> Option<(f64, Range)> {
     Some((if number.negative { -value } else { value }, range))
 }
 
-/// Fast path for common scores: integers of up to 15 digits, which are exact.
-fn parse_small(text: &[u8]) -> Option<f64> {
-    let (negative, digits) = match text {
-        [b'-', digits @ ..] => (true, digits),
+/// Fast path for common scores: up to [`SAFE_DIGITS`] digits, with a minus sign and a point at most.
+fn parse_plain(text: &[u8]) -> Option<f64> {
+    let (negative, text) = match text {
+        [b'-', rest @ ..] => (true, rest),
         _ => (false, text),
     };
-    if digits.is_empty() || digits.len() > 15 {
-        return None;
-    }
-    let value = digits.iter().try_fold(0i64, |value, byte| {
-        let digit = i64::from(byte.wrapping_sub(b'0'));
-        (digit < 10).then_some(value * 10 + digit)
-    })? as f64;
+    let value = match digits::read_number(text)? {
+        (integer, []) => integer as f64,
+        (integer, [b'.', fraction @ ..]) if text.len() <= SAFE_DIGITS + 1 => {
+            let (all, []) = digits::read(integer, fraction) else {
+                return None;
+            };
+            quotient(all, POWERS_OF_TEN[fraction.len()])
+        }
+        _ => return None,
+    };
     Some(if negative { -value } else { value })
+}
+
+/// A number divided by one of [`POWERS_OF_TEN`], correctly rounded.
+fn quotient(number: u64, power: u64) -> f64 {
+    if number <= 1 << f64::MANTISSA_DIGITS {
+        // Both are exact as doubles.
+        return number as i64 as f64 / power as i64 as f64;
+    }
+    let (up, down) = (number.leading_zeros(), power.leading_zeros());
+    let (number, power) = (u128::from(number << up) << 62, u128::from(power << down));
+    let whole = number / power;
+    // It has at least 62 bits, so the lowest can stand for the remainder when it is rounded.
+    let rounded = (whole as i64 | i64::from(whole * power != number)) as f64;
+    rounded * f64::from_bits(u64::from(1023 - 62 + down - up) << 52)
 }
 
 /// Builds a double from a rounded mantissa of 53 bits, or fewer if the exponent is −1074.
@@ -259,6 +241,7 @@ fn write_short(out: &mut Vec<u8>, value: f64) {
         return out.push(b'0');
     }
     let (digits, power) = grisu::digits(value.abs());
+    let digits = ItoaBuffer::new(digits as i64);
     let exponent = i64::from(power) + digits.len() as i64 - 1;
     let fixed = match power {
         0.. => power <= 7,
@@ -381,16 +364,14 @@ impl core::fmt::Write for StackText {
     }
 }
 
-/// `00` to `99`, to write two digits per division.
-const PAIRS: [u8; 200] = {
-    let mut pairs = [0; 200];
-    let mut i = 0;
-    while i < 100 {
-        pairs[i * 2] = b'0' + (i / 10) as u8;
-        pairs[i * 2 + 1] = b'0' + (i % 10) as u8;
+/// The divisor for each number of digits after the point.
+const POWERS_OF_TEN: [u64; SAFE_DIGITS] = {
+    let (mut powers, mut i) = ([1; SAFE_DIGITS], 1);
+    while i < powers.len() {
+        powers[i] = powers[i - 1] * 10;
         i += 1;
     }
-    pairs
+    powers
 };
 
 #[cfg(test)]
@@ -479,6 +460,18 @@ mod tests {
             for text in [shown(value), digested(value)] {
                 prop_assert_eq!(parse_f64(text.as_bytes()).map(f64::to_bits), Some(bits), "{}", text);
             }
+        }
+
+        #[test]
+        fn plain_decimals_are_rounded_like_any_others(text in "-?[0-9]{1,12}(\\.[0-9]{0,12})?|[0-9]{10}\\.[0-9]{7,9}") {
+            prop_assert_eq!(parse_f64(text.as_bytes()).map(f64::to_bits), text.parse().ok().map(f64::to_bits));
+        }
+
+        /// Half way between two doubles, and next to that.
+        #[test]
+        fn ties_are_rounded_to_even(integer in 1u64 << 52..1 << 53, fraction in 499..=501) {
+            let text = format!("{integer}.{fraction}");
+            prop_assert_eq!(parse_plain(text.as_bytes()), text.parse().ok());
         }
 
         #[test]
