@@ -56,21 +56,27 @@ impl CompactBytes {
     }
 
     /// Replaces `old` bytes at `at` by `new` bytes with arbitrary content, which the caller must overwrite.
+    #[inline]
     pub(super) fn resize_range(&mut self, at: usize, old: usize, new: usize) {
+        if new != old {
+            self.move_rest(at + old, at + new);
+        }
+    }
+
+    /// Moves the bytes from `from` on to `to`, which changes the length.
+    fn move_rest(&mut self, from: usize, to: usize) {
         let len = self.len as usize;
-        let total = len - old + new;
-        if new > old {
-            self.edit(|bytes| {
+        let total = len - from + to;
+        self.edit(|bytes| {
+            if total > len {
                 reserve(bytes, total);
                 bytes.resize(total, 0);
-                bytes.copy_within(at + old..len, at + new);
-            });
-        } else if new < old {
-            self.edit(|bytes| {
-                bytes.copy_within(at + old..len, at + new);
-                bytes.truncate(total);
-            });
-        }
+            }
+            if from < len {
+                bytes.copy_within(from..len, to);
+            }
+            bytes.truncate(total);
+        });
     }
 
     /// Takes the vector out. May only be called once, and these bytes must not be dropped afterwards.

@@ -36,6 +36,7 @@ pub enum Text<'a> {
 
 impl<'a> Entry<'a> {
     /// The element as text.
+    #[inline]
     pub fn text(self) -> Text<'a> {
         match self {
             Entry::Int(value) => Text::Int(ItoaBuffer::new(value)),
@@ -71,6 +72,7 @@ impl<'a> Entry<'a> {
 impl Deref for Text<'_> {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
         match self {
             Text::Int(digits) => digits,
@@ -87,6 +89,7 @@ pub(super) struct Element<'a> {
 }
 
 impl<'a> Element<'a> {
+    #[inline]
     pub(super) fn of_text(text: &'a [u8]) -> Element<'a> {
         match parse_i64(text) {
             Some(value) => Element::of_int(value),
@@ -122,31 +125,19 @@ impl<'a> Element<'a> {
         }
     }
 
+    #[inline]
     pub(super) fn of_int(value: i64) -> Element<'a> {
-        let mut head = [0; 9];
-        let little = value.to_le_bytes();
-        let head_len = match value {
-            0..=127 => {
-                head[0] = value as u8;
-                1
-            }
-            -4096..=4095 => {
-                head[0] = 0xC0 | (little[1] & 0x1F);
-                head[1] = little[0];
-                2
-            }
-            _ => {
-                let (mark, width) = match value {
-                    -0x8000..=0x7FFF => (0xF1, 2),
-                    -0x80_0000..=0x7F_FFFF => (0xF2, 3),
-                    -0x8000_0000..=0x7FFF_FFFF => (0xF3, 4),
-                    _ => (0xF4, 8),
-                };
-                head[0] = mark;
-                head[1..=width].copy_from_slice(&little[..width]);
-                width + 1
-            }
+        // What follows the first `head_len` bytes does not matter.
+        let (first, rest, head_len) = match value {
+            0..=127 => (value as u8, 0, 1),
+            -4096..=4095 => (0xC0 | (value >> 8) as u8 & 0x1F, value, 2),
+            -0x8000..=0x7FFF => (0xF1, value, 3),
+            -0x80_0000..=0x7F_FFFF => (0xF2, value, 4),
+            -0x8000_0000..=0x7FFF_FFFF => (0xF3, value, 5),
+            _ => (0xF4, value, 9),
         };
+        let mut head = [first; 9];
+        head[1..].copy_from_slice(&rest.to_le_bytes());
         Element {
             head,
             head_len,
@@ -175,14 +166,26 @@ impl<'a> Element<'a> {
     /// Writes the encoding to the first [`size`](Self::size) bytes of `out`.
     #[inline]
     pub(super) fn write(&self, out: &mut [u8]) {
-        out[..self.head_len].copy_from_slice(self.head());
-        out[self.head_len..self.size()].copy_from_slice(self.body);
+        let (head, body) = out[..self.size()].split_at_mut(self.head_len);
+        // Copies of a known length need no call.
+        match head {
+            [first] => *first = self.head[0],
+            [_, _] => head.copy_from_slice(&self.head[..2]),
+            _ => head.copy_from_slice(self.head()),
+        }
+        if !body.is_empty() {
+            body.copy_from_slice(self.body);
+        }
     }
 
     /// Appends the encoding.
     #[inline]
     pub(super) fn append_to(&self, out: &mut Vec<u8>) {
-        out.extend_from_slice(self.head());
+        match self.head_len {
+            1 => out.push(self.head[0]),
+            2 => out.extend_from_slice(&self.head[..2]),
+            _ => out.extend_from_slice(self.head()),
+        }
         out.extend_from_slice(self.body);
     }
 
@@ -196,6 +199,9 @@ impl<'a> Element<'a> {
     /// Whether `stored` is exactly this element's encoding.
     #[inline]
     pub(super) fn is(&self, stored: &[u8]) -> bool {
+        if let (1, [first, body @ ..]) = (self.head_len, stored) {
+            return *first == self.head[0] && body == self.body;
+        }
         let (head, body) = stored.split_at(self.head_len.min(stored.len()));
         head == self.head() && body == self.body
     }
@@ -227,32 +233,29 @@ pub(super) fn decode(bytes: &[u8], at: usize) -> (Entry<'_>, usize) {
     let rest = &bytes[at..];
     let string =
         |header: usize, len: usize| (Entry::Str(&rest[header..header + len]), header + len);
+    let int = |value: i64, size: usize| (Entry::Int(value), size);
     match rest[0] {
         head @ 0x80..=0xBF => string(1, usize::from(head & 0x3F)),
+        head @ 0x00..=0x7F => int(head.into(), 1),
+        head @ 0xC0..=0xDF => int((i16::from_be_bytes([head, rest[1]]) << 3 >> 3).into(), 2),
         head @ 0xE0..=0xEF => string(2, usize::from(head & 0x0F) << 8 | usize::from(rest[1])),
-        0xF0 => string(5, read_u32(rest, 1) as usize),
-        _ => {
-            let size = size_at(rest, 0);
-            (Entry::Int(decode_int(&rest[..size])), size)
-        }
+        _ => decode_wide(rest),
     }
 }
 
-/// Decodes the whole encoding of an integer.
-fn decode_int(data: &[u8]) -> i64 {
-    match data[0] {
-        head @ 0x00..=0x7F => head.into(),
-        head @ 0xC0..=0xDF => {
-            let raw = i64::from(head & 0x1F) << 8 | i64::from(data[1]);
-            if raw < 1 << 12 { raw } else { raw - (1 << 13) }
-        }
+/// Decodes a valid element that begins with a byte from `0xF0` on.
+fn decode_wide(bytes: &[u8]) -> (Entry<'_>, usize) {
+    let (value, size) = match *bytes {
+        [0xF1, a, b, ..] => (i16::from_le_bytes([a, b]).into(), 3),
+        [0xF2, a, b, c, ..] => ((i32::from_le_bytes([0, a, b, c]) >> 8).into(), 4),
+        [0xF3, a, b, c, d, ..] => (i32::from_le_bytes([a, b, c, d]).into(), 5),
+        [0xF4, a, b, c, d, e, f, g, h, ..] => (i64::from_le_bytes([a, b, c, d, e, f, g, h]), 9),
         _ => {
-            let mut raw = [0; 8];
-            raw[..data.len() - 1].copy_from_slice(&data[1..]);
-            let unused = 64 - 8 * (data.len() as u32 - 1);
-            i64::from_le_bytes(raw) << unused >> unused
+            let size = 5 + read_u32(bytes, 1) as usize;
+            return (Entry::Str(&bytes[5..size]), size);
         }
-    }
+    };
+    (Entry::Int(value), size)
 }
 
 /// Encoded length of the element at `at` in untrusted bytes, which may exceed them. `None` if the header is invalid or

@@ -146,6 +146,7 @@ impl Hash {
     }
 
     /// Sets or removes the expiry of a field, which must exist. The maximum is [`MAX_TIME_MS`].
+    #[inline]
     pub fn set_time(&mut self, field: &[u8], time: Option<u64>, hash_key: (u64, u64)) {
         if time.is_some() {
             self.expect_times(hash_key);
@@ -242,6 +243,7 @@ impl Hash {
     }
 
     /// Heap memory, without that of a template.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
         let form = match self.form() {
             Form::Pack(pack) | Form::Templated { values: pack, .. } => pack.memory_bytes(),
@@ -279,12 +281,14 @@ impl Hash {
     }
 
     /// Converts to a table if an element of this length is too long for the small encoding.
+    #[inline]
     pub fn make_room(&mut self, element_len: usize, limits: &Limits) {
         self.make_room_for(1, element_len, limits);
     }
 
     /// Converts to a table if so many pairs, or an element of this length, exceed the limits of the small encoding. HSET
     /// calls this for all arguments before it sets the first field; so a field that it names twice counts twice.
+    #[inline]
     pub fn make_room_for(&mut self, pairs: usize, element_len: usize, limits: &Limits) {
         if let Form::Pack(pack) | Form::Templated { values: pack, .. } = self.form() {
             // Space for a field and a value of this length with their headers.
@@ -363,6 +367,7 @@ impl Hash {
     }
 
     /// All fields and values.
+    #[inline]
     pub fn iter(&self) -> Pairs<'_> {
         match self.form() {
             Form::Pack(pack) => Pairs::Pack(pack.iter()),
@@ -487,6 +492,7 @@ impl Hash {
         }
     }
 
+    #[cold]
     fn convert(&mut self, hash_key: (u64, u64)) {
         let mut table = HashTable::new(hash_key);
         for (field, value) in self.iter() {
@@ -528,6 +534,7 @@ impl<'a> Live<'a> {
     }
 
     /// Number of fields.
+    #[inline]
     pub fn len(self) -> usize {
         match self.hash.times() {
             Some(times) if self.hides_some() => self.hash.len() - times.count_due(self.before),
@@ -585,6 +592,7 @@ pub enum Pairs<'a> {
 impl<'a> Iterator for Pairs<'a> {
     type Item = (Entry<'a>, Entry<'a>);
 
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         match self {
             Pairs::Pack(entries) => Some((entries.next()?, entries.next()?)),

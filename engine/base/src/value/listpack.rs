@@ -71,6 +71,7 @@ impl Listpack {
     }
 
     /// The list in Redis's format.
+    #[inline]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
@@ -99,11 +100,13 @@ impl Listpack {
     }
 
     /// The first entry.
+    #[inline]
     pub fn first(&self) -> Option<Pos> {
         self.at(HEADER)
     }
 
     /// The last entry.
+    #[inline]
     pub fn last(&self) -> Option<Pos> {
         self.prev(Pos(self.bytes.len() - 1))
     }
@@ -114,21 +117,25 @@ impl Listpack {
     }
 
     /// The entry before `pos`.
+    #[inline]
     pub fn prev(&self, pos: Pos) -> Option<Pos> {
         (pos.0 > HEADER).then(|| Pos(before(&self.bytes, pos.0)))
     }
 
     /// The entry at `pos`.
+    #[inline]
     pub fn get(&self, pos: Pos) -> Entry<'_> {
         decode(&self.bytes, pos.0).0
     }
 
     /// All entries in order.
+    #[inline]
     pub fn iter(&self) -> Iter<'_> {
         self.iter_from(Pos(HEADER))
     }
 
     /// The entries from `pos` on.
+    #[inline]
     pub fn iter_from(&self, pos: Pos) -> Iter<'_> {
         Iter {
             bytes: &self.bytes,
@@ -166,11 +173,18 @@ impl Listpack {
     }
 
     /// Replaces the entry at `pos` by an integer; `pos` remains valid.
+    #[inline]
     pub fn replace_int(&mut self, pos: Pos, value: i64) {
-        let element = Element::of_int(value);
-        let (old, new) = (after(&self.bytes, pos.0) - pos.0, linked_size(&element));
+        match (&mut self.bytes[pos.0], value) {
+            (old @ 0..128, 0..128) => *old = value as u8,
+            _ => self.replace(pos, &Element::of_int(value)),
+        }
+    }
+
+    fn replace(&mut self, pos: Pos, element: &Element<'_>) {
+        let (old, new) = (after(&self.bytes, pos.0) - pos.0, linked_size(element));
         self.bytes.resize_range(pos.0, old, new);
-        write_linked(&element, &mut self.bytes[pos.0..]);
+        write_linked(element, &mut self.bytes[pos.0..]);
         self.store_total();
     }
 
@@ -230,9 +244,12 @@ impl Appender<'_> {
 
     fn element(&mut self, element: &Element<'_>) {
         self.count += 1;
-        let at = self.bytes.len();
-        self.bytes.resize(at + linked_size(element), 0);
-        write_linked(element, &mut self.bytes[at..]);
+        element.append_to(self.bytes);
+        let mut backlen = [0; BACKLEN_MAX];
+        let len = write_backlen(element.size(), &mut backlen);
+        backlen[..len]
+            .iter()
+            .for_each(|byte| self.bytes.push(*byte));
     }
 }
 
@@ -252,11 +269,27 @@ impl<'a> Iter<'a> {
     }
 
     /// The position of the next entry.
+    #[inline]
     pub fn pos(&self) -> Option<Pos> {
         (self.front < self.back).then_some(Pos(self.front))
     }
 
+    /// The next entry, if it is stored as an integer.
+    #[inline(always)]
+    pub(super) fn next_int(&mut self) -> Option<i64> {
+        if let (true, Some(&small @ 0..128)) = (self.front < self.back, self.bytes.get(self.front))
+        {
+            self.front += 2;
+            return Some(small.into());
+        }
+        match self.next()? {
+            Entry::Int(value) => Some(value),
+            Entry::Str(_) => None,
+        }
+    }
+
     /// Skips up to `count` entries without decoding them.
+    #[inline]
     pub fn pass(&mut self, count: usize) {
         for _ in 0..count {
             if self.front == self.back {
@@ -378,15 +411,20 @@ fn read_backlen(bytes: &[u8]) -> Option<usize> {
 }
 
 /// The end of the valid entry at `at`.
-#[inline]
+#[inline(always)]
 pub(super) fn after(bytes: &[u8], at: usize) -> usize {
-    let size = size_at(bytes, at);
-    at + size + backlen_size(size)
+    match size_at(bytes, at) {
+        size @ 0..128 => at + size + 1,
+        size => at + size + backlen_size(size),
+    }
 }
 
 /// The start of the valid entry that ends at `end`.
-#[inline]
+#[inline(always)]
 pub(super) fn before(bytes: &[u8], end: usize) -> usize {
+    if let size @ 0..128 = bytes[end - 1] {
+        return end - 1 - usize::from(size);
+    }
     // Entries are valid, so each one ends with a backlen.
     let size = read_backlen(&bytes[..end]).unwrap_or(0);
     end - size - backlen_size(size)

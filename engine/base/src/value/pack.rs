@@ -227,7 +227,7 @@ impl Pack {
     }
 
     /// The position after the element at `pos`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn next(&self, pos: Pos) -> Pos {
         Pos(pos.0 + size_at(&self.bytes, pos.0))
     }
@@ -261,22 +261,29 @@ impl Pack {
     /// Finds an element among the first ones of groups of `each` elements; returns the group's index and the position.
     #[inline]
     pub(super) fn find(&self, element: &Element<'_>, each: usize) -> Option<(usize, Pos)> {
+        self.search(element, each).ok()
+    }
+
+    /// Like [`Pack::find`]. If the element is absent, the error is the position of the last group, or the end of an
+    /// empty pack.
+    #[inline(always)]
+    pub(super) fn search(&self, element: &Element<'_>, each: usize) -> Result<(usize, Pos), Pos> {
         let bytes = &self.bytes[..];
         let (first, last) = element.ends();
-        let (mut at, mut number) = (0, 0);
+        let (mut at, mut previous, mut number) = (0, 0, 0);
         while at < bytes.len() {
             let end = at + size_at(bytes, at);
             // Similar names often differ only at the ends.
             if bytes[at] == first && bytes[end - 1] == last && element.is(&bytes[at..end]) {
-                return Some((number, Pos(at)));
+                return Ok((number, Pos(at)));
             }
-            at = end;
+            (previous, at) = (at, end);
             for _ in 1..each {
                 at += size_at(bytes, at);
             }
             number += 1;
         }
-        None
+        Err(Pos(previous))
     }
 
     /// Inserts elements before `pos`.
@@ -360,7 +367,7 @@ pub struct Iter<'a> {
 impl<'a> Iterator for Iter<'a> {
     type Item = Entry<'a>;
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Entry<'a>> {
         if self.rest.is_empty() {
             return None;

@@ -237,8 +237,10 @@ fn reply_all(
         });
     }
     header(out, hash.map_or(0, Live::len));
-    for pair in hash.into_iter().flat_map(Live::iter) {
-        write(out, pair);
+    match hash {
+        Some(hash) if hash.hides_some() => hash.iter().for_each(|pair| write(out, pair)),
+        Some(hash) => hash.whole().iter().for_each(|pair| write(out, pair)),
+        None => {}
     }
     Ok(())
 }
