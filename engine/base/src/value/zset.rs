@@ -180,6 +180,7 @@ impl ZSet {
     }
 
     /// Heap memory.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
         match &self.0 {
             Form::Pack(pack) => pack.memory_bytes(),
@@ -191,7 +192,7 @@ impl ZSet {
     #[inline]
     pub fn score(&self, member: &[u8]) -> Option<f64> {
         match &self.0 {
-            Form::Pack(pack) => small::find(pack, member).map(|found| found.score),
+            Form::Pack(pack) => small::find(pack, member).ok().map(|found| found.score),
             Form::Tree(tree) => tree.score(member),
         }
     }
@@ -199,7 +200,9 @@ impl ZSet {
     /// A member's rank and score.
     pub fn rank(&self, member: &[u8]) -> Option<(usize, f64)> {
         match &self.0 {
-            Form::Pack(pack) => small::find(pack, member).map(|found| (found.rank, found.score)),
+            Form::Pack(pack) => small::find(pack, member)
+                .ok()
+                .map(|found| (found.rank, found.score)),
             Form::Tree(tree) => tree.rank(member),
         }
     }
@@ -239,22 +242,25 @@ impl ZSet {
             Form::Pack(pack) => pack,
             Form::Tree(tree) => return tree.update(member, decide),
         };
-        if let Some(found) = small::find(pack, member) {
-            return match decide(Some(found.score)) {
-                Some(score) if score != found.score => {
-                    small::rescore(pack, found.pos, member, score);
-                    Updated::Changed
-                }
-                Some(_) => Updated::Same,
-                None => Updated::Left,
-            };
-        }
+        let last = match small::find(pack, member) {
+            Err(last) => last,
+            Ok(found) => {
+                return match decide(Some(found.score)) {
+                    Some(score) if score != found.score => {
+                        small::rescore(pack, found.pos, member, score);
+                        Updated::Changed
+                    }
+                    Some(_) => Updated::Same,
+                    None => Updated::Left,
+                };
+            }
+        };
         let Some(score) = decide(None) else {
             return Updated::Left;
         };
         self.make_room(1, member.len(), limits);
         match &mut self.0 {
-            Form::Pack(pack) => small::insert(pack, member, score),
+            Form::Pack(pack) => small::insert(pack, last, member, score),
             Form::Tree(tree) => tree.add(tree.hash(member), member, score),
         }
         Updated::Added
@@ -269,7 +275,7 @@ impl ZSet {
     pub fn remove(&mut self, member: &[u8]) -> Option<f64> {
         match &mut self.0 {
             Form::Pack(pack) => {
-                let found = small::find(pack, member)?;
+                let found = small::find(pack, member).ok()?;
                 pack.remove(found.pos, 2);
                 Some(found.score)
             }
@@ -294,16 +300,12 @@ impl ZSet {
         if range.is_empty() {
             return 0..0;
         }
-        let (start, end) = match &self.0 {
-            Form::Pack(pack) => (
-                small::count_while(pack, |_, score| range.begins_above(score)),
-                small::count_while(pack, |_, score| range.reaches(score)),
-            ),
-            Form::Tree(tree) => (
-                tree.count_before(Bound::Score(range.min, range.above_min)),
-                tree.count_before(Bound::Score(range.max, !range.below_max)),
-            ),
+        let tree = match &self.0 {
+            Form::Pack(pack) => return small::score_ranks(pack, range),
+            Form::Tree(tree) => tree,
         };
+        let start = tree.count_before(Bound::Score(range.min, range.above_min));
+        let end = tree.count_before(Bound::Score(range.max, !range.below_max));
         start..end.max(start)
     }
 
@@ -339,6 +341,7 @@ impl ZSet {
     }
 
     /// Up to `count` members, starting at `rank`, in ascending order, or descending if `back`.
+    #[inline]
     pub fn range(&self, rank: usize, count: usize, back: bool) -> Members<'_> {
         match &self.0 {
             Form::Pack(pack) => Members::Pack(SmallIter::new(pack, rank, count, back)),
@@ -347,6 +350,7 @@ impl ZSet {
     }
 
     /// The members with these ranks, in descending order if `back`.
+    #[inline]
     pub fn slice(&self, ranks: Range<usize>, back: bool) -> Members<'_> {
         let first = if back {
             ranks.end.saturating_sub(1)
@@ -531,7 +535,7 @@ pub enum Members<'a> {
 impl<'a> Iterator for Members<'a> {
     type Item = (Entry<'a>, f64);
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         match self {
             Members::Pack(iter) => iter.next(),

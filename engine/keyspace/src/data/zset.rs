@@ -92,7 +92,7 @@ fn begin_members(out: &mut Output, count: usize, scores: bool) {
     out.array(count * (1 + usize::from(flat)));
 }
 
-#[inline]
+#[inline(always)]
 fn reply_member(out: &mut Output, (member, score): (Entry<'_>, f64), scores: bool) {
     if scores && out.resp3 {
         out.array(2);
@@ -265,10 +265,10 @@ fn add(d: &mut Data<'_>, args: &[&[u8]], conditions: Conditions) -> Outcome {
         return Err(CommandError::SYNTAX);
     }
     c.check(pairs.len() / 2)?;
-    let parsed = pairs
-        .chunks_exact(2)
-        .map(|pair| parse_f64(pair[0]).ok_or(CommandError::NOT_FLOAT));
-    let scores: smallvec::SmallVec<[f64; 8]> = parsed.collect::<Result<_, _>>()?;
+    let mut scores = smallvec::SmallVec::<[f64; 8]>::with_capacity(pairs.len() / 2);
+    for pair in pairs.chunks_exact(2) {
+        scores.push(parse_f64(pair[0]).ok_or(CommandError::NOT_FLOAT)?);
+    }
     if pairs.iter().any(|word| word.len() > MAX_MEMBER_LEN) {
         return Err(CommandError::TOO_LONG);
     }

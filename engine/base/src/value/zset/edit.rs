@@ -1,6 +1,5 @@
 //! Changes to a [`Tree`].
 
-use super::leaf::order;
 use super::tree::{Child, FANOUT, Hash, NONE, Node, Place, Slot, Tree};
 use crate::value::copy_on_write::make_mut;
 use crate::value::zset::leaf::Leaf;
@@ -101,12 +100,12 @@ impl Tree {
         let count = leaf.count();
         // If the new score is between those of the leaf's first and last members, the member stays in the leaf.
         let inside = count > 1
-            && order(leaf.pair(0), (score, member)).is_lt()
-            && order((score, member), leaf.pair(count - 1)).is_lt();
+            && leaf.compare(0, score, member).is_lt()
+            && leaf.compare(count - 1, score, member).is_gt();
         if inside {
             let to = leaf.place_of(score, member);
             let to = if to > place.at { to - 1 } else { to };
-            return self.leaf_edit(place.leaf, |leaf| leaf.move_to(place.at, to, score));
+            return self.leaf_edit(place.leaf, |leaf| leaf.move_to(place.at, to, score, member));
         }
         // The index is updated once the new leaf is known. Even if the old leaf is freed and its number reused
         // meanwhile, the index entry remains this member's.

@@ -12,7 +12,7 @@
 //! member compares sixteen tags at once; searching for a position uses binary search over the scores.
 
 use crate::value::copy_on_write::make_mut_slice;
-use crate::value::hashtable::probe;
+use crate::value::hashtable::{prefetch_lines, probe};
 use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 use alloc::rc::Rc;
@@ -23,6 +23,9 @@ pub(super) const MAX_ENTRIES: usize = 64;
 /// Maximum size of a leaf's allocation, unless a single member needs more.
 pub(super) const MAX_BYTES: usize = 2048;
 
+/// How much of a leaf is prefetched.
+const PREFETCHED_BYTES: usize = 23 * 64;
+
 const HEADER: usize = 8;
 /// Size of the reference counts before the bytes.
 const RC_HEADER: usize = 16;
@@ -32,6 +35,33 @@ const SLOT: usize = 13;
 /// A leaf. See the module's documentation.
 #[derive(Clone, Default)]
 pub(super) struct Leaf(Option<Rc<[u8]>>);
+
+/// The arrays of a leaf, to read several members.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Pairs<'a> {
+    scores: &'a [[u8; 8]],
+    ends: &'a [[u8; 4]],
+    members: &'a [u8],
+}
+
+impl<'a> Pairs<'a> {
+    /// Number of members.
+    #[inline]
+    pub(super) fn len(&self) -> usize {
+        self.scores.len()
+    }
+
+    /// The score and member at index `at`, if there is one.
+    #[inline(always)]
+    pub(super) fn get(&self, at: usize) -> Option<(f64, &'a [u8])> {
+        let score = f64::from_ne_bytes(*self.scores.get(at)?);
+        let end = |at: usize| u32::from_ne_bytes(self.ends[at]) as usize;
+        Some((
+            score,
+            &self.members[at.checked_sub(1).map_or(0, end)..end(at)],
+        ))
+    }
+}
 
 /// The order of (score, member) pairs. Scores are never NaN, and 0 equals −0.
 #[inline]
@@ -153,10 +183,31 @@ impl Leaf {
         (self.score(at), self.member(at))
     }
 
+    /// All scores and members.
+    #[inline]
+    pub(super) fn pairs(&self) -> Pairs<'_> {
+        let (count, slots) = (self.count(), self.slots());
+        let (scores, rest) = self.bytes()[HEADER + slots..].split_at(8 * slots);
+        let (ends, members) = rest.split_at(4 * slots);
+        Pairs {
+            scores: &scores.as_chunks().0[..count],
+            ends: ends.as_chunks().0,
+            members,
+        }
+    }
+
+    /// The [`order`] of the pair at index `at` and another. The member is read only if the scores are equal.
+    #[inline]
+    pub(super) fn compare(&self, at: usize, score: f64, member: &[u8]) -> Ordering {
+        let by_score = self.score(at).partial_cmp(&score);
+        (by_score.unwrap_or(Ordering::Equal)).then_with(|| self.member(at).cmp(member))
+    }
+
     /// Prefetches the leaf.
     #[inline]
     pub(super) fn prefetch(&self) {
-        probe::prefetch(self.bytes(), 24);
+        let bytes = self.bytes();
+        prefetch_lines(bytes.as_ptr(), bytes.len().min(PREFETCHED_BYTES));
     }
 
     /// The index of a member; `tag` is the low byte of its hash.
@@ -198,10 +249,10 @@ impl Leaf {
         if low == self.count() || self.score(low) != score {
             return low;
         }
-        let mut high = self.scores_below(score, true);
+        let mut high = self.count();
         while low < high {
             let middle = (low + high) / 2;
-            if self.member(middle) < member {
+            if self.compare(middle, score, member).is_lt() {
                 low = middle + 1;
             } else {
                 high = middle;
@@ -251,54 +302,37 @@ impl Leaf {
         set_counts(bytes, count + 1, data + member.len());
     }
 
-    /// Changes a member's score, which must not change the order.
-    pub(super) fn set_score(&mut self, at: usize, score: f64) {
-        let scores = HEADER + self.slots();
-        self.bytes_mut()[scores + 8 * at..scores + 8 * at + 8]
-            .copy_from_slice(&score.to_ne_bytes());
-    }
-
-    /// Changes a member's score and moves it to index `to`, counted without the member itself.
-    pub(super) fn move_to(&mut self, at: usize, to: usize, score: f64) {
-        if at != to {
-            let slots = self.slots();
-            let (start, end) = (self.start(at), self.end(at));
-            let (len, base) = (end - start, HEADER + SLOT * slots);
-            // The members in between shift by one, which rotates a part of each array.
-            let (first, last) = (at.min(to), at.max(to));
-            let (from, upto) = (self.start(first), self.end(last));
-            let bytes = self.bytes_mut();
-            let rotate = |run: &mut [u8], step: usize| {
-                if at < to {
-                    run.rotate_left(step)
-                } else {
-                    run.rotate_right(step)
-                }
-            };
-            rotate(&mut bytes[base + from..base + upto], len);
-            let scores = HEADER + slots;
-            rotate(&mut bytes[scores + 8 * first..scores + 8 * last + 8], 8);
-            rotate(&mut bytes[HEADER + first..HEADER + last + 1], 1);
-            let ends = HEADER + 9 * slots;
-            let run = bytes[ends + 4 * first..ends + 4 * last + 4]
-                .as_chunks_mut()
-                .0;
-            if at < to {
-                run.rotate_left(1);
-                let moved = run.len() - 1;
-                for end in &mut run[..moved] {
-                    *end = (u32::from_ne_bytes(*end) - len as u32).to_ne_bytes();
-                }
-                run[moved] = (upto as u32).to_ne_bytes();
-            } else {
-                run.rotate_right(1);
-                for end in &mut run[1..] {
-                    *end = (u32::from_ne_bytes(*end) + len as u32).to_ne_bytes();
-                }
-                run[0] = ((from + len) as u32).to_ne_bytes();
+    /// Changes the score of `member`, which is at index `at`, and moves it to index `to`, counted without the member
+    /// itself.
+    pub(super) fn move_to(&mut self, at: usize, to: usize, score: f64, member: &[u8]) {
+        let slots = self.slots();
+        let (tags, rest) = self.bytes_mut()[HEADER..].split_at_mut(slots);
+        let (scores, rest) = rest.split_at_mut(8 * slots);
+        let (ends, members) = rest.split_at_mut(4 * slots);
+        let (scores, ends) = (scores.as_chunks_mut().0, ends.as_chunks_mut().0);
+        let end = |ends: &[[u8; 4]], at: usize| u32::from_ne_bytes(ends[at]) as usize;
+        let (tag, len, old_end) = (tags[at], member.len(), end(ends, at));
+        // The members in between move by one place towards `at`.
+        let new_end = if at <= to {
+            let new_end = end(ends, to);
+            members.copy_within(old_end..new_end, old_end - len);
+            for i in at..to {
+                (tags[i], scores[i]) = (tags[i + 1], scores[i + 1]);
+                ends[i] = ((end(ends, i + 1) - len) as u32).to_ne_bytes();
             }
-        }
-        self.set_score(to, score);
+            new_end
+        } else {
+            let start = to.checked_sub(1).map_or(0, |before| end(ends, before));
+            members.copy_within(start..old_end - len, start + len);
+            for i in (to..at).rev() {
+                (tags[i + 1], scores[i + 1]) = (tags[i], scores[i]);
+                ends[i + 1] = ((end(ends, i) + len) as u32).to_ne_bytes();
+            }
+            start + len
+        };
+        members[new_end - len..new_end].copy_from_slice(member);
+        (tags[to], scores[to]) = (tag, score.to_ne_bytes());
+        ends[to] = (new_end as u32).to_ne_bytes();
     }
 
     /// Removes `n` members from index `at` on.
@@ -473,8 +507,8 @@ mod tests {
                     Some(at) if what < 3 => {
                         model.remove(at);
                         let to = model.partition_point(|m| order((m.0, &m.1), (score, &member)).is_lt());
+                        leaf.move_to(at, to, score, &member);
                         model.insert(to, (score, member));
-                        leaf.move_to(at, to, score);
                     }
                     Some(at) => {
                         let n = usize::from(what - 2).min(model.len() - at);

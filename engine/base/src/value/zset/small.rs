@@ -2,8 +2,8 @@
 //!
 //! Integer scores within ±2^62 are stored as integers (−0 as 0), others as text, with enough digits to lose nothing.
 
-use super::LexRange;
 use super::leaf::order;
+use super::{LexRange, ScoreRange};
 use crate::value::element::Element;
 use crate::value::listpack::{Entry, Malformed};
 use crate::value::number::{integer_of, parse_f64_bound, write_f64};
@@ -44,12 +44,45 @@ pub(super) struct Found {
     pub(super) score: f64,
 }
 
+/// The position of the last pair, or the end of an empty pack.
+pub(super) struct Last(Pos);
+
 /// Finds a member.
 #[inline]
-pub(super) fn find(pack: &Pack, member: &[u8]) -> Option<Found> {
-    let (rank, pos) = pack.find(&Element::of_text(member), 2)?;
-    let score = score_of(pack.get(pack.next(pos)));
-    Some(Found { rank, pos, score })
+pub(super) fn find(pack: &Pack, member: &[u8]) -> Result<Found, Last> {
+    let (rank, pos) = pack.search(&Element::of_text(member), 2).map_err(Last)?;
+    let score = score_at(pack, pos);
+    Ok(Found { rank, pos, score })
+}
+
+/// The score of the pair at `pos`.
+#[inline]
+fn score_at(pack: &Pack, pos: Pos) -> f64 {
+    score_of(pack.get(pack.next(pos)))
+}
+
+/// The position so many pairs after `pos`.
+#[inline]
+fn skip(pack: &Pack, pos: Pos, pairs: usize) -> Pos {
+    (0..pairs).fold(pos, |pos, _| pack.next(pack.next(pos)))
+}
+
+/// The rank and position of the first pair for which `is_before` is false, or the end; the search begins at `from`.
+///
+/// Skipping a pair costs far less than parsing its score. So the steps double until one goes too far, and then halve.
+#[inline]
+fn partition(pack: &Pack, from: (usize, Pos), is_before: impl Fn(Pos) -> bool) -> (usize, Pos) {
+    let ((mut rank, mut pos), mut end, mut step) = (from, pack.len() / 2, 0);
+    while rank < end {
+        let ahead = step.min((end - rank) / 2);
+        let probe = skip(pack, pos, ahead);
+        if is_before(probe) {
+            (rank, pos, step) = (rank + ahead + 1, skip(pack, probe, 1), 2 * ahead + 1);
+        } else {
+            end = rank + ahead;
+        }
+    }
+    (rank, pos)
 }
 
 /// The position of the pair with this rank.
@@ -57,11 +90,14 @@ pub(super) fn nth(pack: &Pack, rank: usize) -> Option<Pos> {
     pack.nth(rank.checked_mul(2)?)
 }
 
-/// Number of members, from the first on, until `wanted` returns false.
-pub(super) fn count_while(pack: &Pack, wanted: impl Fn(Entry<'_>, f64) -> bool) -> usize {
-    SmallIter::new(pack, 0, usize::MAX, false)
-        .take_while(|(member, score)| wanted(*member, *score))
-        .count()
+/// The ranks of the members with scores in a range.
+pub(super) fn score_ranks(pack: &Pack, range: &ScoreRange) -> Range<usize> {
+    let is_below = |pos| range.begins_above(score_at(pack, pos));
+    let start = partition(pack, (0, pack.first()), is_below);
+    if range.reaches(f64::INFINITY) {
+        return start.0..pack.len() / 2;
+    }
+    start.0..partition(pack, start, |pos| range.reaches(score_at(pack, pos))).0
 }
 
 /// The ranks in a lexicographic range, found like in Redis by walking from one end: from the first member inside of the
@@ -126,23 +162,26 @@ pub(super) fn append(pack: &mut Pack, member: &[u8], score: f64) {
     });
 }
 
-/// The position of the first pair that sorts after this score and member, or the end.
-fn place(pack: &Pack, member: &[u8], score: f64) -> Pos {
-    let mut pos = pack.first();
-    while pos < pack.end() {
-        let its_score = pack.next(pos);
-        let there = score_of(pack.get(its_score));
-        if there > score || (there == score && *pack.get(pos).text() > *member) {
-            break;
-        }
-        pos = pack.next(its_score);
-    }
-    pos
+/// Whether the pair at `pos` sorts after this score and member.
+#[inline]
+fn is_after(pack: &Pack, pos: Pos, member: &[u8], score: f64) -> bool {
+    let there = score_at(pack, pos);
+    there > score || (there == score && *pack.get(pos).text() > *member)
 }
 
-/// Inserts a new member.
-pub(super) fn insert(pack: &mut Pack, member: &[u8], score: f64) {
-    let pos = place(pack, member, score);
+/// The position of the first pair that sorts after this score and member, or the end.
+fn place(pack: &Pack, member: &[u8], score: f64) -> Pos {
+    let is_before = |pos| !is_after(pack, pos, member, score);
+    partition(pack, (0, pack.first()), is_before).1
+}
+
+/// Inserts a member that [`find`] did not find. Scores are often times, so the end is tried first.
+pub(super) fn insert(pack: &mut Pack, Last(last): Last, member: &[u8], score: f64) {
+    let pos = if last < pack.end() && is_after(pack, last, member, score) {
+        place(pack, member, score)
+    } else {
+        pack.end()
+    };
     stored(score, |score| {
         pack.insert(pos, &[Element::of_text(member), score]);
     });
@@ -225,7 +264,7 @@ impl<'a> SmallIter<'a> {
         let mut places = Vec::with_capacity(left);
         for _ in 0..left {
             places.push(pos);
-            pos = pack.next(pack.next(pos));
+            pos = skip(pack, pos, 1);
         }
         let way = Way::Down(pack, places);
         SmallIter { way, left }

@@ -181,6 +181,11 @@ fn check(set: &ZSet, model: &Model, probe: u16) {
     let rank = sorted.iter().position(|(m, _)| *m == member);
     assert_eq!(set.rank(&member), rank.map(|r| (r, sorted[r].1)));
     let (min, max) = (f64::from(probe % 80) - 40.0, f64::from(probe % 13) * 3.0);
+    let max = if probe.is_multiple_of(5) {
+        f64::INFINITY
+    } else {
+        max
+    };
     for (above_min, below_max) in [(false, false), (true, false), (false, true), (true, true)] {
         let range = ScoreRange {
             min,
@@ -258,6 +263,20 @@ proptest! {
         if let Some((set, model)) = kept {
             check(&set, &model, probe);
         }
+    }
+
+    /// The same for a pack that is long enough for searches to leap, with scores of both forms.
+    #[test]
+    fn long_packs_behave_like_a_sorted_map(changes in prop::collection::vec((0u8..120, -160i16..160), 1..150), probe in any::<u16>()) {
+        let limits = Limits { max_entries: 128, ..LIMITS };
+        let (mut set, mut model) = (ZSet::new(), Model::default());
+        for (member, quarters) in changes {
+            let (member, score) = (format!("{member}").into_bytes(), f64::from(quarters) / 4.0);
+            set.set(&member, score, &limits);
+            model.0.insert(member, score);
+        }
+        prop_assert_eq!(set.encoding(), "listpack");
+        check(&set, &model, probe);
     }
 
     /// Lexicographic ranges with equal scores, in both encodings.

@@ -18,7 +18,7 @@
 
 use super::chunked::Chunked;
 use super::index::Index;
-use super::leaf::{Leaf, order};
+use super::leaf::{Leaf, Pairs, order};
 use crate::siphash::siphash;
 use crate::value::hashtable::prefetch_lines;
 use alloc::rc::Rc;
@@ -102,29 +102,60 @@ impl Node {
 
     /// The index of a child, which must exist.
     pub(super) fn find(&self, number: u32) -> usize {
-        self.find_about(number, 0)
+        let at = self
+            .children
+            .iter()
+            .position(|child| child.number == number);
+        at.expect("a child's parent has it")
     }
 
-    /// Like [`Node::find`], starting at the approximate index `about`.
+    /// Like [`Node::find`], if the index is probably `about`.
     #[inline]
     pub(super) fn find_about(&self, number: u32, about: u8) -> usize {
+        let is_it = |child: &Child| child.number == number;
+        // A sibling before it may have come or gone.
         let about = usize::from(about);
-        for away in 0..FANOUT {
-            let after = about + away;
-            if self
-                .children
-                .get(after)
-                .is_some_and(|child| child.number == number)
-            {
-                return after;
+        let mut near = [about, about + 1, about.wrapping_sub(1)].into_iter();
+        near.find(|at| self.children.get(*at).is_some_and(is_it))
+            .unwrap_or_else(|| self.find(number))
+    }
+
+    /// Number of members below the children before index `at`, of `total` below all. Adds up the shorter side.
+    #[inline]
+    fn count_before(&self, at: usize, total: u64) -> u64 {
+        match self.children.split_at(at) {
+            (before, after) if before.len() <= after.len() => count_of(before),
+            (_, after) => total - count_of(after),
+        }
+    }
+
+    /// The child with the member of this rank among `total`, and the member's rank there. Searches from the nearer end.
+    #[inline]
+    fn select(&self, mut rank: u64, total: u64) -> Option<(&Child, u64)> {
+        if rank < total / 2 {
+            for child in &self.children {
+                match rank.checked_sub(child.count) {
+                    Some(later) => rank = later,
+                    None => return Some((child, rank)),
+                }
             }
-            let before = about.wrapping_sub(away);
-            if (self.children.get(before)).is_some_and(|child| child.number == number) {
-                return before;
+        } else {
+            let mut first = total;
+            for child in self.children.iter().rev() {
+                first -= child.count;
+                if first <= rank {
+                    return Some((child, rank - first));
+                }
             }
         }
-        unreachable!("a child's parent has it");
+        None
     }
+}
+
+/// Number of members below some children.
+#[inline]
+fn count_of(children: &[Child]) -> u64 {
+    children.iter().map(|child| child.count).sum()
 }
 
 /// The part of a member's hash that the index stores.
@@ -235,19 +266,23 @@ impl Tree {
 
     /// The rank of the member at a place.
     pub(super) fn rank_of(&self, place: Place) -> usize {
-        let mut rank = place.at as u64;
         let Slot { parent, about, .. } = self.leaves.get(place.leaf as usize);
         let (mut child, mut parent, mut about) = (place.leaf, *parent, *about);
+        // The distance from the start of `child`, or from its end: each node adds up its shorter side.
+        let (mut rank, mut from_end) = (place.at as i64, false);
         while parent != NONE {
             let node = self.node(parent);
-            let at = node.find_about(child, about);
-            rank += node.children[..at]
-                .iter()
-                .map(|child| child.count)
-                .sum::<u64>();
+            let at = node.find_about(child, about) + usize::from(from_end);
+            let (before, after) = node.children.split_at(at);
+            from_end = after.len() < before.len();
+            if from_end {
+                rank -= count_of(after) as i64;
+            } else {
+                rank += count_of(before) as i64;
+            }
             (child, parent, about) = (parent, node.parent, node.about);
         }
-        rank as usize
+        (rank + if from_end { self.len as i64 } else { 0 }) as usize
     }
 
     /// A member's rank and score.
@@ -264,7 +299,7 @@ impl Tree {
 
     /// Number of members before a bound.
     pub(super) fn count_before(&self, bound: Bound<'_>) -> usize {
-        let (mut number, mut before) = (self.root, 0);
+        let (mut number, mut before, mut total) = (self.root, 0, self.len as u64);
         if number == NONE {
             return 0;
         }
@@ -280,11 +315,8 @@ impl Tree {
                     first < member || (inclusive && first == member)
                 }),
             };
-            before += node.children[..at]
-                .iter()
-                .map(|child| child.count)
-                .sum::<u64>();
-            number = node.children[at].number;
+            before += node.count_before(at, total);
+            (number, total) = (node.children[at].number, node.children[at].count);
             if node.level == 0 {
                 break;
             }
@@ -304,15 +336,11 @@ impl Tree {
         if rank >= self.len {
             return None;
         }
-        let (mut number, mut left) = (self.root, rank as u64);
+        let (mut number, mut left, mut total) = (self.root, rank as u64, self.len as u64);
         loop {
             let node = self.node(number);
-            let child = node.children.iter().find(|child| {
-                let here = left < child.count;
-                left -= if here { 0 } else { child.count };
-                here
-            })?;
-            number = child.number;
+            let (child, rank) = node.select(left, total)?;
+            (number, left, total) = (child.number, rank, child.count);
             if node.level == 0 {
                 return Some(Place {
                     leaf: number,
@@ -338,7 +366,7 @@ impl Tree {
                 let tied = later[at..].partition_point(|child| child.bound == score);
                 at += later[at..at + tied].partition_point(|child| {
                     let leaf = self.leaf(self.leftmost(node.level, child.number));
-                    order(leaf.pair(0), (score, member)).is_le()
+                    leaf.compare(0, score, member).is_le()
                 });
             }
             number = node.children[at].number;
@@ -375,28 +403,21 @@ impl Tree {
 
     /// Up to `count` members, starting at `rank`, in ascending order, or descending if `back`.
     pub(super) fn range(&self, rank: usize, count: usize, back: bool) -> Iter<'_> {
-        let available = if back {
-            (rank + 1).min(self.len)
-        } else {
-            self.len.saturating_sub(rank)
-        };
-        let start = self.select(rank).filter(|_| count > 0);
-        if let (Some(place), true) = (start, count > 1) {
-            let next = self.neighbour(place.leaf, back);
-            next.inspect(|next| self.leaf(*next).prefetch());
-        }
-        Iter {
+        let mut iter = Iter {
             tree: self,
-            leaf: start.map(|place| self.leaf(place.leaf)),
-            number: start.map_or(NONE, |place| place.leaf),
-            at: start.map_or(0, |place| place.at),
-            left: if start.is_some() {
-                count.min(available)
-            } else {
-                0
-            },
+            pairs: Pairs::default(),
+            number: NONE,
+            at: 0,
+            left: 0,
             back,
+        };
+        if count > 0
+            && let Some(place) = self.select(rank)
+        {
+            iter.left = count.min(if back { rank + 1 } else { self.len - rank });
+            iter.enter(place.leaf, Some(place.at));
         }
+        iter
     }
 
     /// Calls `emit` with `count` members from `cursor` on, in hash order, and returns the next cursor: 0 at the end.
@@ -487,6 +508,7 @@ impl Tree {
                     };
                     assert_eq!(self.find(self.hash(member), member), Some(place));
                     assert_eq!(self.rank_of(place), count);
+                    assert!(at > 0 || self.select(count) == Some(place));
                     if let Some((before, name)) = &previous {
                         assert!(order((*before, name), (score, member)).is_lt());
                         assert!(i == 0 || at > 0 || *before <= child.bound);
@@ -522,8 +544,10 @@ impl Tree {
 #[derive(Clone)]
 pub struct Iter<'a> {
     tree: &'a Tree,
-    leaf: Option<&'a Leaf>,
+    /// The current leaf, and its number.
+    pairs: Pairs<'a>,
     number: u32,
+    /// The index of the next member; out of range at the end of the leaf.
     at: usize,
     left: usize,
     back: bool,
@@ -532,21 +556,14 @@ pub struct Iter<'a> {
 impl<'a> Iterator for Iter<'a> {
     type Item = (&'a [u8], f64);
 
-    #[inline]
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         self.left = self.left.checked_sub(1)?;
-        let leaf = self.leaf?;
-        let (score, member) = leaf.pair(self.at);
-        let next = if self.back {
-            self.at.checked_sub(1)
-        } else {
-            Some(self.at + 1).filter(|at| *at < leaf.count())
-        };
-        match next {
-            Some(at) => self.at = at,
-            None if self.left > 0 => self.next_leaf(),
-            None => {}
+        if self.at >= self.pairs.len() {
+            self.next_leaf();
         }
+        let (score, member) = self.pairs.get(self.at)?;
+        self.at = self.at.wrapping_add_signed(if self.back { -1 } else { 1 });
         Some((member, score))
     }
 
@@ -558,20 +575,26 @@ impl<'a> Iterator for Iter<'a> {
 impl ExactSizeIterator for Iter<'_> {}
 
 impl Iter<'_> {
-    /// Moves to the next leaf and prefetches the one after it.
+    /// Moves to an index in a leaf, by default to its nearer end. Prefetches the leaf after it, if that is needed.
+    fn enter(&mut self, number: u32, at: Option<usize>) {
+        (self.number, self.pairs) = (number, self.tree.leaf(number).pairs());
+        let count = self.pairs.len();
+        self.at = at.unwrap_or(if self.back { count - 1 } else { 0 });
+        let here = if self.back {
+            self.at + 1
+        } else {
+            count - self.at
+        };
+        if self.left > here {
+            let after = self.tree.neighbour(number, self.back);
+            after.inspect(|after| self.tree.leaf(*after).prefetch());
+        }
+    }
+
     #[cold]
     fn next_leaf(&mut self) {
-        let Some(next) = self.tree.neighbour(self.number, self.back) else {
-            self.left = 0;
-            return;
-        };
-        let leaf = self.tree.leaf(next);
-        self.number = next;
-        self.at = if self.back { leaf.count() - 1 } else { 0 };
-        self.leaf = Some(leaf);
-        if self.left > leaf.count() {
-            let after = self.tree.neighbour(next, self.back);
-            after.inspect(|after| self.tree.leaf(*after).prefetch());
+        if let Some(next) = self.tree.neighbour(self.number, self.back) {
+            self.enter(next, None);
         }
     }
 }
