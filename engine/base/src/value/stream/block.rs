@@ -14,6 +14,8 @@
 //!
 //! Deleted entries remain with the flag `DELETED`. `live` and `deleted` count the entries of each kind.
 
+use smallvec::SmallVec;
+
 use super::id::StreamId;
 use crate::value::listpack::{Entry, Iter, Listpack, Malformed, Pos};
 use crate::value::number::parse_i64;
@@ -47,11 +49,13 @@ pub struct Item<'a> {
 
 impl<'a> Item<'a> {
     /// Whether the entry is deleted.
+    #[inline]
     pub fn is_deleted(&self) -> bool {
         self.flags & DELETED != 0
     }
 
     /// Its fields and values.
+    #[inline]
     pub fn pairs(&self) -> Pairs<'a> {
         Pairs {
             left: self.len,
@@ -72,6 +76,7 @@ pub struct Pairs<'a> {
 impl<'a> Iterator for Pairs<'a> {
     type Item = (Entry<'a>, Entry<'a>);
 
+    #[inline(always)]
     fn next(&mut self) -> Option<Self::Item> {
         self.left = self.left.checked_sub(1)?;
         let field = match &mut self.names {
@@ -79,14 +84,6 @@ impl<'a> Iterator for Pairs<'a> {
             None => self.body.next()?,
         };
         Some((field, self.body.next()?))
-    }
-}
-
-/// An integer in a block.
-fn int(entry: Option<Entry<'_>>) -> Option<i64> {
-    match entry? {
-        Entry::Int(n) => Some(n),
-        Entry::Str(_) => None,
     }
 }
 
@@ -131,14 +128,14 @@ impl Block {
         let (mut live, mut deleted) = (0i64, 0i64);
         let mut words = head.items;
         while words.pos().is_some() {
-            let flags = int(words.next())?;
-            int(words.next())?;
-            int(words.next())?;
+            let flags = words.next_int()?;
+            words.next_int()?;
+            words.next_int()?;
             let same = flags & SAME_FIELDS != 0;
             let fields = if same {
                 head.fields as i64
             } else {
-                int(words.next())?
+                words.next_int()?
             };
             let texts = fields.checked_mul(if same { 1 } else { 2 })?;
             // An excessive count reaches the end of the listpack, so this takes at most as many steps as there are
@@ -148,7 +145,7 @@ impl Block {
             }
             let pieces = texts.checked_add(if same { 3 } else { 4 })?;
             let right = fields >= 0 && (0..=127).contains(&flags);
-            if !right || int(words.next())? != pieces {
+            if !right || words.next_int()? != pieces {
                 return None;
             }
             *(if flags & DELETED != 0 {
@@ -160,14 +157,15 @@ impl Block {
         (live == head.live && deleted == head.deleted && live + deleted > 0).then_some(())
     }
 
+    #[inline(always)]
     fn head(&self) -> Option<Head<'_>> {
         let mut words = self.list.iter();
-        let live = int(words.next())?;
-        let deleted = int(words.next())?;
-        let fields = usize::try_from(int(words.next())?).ok()?;
+        let live = words.next_int()?;
+        let deleted = words.next_int()?;
+        let fields = usize::try_from(words.next_int()?).ok()?;
         let names = words.clone();
         words.pass(fields);
-        (int(words.next())? == 0).then_some(Head {
+        (words.next_int()? == 0).then_some(Head {
             live,
             deleted,
             fields,
@@ -177,26 +175,30 @@ impl Block {
     }
 
     /// The block in Redis's format.
+    #[inline]
     pub fn bytes(&self) -> &[u8] {
         self.list.bytes()
     }
 
     /// Heap memory.
+    #[inline]
     pub fn memory_bytes(&self) -> usize {
         // Besides the listpack: the block itself in its `Rc`.
         self.list.memory_bytes() + size_of::<Block>() + 16
     }
 
     /// Number of entries that were not deleted.
+    #[inline]
     pub fn live(&self) -> u64 {
-        int(self.list.iter().next()).unwrap_or(0) as u64
+        self.list.iter().next_int().unwrap_or(0) as u64
     }
 
     /// Number of entries, including deleted ones.
+    #[inline]
     pub fn total(&self) -> u64 {
         let mut words = self.list.iter();
-        let live = int(words.next()).unwrap_or(0);
-        let deleted = int(words.next()).unwrap_or(0);
+        let live = words.next_int().unwrap_or(0);
+        let deleted = words.next_int().unwrap_or(0);
         (live + deleted) as u64
     }
 
@@ -232,16 +234,16 @@ impl Block {
     }
 
     /// All entries in order, including deleted ones; `base` is the block's id.
+    #[inline]
     pub fn items(&self, base: StreamId) -> Items<'_> {
-        let head = self.head();
-        let end = self.list.last();
+        let head = self.head().expect("a block has a header");
         Items {
             list: &self.list,
             base,
-            fields: head.as_ref().map_or(0, |h| h.fields),
-            names: head.as_ref().map_or(self.list.iter(), |h| h.names.clone()),
-            rest: head.map(|h| h.items),
-            end,
+            fields: head.fields,
+            names: head.names,
+            rest: head.items,
+            end: self.list.last(),
         }
     }
 
@@ -252,7 +254,7 @@ impl Block {
         base: StreamId,
         mut which: impl FnMut(&Item<'_>) -> Option<bool>,
     ) -> u64 {
-        let mut marks = alloc::vec::Vec::new();
+        let mut marks = SmallVec::<[_; 4]>::new();
         for item in self.items(base) {
             if item.is_deleted() {
                 // Already deleted entries only matter for where to stop.
@@ -292,31 +294,71 @@ pub struct Items<'a> {
     base: StreamId,
     fields: usize,
     names: Iter<'a>,
-    rest: Option<Iter<'a>>,
+    rest: Iter<'a>,
     /// The last word of the next entry from the end.
     end: Option<Pos>,
 }
 
 impl<'a> Items<'a> {
+    /// Skips the entries below `start`, up to the first one that is not.
+    pub(super) fn skip_below(&mut self, start: StreamId) {
+        let (mut rest, mut words) = (self.rest.clone(), self.rest.clone());
+        while self.read(&mut words).is_some_and(|item| item.id < start) {
+            rest = words.clone();
+        }
+        self.rest = rest;
+    }
+
+    /// Like [`Items::skip_below`], but searches from the end. It may skip more deleted entries, or fewer: only the
+    /// others are in order.
+    pub(super) fn skip_below_from_end(&mut self, start: StreamId) {
+        let mut end = self.end;
+        while let Some(at) = end.and_then(|end| self.start_of(end)) {
+            let mut words = self.list.iter_from(at);
+            if (self.read_id(&mut words))
+                .is_some_and(|(flags, id)| id < start && flags & DELETED == 0)
+            {
+                self.rest = self.list.iter_from(at);
+                self.next();
+                return;
+            }
+            end = self.list.prev(at);
+        }
+    }
+
+    /// The position of the entry whose last word is at `end`; `None` for the last word of the header.
+    #[inline(always)]
+    fn start_of(&self, end: Pos) -> Option<Pos> {
+        match self.list.iter_from(end).next_int()? {
+            0 => None,
+            pieces => (0..pieces).try_fold(end, |at, _| self.list.prev(at)),
+        }
+    }
+
+    /// Reads the flags and the id of the entry at the start of `words`.
+    #[inline(always)]
+    fn read_id(&self, words: &mut Iter<'a>) -> Option<(i64, StreamId)> {
+        let flags = words.next_int()?;
+        let ms = self.base.ms.wrapping_add(words.next_int()? as u64);
+        let seq = self.base.seq.wrapping_add(words.next_int()? as u64);
+        Some((flags, StreamId { ms, seq }))
+    }
+
     /// Reads the entry at the start of `words` and skips it.
+    #[inline(always)]
     fn read(&self, words: &mut Iter<'a>) -> Option<Item<'a>> {
         let at = words.pos()?;
-        let flags = int(words.next())?;
-        let ms = int(words.next())? as u64;
-        let seq = int(words.next())? as u64;
+        let (flags, id) = self.read_id(words)?;
         let same = flags & SAME_FIELDS != 0;
         let len = if same {
             self.fields
         } else {
-            usize::try_from(int(words.next())?).ok()?
+            usize::try_from(words.next_int()?).ok()?
         };
         let body = words.clone();
         words.pass(if same { len + 1 } else { len * 2 + 1 });
         Some(Item {
-            id: StreamId {
-                ms: self.base.ms.wrapping_add(ms),
-                seq: self.base.seq.wrapping_add(seq),
-            },
+            id,
             len,
             flags,
             at,
@@ -329,24 +371,18 @@ impl<'a> Items<'a> {
 impl<'a> Iterator for Items<'a> {
     type Item = Item<'a>;
 
+    #[inline(always)]
     fn next(&mut self) -> Option<Item<'a>> {
-        let mut words = self.rest.take()?;
+        let mut words = self.rest.clone();
         let item = self.read(&mut words);
-        self.rest = Some(words);
+        self.rest = words;
         item
     }
 }
 
 impl DoubleEndedIterator for Items<'_> {
     fn next_back(&mut self) -> Option<Self::Item> {
-        let mut at = self.end?;
-        let pieces = int(Some(self.list.get(at)))?;
-        if pieces == 0 {
-            return None;
-        }
-        for _ in 0..pieces {
-            at = self.list.prev(at)?;
-        }
+        let at = self.start_of(self.end?)?;
         self.end = self.list.prev(at);
         let mut words = self.list.iter_from(at);
         self.read(&mut words)

@@ -167,13 +167,29 @@ impl Entries {
 
     /// The entries from `start` to `end`, inclusive, in order.
     pub fn range(&self, start: StreamId, end: StreamId) -> Range<'_> {
-        let first = match self.blocks.floor(&start) {
-            Some((id, _)) => *id,
-            None => StreamId::MIN,
+        // Most readers follow the end of a stream.
+        let last = self.blocks.last().filter(|(base, _)| **base <= start);
+        let (blocks, items) = match last {
+            Some((&base, block)) => {
+                let mut items = block.items(base);
+                if start.distance(self.last_id) < start.distance(base) {
+                    items.skip_below_from_end(start);
+                } else {
+                    items.skip_below(start);
+                }
+                (None, Some(items))
+            }
+            None => {
+                let first = self
+                    .blocks
+                    .floor(&start)
+                    .map_or(StreamId::MIN, |(id, _)| *id);
+                (Some(self.blocks.iter_from(&first)), None)
+            }
         };
         Range {
-            blocks: self.blocks.iter_from(&first),
-            items: None,
+            blocks,
+            items,
             start,
             end,
             tombstones: false,
@@ -184,8 +200,7 @@ impl Entries {
     pub fn range_back(&self, start: StreamId, end: StreamId) -> RangeBack<'_> {
         RangeBack {
             blocks: &self.blocks,
-            next: self.blocks.floor(&end).map(|(id, block)| (*id, &**block)),
-            items: None,
+            current: None,
             start,
             end,
         }
@@ -436,10 +451,9 @@ impl Entries {
             Keep::Newest(most) => self.length.saturating_sub(most),
             Keep::From(_) => 0,
         };
-        let first = self.iter().next();
         let wanted = match keep {
             Keep::Newest(_) => excess > 0,
-            Keep::From(id) => first.is_some_and(|first| first.id < id),
+            Keep::From(id) => self.iter().next().is_some_and(|first| first.id < id),
         };
         let Some(block) = self.blocks.get_mut(&base).filter(|_| wanted) else {
             return 0;
@@ -588,7 +602,8 @@ impl<'a> Items<'a> {
 /// Iterates over a range of entries.
 #[derive(Clone, Debug)]
 pub struct Range<'a> {
-    blocks: Iter<'a, StreamId, Rc<Block>>,
+    /// The blocks after that of `items`; `None` if it is known to be the last.
+    blocks: Option<Iter<'a, StreamId, Rc<Block>>>,
     items: Option<Items<'a>>,
     start: StreamId,
     end: StreamId,
@@ -598,19 +613,20 @@ pub struct Range<'a> {
 impl<'a> Iterator for Range<'a> {
     type Item = Item<'a>;
 
-    #[inline]
     fn next(&mut self) -> Option<Item<'a>> {
         loop {
             if let Some(items) = &mut self.items {
-                let wanted = |item: &Item<'_>| {
-                    item.id >= self.start && (self.tombstones || !item.is_deleted())
-                };
-                if let Some(item) = items.find(wanted) {
-                    return (item.id <= self.end).then_some(item);
+                for item in items {
+                    if item.id >= self.start && (self.tombstones || !item.is_deleted()) {
+                        return (item.id <= self.end).then_some(item);
+                    }
                 }
             }
-            let (base, block) = self.blocks.next()?;
-            self.items = Some(block.items(*base));
+            let (&base, block) = self.blocks.as_mut()?.next()?;
+            let items = self.items.insert(block.items(base));
+            if base < self.start {
+                items.skip_below(self.start);
+            }
         }
     }
 }
@@ -619,8 +635,8 @@ impl<'a> Iterator for Range<'a> {
 #[derive(Clone, Debug)]
 pub struct RangeBack<'a> {
     blocks: &'a Tree<StreamId, Rc<Block>>,
-    next: Option<(StreamId, &'a Block)>,
-    items: Option<Items<'a>>,
+    /// The id of the block that is being read, and its entries.
+    current: Option<(StreamId, Items<'a>)>,
     start: StreamId,
     end: StreamId,
 }
@@ -630,15 +646,17 @@ impl<'a> Iterator for RangeBack<'a> {
 
     fn next(&mut self) -> Option<Item<'a>> {
         loop {
-            if let Some(items) = &mut self.items {
-                let wanted = |item: &Item<'_>| item.id <= self.end && !item.is_deleted();
-                if let Some(item) = items.rfind(wanted) {
-                    return (item.id >= self.start).then_some(item);
+            let (&base, block) = match &mut self.current {
+                None => self.blocks.floor(&self.end)?,
+                Some((base, items)) => {
+                    let wanted = |item: &Item<'_>| item.id <= self.end && !item.is_deleted();
+                    if let Some(item) = items.rfind(wanted) {
+                        return (item.id >= self.start).then_some(item);
+                    }
+                    self.blocks.below(base)?
                 }
-            }
-            let (base, block) = self.next?;
-            self.items = Some(block.items(base));
-            self.next = self.blocks.below(&base).map(|(id, block)| (*id, &**block));
+            };
+            self.current = Some((base, block.items(base)));
         }
     }
 }

@@ -2,6 +2,8 @@
 
 use core::ops::Deref;
 
+use crate::value::digits::{read_number, write_at_end};
+
 /// An entry's id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct StreamId {
@@ -63,6 +65,11 @@ impl StreamId {
         self == StreamId::MIN
     }
 
+    /// How far apart two ids are. A millisecond counts for more than any difference of sequence numbers.
+    pub(super) fn distance(self, other: StreamId) -> (u64, u64) {
+        (self.ms.abs_diff(other.ms), self.seq.abs_diff(other.seq))
+    }
+
     /// The id as in snapshots: sixteen bytes, big-endian, so that they sort like ids.
     pub fn to_bytes(self) -> [u8; 16] {
         (u128::from(self.ms) << 64 | u128::from(self.seq)).to_be_bytes()
@@ -79,14 +86,15 @@ impl StreamId {
 
     /// The id's text.
     pub fn text(self) -> IdBuffer {
-        let mut buffer = IdBuffer {
-            bytes: [0; 41],
-            start: 41,
+        let mut bytes = [0; 41];
+        let mut write_before = |end: usize, value| {
+            let room = bytes[..end].last_chunk_mut().expect("both numbers fit");
+            end - room.len() + write_at_end(room, value)
         };
-        buffer.digits(self.seq);
-        buffer.push(b'-');
-        buffer.digits(self.ms);
-        buffer
+        let dash = write_before(41, self.seq) - 1;
+        let start = write_before(dash, self.ms) as u8;
+        bytes[dash] = b'-';
+        IdBuffer { bytes, start }
     }
 }
 
@@ -94,6 +102,11 @@ impl IdText {
     /// Parses an id as leniently as Redis: the text ends at a NUL byte, and each part may be anything that C's
     /// `strtoull` accepts (white space, a sign, leading zeros).
     pub fn parse(text: &[u8]) -> Option<IdText> {
+        if let Some((ms, [b'-', rest @ ..])) = read_number(text)
+            && let Some((seq, [])) = read_number(rest)
+        {
+            return Some(IdText::Full(StreamId { ms, seq }));
+        }
         if text.len() > 127 {
             return None;
         }
@@ -177,26 +190,10 @@ pub struct IdBuffer {
     start: u8,
 }
 
-impl IdBuffer {
-    fn push(&mut self, byte: u8) {
-        self.start -= 1;
-        self.bytes[usize::from(self.start)] = byte;
-    }
-
-    fn digits(&mut self, mut value: u64) {
-        loop {
-            self.push(b'0' + (value % 10) as u8);
-            value /= 10;
-            if value == 0 {
-                break;
-            }
-        }
-    }
-}
-
 impl Deref for IdBuffer {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
         &self.bytes[usize::from(self.start)..]
     }

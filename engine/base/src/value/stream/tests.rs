@@ -108,6 +108,26 @@ fn approximate_trimming_removes_whole_blocks() {
     stream.invariants();
 }
 
+/// XSETID may lower the last id to that of the last entry. So deleted entries can be out of order.
+#[test]
+fn searches_from_both_ends_pass_deleted_entries() {
+    let (id, pairs) = (|ms| StreamId::new(ms, 0), [&b"f"[..], b"v"]);
+    let (mut block, live) = (Block::new(&pairs), [1, 3, 4, 5, 6, 7, 8]);
+    for ms in [1, 30, 3, 4, 5, 6, 40, 7, 2, 8] {
+        block.append(id(1), id(ms), &pairs);
+    }
+    block.delete(id(1), |item| Some(!live.contains(&item.id.ms)));
+    for start in 0..50 {
+        for skip in [block::Items::skip_below, block::Items::skip_below_from_end] {
+            let mut items = block.items(id(1));
+            skip(&mut items, id(start));
+            let found = items.filter(|item| !item.is_deleted() && item.id.ms >= start);
+            let expected = live.into_iter().filter(|ms| *ms >= start);
+            assert!(found.map(|item| item.id.ms).eq(expected), "{start}");
+        }
+    }
+}
+
 #[test]
 fn lag_is_reported_if_known() {
     let mut stream = stream_of(10);
@@ -322,6 +342,10 @@ proptest! {
             prop_assert!(ids.iter().eq(model.range(a..=b).map(|(id, _)| id)));
             let back: Vec<_> = entries.range_back(a, b).map(|item| item.id).collect();
             prop_assert!(back.iter().eq(model.range(a..=b).rev().map(|(id, _)| id)));
+            for start in model.keys().rev().take(4) {
+                let ids = entries.range(*start, StreamId::MAX).map(|item| item.id);
+                prop_assert!(ids.eq(model.range(start..).map(|(id, _)| *id)));
+            }
             prop_assert_eq!(entries.get(a).is_some(), model.contains_key(&a));
         }
         copies.push((stream, model));

@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use smallvec::SmallVec;
+
 use super::long_trim::{Progress, remove_many_blocks};
 use super::{edit, journal_forgotten, journal_ids, limits, parse_references, reply_id, strict_id};
 use super::{edit_for, idempotency};
@@ -200,19 +202,17 @@ fn journal(
     d: &mut Data<'_>,
     args: &[&[u8]],
     o: &Options<'_>,
-    id: Option<StreamId>,
+    id: Option<&[u8]>,
     kept: Option<Keep>,
 ) {
     if !d.keyspace.effects.are_read() {
         return;
     }
-    let mut words: Vec<&[u8]> = args.to_vec();
-    let id = id.map(StreamId::text);
-    if let Some(id) = &id {
+    let (length, first);
+    let mut words = SmallVec::<[&[u8]; 16]>::from_slice(args);
+    if let Some(id) = id {
         words[o.id_at] = id;
     }
-    let length;
-    let first;
     match kept {
         Some(Keep::Newest(most)) => {
             length = ItoaBuffer::new(most as i64);
@@ -445,17 +445,18 @@ pub fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             Counters::of(&stream.entries),
         )
     });
-    reply_id(d.out, id);
+    let id = id.text();
+    d.out.bulk(&id);
     d.notify(NotifyEvents::STREAM, "xadd", key.bytes);
     if trimming.count > 0 {
         d.notify(NotifyEvents::STREAM, "xtrim", key.bytes);
     }
     let chosen = !matches!(o.id, NewId::Explicit(_));
     if trimming.apart.is_some() {
-        journal_untrimmed(d, args, &o, id);
+        journal_untrimmed(d, args, &o, &id);
         trimming.journal_apart(d, key.bytes, counters);
     } else if chosen || trimming.exact.is_some() || o.references.is_some() {
-        journal(d, args, &o, chosen.then_some(id), trimming.exact);
+        journal(d, args, &o, chosen.then_some(&id), trimming.exact);
         let effects = &mut d.keyspace.effects;
         journal_forgotten(effects, d.db, key.bytes, &trimming.forgotten);
     }
@@ -463,7 +464,7 @@ pub fn xadd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Journals an XADD without its trimming.
-fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: StreamId) {
+fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: &[u8]) {
     let mut words: Vec<&[u8]> = alloc::vec![&b"XADD"[..], args[1]];
     match o.message {
         None => {}
@@ -472,8 +473,7 @@ fn journal_untrimmed(d: &mut Data<'_>, args: &[&[u8]], o: &Options<'_>, id: Stre
             None => words.extend([&b"IDMPAUTO"[..], producer]),
         },
     }
-    let id = id.text();
-    words.push(&id);
+    words.push(id);
     words.extend(&args[o.id_at + 1..]);
     d.keyspace.effects.instead(d.db, &words);
 }

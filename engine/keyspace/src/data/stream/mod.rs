@@ -148,9 +148,16 @@ fn reply_from_group(
     })
 }
 
+/// An empty output for entries, whose number has to be replied before them.
+fn part_of(out: &Output) -> Output {
+    let mut part = out.blank();
+    part.expect(1024);
+    part
+}
+
 /// Replies an array of the elements that `write` replies; it returns their number.
 fn reply_counted(out: &mut Output, write: impl FnOnce(&mut Output) -> usize) -> usize {
-    let mut body = out.blank();
+    let mut body = part_of(out);
     let count = write(&mut body);
     out.array(count);
     body.slices().for_each(|bytes| out.raw(bytes));

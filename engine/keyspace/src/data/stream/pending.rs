@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use smallvec::SmallVec;
+
 use super::{
     edit, edit_for, no_group, now_ms, range_end, range_start, reply_from_group, reply_id, strict_id,
 };
@@ -29,8 +31,10 @@ pub fn xack(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
-    let ids: Result<Vec<_>, _> = args[3..].iter().map(|arg| strict_id(arg)).collect();
-    let ids = ids?;
+    let mut ids = SmallVec::<[_; 16]>::with_capacity(args.len() - 3);
+    for arg in &args[3..] {
+        ids.push(strict_id(arg)?);
+    }
     // If no entry is pending, the stream is not modified, since that could copy a shared one.
     let acknowledged = if ids.iter().any(|id| group.pending().get(id).is_some()) {
         edit(d, key, place, |stream, _, _| {

@@ -9,7 +9,9 @@ pub use group::xreadgroup;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use super::{reply_item, strict_id};
+use smallvec::SmallVec;
+
+use super::{part_of, reply_item, strict_id};
 use crate::client::{Null, WaitKind};
 use crate::data::collection;
 use crate::data::context::Data;
@@ -24,6 +26,9 @@ use crate::resp::Output;
 use crate::store::Collection;
 use crate::value::number::parse_i64;
 use crate::value::stream::{Entries, Stream, StreamId};
+
+/// Something for each stream of a request.
+type PerStream<T> = SmallVec<[T; 4]>;
 
 /// What MAXCOUNT and MAXSIZE leave for the rest of the reply.
 struct Allowance {
@@ -209,10 +214,10 @@ pub fn xreadgroup_keys(args: &[&[u8]]) -> Option<ParsedKeys> {
 /// <https://redis.io/commands/xread/>
 pub fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let r = parse(args, false, d.now)?;
-    let mut from = Vec::with_capacity(r.ids.len());
-    for (key, id) in r.keys.iter().zip(r.ids) {
-        let hashed = d.key(key);
-        let entries = match d.lookup_read(hashed) {
+    let keys: PerStream<_> = r.keys.iter().map(|key| d.key(key)).collect();
+    let mut from = PerStream::new();
+    for (key, id) in keys.iter().zip(r.ids) {
+        let entries = match d.lookup_read(*key) {
             Some(place) => Some(&collection::of::<Stream>(d.value(place))?.entries),
             None => None,
         };
@@ -233,9 +238,8 @@ pub fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     }
     let (most, units) = (limit(r.count), d.read_units());
     let (mut has_news, mut may_be_long) = (false, false);
-    for (key, after) in r.keys.iter().zip(&from) {
-        let hashed = d.key(key);
-        let Some(place) = d.lookup_read(hashed) else {
+    for (key, after) in keys.iter().zip(&from) {
+        let Some(place) = d.lookup_read(*key) else {
             continue;
         };
         let stream = collection::of::<Stream>(d.value(place))?;
@@ -258,6 +262,10 @@ pub fn xread(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         return long::reply_at_once(d, r.keys, async |values, out, pace| {
             reply_news((r.keys, values, &from), most, allowance, out, pace).await;
         });
+    }
+    if r.block.is_none() {
+        d.out.null_array();
+        return Ok(());
     }
     // `$` and `+` become the current last IDs, so that the repeated command returns only newer entries.
     let mut words: Vec<Vec<u8>> = args.iter().map(|word| word.to_vec()).collect();
@@ -288,22 +296,16 @@ fn block_or_reply_null(
     }
 }
 
-/// Replies a stream with `count` entries, which are in `part`. Without entries, nothing.
-fn reply_part(out: &mut Output, key: &[u8], count: usize, part: Output) {
-    if count == 0 {
-        return;
-    }
-    reply_stream(out, key, count);
-    out.append(part);
-}
-
-/// Replies what comes before the entries of a stream.
-fn reply_stream(out: &mut Output, key: &[u8], count: usize) {
+/// Replies a stream with `count` entries, which are in `part`.
+fn reply_stream(out: &mut Output, key: &[u8], count: usize, part: Output) {
+    // (Three headers, and the end of the key's line.)
+    out.expect(key.len() + 48 + part.position() as usize);
     if !out.resp3 {
         out.array(2);
     }
     out.bulk(key);
     out.array(count);
+    out.append(part);
 }
 
 /// The greatest number of entries to reply; COUNT 0 sets no limit.
@@ -335,7 +337,7 @@ async fn reply_news(
         else {
             continue;
         };
-        let (mut part, mut count) = (body.blank(), 0);
+        let (mut part, mut count) = (part_of(&body), 0);
         for item in stream.entries.range(start, StreamId::MAX).take(most) {
             let before = part.position();
             if !allowance.write(&mut part, |out| reply_item(out, &item)) {
@@ -344,8 +346,10 @@ async fn reply_news(
             count += 1;
             pace.spend((part.position() - before) as usize / 8).await;
         }
-        served += usize::from(count > 0);
-        reply_part(&mut body, key, count, part);
+        if count > 0 {
+            served += 1;
+            reply_stream(&mut body, key, count, part);
+        }
     }
     finish(out, served, body);
 }

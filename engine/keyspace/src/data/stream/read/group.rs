@@ -4,9 +4,10 @@
 //! long enough.
 
 use alloc::collections::BTreeSet;
-use alloc::vec::Vec;
 
-use super::{Allowance, Request, block_or_reply_null, finish, limit, parse, reply_stream};
+use super::{
+    Allowance, PerStream, Request, block_or_reply_null, finish, limit, parse, reply_stream,
+};
 use crate::client::WaitKind;
 use crate::config::NotifyEvents;
 use crate::data::collection;
@@ -18,11 +19,11 @@ use crate::data::pace::Pace;
 use crate::data::stream::claim::{another_delivery, journal_consumer};
 use crate::data::stream::{
     CREATED_CONSUMER, SEARCH, consumer_of, delivery_units, journal_claim, journal_position,
-    no_group, now_ms, reply_content, reply_id, reply_item, strict_id, with_group,
+    no_group, now_ms, part_of, reply_content, reply_id, reply_item, strict_id, with_group,
 };
 use crate::face::Now;
 use crate::resp::Output;
-use crate::store::Collection;
+use crate::store::{Collection, Key};
 use crate::value::stream::{Entries, Group, Name, Pending, Stream, StreamId};
 
 /// Where to begin reading a stream.
@@ -44,16 +45,20 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     // The deliveries are journalled entry by entry instead.
     d.keyspace.effects.nothing();
-    let mut from = Vec::with_capacity(r.ids.len());
-    for (key, id) in r.keys.iter().zip(r.ids) {
-        let hashed = d.key(key);
-        let found = d.lookup_read(hashed);
+    let keys: PerStream<_> = r.keys.iter().map(|key| d.key(key)).collect();
+    let mut from = PerStream::new();
+    for (key, id) in keys.iter().zip(r.ids) {
+        let found = d.lookup_read(*key);
         let stream = match found {
             Some(place) => Some(collection::of::<Stream>(d.value(place))?),
             None => None,
         };
         if stream.is_none_or(|stream| stream.groups.get(group).is_none()) {
-            return Err(no_group(key, group, " in XREADGROUP with GROUP option"));
+            return Err(no_group(
+                key.bytes,
+                group,
+                " in XREADGROUP with GROUP option",
+            ));
         }
         from.push(match *id {
             b"$" => {
@@ -75,7 +80,7 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         });
     }
     let now_ms = now_ms(d);
-    if is_long(d, &r, group, &from) {
+    if is_long(d, &r, group, &keys, &from) {
         d.uncount_hits(r.keys.len());
         draft::begin(d, args, r.keys, async move |streams, w| {
             let r = parse(w.args, true, Now::default()).expect("it was parsed before");
@@ -87,11 +92,10 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         });
         return Ok(());
     }
-    let drafted: Option<Vec<Delivered>> = d.quietly(|d| draft::commit(d, r.keys));
+    let drafted: Option<PerStream<Delivered>> = d.quietly(|d| draft::commit(d, r.keys));
     let mut round = Round::new(&r, now_ms, d.out);
-    for (key, from) in r.keys.iter().zip(&from) {
+    for (&key, from) in keys.iter().zip(&from) {
         // (Redis counts a second hit.)
-        let key = d.key(key);
         if let (Some(place), None) = (d.lookup_read(key), &drafted) {
             d.quietly(|d| {
                 draft::in_place(d, args, (key, place), async |stream, w| {
@@ -122,17 +126,19 @@ pub fn xreadgroup(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 /// Whether XREADGROUP may deliver so many entries that it has to be drafted, and can be: no stream is named twice.
-fn is_long(d: &Data<'_>, r: &Request<'_, '_>, group: &[u8], from: &[From]) -> bool {
+fn is_long(
+    d: &Data<'_>,
+    r: &Request<'_, '_>,
+    group: &[u8],
+    keys: &[Key<'_>],
+    from: &[From],
+) -> bool {
     let Some(mut left) = draft::threshold(d) else {
         return false;
     };
     let wanted = limit(r.count).min(limit(r.most.unwrap_or(0)));
-    let exceeds = r.keys.iter().zip(from).any(|(key, from)| {
-        let stream = d
-            .keyspace
-            .store
-            .object(d.db, d.key(key))
-            .and_then(Stream::of);
+    let exceeds = keys.iter().zip(from).any(|(key, from)| {
+        let stream = d.keyspace.store.object(d.db, *key).and_then(Stream::of);
         let Some((stream, group)) = stream.and_then(|s| Some((s, s.groups.get(group)?))) else {
             return false;
         };
@@ -188,7 +194,7 @@ struct Round<'r> {
     allowance: Allowance,
     /// The reply, without its first line.
     body: Output,
-    done: Vec<Delivered>,
+    done: PerStream<Delivered>,
 }
 
 impl<'r> Round<'r> {
@@ -198,7 +204,7 @@ impl<'r> Round<'r> {
             now_ms,
             allowance: Allowance::new(request),
             body: out.blank(),
-            done: Vec::new(),
+            done: PerStream::new(),
         }
     }
 
@@ -206,7 +212,7 @@ impl<'r> Round<'r> {
     async fn deliver(&mut self, stream: &mut Stream, from: From, w: &mut Writing<'_>) {
         let r = self.request;
         let (key, (name, consumer)) = (r.keys[self.done.len()], r.group.unwrap_or_default());
-        let (mut part, mut count, mut delivered) = (self.body.blank(), 0, Delivered::default());
+        let (mut part, mut count, mut delivered) = (part_of(&self.body), 0, Delivered::default());
         with_group(stream, name, w, async |entries, group, w| {
             let (owner, created) = consumer_of(group, consumer, self.now_ms);
             let mut delivery = Delivery {
@@ -242,14 +248,13 @@ impl<'r> Round<'r> {
         .await;
         delivered.is_replied = count > 0 || from != From::New;
         if delivered.is_replied {
-            reply_stream(&mut self.body, key, count);
-            self.body.append(part);
+            reply_stream(&mut self.body, key, count, part);
         }
         self.done.push(delivered);
     }
 
     /// Replies the streams, if there are any to reply.
-    fn reply(self, out: &mut Output) -> Vec<Delivered> {
+    fn reply(self, out: &mut Output) -> PerStream<Delivered> {
         let served = self.done.iter().filter(|stream| stream.is_replied).count();
         if served > 0 {
             finish(out, served, self.body);
@@ -296,8 +301,9 @@ impl Delivery<'_> {
             &pending,
         );
         group.assign(id, pending);
-        group.set_active(&self.owner, self.now_ms);
-        self.assigned = true;
+        if !core::mem::replace(&mut self.assigned, true) {
+            group.set_active(&self.owner, self.now_ms);
+        }
     }
 
     /// Delivers entries that have been pending for long enough. Returns their number, and [`Delivered::next_ms`].
