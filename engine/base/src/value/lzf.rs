@@ -12,6 +12,7 @@
 //! length separately. Format: Marc Lehmann's liblzf.
 
 use alloc::vec::Vec;
+use core::hint::select_unpredictable;
 use core::mem;
 use core::ops::Range;
 
@@ -22,6 +23,13 @@ const MAX_MATCH: usize = 264;
 
 /// Maximum compression ratio: three bytes copy at most `MAX_MATCH`.
 pub const MAX_RATIO: usize = MAX_MATCH / 3;
+
+/// Decompression copies so many bytes for each short item, and the next one overwrites the excess. So it is fastest
+/// with as many spare bytes after its input and its output.
+pub(crate) const SLACK: usize = MAX_LITERAL;
+
+/// A string that is decompressed as it arrives grows by at most so many bytes at a time, which stay in the cache.
+const GROWTH_MAX: usize = 32 << 10;
 
 /// A compressor. Its table of recent positions is reused to avoid allocations; the output depends only on the input.
 #[derive(Debug, Default)]
@@ -161,10 +169,20 @@ impl Compressor {
 /// Decompresses `input`, which must give exactly `length` bytes; otherwise returns `None`. Safe for untrusted input:
 /// allocates at most 88 times its size.
 pub fn decompress(input: &[u8], length: usize) -> Option<Vec<u8>> {
-    let mut unpacking = Unpacking::new(input.len() as u64, length as u64)?;
-    unpacking.out.reserve_exact(length);
-    let whole = unpacking.step(input)? == input.len();
-    unpacking.into_plain().filter(|_| whole)
+    if length > input.len().saturating_mul(MAX_RATIO) {
+        return None;
+    }
+    let mut out = alloc::vec![0; length];
+    (decompress_into(input, input.len(), &mut out) == Some(length)).then_some(out)
+}
+
+/// Decompresses the first `packed` bytes of `input` to the start of `out`, and returns the length of the result. `None` if
+/// they are corrupt, or the result does not fit. Up to [`SLACK`] bytes after the result are overwritten, too.
+pub(crate) fn decompress_into(input: &[u8], packed: usize, out: &mut [u8]) -> Option<usize> {
+    match unpack(input, packed, out, 0) {
+        (Stop::InputEnds, at) if at.read == packed => Some(at.written),
+        _ => None,
+    }
 }
 
 /// A string that is decompressed as it arrives.
@@ -198,39 +216,21 @@ impl Unpacking {
     /// Decompresses the next bytes; returns how many were consumed, since the last item may be incomplete. `None` if
     /// the data is corrupt.
     pub fn step(&mut self, input: &[u8]) -> Option<usize> {
-        let (out, length) = (&mut self.out, self.length);
         let mut rest = input;
-        while let Some((&control, after)) = rest.split_first() {
-            if control < 32 {
-                let Some((run, after)) = after.split_at_checked(usize::from(control) + 1) else {
-                    break;
-                };
-                if out.len() + run.len() > length {
-                    return None;
-                }
-                out.extend_from_slice(run);
-                rest = after;
-                continue;
+        loop {
+            let filled = self.out.len();
+            let growth = rest.len().saturating_mul(4).min(GROWTH_MAX) + MAX_MATCH;
+            let room = self.length.min(filled + growth);
+            self.out.resize(room, 0);
+            let (stop, at) = unpack(rest, rest.len(), &mut self.out, filled);
+            self.out.truncate(at.written);
+            rest = &rest[at.read..];
+            match stop {
+                Stop::InputEnds => return Some(input.len() - rest.len()),
+                Stop::OutputEnds if room < self.length => {}
+                Stop::OutputEnds | Stop::Corrupt => return None,
             }
-            let (mut count, mut after) = (usize::from(control >> 5) + 2, after);
-            if count == 9 {
-                let Some((&more, behind)) = after.split_first() else {
-                    break;
-                };
-                count += usize::from(more);
-                after = behind;
-            }
-            let Some((&low, after)) = after.split_first() else {
-                break;
-            };
-            let distance = (usize::from(control & 31) << 8 | usize::from(low)) + 1;
-            if distance > out.len() || out.len() + count > length {
-                return None;
-            }
-            repeat(out, distance, count);
-            rest = after;
         }
-        Some(input.len() - rest.len())
     }
 
     /// What was decompressed so far.
@@ -244,15 +244,102 @@ impl Unpacking {
     }
 }
 
-/// Appends `count` bytes, each a copy of the one `distance` before it.
-fn repeat(out: &mut Vec<u8>, distance: usize, mut count: usize) {
-    let from = out.len() - distance;
-    while count > 0 {
-        // The available source doubles with each iteration, so overlapping copies take log(n) iterations.
-        let step = count.min(out.len() - from);
-        out.extend_from_within(from..from + step);
-        count -= step;
+/// Progress of a decompression: the indexes of the next item, and of its place in the output.
+#[derive(Clone, Copy)]
+struct Progress {
+    read: usize,
+    written: usize,
+}
+
+/// Why a decompression has stopped.
+enum Stop {
+    /// No complete item is left.
+    InputEnds,
+    /// The next item does not fit.
+    OutputEnds,
+    /// The next item copies from before the start.
+    Corrupt,
+}
+
+/// For each control byte: the size of its item, and the length that this produces without an extra length byte.
+static SIZES: [(u8, u8); 256] = {
+    let (mut sizes, mut control) = ([(0, 0); 256], 0);
+    while control < sizes.len() {
+        sizes[control] = match control as u8 {
+            literal @ ..0x20 => (literal + 2, literal + 1),
+            copy @ ..0xE0 => (2, (copy >> 5) + 2),
+            _ => (3, 9),
+        };
+        control += 1;
     }
+    sizes
+};
+
+/// Decompresses the items that begin before `end`, to `out[written..]`.
+fn unpack(input: &[u8], end: usize, out: &mut [u8], written: usize) -> (Stop, Progress) {
+    let mut at = Progress { read: 0, written };
+    while at.read < end {
+        at = match short_item(input, out, at).map_or_else(|| any_item(input, out, at), Ok) {
+            Ok(next) => next,
+            Err(stop) => return (stop, at),
+        };
+    }
+    (Stop::InputEnds, at)
+}
+
+/// Decompresses the usual item: one of at most [`SLACK`] bytes, far from the ends, whose source does not overlap it.
+///
+/// No branch depends on the kind of the item: that could not be predicted.
+#[inline(always)]
+fn short_item(input: &[u8], out: &mut [u8], at: Progress) -> Option<Progress> {
+    let [control, literal @ ..]: &[u8; SLACK + 1] =
+        input.get(at.read..at.read + SLACK + 1)?.first_chunk()?;
+    let out = out.get_mut(..at.written + SLACK)?;
+    let (is_literal, is_long) = (*control < 0x20, *control >= 0xE0);
+    let (size, count) = SIZES[usize::from(*control)];
+    let count = usize::from(count) + select_unpredictable(is_long, usize::from(literal[0]), 0);
+    let distance = distance(*control, literal[usize::from(is_long)]);
+    let distance = select_unpredictable(is_literal, 0, distance);
+    if count > SLACK || distance.wrapping_sub(1) < count - 1 {
+        return None;
+    }
+    let earlier = out[at.written.checked_sub(distance)?..].first_chunk()?;
+    let bytes = *select_unpredictable(is_literal, literal, earlier);
+    *out.last_chunk_mut()? = bytes;
+    Some(Progress {
+        read: at.read + usize::from(size),
+        written: at.written + count,
+    })
+}
+
+#[inline(never)]
+fn any_item(input: &[u8], out: &mut [u8], at: Progress) -> Result<Progress, Stop> {
+    let (size, count) = SIZES[usize::from(input[at.read])];
+    let read = at.read + usize::from(size);
+    let item = input.get(at.read..read).ok_or(Stop::InputEnds)?;
+    let more = if item[0] >= 0xE0 { item[1] } else { 0 };
+    let written = at.written + usize::from(count) + usize::from(more);
+    let out = out.get_mut(..written).ok_or(Stop::OutputEnds)?;
+    if item[0] < 0x20 {
+        out[at.written..].copy_from_slice(&item[1..]);
+        return Ok(Progress { read, written });
+    }
+    let distance = distance(item[0], item[item.len() - 1]);
+    let from = at.written.checked_sub(distance).ok_or(Stop::Corrupt)?;
+    let mut to = at.written;
+    while to < written {
+        // The available source doubles with each iteration, so overlapping copies take log(n) iterations.
+        let step = (written - to).min(to - from);
+        out.copy_within(from..from + step, to);
+        to += step;
+    }
+    Ok(Progress { read, written })
+}
+
+/// How far back a copy with these first and last bytes begins.
+#[inline(always)]
+fn distance(control: u8, last: u8) -> usize {
+    (usize::from(control & 0x1F) << 8 | usize::from(last)) + 1
 }
 
 /// The first of these positions whose three bytes were seen recently, and where. Enters those up to it in the table.
@@ -347,7 +434,47 @@ mod tests {
         );
     }
 
+    /// A literal run or a copy, whose distance is reduced to what was written before it, plus `beyond`.
+    type Item = (bool, usize, usize, u8);
+
+    /// The encoding of the items, and what they stand for; `None` if a copy begins before the start.
+    fn encode(items: &[Item], beyond: usize) -> (Vec<u8>, Option<Vec<u8>>) {
+        let (mut packed, mut plain, mut is_valid) = (Vec::new(), Vec::new(), true);
+        for &(is_literal, count, distance, byte) in items {
+            if is_literal || plain.is_empty() {
+                let run: Vec<u8> = (0..count % 32 + 1).map(|n| byte ^ n as u8).collect();
+                literals(&run, &mut packed);
+                plain.extend(run);
+                continue;
+            }
+            let distance = distance % (plain.len() + beyond).min(MAX_DISTANCE) + 1;
+            copy(count, distance, &mut packed);
+            is_valid &= distance <= plain.len();
+            (0..count).for_each(|_| plain.push(plain[plain.len().saturating_sub(distance)]));
+        }
+        (packed, is_valid.then_some(plain))
+    }
+
+    fn items() -> impl Strategy<Value = Vec<Item>> {
+        let count = prop_oneof![3usize..40, 3usize..=MAX_MATCH];
+        let distance = prop_oneof![0usize..40, 0..MAX_DISTANCE];
+        proptest::collection::vec((any::<bool>(), count, distance, any::<u8>()), 1..80)
+    }
+
     proptest! {
+        #[test]
+        fn items_give_their_bytes_with_any_slack(items in items(), beyond in 0usize..3, slack in 0usize..40) {
+            let (mut input, plain) = encode(&items, beyond);
+            let (packed, length) = (input.len(), plain.as_ref().map_or(30_000, Vec::len));
+            prop_assert_eq!(&decompress(&input, length), &plain);
+            input.resize(packed + slack, 0x03);
+            let mut out = vec![0xAA; length + slack];
+            let written = decompress_into(&input, packed, &mut out);
+            prop_assert_eq!(written.map(|written| &out[..written]), plain.as_deref());
+            prop_assert_eq!(decompress_into(&input, packed - 1, &mut out), None);
+            prop_assert_eq!(decompress_into(&input, packed, &mut out[..length - 1]), None);
+        }
+
         #[test]
         fn round_trip(seed in proptest::collection::vec(any::<u8>(), 0..40),
                       picks in proptest::collection::vec((0usize..40, 1usize..300), 0..60)) {
