@@ -10,6 +10,7 @@ mod plain;
 use super::foreign::foreign_type;
 pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
+use super::checksum::Checksum;
 use super::collection::PartialCollection;
 use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 use super::foreign::{self, describe_module_type};
@@ -17,7 +18,7 @@ use super::lzf::{self, Unpacking};
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
-use super::{CRC, Origin, kind, legacy, list, op};
+use super::{Origin, kind, legacy, list, op};
 use crate::data_type::{Loading, RELEASED_TYPES, Types};
 use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
@@ -52,7 +53,7 @@ pub struct Decoder {
     verify: bool,
     any_version: bool,
     /// Checksum of all bytes before `buffer[summed]`; updated for many items at once.
-    digest: crc::Digest<'static, u64, crc::Table<16>>,
+    digest: Checksum,
     summed: usize,
     version: u32,
     origin: Origin,
@@ -134,7 +135,7 @@ impl Decoder {
             total,
             verify,
             any_version: false,
-            digest: CRC.digest(),
+            digest: Checksum::default(),
             summed: 0,
             version: 0,
             origin: Origin::Redis,
@@ -691,7 +692,7 @@ impl Decoder {
     fn checksum(&mut self) -> ReadResult<bool> {
         let found = u64::from_le_bytes(self.reader().array()?);
         self.update_checksum();
-        let expected = self.digest.clone().finalize();
+        let expected = self.digest.0;
         let checked = self.verify && found != 0;
         if checked && found != expected {
             return Err(ReadError::Invalid(RdbErrorKind::Checksum {

@@ -7,9 +7,10 @@
 //! As in RDB files, eight zero bytes mean "no checksum". Redis 8.8 sends such payloads when it moves slots, and accepts
 //! them from any client.
 
+use super::checksum::Checksum;
 use super::stream::kind_of;
 use super::{
-    CRC, Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
+    Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,
 };
 use crate::data_type::{AnyValue, RELEASED_TYPES, TypeInfo, Types, VECTOR_SET};
 use crate::value::listpack::Entry;
@@ -240,7 +241,7 @@ pub fn restore_with(payload: &[u8], types: Types) -> Result<Value, DumpError> {
 pub struct Unpacking<'a> {
     /// The bytes that `digest` has not got yet, and the sum that it must come to.
     unsummed: &'a [u8],
-    digest: crc::Digest<'static, u64, crc::Table<16>>,
+    digest: Checksum,
     sum: u64,
     /// The bytes that the decoder has not got yet, and the length of all.
     unread: &'a [u8],
@@ -266,7 +267,7 @@ impl<'a> Unpacking<'a> {
         let len = body.len() as u64;
         Ok(Unpacking {
             unsummed: &payload[..payload.len() - size_of_val(&sum)],
-            digest: CRC.digest(),
+            digest: Checksum::default(),
             sum,
             unread,
             decoder: Decoder::object_of(len, &[kind], origin)
@@ -283,7 +284,7 @@ impl<'a> Unpacking<'a> {
         }
         self.digest.update(take_up_to(&mut self.unsummed, bytes));
         match self.unsummed {
-            [] if self.digest.clone().finalize() != self.sum => Err(DumpError::Footer),
+            [] if self.digest.0 != self.sum => Err(DumpError::Footer),
             rest => Ok(rest.is_empty()),
         }
     }

@@ -1,8 +1,9 @@
 //! Incremental RDB encoder. Each call appends to a buffer, which the caller takes repeatedly, so that snapshots of any
 //! size need little memory.
 
+use super::checksum::Checksum;
 use super::stream::{ACTIVE_TIMES, StreamPosition, active_times, kind_of};
-use super::{CRC, Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
+use super::{Origin, VALKEY_VERSION, VERSION, VERSION_WITH_TIMES, kind, lzf, op, special};
 use crate::data_type::{AnyValue, Purpose, Saving, TypeInfo, VECTOR_SET};
 use crate::value::hash::Hash;
 use crate::value::list::List;
@@ -112,7 +113,7 @@ pub struct Encoder {
     out: Vec<u8>,
     /// How many bytes of `out` are included in `digest`.
     summed: usize,
-    digest: Digest,
+    digest: Checksum,
     taken: u64,
     lzf: lzf::Compressor,
     packed: Vec<u8>,
@@ -123,14 +124,6 @@ pub struct Encoder {
     origin: Origin,
 }
 
-struct Digest(crc::Digest<'static, u64, crc::Table<16>>);
-
-impl core::fmt::Debug for Digest {
-    fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        write!(f, "{:016x}", self.0.clone().finalize())
-    }
-}
-
 impl Encoder {
     /// An encoder that has written nothing.
     pub fn new(options: Options) -> Encoder {
@@ -138,7 +131,7 @@ impl Encoder {
             options,
             out: Vec::new(),
             summed: 0,
-            digest: Digest(CRC.digest()),
+            digest: Checksum::default(),
             taken: 0,
             lzf: lzf::Compressor::default(),
             packed: Vec::new(),
@@ -330,7 +323,7 @@ impl Encoder {
     pub(super) fn checksum(&mut self) {
         self.sum();
         let sum = if self.options.checksum {
-            self.digest.0.clone().finalize()
+            self.digest.0
         } else {
             0
         };
@@ -381,7 +374,7 @@ impl Encoder {
 
     fn sum(&mut self) {
         if self.options.checksum {
-            self.digest.0.update(&self.out[self.summed..]);
+            self.digest.update(&self.out[self.summed..]);
         }
         self.summed = self.out.len();
     }

@@ -41,6 +41,7 @@
 //!
 //! Source: Redis's RDB documentation and files written by Redis 2.4 to 8.0 and by Valkey 9.1.
 
+mod checksum;
 mod collection;
 mod decode;
 pub mod dump;
@@ -62,6 +63,7 @@ mod tests;
 
 pub use crate::data_type::VectorPosition;
 pub use crate::value::lzf;
+pub use checksum::checksum;
 pub use decode::{Decoder, PLAIN_KEYS, Plain, PlainValue};
 pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView};
 pub use event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
@@ -183,13 +185,4 @@ mod special {
     pub const INT16: u8 = 0xC1;
     pub const INT32: u8 = 0xC2;
     pub const LZF: u8 = 0xC3;
-}
-
-/// The checksum algorithm, with 16 tables of 256 entries so that it is as fast as a disk.
-static CRC: crc::Crc<u64, crc::Table<16>> =
-    crc::Crc::<u64, crc::Table<16>>::new(&crc::CRC_64_REDIS);
-
-/// CRC-64 (Jones) of `bytes`.
-pub fn checksum(bytes: &[u8]) -> u64 {
-    CRC.checksum(bytes)
 }
