@@ -43,8 +43,12 @@ pub(crate) mod tests;
 pub use aof::FlushState;
 pub use aof_reader::{Command, CommandReader, Next};
 pub use aof_sum::{is_own_note, read_previous};
+#[doc(hidden)]
+pub use file::LOAD as LOAD_FILE;
 pub use info::{AofInfo, Info, LoadingInfo, Walked};
 pub use load::{LoadItem, Source};
+#[doc(hidden)]
+pub use load::{READ_AHEAD, is_snapshot};
 pub use manifest::{Manifest, ManifestError};
 pub use outbox::Action;
 
@@ -59,7 +63,7 @@ use outbox::{Outbox, Ticket};
 use reprise_base::data_type::{RELEASED_TYPES, Types};
 use reprise_base::face::{DiskError, DiskReply, Now};
 use reprise_base::journal::Journal;
-use reprise_base::rdb::{LoadedReplication, PLAIN_KEYS, Plain};
+use reprise_base::rdb::{Batch, Decompressed, LoadedReplication, PLAIN_KEYS, Plain};
 use save::Save;
 use smallvec::SmallVec;
 
@@ -70,6 +74,7 @@ pub(crate) mod file {
     pub const MANIFEST: FileId = FileId(1);
     pub const SNAPSHOT: FileId = FileId(2);
     pub const BASE: FileId = FileId(3);
+    /// The file that is being loaded.
     pub const LOAD: FileId = FileId(4);
     pub const INCREMENT_A: FileId = FileId::INCREMENTS[0];
     pub const INCREMENT_B: FileId = FileId::INCREMENTS[1];
@@ -399,6 +404,21 @@ impl Persistence {
         let base = load.is_base();
         let keys = load.plain_keys(&mut self.last_load);
         (base, keys)
+    }
+
+    /// The same for all that [`Decoder::next_batch`](reprise_base::rdb::Decoder::next_batch) returns.
+    #[doc(hidden)]
+    pub fn next_batch(&mut self) -> Option<(bool, Batch<'_>)> {
+        let load = self.load.as_mut()?;
+        Some((load.is_base(), load.next_batch(&mut self.last_load)?))
+    }
+
+    /// Takes the strings of the data that the next [`on_disk`](Persistence::on_disk) brings.
+    #[doc(hidden)]
+    pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
+        if let Some(load) = &mut self.load {
+            load.offered = decompressed;
+        }
     }
 
     /// Whether data is being loaded (`-LOADING`).

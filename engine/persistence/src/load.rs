@@ -5,7 +5,7 @@
 //!                                    └─ on: upgrade an old-style file ─ file sizes ───▶ base, increments
 //! ```
 //!
-//! Files are read in pieces of 1 MiB, one piece ahead of the parser. The engine pulls items ([`Load::poll`]) as fast
+//! Files are read in pieces of 1 MiB, some pieces ahead of the parser. The engine pulls items ([`Load::poll`]) as fast
 //! as it applies them, so memory is bounded by the largest value.
 //!
 //! # Which damage is repaired and which is refused
@@ -32,12 +32,13 @@ use super::chain::Chain;
 use super::manifest::{Manifest, ManifestError};
 use super::outbox::{Action, Outbox, Ticket};
 use super::{Settings, aof, file, lock};
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::data_type::Types;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now, OpenMode};
-use reprise_base::rdb::{Decoder, Event, Facts};
+use reprise_base::rdb::{Decoder, Decompressed, Event, Facts};
 use tail::Tail;
 
 /// Magic strings of Redis's and Valkey's snapshots; no command begins like this.
@@ -45,9 +46,14 @@ const SIGNATURES: [&[u8]; 2] = [b"REDIS", b"VALKE"];
 /// Bytes per read.
 const PIECE: u64 = 1 << 20;
 /// How many pieces to read ahead, in flight and waiting together.
-const AHEAD: usize = 2;
+pub const READ_AHEAD: usize = 4;
 /// A larger file cannot be a manifest.
 const MAX_MANIFEST: u64 = 16 << 20;
+
+/// Whether a file that begins with these bytes is a snapshot.
+pub fn is_snapshot(head: &[u8]) -> bool {
+    SIGNATURES.iter().any(|magic| head.starts_with(magic))
+}
 
 /// What a disk answer during loading is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -110,6 +116,8 @@ pub(super) struct Load {
     pub dir_locked: bool,
     /// The append-only file is locked, or locking is not possible here.
     pub locked: bool,
+    /// The strings of the piece that the disk's next answer brings.
+    pub offered: Decompressed,
     stage: Stage,
     started: Now,
     /// File names in the append-only directory; `None` if the directory does not exist.
@@ -187,7 +195,7 @@ struct Reading {
     next_offset: u64,
     /// Lengths of the reads in flight.
     read_lens: VecDeque<u64>,
-    pieces: VecDeque<Vec<u8>>,
+    pieces: VecDeque<(Vec<u8>, Decompressed)>,
     form: Form,
     /// The commands of a transaction whose EXEC was not read yet.
     transaction: Option<Vec<Command>>,
@@ -201,7 +209,7 @@ struct Reading {
 enum Form {
     /// Too few bytes to recognise the format.
     Unknown(Vec<u8>),
-    Snapshot(Decoder),
+    Snapshot(Box<Decoder>),
     Commands(CommandReader),
     /// A command seems to reach beyond the end of the file.
     Tail(Tail),
@@ -239,6 +247,7 @@ impl Load {
             ends_in_history_note: false,
             dir_locked: false,
             locked: false,
+            offered: Decompressed::default(),
             stage: Stage::LockDir,
             started: now,
             names: None,
@@ -286,8 +295,9 @@ impl Load {
         settings: &Settings,
         outbox: &mut Outbox,
     ) {
+        let decompressed = core::mem::take(&mut self.offered);
         if wait == Wait::Piece {
-            return self.on_piece(result, outbox);
+            return self.on_piece(result, decompressed, outbox);
         }
         match core::mem::replace(&mut self.stage, Stage::Deciding) {
             Stage::LockDir => {

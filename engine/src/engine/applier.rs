@@ -10,12 +10,13 @@ use alloc::vec::Vec;
 use crate::config::Config;
 use crate::data::access;
 use crate::face::Now;
-use crate::rdb::{Event, ITEM_AUX, Plain};
+use crate::rdb::{BATCH_KEYS, Batch, BatchValue, Event, ITEM_AUX, KeyMeta};
 use crate::resp::user_data;
 use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
 use crate::state::libraries;
-use crate::store::{ItemMeta, Store};
+use crate::store::{ItemMeta, Key, Store};
+use smallvec::SmallVec;
 
 /// The cost of one part of a large collection, in items.
 const PART_COST: usize = 64;
@@ -26,6 +27,15 @@ pub(super) fn event_cost(event: &Event) -> usize {
         Event::Part { .. } => PART_COST,
         _ => 1,
     }
+}
+
+/// So many keys or elements of a batch count as one item, and so many of its bytes.
+pub(super) const BATCHED_PER_ITEM: usize = 4;
+const BYTES_PER_ITEM: usize = 2048;
+
+/// The cost of applying a batch, in small items.
+pub(super) fn batch_cost(batch: &Batch<'_>) -> usize {
+    (batch.keys.len() + batch.elements).div_ceil(BATCHED_PER_ITEM) + batch.bytes / BYTES_PER_ITEM
 }
 
 /// How to load a snapshot; depends on its source and on who loads it.
@@ -63,38 +73,66 @@ pub(super) struct Applier {
 }
 
 impl Applier {
-    /// Inserts keys with short string values.
+    /// Applies a batch.
     ///
     /// # Errors
-    /// A key exists already.
-    pub fn insert_plain_keys(
+    /// The snapshot is invalid.
+    pub fn apply_batch(
         &mut self,
         store: &mut Store,
-        keys: &[Plain<'_>],
+        batch: Batch<'_>,
         rules: &LoadRules<'_>,
     ) -> Result<(), String> {
-        let inserted = dataset::insert_plain(
-            store,
-            keys,
-            |plain| access::loaded(rules.config, rules.now, plain.idle_s, plain.frequency),
-            |store, plain| {
-                let db = plain.db as usize;
-                if rules.is_dropped(plain.expire_ms) {
-                    self.expired.push((db, plain.key.to_vec()));
-                    return false;
-                }
-                if rules.replace_existing {
-                    store.forget(db, plain.key);
-                }
-                true
-            },
-        );
-        inserted.map_err(|at| duplicate_key(keys[at].db, keys[at].key))?;
-        if let Some(first) = keys.first()
-            && let Some(item) = self.item.take()
-            && !rules.is_dropped(first.expire_ms)
-        {
-            store.set_item_by_name(first.db as usize, first.key, item);
+        let (db, limits) = (batch.db as usize, Limits::new(rules.config, store));
+        if let Some((elements, left)) = &batch.part {
+            let building = self.building.get_or_insert_default();
+            return (building.add_elements(elements, *left, &limits)).map_err(|why| corrupt(&why));
+        }
+        let table = store.database(db).table();
+        let names: SmallVec<[Key<'_>; BATCH_KEYS]> = (batch.keys.iter())
+            .map(|key| store.hasher().key(key.name))
+            .inspect(|name| table.prefetch_segment(name.hash))
+            .collect();
+        store.prefetch(names.iter().map(|name| (db, name.hash)));
+        for (key, name) in batch.keys.into_iter().zip(names) {
+            self.insert(store, (db, name), key.meta, key.value, rules, &limits)?;
+        }
+        Ok(())
+    }
+
+    /// Inserts a key, unless it has expired. The parts of a collection that came before belong to its value.
+    #[inline(always)]
+    fn insert(
+        &mut self,
+        store: &mut Store,
+        (db, key): (usize, Key<'_>),
+        meta: KeyMeta,
+        value: BatchValue<'_>,
+        rules: &LoadRules<'_>,
+        limits: &Limits,
+    ) -> Result<(), String> {
+        let (begun, item) = (self.building.take(), self.item.take());
+        if rules.is_dropped(meta.expire_ms) {
+            if let Some(begun) = begun {
+                begun.discard(store);
+            }
+            self.expired.push((db, key.bytes.to_vec()));
+            return Ok(());
+        }
+        if let Some(place) = store.find(db, key) {
+            if !rules.replace_existing {
+                let key = user_data(key.bytes);
+                return Err(format!("RDB has duplicated key '{key}' in DB {db}"));
+            }
+            store.delete(db, key, place);
+        }
+        let access = access::loaded(rules.config, rules.now, meta.idle_s, meta.frequency);
+        let place = dataset::load_value(begun, value, limits, |value| {
+            store.insert(db, key, value, meta.expire_ms, access)
+        })
+        .map_err(|why| corrupt(&format!("key '{}': {why}", user_data(key.bytes))))?;
+        if let Some(item) = item {
+            store.set_item(db, key, place, item);
         }
         Ok(())
     }
@@ -139,35 +177,14 @@ impl Applier {
                 idle_s,
                 frequency,
             } => {
-                let (begun, item) = (self.building.take(), self.item.take());
-                let database = db as usize;
-                if rules.is_dropped(expire_ms) {
-                    if let Some(begun) = begun {
-                        begun.discard(store);
-                    }
-                    self.expired.push((database, key));
-                    return Ok(());
-                }
-                if rules.replace_existing {
-                    store.forget(database, &key);
-                }
-                let access = access::loaded(rules.config, rules.now, idle_s, frequency);
+                let meta = KeyMeta {
+                    expire_ms,
+                    idle_s,
+                    frequency,
+                };
+                let key = (db as usize, store.hasher().key(&key));
                 let limits = Limits::new(rules.config, store);
-                match dataset::insert(
-                    store, database, &key, begun, value, expire_ms, access, &limits,
-                ) {
-                    Ok(true) => {
-                        if let Some(item) = item {
-                            store.set_item_by_name(database, &key, item);
-                        }
-                        Ok(())
-                    }
-                    Ok(false) => Err(duplicate_key(db, &key)),
-                    Err(why) => {
-                        let key = user_data(&key);
-                        Err(corrupt(&format!("key '{key}': {why}")))
-                    }
-                }
+                self.insert(store, key, meta, BatchValue::Owned(value), rules, &limits)
             }
             Event::Aux { name, value } if name == ITEM_AUX.as_bytes() => {
                 let item = ItemMeta::parse(&value).ok_or_else(|| corrupt("an item's flags"))?;
@@ -213,11 +230,6 @@ impl Applier {
             building.discard(store);
         }
     }
-}
-
-fn duplicate_key(db: u32, key: &[u8]) -> String {
-    let key = user_data(key);
-    format!("RDB has duplicated key '{key}' in DB {db}")
 }
 
 fn corrupt(why: &str) -> String {

@@ -2,8 +2,8 @@
 //! the old data is still served. The new store replaces the old one when it is complete. The bytes that wait to be
 //! loaded are limited: beyond that the connection is not read ([`Engine::room`]).
 
-use super::applier::{Applier, LoadRules, event_cost};
-use super::load::{LOAD_STEP, PLAIN_KEYS_PER_ITEM};
+use super::applier::{Applier, LoadRules, batch_cost, event_cost};
+use super::load::LOAD_STEP;
 use super::{Engine, LinkKind};
 use crate::config::{Config, VersionCheck};
 use crate::face::{ConnId, LogLevel, Now};
@@ -159,20 +159,13 @@ impl IncomingSnapshot {
         };
         self.more = true;
         while left > 0 && !self.is_loaded() {
-            let keys = match single_key {
-                true => Default::default(),
-                false => self.decoder.plain_keys(),
-            };
-            if !keys.is_empty() {
-                let outcome = self
-                    .applier
-                    .insert_plain_keys(&mut self.store, &keys, &rules);
-                self.keys += keys.len() as u64;
-                left = left.saturating_sub(keys.len().div_ceil(PLAIN_KEYS_PER_ITEM));
+            if !single_key && let Some(batch) = self.decoder.next_batch() {
+                self.keys += batch.keys.len() as u64;
+                left = left.saturating_sub(batch_cost(&batch));
+                let outcome = self.applier.apply_batch(&mut self.store, batch, &rules);
                 self.failed = outcome.err();
                 continue;
             }
-            drop(keys);
             match self.decoder.next_event() {
                 Ok(Event::NeedMore) => {
                     let Some(front) = self.pending.front_mut() else {
@@ -337,6 +330,7 @@ impl Engine {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::applier::BATCHED_PER_ITEM;
     use crate::rdb::{Encoder, Header, KeyMeta, Options, ValueView};
     use crate::store::Hasher;
     use crate::testing::NOW;
@@ -380,7 +374,7 @@ mod tests {
             let most = if single_key {
                 1
             } else {
-                LOAD_STEP * PLAIN_KEYS_PER_ITEM
+                LOAD_STEP * BATCHED_PER_ITEM
             };
             assert!(now - loaded <= most, "{} keys in one step", now - loaded);
             (steps, loaded) = (steps + 1, now);

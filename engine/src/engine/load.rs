@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Engine;
-use super::applier::{LoadRules, event_cost};
+use super::applier::{LoadRules, batch_cost, event_cost};
 use super::reload::Reload;
 use crate::cluster::ledger;
 use crate::config::Config;
@@ -15,19 +15,12 @@ use crate::exec::request::Request;
 use crate::exec::{execute, slot_ledger};
 use crate::face::Now;
 use crate::persistence::LoadItem;
-use crate::rdb::{Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
+use crate::rdb::{Decompressed, Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
 use crate::store::Signal;
-use smallvec::SmallVec;
 
 /// Items of a file that are applied in one step.
 pub(super) const LOAD_STEP: usize = 256;
-
-/// So many keys with short string values count as one item.
-pub(super) const PLAIN_KEYS_PER_ITEM: usize = 4;
-
-/// Items decoded before the first of them is applied: their memory accesses overlap.
-const LOAD_AHEAD: usize = 16;
 
 fn cost(item: &LoadItem) -> usize {
     match item {
@@ -57,6 +50,19 @@ impl Engine {
             && parts.persistence.loaded_bytes() < parts.config.loading_process_events_interval_bytes
     }
 
+    /// Whether the server loads its files.
+    #[doc(hidden)]
+    pub fn is_loading(&self) -> bool {
+        self.parts.persistence.loading()
+    }
+
+    /// May be called right before an [`Input::Disk`](crate::Input::Disk) with data of the file that is being loaded, with
+    /// [`Decompressed::of`] that data. This saves the engine time, and changes nothing that it does.
+    #[doc(hidden)]
+    pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
+        self.parts.persistence.offer_decompressed(decompressed);
+    }
+
     /// Loads the next part of the files; true if there is more.
     pub(super) fn load_step(&mut self, now: Now) -> bool {
         if !self.parts.persistence.loading() {
@@ -69,65 +75,11 @@ impl Engine {
         }
         let mut left = if delay == 0 { LOAD_STEP } else { 1 };
         self.load_delay.charge(now, delay, left as u64);
-        let mut ahead = Vec::with_capacity(LOAD_AHEAD);
-        let mut places: SmallVec<[(usize, u64); LOAD_AHEAD]> = SmallVec::new();
         while left > 0 {
-            let plain = if delay == 0 {
-                self.load_plain_keys(now)
-            } else {
-                0
-            };
-            if plain > 0 {
-                left = left.saturating_sub(plain.div_ceil(PLAIN_KEYS_PER_ITEM));
-                continue;
-            }
-            // Decode several keys and prefetch their segments before inserting the first.
-            while ahead.len() < LOAD_AHEAD.min(left) {
-                let Some(item) = self.parts.persistence.poll_load(now) else {
-                    left = 0;
-                    break;
-                };
-                let store = &self.parts.keyspace.store;
-                let small = if let LoadItem::Snapshot {
-                    event: Event::Key { db, key, value, .. },
-                    ..
-                } = &item
-                {
-                    let (db, hash) = (*db as usize, store.hasher().hash(key));
-                    store.database(db).table().prefetch_segment(hash);
-                    places.push((db, hash));
-                    value.is_small()
-                } else {
-                    false
-                };
-                ahead.push(item);
-                // Decode nothing after a large value, so that at most one is in memory in addition to the data.
-                if !small {
-                    break;
-                }
-            }
-            if left == 0 && ahead.is_empty() {
-                return false;
-            }
-            for (db, hash) in places.drain(..) {
-                self.parts
-                    .keyspace
-                    .store
-                    .database(db)
-                    .table()
-                    .prefetch_bucket(hash);
-            }
-            let more = left > 0;
-            left = left.saturating_sub(ahead.iter().map(cost).sum());
-            for item in ahead.drain(..) {
-                match item {
-                    LoadItem::Snapshot { event, base } => self.load_event(now, event, base),
-                    LoadItem::Command(words) => self.load_command(now, &words),
-                }
-            }
-            if !more {
-                return false;
-            }
+            let mut spent = (delay == 0).then(|| self.load_batch(now)).flatten();
+            spent = spent.or_else(|| self.load_item(now));
+            let Some(spent) = spent else { return false };
+            left = left.saturating_sub(spent);
         }
         true
     }
@@ -139,24 +91,30 @@ impl Engine {
             || self.reload.as_ref().is_some_and(Reload::keeps_expired)
     }
 
-    /// Inserts the next keys if they have short string values; returns how many.
-    fn load_plain_keys(&mut self, now: Now) -> usize {
+    /// Applies the next batch of a snapshot, if one follows; returns its cost.
+    fn load_batch(&mut self, now: Now) -> Option<usize> {
         let replace_existing = self.reload.as_ref().is_some_and(Reload::replaces_existing);
         let keeps_expired = self.keeps_expired();
         let parts = &mut self.parts;
-        let (base, keys) = parts.persistence.plain_keys();
-        let count = keys.len();
-        if count == 0 {
-            return 0;
-        }
+        let (base, batch) = parts.persistence.next_batch()?;
         let rules = rules(&parts.config, now, base || keeps_expired, replace_existing);
-        let before = self.applier.expired.len();
+        let (cost, before) = (batch_cost(&batch), self.applier.expired.len());
         let outcome = parts.keyspace.write(Signal::None, |store| {
-            self.applier.insert_plain_keys(store, &keys, &rules)
+            self.applier.apply_batch(store, batch, &rules)
         });
-        drop(keys);
         self.handle_outcome(outcome, before);
-        count
+        Some(cost)
+    }
+
+    /// Applies the next item, if there is one; returns its cost.
+    fn load_item(&mut self, now: Now) -> Option<usize> {
+        let item = self.parts.persistence.poll_load(now)?;
+        let cost = cost(&item);
+        match item {
+            LoadItem::Snapshot { event, base } => self.load_event(now, event, base),
+            LoadItem::Command(words) => self.load_command(now, &words),
+        }
+        Some(cost)
     }
 
     fn load_event(&mut self, now: Now, event: Event, base: bool) {

@@ -32,7 +32,9 @@ mod tests {
 
     fn bit_by_bit(bytes: &[u8]) -> u64 {
         bytes.iter().fold(0, |sum, &byte| {
-            (0..8).fold(sum ^ u64::from(byte), |sum, _| sum >> 1 ^ (sum & 1) * JONES)
+            (0..8).fold(sum ^ u64::from(byte), |sum, _| {
+                (sum >> 1) ^ ((sum & 1) * JONES)
+            })
         })
     }
 

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use core::mem::take;
 
 /// How many elements one [`Event::Part`](super::Event::Part) contains.
-const PART_ELEMENTS: usize = 256;
+pub(super) const PART_ELEMENTS: usize = 256;
 /// The same for list nodes, which have some kilobytes each.
 const PART_NODES: usize = 16;
 
@@ -86,7 +86,7 @@ impl PartialCollection {
             PartialCollection::Parts { kind, parts } => parts.extend(part(reader, *kind)?),
             PartialCollection::Elements(elements) => elements.push(reader.string()?),
             PartialCollection::Members { members, binary } => {
-                members.push(member(reader, *binary)?)
+                members.push((reader.string()?, score(reader, *binary)?))
             }
         }
         Ok(())
@@ -100,6 +100,18 @@ impl PartialCollection {
             PartialCollection::Parts { parts, .. } => parts.len() >= PART_NODES,
             PartialCollection::Elements(elements) => elements.len() >= PART_ELEMENTS,
             PartialCollection::Members { members, .. } => members.len() >= PART_ELEMENTS,
+        }
+    }
+
+    /// The RDB type, if it has no elements now and the next may come as a [`Batch`](super::Batch).
+    pub(super) fn kind_if_empty(&self) -> Option<u8> {
+        match self {
+            PartialCollection::Pairs(pairs) => pairs.is_empty().then_some(kind::HASH),
+            PartialCollection::Elements(elements) => elements.is_empty().then_some(kind::SET),
+            PartialCollection::Members { members, binary } => {
+                (*binary && members.is_empty()).then_some(kind::ZSET_2)
+            }
+            PartialCollection::TimedPairs { .. } | PartialCollection::Parts { .. } => None,
         }
     }
 
@@ -181,8 +193,8 @@ fn part(reader: &mut Reader<'_>, kind: u8) -> ReadResult<Option<ListPart>> {
     list::part(kind, container, reader.string()?).map_err(corrupt)
 }
 
-fn member(reader: &mut Reader<'_>, binary: bool) -> ReadResult<(Vec<u8>, f64)> {
-    let member = reader.string()?;
+#[inline]
+pub(super) fn score(reader: &mut Reader<'_>, binary: bool) -> ReadResult<f64> {
     let score = if binary {
         f64::from_le_bytes(reader.array()?)
     } else {
@@ -197,5 +209,5 @@ fn member(reader: &mut Reader<'_>, binary: bool) -> ReadResult<(Vec<u8>, f64)> {
     if score.is_nan() {
         return Err(corrupt("Zset with NAN score detected"));
     }
-    Ok((member, score))
+    Ok(score)
 }

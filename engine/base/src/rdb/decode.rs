@@ -5,9 +5,11 @@
 //! alone, it allocates at most `PREALLOCATED_MAX` bytes. Any input gives events, a request for more bytes, or an error
 //! with its file offset; never a panic.
 
+mod batch;
 mod plain;
 
 use super::foreign::foreign_type;
+pub use batch::{BATCH_KEYS, Batch, BatchKey, BatchValue, Elements};
 pub use plain::{PLAIN_KEYS, Plain, PlainValue};
 
 use super::checksum::Checksum;
@@ -18,7 +20,7 @@ use super::lzf::{self, Unpacking};
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
-use super::{Origin, kind, legacy, list, op};
+use super::{Decompressed, KeyMeta, Origin, kind, legacy, list, op};
 use crate::data_type::{Loading, RELEASED_TYPES, Types};
 use crate::value::hash::MAX_TIME_MS;
 use crate::value::listpack::{Entry, Listpack};
@@ -59,7 +61,7 @@ pub struct Decoder {
     origin: Origin,
     state: State,
     db: u32,
-    meta: Meta,
+    meta: KeyMeta,
     failed: Option<RdbError>,
     /// Whether large collections are returned in parts.
     in_parts: bool,
@@ -68,13 +70,10 @@ pub struct Decoder {
     types: Types,
     /// The module type at which decoding has failed.
     module_type: Option<[u8; 9]>,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Meta {
-    expire_ms: Option<u64>,
-    idle_s: Option<u64>,
-    frequency: Option<u8>,
+    /// Strings of the piece that was fed last.
+    decompressed: Decompressed,
+    /// See [`Decoder::next_batch`]; empty until that is called.
+    scratch: Vec<u8>,
 }
 
 enum State {
@@ -141,12 +140,14 @@ impl Decoder {
             origin: Origin::Redis,
             state: State::Header,
             db: 0,
-            meta: Meta::default(),
+            meta: KeyMeta::default(),
             failed: None,
             in_parts: false,
             active_times: Vec::new(),
             types: RELEASED_TYPES,
             module_type: None,
+            decompressed: Decompressed::default(),
+            scratch: Vec::new(),
         }
     }
 
@@ -206,11 +207,19 @@ impl Decoder {
 
     /// Adds the next bytes of the file.
     pub fn feed(&mut self, bytes: &[u8]) {
+        self.feed_decompressed(bytes, Decompressed::default());
+    }
+
+    /// The same, with [`Decompressed::of`] these bytes. That saves time, and changes nothing else.
+    #[doc(hidden)]
+    pub fn feed_decompressed(&mut self, bytes: &[u8], decompressed: Decompressed) {
         if self.at > 0 {
             self.update_checksum();
             self.buffer.drain(..self.at);
             (self.at, self.summed) = (0, 0);
         }
+        self.decompressed = decompressed;
+        self.decompressed.start = self.buffer.len();
         self.buffer.extend_from_slice(bytes);
     }
 
@@ -226,7 +235,7 @@ impl Decoder {
 
     /// Bytes after the end of the snapshot that were passed to [`feed`](Decoder::feed).
     pub fn take_rest(&mut self) -> Vec<u8> {
-        self.summed = 0;
+        (self.summed, self.decompressed) = (0, Decompressed::default());
         let mut rest = mem::take(&mut self.buffer);
         rest.drain(..mem::take(&mut self.at));
         rest
@@ -611,7 +620,9 @@ impl Decoder {
                 StringHeader::Plain(length) if length >= LARGE_MIN_BYTES => {
                     ValueStart::Large(length)
                 }
-                StringHeader::Lzf { packed, plain } if plain >= LARGE_MIN_BYTES => {
+                StringHeader::Lzf { packed, plain }
+                    if plain >= LARGE_MIN_BYTES && reader.decompressed(packed, plain).is_none() =>
+                {
                     let unpacking = Unpacking::new(packed, plain)
                         .ok_or_else(|| corrupt("Invalid LZF compressed string"))?;
                     ValueStart::Packed(unpacking, packed)
@@ -709,14 +720,14 @@ impl Decoder {
         match value {
             Some(value) => self.key_event(key, value),
             None => {
-                self.meta = Meta::default();
+                self.meta = KeyMeta::default();
                 Event::EmptyKey { key }
             }
         }
     }
 
     fn key_event(&mut self, key: Vec<u8>, value: Value) -> Event {
-        let Meta {
+        let KeyMeta {
             expire_ms,
             idle_s,
             frequency,
@@ -736,10 +747,7 @@ impl Decoder {
     }
 
     fn reader(&self) -> Reader<'_> {
-        Reader {
-            bytes: &self.buffer[self.at..],
-            at: 0,
-        }
+        Reader::new(&self.buffer, self.at, &self.decompressed)
     }
 
     fn consume(&mut self, count: usize) {
@@ -839,15 +847,32 @@ fn timed_pairs(blob: Vec<u8>) -> Option<Vec<TimedPair>> {
     Some(pairs)
 }
 
+/// Adds the usual attributes of a key to `meta`, and returns the byte after them.
+#[inline(always)]
+fn read_attributes(reader: &mut Reader<'_>, meta: &mut KeyMeta) -> ReadResult<u8> {
+    loop {
+        match reader.byte()? {
+            op::EXPIRE_MS => meta.expire_ms = expiry(i64::from_le_bytes(reader.array()?)),
+            op::FREQUENCY => meta.frequency = Some(reader.byte()?),
+            op::IDLE => meta.idle_s = Some(reader.length()?),
+            other => return Ok(other),
+        }
+    }
+}
+
 /// -1 means no expiry. Other negative times are before 1970, so the key has expired.
 fn expiry(ms: i64) -> Option<u64> {
     (ms != -1).then(|| u64::try_from(ms).unwrap_or(0))
 }
 
-/// Checks the frame of a listpack whose entries form groups of `each`. Returns `None` if it is invalid, `Some(None)` if
-/// it is empty. Format: `total:u32 LE count:u16 LE entries 0xFF`
+/// A listpack whose entries form groups of `each`, as a value. `None` if it is invalid, `Some(None)` if it is empty.
 fn listpack(blob: Vec<u8>, each: usize, value: fn(Vec<u8>) -> Value) -> Option<Option<Value>> {
-    let mut head = &blob[..];
+    Some(listpack_has_entries(&blob, each)?.then(|| value(blob)))
+}
+
+/// Checks the frame of such a listpack; `None` if it is invalid. Format: `total:u32 LE count:u16 LE entries 0xFF`
+fn listpack_has_entries(blob: &[u8], each: usize) -> Option<bool> {
+    let mut head = blob;
     let total = u32::from_le_bytes(head.split_off(..4)?.try_into().ok()?);
     let count = u16::from_le_bytes(head.split_off(..2)?.try_into().ok()?);
     // The header cannot store larger counts; the caller counts such entries when it parses them.
@@ -855,6 +880,5 @@ fn listpack(blob: Vec<u8>, each: usize, value: fn(Vec<u8>) -> Value) -> Option<O
     let sound = total as usize == blob.len()
         && head.last() == Some(&0xFF)
         && (many || usize::from(count).is_multiple_of(each));
-    let holds_some = count > 0 && head.len() > 1;
-    sound.then(|| holds_some.then(|| value(blob)))
+    sound.then_some(count > 0 && head.len() > 1)
 }

@@ -44,6 +44,7 @@
 mod checksum;
 mod collection;
 mod decode;
+mod decompressed;
 pub mod dump;
 mod encode;
 mod event;
@@ -64,7 +65,11 @@ mod tests;
 pub use crate::data_type::VectorPosition;
 pub use crate::value::lzf;
 pub use checksum::checksum;
+#[doc(hidden)]
+pub use decode::{BATCH_KEYS, Batch, BatchKey, BatchValue, Elements};
 pub use decode::{Decoder, PLAIN_KEYS, Plain, PlainValue};
+#[doc(hidden)]
+pub use decompressed::Decompressed;
 pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView};
 pub use event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 pub use facts::{Facts, LoadedReplication};

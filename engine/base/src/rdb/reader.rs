@@ -4,7 +4,7 @@
 //! once they have arrived.
 
 use super::event::RdbErrorKind;
-use super::{lzf, special};
+use super::{Decompressed, lzf, special};
 use alloc::format;
 use alloc::vec::Vec;
 
@@ -48,9 +48,28 @@ pub(crate) enum StringHeader {
 pub(crate) struct Reader<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) at: usize,
+    /// The index of `bytes` in the decoder's buffer, by which `decompressed` finds its strings.
+    start: usize,
+    decompressed: &'a Decompressed,
 }
 
 impl<'a> Reader<'a> {
+    pub(super) fn new(buffer: &'a [u8], start: usize, decompressed: &'a Decompressed) -> Self {
+        Reader {
+            bytes: &buffer[start..],
+            at: 0,
+            start,
+            decompressed,
+        }
+    }
+
+    /// The compressed string whose header was just read, if it was decompressed ahead. Consumes nothing.
+    pub(super) fn decompressed(&self, packed: u64, plain: u64) -> Option<&'a [u8]> {
+        let found = self.decompressed.find(self.start + self.at, packed)?;
+        (found.len() as u64 == plain).then_some(found)
+    }
+
+    #[inline]
     pub(crate) fn take(&mut self, count: u64) -> ReadResult<&'a [u8]> {
         let end = self.at as u64 + count;
         if end > self.bytes.len() as u64 {
@@ -61,16 +80,19 @@ impl<'a> Reader<'a> {
         Ok(piece)
     }
 
+    #[inline]
     pub(crate) fn byte(&mut self) -> ReadResult<u8> {
         self.array::<1>().map(|[byte]| byte)
     }
 
+    #[inline]
     pub(crate) fn array<const N: usize>(&mut self) -> ReadResult<[u8; N]> {
         let mut array = [0; N];
         array.copy_from_slice(self.take(N as u64)?);
         Ok(array)
     }
 
+    #[inline]
     pub(crate) fn length(&mut self) -> ReadResult<u64> {
         let first = self.byte()?;
         self.length_after(first)?
@@ -78,6 +100,7 @@ impl<'a> Reader<'a> {
     }
 
     /// The length that starts with byte `first`; `None` if it is the header of a specially encoded string.
+    #[inline(always)]
     fn length_after(&mut self, first: u8) -> ReadResult<Option<u64>> {
         Ok(Some(match first >> 6 {
             0 => u64::from(first),
@@ -91,6 +114,7 @@ impl<'a> Reader<'a> {
         }))
     }
 
+    #[inline(always)]
     pub(crate) fn text(&mut self) -> ReadResult<StringHeader> {
         let first = self.byte()?;
         let text = match (self.length_after(first)?, first) {
@@ -121,6 +145,9 @@ impl<'a> Reader<'a> {
             StringHeader::Plain(length) => Ok(self.take(length)?.to_vec()),
             StringHeader::Int(number) => Ok(format!("{number}").into_bytes()),
             StringHeader::Lzf { packed, plain } => {
+                if let Some(known) = self.decompressed(packed, plain) {
+                    return self.take(packed).map(|_| known.to_vec());
+                }
                 let plain =
                     usize::try_from(plain).map_err(|_| corrupt("Invalid LZF compressed string"))?;
                 lzf::decompress(self.take(packed)?, plain)

@@ -176,6 +176,17 @@ pub fn decompress(input: &[u8], length: usize) -> Option<Vec<u8>> {
     (decompress_into(input, input.len(), &mut out) == Some(length)).then_some(out)
 }
 
+/// Whether `input` could give `length` bytes, judging by its length and its first two items.
+pub(crate) fn may_be(input: &[u8], length: usize) -> bool {
+    let Some(&first @ ..0x20) = input.first() else {
+        return false;
+    };
+    // A copy cannot reach back further than the first run is long.
+    let second = input.get(usize::from(first) + 2);
+    second.is_some_and(|second| *second < 0x20 || second & 0x1F == 0)
+        && length <= input.len().saturating_mul(MAX_RATIO)
+}
+
 /// Decompresses the first `packed` bytes of `input` to the start of `out`, and returns the length of the result. `None` if
 /// they are corrupt, or the result does not fit. Up to [`SLACK`] bytes after the result are overwritten, too.
 pub(crate) fn decompress_into(input: &[u8], packed: usize, out: &mut [u8]) -> Option<usize> {

@@ -15,15 +15,15 @@ use crate::data::{access, set};
 use crate::data_type::{Purpose, Saving};
 use crate::face::Now;
 use crate::rdb::{
-    self, Encoder, HeldText, KeyMeta, ListPart, PLAIN_KEYS, Plain, PlainValue, StreamPosition,
-    TextPosition, ValueView,
+    self, BatchValue, Elements, Encoder, HeldText, KeyMeta, ListPart, StreamPosition, TextPosition,
+    ValueView,
 };
 use crate::store::{
-    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Key, Object, OwnedValue, Registered,
-    SnapshotItem, SnapshotValue, Store, Value, ValueRef,
+    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Object, OwnedValue, Registered, SnapshotItem,
+    SnapshotValue, Store, Value, ValueRef,
 };
 use crate::value::hash::{self, Hash};
-use crate::value::hashtable::Position;
+use crate::value::hashtable::{self, Position, TOGETHER};
 use crate::value::intset::IntSet;
 use crate::value::list::chunk::Chunk;
 use crate::value::list::node::Node;
@@ -32,13 +32,16 @@ use crate::value::long_text::LongText;
 use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
-use crate::value::zset::{Updated, ZSet};
+use crate::value::zset::{self, Updated, ZSet};
 
 /// Approximate number of bytes encoded in one step.
 const STEP_BYTES: usize = 32 * 1024;
 
 /// Elements of a large collection that are encoded at a time.
 const STEP_ELEMENTS: usize = 64;
+
+/// A collection with fewer elements stays in the cache while it is built.
+const PREFETCH_MIN_ELEMENTS: usize = 16 << 10;
 
 /// The configured limits of the compact encodings.
 #[derive(Clone, Copy, Debug)]
@@ -407,19 +410,9 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
                 .map_err(|_| String::from("Intset integrity check failed."))?;
             Set::from_intset(integers, &limits.set).into_object().into()
         }
-        rdb::Value::SetListpack(bytes) => Pack::from_listpack(&bytes)
-            .and_then(|pack| Set::from_pack(pack, &limits.set))
-            .map_err(|_| String::from("Set listpack integrity check failed."))?
-            .into_object()
-            .into(),
-        rdb::Value::ZSetListpack(bytes) => {
-            let mut set = Pack::from_listpack(&bytes)
-                .and_then(ZSet::from_pack)
-                .map_err(|_| String::from("Zset listpack integrity check failed."))?;
-            // Converts the set to a tree if it is too long for the compact encoding.
-            set.make_room(0, 0, &limits.zset);
-            set.into_object().into()
-        }
+        rdb::Value::HashListpack(bytes) => hash_of_listpack(&bytes, limits)?.into(),
+        rdb::Value::SetListpack(bytes) => set_of_listpack(&bytes, limits)?.into(),
+        rdb::Value::ZSetListpack(bytes) => zset_of_listpack(&bytes, limits)?.into(),
         // Snapshots store integers of more than 32 bits as text.
         rdb::Value::Str(bytes) => match encoded(&bytes) {
             Value::Int(n) => OwnedValue::Int(n),
@@ -430,29 +423,74 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
         rdb::Value::Int(n) => OwnedValue::Int(n),
         rdb::Value::Stream(stream) => OwnedValue::Object(Object::Stream(Rc::new(*stream))),
         rdb::Value::Vectors(value) => Registered(value.into()).into(),
-        rdb::Value::HashListpack(bytes) => {
-            let mut hash = Pack::from_listpack(&bytes)
-                .and_then(Hash::from_pack)
-                .map_err(|_| String::from("Hash listpack integrity check failed."))?;
-            if hash.len() > limits.hash.max_entries {
-                // Too long for a compact encoding: create a hash table.
-                hash.make_room(usize::MAX, &limits.hash);
-            }
-            OwnedValue::Object(Object::Hash(hash))
-        }
         rdb::Value::Hash(_)
         | rdb::Value::HashTimed(_)
         | rdb::Value::List(_)
         | rdb::Value::Set(_)
-        | rdb::Value::ZSet(_) => {
-            let mut building = Building::default();
-            building.add(value, 0, limits)?;
-            return building
-                .0
-                .map(OwnedValue::Object)
-                .ok_or_else(|| "no elements".into());
-        }
+        | rdb::Value::ZSet(_) => Building::default().finish(value, limits)?.into(),
     })
+}
+
+/// The same for the value of a key that is being loaded; `insert` gets the result. `begun` holds the elements that came
+/// before it.
+///
+/// # Errors
+/// The value is damaged.
+#[inline]
+pub fn load_value<R>(
+    begun: Option<Building>,
+    value: BatchValue<'_>,
+    limits: &Limits,
+    insert: impl FnOnce(Value<'_>) -> R,
+) -> Result<R, String> {
+    let value = match value {
+        BatchValue::Str(bytes) => encoded(bytes),
+        BatchValue::Int(number) => Value::Int(number),
+        BatchValue::HashListpack(bytes) => Value::Object(hash_of_listpack(bytes, limits)?),
+        BatchValue::SetListpack(bytes) => Value::Object(set_of_listpack(bytes, limits)?),
+        BatchValue::ZSetListpack(bytes) => Value::Object(zset_of_listpack(bytes, limits)?),
+        BatchValue::Elements(elements) => {
+            let mut building = Building::default();
+            building.add_elements(&elements, 0, limits)?;
+            Value::Object(building.0.ok_or("no elements")?)
+        }
+        BatchValue::Owned(value) => match begun {
+            Some(begun) => Value::Object(begun.finish(value, limits)?),
+            None => match decode_value(value, limits)? {
+                OwnedValue::Object(object) => Value::Object(object),
+                OwnedValue::Int(number) => Value::Int(number),
+                OwnedValue::Bytes(bytes) => return Ok(insert(Value::Bytes(&bytes))),
+            },
+        },
+    };
+    Ok(insert(value))
+}
+
+fn hash_of_listpack(bytes: &[u8], limits: &Limits) -> Result<Object, &'static str> {
+    let mut hash = Pack::from_listpack(bytes)
+        .and_then(Hash::from_pack)
+        .map_err(|_| "Hash listpack integrity check failed.")?;
+    if hash.len() > limits.hash.max_entries {
+        // Too long for a compact encoding: create a hash table.
+        hash.make_room(usize::MAX, &limits.hash);
+    }
+    Ok(hash.into_object())
+}
+
+fn set_of_listpack(bytes: &[u8], limits: &Limits) -> Result<Object, &'static str> {
+    let set = Pack::from_listpack(bytes)
+        .and_then(|pack| Set::from_pack(pack, &limits.set))
+        .map_err(|_| "Set listpack integrity check failed.")?;
+    Ok(set.into_object())
+}
+
+fn zset_of_listpack(bytes: &[u8], limits: &Limits) -> Result<Object, &'static str> {
+    let mut set = Pack::from_listpack(bytes)
+        .and_then(ZSet::from_pack)
+        .map_err(|_| "Zset listpack integrity check failed.")?;
+    // Converts the set to a tree if it is too long for the compact encoding.
+    set.make_room(0, 0, &limits.zset);
+    Ok(set.into_object())
 }
 
 /// A large collection that is being decoded in parts.
@@ -465,45 +503,72 @@ impl Building {
     /// # Errors
     /// An element is duplicated, or has another type.
     pub fn add(&mut self, value: rdb::Value, left: u64, limits: &Limits) -> Result<(), String> {
-        let object = self
-            .0
-            .get_or_insert_with(|| empty_with_capacity(&value, left, limits));
-        match (value, object) {
-            (rdb::Value::Hash(pairs), Object::Hash(hash)) => {
-                for (field, value) in &pairs {
-                    if !hash.set(field, value, &limits.hash) {
-                        return Err(String::from("Duplicate hash fields detected"));
-                    }
-                }
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "no other value comes in parts"
+        )]
+        let elements = match value {
+            rdb::Value::List(parts) => return self.add_nodes(parts, limits),
+            rdb::Value::HashTimed(pairs) => return self.add_timed(&pairs, limits),
+            rdb::Value::Hash(ref pairs) => {
+                Elements::Hash(pairs.iter().map(|(f, v)| (&f[..], &v[..])).collect())
             }
-            (rdb::Value::HashTimed(pairs), Object::Hash(hash)) => {
-                for (field, value, time) in &pairs {
-                    if !hash.set(field, value, &limits.hash) {
-                        return Err(String::from("Duplicate hash fields detected"));
-                    }
-                    hash.set_time(field, *time, limits.hash.hash_key);
-                }
+            rdb::Value::Set(ref members) => {
+                Elements::Set(members.iter().map(Vec::as_slice).collect())
             }
-            (rdb::Value::List(parts), Object::List(list)) => {
-                add_nodes(Rc::make_mut(list), parts, &limits.list);
+            rdb::Value::ZSet(ref members) => {
+                Elements::ZSet(members.iter().map(|(m, score)| (&m[..], *score)).collect())
             }
-            (rdb::Value::Set(members), Object::Set(set)) => {
-                for member in &members {
-                    if !set.insert(member, &limits.set) {
-                        return Err(String::from("Duplicate set members detected"));
-                    }
-                }
+            _ => return Err(TWO_TYPES.into()),
+        };
+        self.add_elements(&elements, left, limits)
+    }
+
+    /// The same for elements that are borrowed.
+    ///
+    /// # Errors
+    /// An element is duplicated, or has another type.
+    pub fn add_elements(
+        &mut self,
+        elements: &Elements<'_>,
+        left: u64,
+        limits: &Limits,
+    ) -> Result<(), String> {
+        let empty = || empty_with_capacity(elements, left, limits);
+        let added = match (elements, self.0.get_or_insert_with(empty)) {
+            (Elements::Hash(pairs), Object::Hash(hash)) => add_pairs(hash, pairs, limits),
+            (Elements::Set(members), Object::Set(set)) => add_members(set, members, limits),
+            (Elements::ZSet(members), Object::ZSet(set)) => add_scored(set, members, limits),
+            _ => Err(TWO_TYPES),
+        };
+        Ok(added?)
+    }
+
+    fn add_timed(&mut self, pairs: &[rdb::TimedPair], limits: &Limits) -> Result<(), String> {
+        let Object::Hash(hash) = self.0.get_or_insert_with(|| Hash::new().into_object()) else {
+            return Err(TWO_TYPES.into());
+        };
+        for (field, value, time) in pairs {
+            if !hash.set(field, value, &limits.hash) {
+                return Err(DUPLICATE_FIELDS.into());
             }
-            (rdb::Value::ZSet(members), Object::ZSet(set)) => {
-                for (member, score) in &members {
-                    if set.set(member, *score, &limits.zset) != Updated::Added {
-                        return Err(String::from("Duplicate zset fields detected"));
-                    }
-                }
-            }
-            _ => return Err(String::from("a collection of two types")),
+            hash.set_time(field, *time, limits.hash.hash_key);
         }
         Ok(())
+    }
+
+    fn add_nodes(&mut self, parts: Vec<ListPart>, limits: &Limits) -> Result<(), String> {
+        let Object::List(list) = self.0.get_or_insert_with(|| List::new().into_object()) else {
+            return Err(TWO_TYPES.into());
+        };
+        add_nodes(Rc::make_mut(list), parts, &limits.list);
+        Ok(())
+    }
+
+    /// Adds the last elements.
+    fn finish(mut self, value: rdb::Value, limits: &Limits) -> Result<Object, String> {
+        self.add(value, 0, limits)?;
+        Ok(self.0.ok_or("no elements")?)
     }
 
     /// The number of elements so far.
@@ -524,91 +589,66 @@ impl Building {
     }
 }
 
+const TWO_TYPES: &str = "a collection of two types";
+const DUPLICATE_FIELDS: &str = "Duplicate hash fields detected";
+
 /// An empty collection with capacity for these elements and `left` more.
-fn empty_with_capacity(value: &rdb::Value, left: u64, limits: &Limits) -> Object {
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "`Building::add` refuses what is no hash"
-    )]
-    match value {
-        rdb::Value::List(_) => List::new().into_object(),
-        rdb::Value::Set(members) => {
-            let first = members.first().map_or(&b""[..], |member| member);
+fn empty_with_capacity(elements: &Elements<'_>, left: u64, limits: &Limits) -> Object {
+    match elements {
+        Elements::Hash(_) => Hash::new().into_object(),
+        Elements::Set(members) => {
+            let first = members.first().copied().unwrap_or_default();
             let left = usize::try_from(left).unwrap_or(usize::MAX);
             Set::for_members(first, members.len().saturating_add(left), &limits.set).into_object()
         }
-        rdb::Value::ZSet(_) => ZSet::new().into_object(),
-        _ => Hash::new().into_object(),
+        Elements::ZSet(_) => ZSet::new().into_object(),
     }
 }
 
-/// Inserts keys with short strings, if `wants` accepts them; `access` gives their access field. Stops at a key that
-/// exists already, and returns its index.
-pub fn insert_plain(
-    store: &mut Store,
-    keys: &[Plain<'_>],
-    access: impl Fn(&Plain<'_>) -> u32,
-    mut wants: impl FnMut(&mut Store, &Plain<'_>) -> bool,
-) -> Result<(), usize> {
-    // Prefetches the places of all keys first.
-    let hashed: SmallVec<[Key<'_>; PLAIN_KEYS]> = keys
-        .iter()
-        .map(|plain| {
-            let key = store.hasher().key(plain.key);
-            let table = store.database(plain.db as usize).table();
-            table.prefetch_segment(key.hash);
-            key
-        })
-        .collect();
-    for (plain, key) in keys.iter().zip(&hashed) {
-        let table = store.database(plain.db as usize).table();
-        table.prefetch_bucket(key.hash);
-    }
-    for (at, (plain, key)) in keys.iter().zip(hashed).enumerate() {
-        if !wants(store, plain) {
-            continue;
+fn add_pairs(
+    hash: &mut Hash,
+    pairs: &[(&[u8], &[u8])],
+    limits: &Limits,
+) -> Result<(), &'static str> {
+    for some in pairs.chunks(TOGETHER) {
+        if hash.len() >= PREFETCH_MIN_ELEMENTS {
+            hashtable::fetch(some.iter().filter_map(|(field, _)| hash.ahead(field)));
         }
-        let db = plain.db as usize;
-        if store.find(db, key).is_some() {
-            return Err(at);
+        if !(some.iter()).all(|(field, value)| hash.set(field, value, &limits.hash)) {
+            return Err(DUPLICATE_FIELDS);
         }
-        let value = match plain.value {
-            PlainValue::Str(bytes) => encoded(bytes),
-            PlainValue::Int(number) => Value::Int(number),
-        };
-        store.insert(db, key, value, plain.expire_ms, access(plain));
     }
     Ok(())
 }
 
-/// Inserts a key of a snapshot. `begun` holds the elements decoded before `value`. Returns false if the key exists
-/// already.
-///
-/// # Errors
-/// The value is damaged.
-#[expect(clippy::too_many_arguments)]
-pub fn insert(
-    store: &mut Store,
-    db: usize,
-    key: &[u8],
-    begun: Option<Building>,
-    value: rdb::Value,
-    deadline: Option<u64>,
-    access: u32,
-    limits: &Limits,
-) -> Result<bool, String> {
-    let hashed = store.hasher().key(key);
-    if store.find(db, hashed).is_some() {
-        return Ok(false);
-    }
-    let value = match begun {
-        None => decode_value(value, limits)?,
-        Some(mut begun) => {
-            begun.add(value, 0, limits)?;
-            begun.0.map(OwnedValue::Object).ok_or("no elements")?
+fn add_members(set: &mut Set, members: &[&[u8]], limits: &Limits) -> Result<(), &'static str> {
+    for some in members.chunks(TOGETHER) {
+        if set.len() >= PREFETCH_MIN_ELEMENTS {
+            hashtable::fetch(some.iter().filter_map(|member| set.ahead(member)));
         }
-    };
-    let value = value.as_value();
-    store.insert(db, hashed, value, deadline, access);
-    Ok(true)
+        if !some.iter().all(|member| set.insert(member, &limits.set)) {
+            return Err("Duplicate set members detected");
+        }
+    }
+    Ok(())
+}
+
+fn add_scored(
+    set: &mut ZSet,
+    members: &[(&[u8], f64)],
+    limits: &Limits,
+) -> Result<(), &'static str> {
+    for some in members.chunks(TOGETHER) {
+        if set.len() >= PREFETCH_MIN_ELEMENTS {
+            let lookups = some.iter().filter_map(|(member, _)| set.ahead(member));
+            zset::fetch(&lookups.collect::<SmallVec<[_; TOGETHER]>>());
+        }
+        let is_new = |&(member, score): &(&[u8], f64)| {
+            set.set(member, score, &limits.zset) == Updated::Added
+        };
+        if !some.iter().all(is_new) {
+            return Err("Duplicate zset fields detected");
+        }
+    }
+    Ok(())
 }

@@ -6,15 +6,16 @@ use super::super::{Settings, aof_sum, file};
 use super::refuse::remedies;
 use super::tail::Tail;
 use super::{
-    AHEAD, Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage,
-    Wait,
+    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, READ_AHEAD, Reading, SIGNATURES,
+    Stage, Wait, is_snapshot,
 };
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::face::{DiskError, DiskReply, DiskRequest, Now};
-use reprise_base::rdb::{Decoder, Event, PLAIN_KEYS, Plain};
+use reprise_base::rdb::{Batch, Decoder, Decompressed, Event, PLAIN_KEYS, Plain};
 use smallvec::SmallVec;
 
 impl Load {
@@ -96,7 +97,7 @@ impl Load {
         let (Some(reading), Some(this)) = (&mut self.reading, self.files.get(self.current)) else {
             return;
         };
-        while reading.read_lens.len() + reading.pieces.len() < AHEAD
+        while reading.read_lens.len() + reading.pieces.len() < READ_AHEAD
             && reading.next_offset < this.len
         {
             let len = PIECE.min(this.len - reading.next_offset);
@@ -111,14 +112,19 @@ impl Load {
         }
     }
 
-    pub(super) fn on_piece(&mut self, result: Result<DiskReply, DiskError>, outbox: &mut Outbox) {
+    pub(super) fn on_piece(
+        &mut self,
+        result: Result<DiskReply, DiskError>,
+        decompressed: Decompressed,
+        outbox: &mut Outbox,
+    ) {
         let Some(reading) = &mut self.reading else {
             return;
         };
         let expected = reading.read_lens.pop_front().unwrap_or(0);
         let why = match result {
             Ok(DiskReply::Data(piece)) if piece.len() as u64 == expected => {
-                return reading.pieces.push_back(piece);
+                return reading.pieces.push_back((piece, decompressed));
             }
             Ok(_) => "the file became shorter".into(),
             Err(error) => error.message,
@@ -141,9 +147,9 @@ impl Load {
                 Found::Short => self.begin_tail(settings, outbox),
                 Found::NeedMore => {
                     let reading = self.reading.as_mut()?;
-                    if let Some(piece) = reading.pieces.pop_front() {
+                    if let Some((piece, decompressed)) = reading.pieces.pop_front() {
                         self.figures.loaded_bytes += piece.len() as u64;
-                        self.feed(&piece, settings, outbox);
+                        self.feed(&piece, decompressed, settings, outbox);
                         self.ask_ahead(outbox);
                     } else if reading.read_lens.is_empty() {
                         self.file_ends(now, settings, outbox);
@@ -161,27 +167,36 @@ impl Load {
         self.append_only
     }
 
-    /// The next keys with short strings, if a snapshot is being read.
+    /// The next batch, if a snapshot is being read.
+    pub fn next_batch(&mut self, last: &mut Figures) -> Option<Batch<'_>> {
+        let batch = decoder(&self.stage, &mut self.reading)?.next_batch()?;
+        self.figures.keys += batch.keys.len() as u64;
+        *last = self.figures;
+        Some(batch)
+    }
+
+    /// The same for keys with short strings.
     pub fn plain_keys(&mut self, last: &mut Figures) -> SmallVec<[Plain<'_>; PLAIN_KEYS]> {
-        let (Stage::Reading, Some(reading)) = (&self.stage, &mut self.reading) else {
-            return SmallVec::new();
-        };
-        let Form::Snapshot(decoder) = &mut reading.form else {
-            return SmallVec::new();
-        };
-        let keys = decoder.plain_keys();
+        let decoder = decoder(&self.stage, &mut self.reading);
+        let keys = decoder.map(Decoder::plain_keys).unwrap_or_default();
         self.figures.keys += keys.len() as u64;
         *last = self.figures;
         keys
     }
 
-    pub(super) fn feed(&mut self, piece: &[u8], settings: &Settings, outbox: &mut Outbox) {
+    pub(super) fn feed(
+        &mut self,
+        piece: &[u8],
+        decompressed: Decompressed,
+        settings: &Settings,
+        outbox: &mut Outbox,
+    ) {
         let Some(reading) = &mut self.reading else {
             return;
         };
         let this = &self.files[self.current];
         match &mut reading.form {
-            Form::Snapshot(decoder) => decoder.feed(piece),
+            Form::Snapshot(decoder) => decoder.feed_decompressed(piece, decompressed),
             Form::Commands(reader) => reader.feed(piece),
             Form::Tail(tail) => {
                 if let Some((from, to)) = tail.feed(piece) {
@@ -197,8 +212,7 @@ impl Load {
                 if head.len() < SIGNATURES[0].len() {
                     return;
                 }
-                let is_snapshot = SIGNATURES.iter().any(|magic| head.starts_with(magic));
-                if !self.append_only || is_snapshot {
+                if !self.append_only || is_snapshot(head) {
                     if self.append_only {
                         outbox.notice(if this.name == settings.append_filename {
                             "Reading RDB preamble from AOF file...".into()
@@ -211,7 +225,7 @@ impl Load {
                         .with_types(self.types)
                         .in_parts();
                     decoder.feed(head);
-                    reading.form = Form::Snapshot(decoder);
+                    reading.form = Form::Snapshot(Box::new(decoder));
                 } else {
                     let mut reader = CommandReader::new(0, this.len);
                     reader.feed(head);
@@ -558,6 +572,14 @@ impl Reading {
             Some(_) if is(b"MULTI") => {}
             Some(commands) => commands.push(command),
         }
+    }
+}
+
+/// The decoder of the snapshot that is being read.
+fn decoder<'a>(stage: &Stage, reading: &'a mut Option<Reading>) -> Option<&'a mut Decoder> {
+    match (stage, &mut reading.as_mut()?.form) {
+        (Stage::Reading, Form::Snapshot(decoder)) => Some(decoder),
+        _ => None,
     }
 }
 

@@ -1,9 +1,8 @@
-//! Fast path for keys with short strings, which dominate most snapshots: returns many at once, borrowed from the input
-//! buffer.
+//! Many keys with short strings at once, borrowed from the input buffer, for programs that read snapshots.
 
 use super::super::reader::{ReadResult, Reader, StringHeader};
-use super::super::{kind, op};
-use super::{Decoder, LARGE_MIN_BYTES, Meta, State, expiry};
+use super::super::{KeyMeta, kind};
+use super::{Decoder, LARGE_MIN_BYTES, State, read_attributes};
 use core::mem;
 use smallvec::SmallVec;
 
@@ -55,13 +54,11 @@ impl Decoder {
             offset,
             meta,
             db,
+            decompressed,
             ..
         } = self;
         while keys.len() < PLAIN_KEYS {
-            let mut reader = Reader {
-                bytes: &buffer[*at..],
-                at: 0,
-            };
+            let mut reader = Reader::new(buffer, *at, decompressed);
             let Ok(Some((found, key, value))) = plain_key(&mut reader, *meta) else {
                 break;
             };
@@ -84,16 +81,10 @@ impl Decoder {
 /// A key that is completely available, with metadata read so far; `None` if something else follows.
 fn plain_key<'a>(
     reader: &mut Reader<'a>,
-    mut meta: Meta,
-) -> ReadResult<Option<(Meta, &'a [u8], PlainValue<'a>)>> {
-    loop {
-        match reader.byte()? {
-            op::EXPIRE_MS => meta.expire_ms = expiry(i64::from_le_bytes(reader.array()?)),
-            op::FREQUENCY => meta.frequency = Some(reader.byte()?),
-            op::IDLE => meta.idle_s = Some(reader.length()?),
-            kind::STRING => break,
-            _ => return Ok(None),
-        }
+    mut meta: KeyMeta,
+) -> ReadResult<Option<(KeyMeta, &'a [u8], PlainValue<'a>)>> {
+    if read_attributes(reader, &mut meta)? != kind::STRING {
+        return Ok(None);
     }
     let StringHeader::Plain(length) = reader.text()? else {
         return Ok(None);
