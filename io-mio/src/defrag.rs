@@ -139,7 +139,10 @@ impl Defrag {
         if engine.has_long_command() {
             self.saw_long_command(now_us);
         }
-        self.update(now_us, usage, engine.config());
+        // Loading leaves no holes, but its buffers look like waste.
+        if !engine.is_loading() {
+            self.update(now_us, usage, engine.config());
+        }
     }
 
     fn saw_long_command(&mut self, now_us: u64) {
