@@ -18,6 +18,11 @@ pub fn bind(list: &str) {
     }
 }
 
+/// Whether this thread may run on more than one CPU.
+pub fn are_several() -> bool {
+    !std::thread::available_parallelism().is_ok_and(|count| count.get() == 1)
+}
+
 fn parse(list: &str) -> Option<Vec<usize>> {
     let mut cpus = Vec::new();
     for range in list.split(',') {

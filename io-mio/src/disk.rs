@@ -11,13 +11,16 @@
 //! Each side is woken only while it sleeps. The thread parks when it has nothing to do. The loop waits for events or,
 //! for a short time while replies wait for a sync, for the thread.
 
+mod decompress;
 mod files;
 
 use crate::cpus;
 use crate::mailbox::{Mailbox, sleep};
 use bytes::Bytes;
+use decompress::{Decompressor, LoadStep};
 use files::{Disk, Increments};
 use mio::Waker;
+use reprise_engine::rdb::Decompressed;
 use reprise_engine::{DiskError, DiskReply, DiskRequest, FileId, OpId};
 use std::collections::VecDeque;
 use std::io;
@@ -42,10 +45,13 @@ pub struct DiskThread {
     in_flight: usize,
 }
 
-struct Answered {
-    op: OpId,
-    answer: Answer,
-    took: Duration,
+/// A request that has been executed.
+pub struct Answered {
+    pub op: OpId,
+    pub answer: Answer,
+    pub took: Duration,
+    /// The strings of the answer, if that is a piece of a snapshot.
+    pub decompressed: Option<Decompressed>,
     /// The request was a sync.
     sync: bool,
 }
@@ -70,6 +76,7 @@ impl DiskThread {
         let worker = Worker {
             shared: Arc::clone(&shared),
             disk: Disk::default(),
+            decompressor: Decompressor::new(cpus::are_several()),
             poll_loop: thread::current(),
             waker,
         };
@@ -107,8 +114,8 @@ impl DiskThread {
         }
     }
 
-    /// The next answer, if there is one, and how long the request took.
-    pub fn answer(&mut self) -> Option<(OpId, Answer, Duration)> {
+    /// The next answer, if there is one.
+    pub fn answer(&mut self) -> Option<Answered> {
         if self.in_flight == 0 {
             return None;
         }
@@ -117,7 +124,7 @@ impl DiskThread {
         }
         let next = self.answers.pop_front()?;
         self.in_flight -= 1;
-        Some((next.op, next.answer, next.took))
+        Some(next)
     }
 
     /// Waits for a sync to end, but not longer than `timeout`; returns whether it ended.
@@ -165,6 +172,7 @@ impl Drop for DiskThread {
 struct Worker {
     shared: Arc<Shared>,
     disk: Disk,
+    decompressor: Decompressor,
     poll_loop: Thread,
     waker: Arc<Waker>,
 }
@@ -200,13 +208,19 @@ impl Worker {
 
     fn answer(&mut self, op: OpId, request: DiskRequest) -> Answered {
         let sync = matches!(request, DiskRequest::Sync { .. });
+        let load_step = LoadStep::of(&request);
         let since = Instant::now();
         let answer = self.disk.execute(request);
         let took = since.elapsed();
+        let decompressed = load_step.and_then(|step| {
+            let waiting = self.shared.requests.items().len();
+            self.decompressor.after(step, &answer, waiting)
+        });
         Answered {
             op,
             answer,
             took,
+            decompressed,
             sync,
         }
     }
@@ -249,7 +263,12 @@ mod tests {
                 poll.poll(&mut events, None).unwrap();
             }
             disk.woke();
-            while let Some((OpId(op), answer, _)) = disk.answer() {
+            while let Some(Answered {
+                op: OpId(op),
+                answer,
+                ..
+            }) = disk.answer()
+            {
                 assert!(answer.is_ok() && op == last + 1);
                 last = op;
             }
@@ -266,7 +285,7 @@ mod tests {
             disk.submit();
             while !disk.await_sync(Duration::from_secs(60)) {}
             let mut seen = Vec::new();
-            while let Some((op, answer, _)) = disk.answer() {
+            while let Some(Answered { op, answer, .. }) = disk.answer() {
                 assert!(answer.is_ok());
                 seen.push(op);
             }

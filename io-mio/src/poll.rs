@@ -381,8 +381,12 @@ impl Server {
                 false => self.inputs.push(Input::Closed { conn, reason }),
             }
         }
-        while let Some((op, result, took)) = self.disk.answer() {
-            self.report_slow(now, Work::Disk, took);
+        while let Some(answered) = self.disk.answer() {
+            self.report_slow(now, Work::Disk, answered.took);
+            if let Some(decompressed) = answered.decompressed {
+                self.engine.offer_decompressed(decompressed);
+            }
+            let (op, result) = (answered.op, answered.answer);
             self.engine.handle(now, Input::Disk { op, result });
         }
         while let Some((conn, tls, found)) = self.resolver.answer() {

@@ -142,7 +142,7 @@ pub fn has_shrunk() {
 
 /// Starts the thread on these CPUs, unless the process has only one.
 pub fn start(cpus: String) -> io::Result<()> {
-    if !cfg!(target_os = "linux") || thread::available_parallelism().is_ok_and(|n| n.get() == 1) {
+    if !cfg!(target_os = "linux") || !cpus::are_several() {
         return Ok(());
     }
     let started = thread::Builder::new()

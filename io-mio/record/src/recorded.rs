@@ -4,6 +4,7 @@ use crate::calls::{self, CallWriter, Rare};
 use crate::file::Noted;
 use crate::recorder::Recorder;
 use reprise_engine::config::Config;
+use reprise_engine::rdb::Decompressed;
 use reprise_engine::{
     CertificatesReport, Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now,
     Precision, ProgramRequest, RecordingReport, Turn, TurnReport,
@@ -182,6 +183,12 @@ impl Recorded {
         report: &mut DefragReport,
     ) -> bool {
         self.tapped.engine.defragment(blocks, is_sparse, report)
+    }
+
+    /// See [`Engine::offer_decompressed`]. It changes only speed, so it is not recorded.
+    #[doc(hidden)]
+    pub fn offer_decompressed(&mut self, decompressed: Decompressed) {
+        self.tapped.engine.offer_decompressed(decompressed);
     }
 
     /// See [`Engine::count_defrag`].
