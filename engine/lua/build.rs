@@ -1,25 +1,23 @@
 //! Compiles the Lua beside this file.
 
-use std::fs;
-use std::path::PathBuf;
-
-const SOURCES: &str = "lua-5.1.5";
+use std::env;
 
 fn main() {
-    let entries = fs::read_dir(SOURCES).expect("the sources are beside this file");
-    let paths = entries.map(|entry| entry.expect("the sources can be listed").path());
-    let mut files: Vec<PathBuf> = paths
-        .filter(|path| path.extension().is_some_and(|end| end == "c"))
-        .collect();
-    files.sort();
-    cc::Build::new()
-        .include(SOURCES)
-        .files(files)
+    let mut build = cc::Build::new();
+    // Valgrind sees a use after free only in blocks that have gone back to the allocator.
+    if env::var("PROFILE").is_ok_and(|profile| profile == "debug") {
+        build.define("LUAI_MAXSPARE", "1024");
+    }
+    build
+        .include("lua-5.1.5")
+        .file("src/all.c")
         .define("LUA_USE_POSIX", None)
-        .flag_if_supported("-fno-common")
+        // Nothing replaces Lua's functions at run time, so they may be inlined.
+        .flag("-fvisibility=hidden")
         .warnings(false)
         // Whole, because the linker may come to `mlua` after this library.
         .link_lib_modifier("+whole-archive")
         .compile("lua5.1");
-    println!("cargo:rerun-if-changed={SOURCES}");
+    println!("cargo:rerun-if-changed=lua-5.1.5");
+    println!("cargo:rerun-if-changed=src");
 }

@@ -46,7 +46,7 @@ const char lua_ident[] =
 
 
 
-static TValue *index2adr (lua_State *L, int idx) {
+static inline TValue *index2adr (lua_State *L, int idx) {
   if (idx > 0) {
     TValue *o = L->base + (idx - 1);
     api_check(L, idx <= L->ci->top - L->base);

@@ -54,9 +54,10 @@ static int luaB_print (lua_State *L) {
 static int luaB_tonumber (lua_State *L) {
   int base = luaL_optint(L, 2, 10);
   if (base == 10) {  /* standard conversion */
-    luaL_checkany(L, 1);
-    if (lua_isnumber(L, 1)) {
-      lua_pushnumber(L, lua_tonumber(L, 1));
+    lua_Number n = lua_tonumber(L, 1);
+    if (n == 0) luaL_checkany(L, 1);
+    if (n != 0 || lua_isnumber(L, 1)) {
+      lua_pushnumber(L, n);
       return 1;
     }
   }

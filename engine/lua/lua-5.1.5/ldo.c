@@ -319,12 +319,16 @@ int luaD_precall (lua_State *L, StkId func, int nresults) {
     lua_unlock(L);
     n = (*curr_func(L)->c.f)(L);  /* do the actual call */
     lua_lock(L);
-    if (n < 0)  /* yielding? */
-      return PCRYIELD;
-    else {
+    if (n >= 0) {
       luaD_poscall(L, L->top - n);
       return PCRC;
     }
+    if (n != LUA_DECLINE)  /* yielding? */
+      return PCRYIELD;
+    func = (L->ci--)->func;
+    L->base = L->ci->base;
+    setobj2s(L, func, &clvalue(func)->c.upvalue[0]);
+    return luaD_precall(L, func, nresults);
   }
 }
 
@@ -340,7 +344,7 @@ static StkId callrethooks (lua_State *L, StkId firstResult) {
 }
 
 
-int luaD_poscall (lua_State *L, StkId firstResult) {
+inline int luaD_poscall (lua_State *L, StkId firstResult) {
   StkId res;
   int wanted, i;
   CallInfo *ci;

@@ -26,6 +26,7 @@
 #define GCSTEPSIZE	1024u
 #define GCSWEEPMAX	40
 #define GCSWEEPCOST	10
+#define GCSWEEPCHAINS	32
 #define GCFINALIZECOST	100
 
 
@@ -428,10 +429,35 @@ static GCObject **sweeplist (lua_State *L, GCObject **p, lu_mem count) {
 }
 
 
+/* sweeps the next chains of the string table; returns their number */
+static int sweepstrings (lua_State *L) {
+  global_State *g = G(L);
+  int deadmask = otherwhite(g);
+  int n;
+  for (n = 0; n < GCSWEEPCHAINS && g->sweepstrgc < g->strt.size; n++) {
+    GCObject **p = &g->strt.hash[g->sweepstrgc++];
+    GCObject *curr;
+    while ((curr = *p) != NULL) {
+      if ((curr->gch.marked ^ WHITEBITS) & deadmask) {  /* not dead? */
+        makewhite(g, curr);
+        p = &curr->gch.next;
+      }
+      else {
+        *p = curr->gch.next;
+        g->strt.nuse--;
+        luaM_freemem(L, curr, sizestring(gco2ts(curr)));
+      }
+    }
+  }
+  return n;
+}
+
+
 static void checkSizes (lua_State *L) {
   global_State *g = G(L);
-  /* check size of string hash */
-  if (g->strt.nuse < cast(lu_int32, g->strt.size/4) &&
+  /* check size of string hash: with the garbage, since the next cycle will have as much */
+  if (g->strt.nunswept < cast(lu_int32, g->strt.size/4) &&
+      g->strt.nuse < cast(lu_int32, g->strt.size/4) &&
       g->strt.size > MINSTRTABSIZE*2)
     luaS_resize(L, g->strt.size/2);  /* table is too big */
   /* check size of buffer */
@@ -544,6 +570,8 @@ static void atomic (lua_State *L) {
   marktmu(g);  /* mark `preserved' userdata */
   udsize += propagateall(g);  /* remark, to propagate `preserveness' */
   cleartable(g->weak);  /* remove collected objects from weak tables */
+  luaM_freespare(L);  /* nobody has needed them in this cycle */
+  g->strt.nunswept = g->strt.nuse;
   /* flip current white */
   g->currentwhite = cast_byte(otherwhite(g));
   g->sweepstrgc = 0;
@@ -571,12 +599,12 @@ static l_mem singlestep (lua_State *L) {
     }
     case GCSsweepstring: {
       lu_mem old = g->totalbytes;
-      sweepwholelist(L, &g->strt.hash[g->sweepstrgc++]);
+      int chains = sweepstrings(L);
       if (g->sweepstrgc >= g->strt.size)  /* nothing more to sweep? */
         g->gcstate = GCSsweep;  /* end sweep-string phase */
       lua_assert(old >= g->totalbytes);
       g->estimate -= old - g->totalbytes;
-      return GCSWEEPCOST;
+      return chains*GCSWEEPCOST;
     }
     case GCSsweep: {
       lu_mem old = g->totalbytes;

@@ -40,7 +40,11 @@ typedef union GCObject GCObject;
 ** Common Header for all collectable objects (in macro form, to be
 ** included in other objects)
 */
-/* (`hash' is that of a string's bytes; for other objects it is a serial number) */
+/*
+** `hash' places an object in tables. For a string it is 0 until the string
+** first becomes a key (see `luaS_sethash'); for other objects it is a serial
+** number.
+*/
 #define CommonHeader	GCObject *next; unsigned int hash; lu_byte tt; lu_byte marked
 
 
@@ -202,7 +206,8 @@ typedef union TString {
   struct {
     CommonHeader;
     lu_byte reserved;
-    size_t len;
+    unsigned int len;
+    unsigned int internhash;  /* for the string table */
   } tsv;
 } TString;
 

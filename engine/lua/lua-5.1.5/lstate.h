@@ -39,7 +39,21 @@ typedef struct stringtable {
   GCObject **hash;
   lu_int32 nuse;  /* number of elements */
   int size;
+  lu_int32 nunswept;  /* `nuse' when the last sweep began */
 } stringtable;
+
+
+/*
+** Freed small blocks, in a list for each size; a block begins with the
+** address of the next.
+*/
+#define SPARESTEP	16
+#define MAXSPARESIZE	1024
+
+typedef struct Spare {
+  void *list[MAXSPARESIZE/SPARESTEP + 1];
+  size_t bytes;  /* of all of them */
+} Spare;
 
 
 /*
@@ -92,6 +106,7 @@ typedef struct global_State {
   UpVal uvhead;  /* head of double-linked list of all open upvalues */
   struct Table *mt[NUM_TAGS];  /* metatables for basic types */
   TString *tmname[TM_N];  /* array with tag-method names */
+  Spare spare;
 } global_State;
 
 

@@ -32,6 +32,7 @@
 #include "lmem.h"
 #include "lobject.h"
 #include "lstate.h"
+#include "lstring.h"
 #include "ltable.h"
 
 
@@ -94,7 +95,7 @@ static Node *hashnum (const Table *t, lua_Number n) {
 ** returns the `main' position of an element in a table (that is, the index
 ** of its hash value)
 */
-static Node *mainposition (const Table *t, const TValue *key) {
+static inline Node *mainposition (const Table *t, const TValue *key) {
   switch (ttype(key)) {
     case LUA_TNUMBER:
       return hashnum(t, nvalue(key));
@@ -293,6 +294,9 @@ static void setnodevector (lua_State *L, Table *t, int size) {
 }
 
 
+static TValue *newkey (lua_State *L, Table *t, const TValue *key);
+
+
 static void resize (lua_State *L, Table *t, int nasize, int nhsize) {
   int i;
   int oldasize = t->sizearray;
@@ -316,7 +320,11 @@ static void resize (lua_State *L, Table *t, int nasize, int nhsize) {
   /* re-insert elements from hash part */
   for (i = twoto(oldhsize) - 1; i >= 0; i--) {
     Node *old = nold+i;
-    if (!ttisnil(gval(old)))
+    if (ttisnil(gval(old))) continue;
+    if (ttisstring(gkey(old))) {  /* cannot be there yet, nor go to the array part */
+      setobjt2t(L, newkey(L, t, key2tval(old)), gval(old));
+    }
+    else
       setobjt2t(L, luaH_set(L, t, key2tval(old)), gval(old));
   }
   if (nold != dummynode)
@@ -330,11 +338,48 @@ void luaH_resizearray (lua_State *L, Table *t, int nasize) {
 }
 
 
+/* whether `ek' is the next index of a full array part of 0 or 2^n elements, and there is no hash part */
+static int isappend (const Table *t, const TValue *ek) {
+  int i = t->sizearray;
+  if (t->node != dummynode || arrayindex(ek) != i+1 || (i & (i-1)) != 0 || i >= MAXASIZE)
+    return 0;
+  while (i--)
+    if (ttisnil(&t->array[i])) return 0;
+  return 1;
+}
+
+
+/* the number of keys with `ek' if all are strings and there is no array part; otherwise 0 */
+static int countstrings (const Table *t, const TValue *ek) {
+  int i = sizenode(t);
+  int count = 1;
+  if (t->sizearray > 0 || !ttisstring(ek)) return 0;
+  while (i--) {
+    if (ttisnil(gval(gnode(t, i)))) continue;
+    if (!ttisstring(gkey(gnode(t, i)))) return 0;
+    count++;
+  }
+  return count;
+}
+
+
 static void rehash (lua_State *L, Table *t, const TValue *ek) {
   int nasize, na;
   int nums[MAXBITS+1];  /* nums[i] = number of keys between 2^(i-1) and 2^i */
   int i;
   int totaluse;
+  /* lists and records get the same sizes as below, with less counting */
+  if (isappend(t, ek)) {
+    nasize = t->sizearray > 0 ? 2*t->sizearray : 1;
+    luaE_work(L, nasize);
+    setarrayvector(L, t, nasize);
+    setnodevector(L, t, 0);
+    return;
+  }
+  if ((totaluse = countstrings(t, ek)) > 0) {
+    resize(L, t, 0, totaluse);
+    return;
+  }
   for (i=0; i<=MAXBITS; i++) nums[i] = 0;  /* reset counts */
   nasize = numusearray(t, nums);  /* count keys in array part */
   totaluse = nasize;  /* all those keys are integer keys */
@@ -365,7 +410,7 @@ Table *luaH_new (lua_State *L, int narray, int nhash) {
   t->sizearray = 0;
   t->lsizenode = 0;
   t->node = cast(Node *, dummynode);
-  setarrayvector(L, t, narray);
+  if (narray != 0) setarrayvector(L, t, narray);
   setnodevector(L, t, nhash);
   return t;
 }
@@ -397,7 +442,10 @@ static Node *getfreepos (Table *t) {
 ** position), new key goes to an empty position. 
 */
 static TValue *newkey (lua_State *L, Table *t, const TValue *key) {
-  Node *mp = mainposition(t, key);
+  Node *mp;
+  if (ttisstring(key) && tsvalue(key)->hash == 0)
+    luaS_sethash(L, rawtsvalue(key));
+  mp = mainposition(t, key);
   if (!ttisnil(gval(mp)) || mp == dummynode) {
     Node *othern;
     Node *n = getfreepos(t);  /* get a free place */

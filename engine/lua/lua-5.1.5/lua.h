@@ -348,6 +348,18 @@ LUA_API int lua_gethookmask (lua_State *L);
 LUA_API int lua_gethookcount (lua_State *L);
 
 
+/* see numbers.c */
+LUA_API size_t lua_formatnumber (char *s, lua_Number n, int precision);
+LUA_API int lua_shortdecimal (const char *s, lua_Number *result);
+
+
+/*
+** A C function that has changed nothing can return this: the Lua function in
+** its first upvalue is then called in its place. See shortcuts.c.
+*/
+#define LUA_DECLINE	(-2)
+
+
 struct lua_Debug {
   int event;
   const char *name;	/* (n) */

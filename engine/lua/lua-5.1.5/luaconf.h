@@ -450,10 +450,18 @@
 
 /*
 @@ LUAI_MAXMEMORY limits the memory of a state wherever an error can be caught.
-** The rest up to the host's limit (MEMORY_LIMIT) is for the few allocations
-** whose failure would end the process.
+** The few allocations whose failure would end the process may go beyond it.
 */
 #define LUAI_MAXMEMORY	((size_t)1020 << 20)
+
+
+/*
+@@ LUAI_MAXSPARE is the most bytes of freed small blocks that a state
+@* keeps for its next allocations.
+*/
+#if !defined(LUAI_MAXSPARE)
+#define LUAI_MAXSPARE	((size_t)1 << 20)
+#endif
 
 
 
@@ -530,7 +538,7 @@
 */
 #define LUA_NUMBER_SCAN		"%lf"
 #define LUA_NUMBER_FMT		"%.14g"
-#define lua_number2str(s,n)	sprintf((s), LUA_NUMBER_FMT, (n))
+#define lua_number2str(s,n)	lua_formatnumber((s), (n), 14)
 #define LUAI_MAXNUMBER2STR	32 /* 16 digits, sign, point, and \0 */
 #define lua_str2number(s,p)	strtod((s), (p))
 

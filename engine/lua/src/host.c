@@ -1,0 +1,54 @@
+/*
+** What the engine needs beyond Lua's API. `engine/script/src/stack.rs' declares
+** these functions. A part of all.c.
+*/
+
+typedef struct lua_View {
+  int type;
+  size_t size;  /* a string's length; a boolean; whether a table has a hash part */
+  const void *pointer;  /* a string's bytes; a light userdata */
+  lua_Number number;
+} lua_View;
+
+
+/* a value's type and content in one call; the other fields are not set */
+LUA_API void lua_view (lua_State *L, int idx, lua_View *view) {
+  const TValue *o = index2adr(L, idx);
+  view->type = (o == luaO_nilobject) ? LUA_TNONE : ttype(o);
+  if (ttisstring(o)) {
+    view->size = tsvalue(o)->len;
+    view->pointer = svalue(o);
+  }
+  else if (ttisnumber(o)) view->number = nvalue(o);
+  else if (ttistable(o)) view->size = hvalue(o)->node != dummynode;
+  else if (ttisboolean(o)) view->size = bvalue(o) != 0;
+  else if (ttislightuserdata(o)) view->pointer = pvalue(o);
+}
+
+
+/* whether the caller of the running C function takes any result */
+LUA_API int lua_wantsresults (lua_State *L) {
+  return L->ci->nresults != 0;
+}
+
+
+LUA_API size_t lua_totalbytes (lua_State *L) {
+  return G(L)->totalbytes;
+}
+
+
+/* like `lua_checkstack' without its limit of slots; raises an error if there is no memory */
+LUA_API void lua_reserve (lua_State *L, int size) {
+  luaD_checkstack(L, size);
+  if (L->ci->top < L->top + size)
+    L->ci->top = L->top + size;
+}
+
+
+/*
+** Runs `f' in protected mode, as a part of the running C function. After an
+** error, that is the only value on the function's stack.
+*/
+LUA_API int lua_protect (lua_State *L, void (*f) (lua_State *L, void *ud), void *ud) {
+  return luaD_pcall(L, f, ud, savestack(L, L->base), 0);
+}
