@@ -9,6 +9,7 @@ use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
 use super::calls::{self, Request};
 use super::debug::{self, Debugger};
 use super::format::to_i64;
+use super::native::Host;
 use super::raise::{self, Raise, bad_argument, fail, reply, wrong_type};
 use super::random::MOST;
 use super::sandbox::{SOURCE, Sandbox};
@@ -45,9 +46,10 @@ pub(super) fn install<'scope, 'env>(
     let count = scope.create_function(|_, bytes| process.count_work(bytes).map_err(reply))?;
     lua.set_named_registry_value(COUNT_FUNCTION, count)?;
     let libraries = lua.create_table()?;
-    libraries.raw_set("bit", bit::open(lua)?)?;
-    libraries.raw_set("cjson", cjson::open(lua)?)?;
-    libraries.raw_set("cmsgpack", cmsgpack::open(lua)?)?;
+    let natives = Host::new(process);
+    libraries.raw_set("bit", bit::open(lua, natives)?)?;
+    libraries.raw_set("cjson", cjson::open(lua, natives)?)?;
+    libraries.raw_set("cmsgpack", cmsgpack::open(lua, natives)?)?;
     libraries.raw_set("struct", lua_struct::open(lua)?)?;
     libraries.raw_set("redis", redis(kind, lua, scope, process)?)?;
     libraries.raw_set("os", os(lua, scope, process)?)?;
@@ -62,6 +64,7 @@ pub(super) fn install<'scope, 'env>(
     })?;
     host.raw_set("plain", seen)?;
     host.raw_set("guard", lua.create_function(shim::guard)?)?;
+    host.raw_set("shortcut", shim::shortcut(lua)?)?;
     host.raw_set("unpack", shim::unpack(lua)?)?;
     host.raw_set("where", lua.create_function(|lua, ()| Ok(location(lua)))?)?;
     let io = process.io;
@@ -212,7 +215,7 @@ pub(super) fn number(lua: &Lua, value: Option<&Value>) -> mlua::Result<Option<f6
 }
 
 /// Parses a number as Lua does.
-fn lua_number(text: &[u8]) -> Option<f64> {
+pub(super) fn lua_number(text: &[u8]) -> Option<f64> {
     let text = text.trim_ascii();
     let hex = text
         .strip_prefix(b"0x")

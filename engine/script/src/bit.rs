@@ -1,38 +1,43 @@
 //! `bit`: operations on 32-bit integers. <https://bitop.luajit.org/api.html>
 
-use mlua::{Lua, MultiValue, Table};
+use alloc::vec::Vec;
+use core::ffi::c_int;
 
-use super::api::number;
-use super::raise::wrong_type;
+use mlua::{Lua, Table};
+
+use super::native::{Call, Failure, Host};
 
 /// Creates the library.
 ///
 /// # Errors
 /// Out of memory.
-pub(super) fn open(lua: &Lua) -> mlua::Result<Table> {
+pub(super) fn open(lua: &Lua, host: Host) -> mlua::Result<Table> {
     let bit = lua.create_table()?;
     for (name, op) in UNARY {
-        let f = move |lua: &Lua, args: MultiValue| Ok(signed(op(word(lua, &args, 1, name)?)));
-        bit.raw_set(name, lua.create_function(f)?)?;
+        let f = host.function(lua, move |call, _| {
+            let result = op(word(call, 1, name)?);
+            Ok(push_signed(call, result))
+        })?;
+        bit.raw_set(name, f)?;
     }
     for (name, op) in FOLDS {
-        let f = move |lua: &Lua, args: MultiValue| {
-            let mut result = word(lua, &args, 1, name)?;
-            for n in (2..=args.len()).rev() {
-                result = op(result, word(lua, &args, n, name)?);
+        let f = host.function(lua, move |call, _| {
+            let mut result = word(call, 1, name)?;
+            for n in (2..=call.arguments()).rev() {
+                result = op(result, word(call, n, name)?);
             }
-            Ok(signed(result))
-        };
-        bit.raw_set(name, lua.create_function(f)?)?;
+            Ok(push_signed(call, result))
+        })?;
+        bit.raw_set(name, f)?;
     }
     for (name, op) in SHIFTS {
-        let f = move |lua: &Lua, args: MultiValue| {
-            let value = word(lua, &args, 1, name)?;
-            Ok(signed(op(value, word(lua, &args, 2, name)? & 31)))
-        };
-        bit.raw_set(name, lua.create_function(f)?)?;
+        let f = host.function(lua, move |call, _| {
+            let result = op(word(call, 1, name)?, word(call, 2, name)? & 31);
+            Ok(push_signed(call, result))
+        })?;
+        bit.raw_set(name, f)?;
     }
-    bit.raw_set("tohex", lua.create_function(tohex)?)?;
+    bit.raw_set("tohex", host.function(lua, tohex)?)?;
     Ok(bit)
 }
 
@@ -59,32 +64,28 @@ const SHIFTS: [(&str, Binary); 5] = [
     ("ror", u32::rotate_right),
 ];
 
-fn signed(word: u32) -> f64 {
-    f64::from(word as i32)
+/// Pushes the one result.
+fn push_signed(call: &mut Call<'_>, word: u32) -> c_int {
+    call.push_number(f64::from(word as i32));
+    1
 }
 
 /// An argument modulo 2³²: after adding this constant the low bits of the mantissa contain the integer.
-fn word(lua: &Lua, args: &MultiValue, n: usize, function: &str) -> mlua::Result<u32> {
-    let value = number(lua, args.get(n - 1))?;
-    let bits = (value.unwrap_or(0.0) + 6_755_399_441_055_744.0).to_bits() as u32;
-    if bits == 0 && value.is_none() {
-        return Err(wrong_type(lua, n, function, "number", args.get(n - 1)));
-    }
-    Ok(bits)
+fn word(call: &Call<'_>, n: c_int, function: &str) -> Result<u32, Failure> {
+    Ok((call.number(n, function)? + 6_755_399_441_055_744.0).to_bits() as u32)
 }
 
-fn tohex(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
-    let value = word(lua, &args, 1, "tohex")?;
-    let digits = if args.len() < 2 {
-        8
-    } else {
-        word(lua, &args, 2, "tohex")? as i32
+fn tohex(call: &mut Call<'_>, _: &mut Vec<u8>) -> Result<c_int, Failure> {
+    let value = word(call, 1, "tohex")?;
+    let digits = match call.arguments() {
+        ..2 => 8,
+        _ => word(call, 2, "tohex")? as i32,
     };
-    let text = if digits < 0 {
-        alloc::format!("{value:08X}")
-    } else {
-        alloc::format!("{value:08x}")
+    let alphabet = match digits {
+        ..0 => b"0123456789ABCDEF",
+        _ => b"0123456789abcdef",
     };
-    let digits = digits.unsigned_abs().min(8) as usize;
-    lua.create_string(&text[8 - digits..])
+    let text = [28, 24, 20, 16, 12, 8, 4, 0].map(|shift| alphabet[(value >> shift & 15) as usize]);
+    call.push_string(&text[8 - digits.unsigned_abs().min(8) as usize..]);
+    Ok(1)
 }

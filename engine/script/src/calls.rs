@@ -17,6 +17,7 @@ use core::ptr;
 use mlua::{Function, LightUserData, Lua, Table, ffi};
 
 use super::format::write_g;
+use super::stack::{self, Item};
 use super::vm::{Event, Finished, Process};
 use super::words::Words;
 use super::{MEMORY_LIMIT, convert};
@@ -71,6 +72,12 @@ impl Runner {
         Ok(Runner { state, entry })
     }
 
+    /// Bytes of the state's objects.
+    pub fn memory(&self) -> usize {
+        // SAFETY: the state lives as long as its `Lua`, which our owner holds.
+        unsafe { stack::lua_totalbytes(self.state) }
+    }
+
     /// Calls a function with [`super::Io::words`], of which the first `keys` are keys. The reply or the error is in
     /// [`super::Io::reply`].
     pub fn run(&self, process: &Process<'_>, function: u32, keys: usize, resp3: bool) -> Finished {
@@ -84,7 +91,7 @@ impl Runner {
         // SAFETY: the state lives as long as its `Lua`, which our owner holds. The stack is left unchanged. Pushing
         // an existing value needs no memory, and at the bottom of a stack there are free slots.
         unsafe {
-            ffi::lua_rawgeti(self.state, ffi::LUA_REGISTRYINDEX, self.entry.into());
+            ffi::lua_rawgeti_(self.state, ffi::LUA_REGISTRYINDEX, self.entry);
             ffi::lua_pushlightuserdata(self.state, (&raw mut run).cast());
             if ffi::lua_pcall(self.state, 1, 0, 0) != ffi::LUA_OK {
                 process.io.errors.borrow_mut().clear();
@@ -121,7 +128,7 @@ unsafe extern "C-unwind" fn run(state: *mut ffi::lua_State) -> c_int {
         ffi::lua_settop(state, 0);
         ffi::lua_pushvalue(state, ffi::lua_upvalueindex(upvalue::HANDLER));
         let functions = ffi::lua_upvalueindex(upvalue::FUNCTIONS);
-        ffi::lua_rawgeti(state, functions, run.function.into());
+        ffi::lua_rawgeti_(state, functions, run.function as c_int);
         let globals = ffi::lua_upvalueindex(upvalue::GLOBALS);
         let arguments = if ffi::lua_type(state, globals) == ffi::LUA_TTABLE {
             for (name, part) in [(upvalue::KEYS, keys), (upvalue::ARGV, rest)] {
@@ -160,8 +167,8 @@ unsafe fn push_list<'a>(
     unsafe {
         ffi::lua_createtable(state, c_int::try_from(words.len()).unwrap_or(c_int::MAX), 0);
         for (i, word) in words.enumerate() {
-            ffi::lua_pushlstring(state, word.as_ptr().cast(), word.len());
-            ffi::lua_rawseti(state, -2, i as ffi::lua_Integer + 1);
+            stack::push(state, word);
+            ffi::lua_rawseti_(state, -2, i as c_int + 1);
         }
     }
 }
@@ -187,22 +194,23 @@ pub(super) fn request_function(
     what: Request,
 ) -> mlua::Result<Function> {
     let process = LightUserData(ptr::from_ref(process).cast_mut().cast::<c_void>());
-    // SAFETY: the two arguments become the closure's upvalues.
-    unsafe {
-        lua.exec_raw((process, what as i32), |state| {
-            ffi::lua_pushcclosure(state, ask, 2);
-        })
-    }
+    let ask = match what {
+        Request::Call => ask::<{ Request::Call as u8 }>,
+        Request::Pcall => ask::<{ Request::Pcall as u8 }>,
+        Request::MayRun => ask::<{ Request::MayRun as u8 }>,
+    };
+    // SAFETY: the argument becomes the closure's upvalue.
+    unsafe { lua.exec_raw(process, |state| ffi::lua_pushcclosure(state, ask, 1)) }
 }
 
-/// Sends the request to the driver. Upvalues: the [`Process`] and the kind of [`Request`].
-unsafe extern "C-unwind" fn ask(state: *mut ffi::lua_State) -> c_int {
-    // SAFETY: the upvalues are those of `request_function`, and no code runs in a state whose process has ended. All
+/// Sends a [`Request`] to the driver. Upvalue: the [`Process`].
+unsafe extern "C-unwind" fn ask<const WHAT: u8>(state: *mut ffi::lua_State) -> c_int {
+    // SAFETY: the upvalue is that of `request_function`, and no code runs in a state whose process has ended. All
     // borrows end before Lua is called; only the driver changes the reply, and it does not run meanwhile.
     unsafe {
         let process = &*ffi::lua_touserdata(state, ffi::lua_upvalueindex(1)).cast::<Process<'_>>();
-        let what = ffi::lua_tointeger(state, ffi::lua_upvalueindex(2));
-        let may_run = what == Request::MayRun as ffi::lua_Integer;
+        let may_run = WHAT == Request::MayRun as u8;
+        let raises = WHAT != Request::Pcall as u8;
         if !process.io.running.get() {
             let why: &[u8] = match may_run {
                 true => b"redis.acl_check_cmd can only be called inside a script invocation",
@@ -214,7 +222,7 @@ unsafe extern "C-unwind" fn ask(state: *mut ffi::lua_State) -> c_int {
         if let Err(why) = read_arguments(state, &process.io.words) {
             process.show_error(why.as_bytes());
             convert::push_error(state, why.as_bytes());
-            if what != Request::Pcall as ffi::lua_Integer {
+            if raises {
                 ffi::lua_error(state);
             }
             return 1;
@@ -242,8 +250,12 @@ unsafe extern "C-unwind" fn ask(state: *mut ffi::lua_State) -> c_int {
             convert::push_error(state, error.trim_ascii_end());
             ffi::lua_error(state);
         }
+        let fails = raises && answer.first() == Some(&b'-');
+        if !fails && stack::lua_wantsresults(state) == 0 {
+            return 0;
+        }
         convert::push_reply(state, answer);
-        if what != Request::Pcall as ffi::lua_Integer && answer.first() == Some(&b'-') {
+        if fails {
             ffi::lua_error(state);
         }
     }
@@ -267,12 +279,9 @@ unsafe fn read_arguments(
             return Err("Please specify at least one argument for this redis lib call");
         }
         for i in 1..=n {
-            match ffi::lua_type(state, i) {
-                ffi::LUA_TSTRING => words.push(convert::bytes(state, i)),
-                ffi::LUA_TNUMBER => {
-                    let number = ffi::lua_tonumber(state, i);
-                    words.push_with(|out| write_number(out, number));
-                }
+            match Item::at(state, i) {
+                Item::String(text) => words.push(text),
+                Item::Number(number) => words.push_with(|out| write_number(out, number)),
                 _ => return Err("Lua redis lib command arguments must be strings or integers"),
             }
             // (The same long string can be passed many times.)

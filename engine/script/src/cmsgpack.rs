@@ -2,14 +2,14 @@
 
 use alloc::format;
 use alloc::vec::Vec;
+use core::ffi::c_int;
 
-use mlua::{Lua, MultiValue, Table, Value};
+use mlua::{Lua, Table};
 
-use super::api::number;
-use super::convert::string_of;
 use super::format::to_i64;
-use super::raise::{bad_argument, fail, wrong_type};
-use super::work::{VALUE, Work};
+use super::native::{Call, Failure, Host, USUAL_BYTES};
+use super::stack::Item;
+use super::work::VALUE;
 
 /// Tables that are nested deeper are written as nil.
 const MAX_PACK_DEPTH: usize = 16;
@@ -18,30 +18,28 @@ const MAX_PACK_DEPTH: usize = 16;
 const MAX_UNPACK_DEPTH: usize = 2000;
 
 /// Most results of one call: as many as fit on Lua's stack.
-const MAX_RESULTS: usize = 7000;
+const MAX_RESULTS: c_int = 7000;
 
 /// Creates the library.
 ///
 /// # Errors
 /// Out of memory.
-pub(super) fn open(lua: &Lua) -> mlua::Result<Table> {
+pub(super) fn open(lua: &Lua, host: Host) -> mlua::Result<Table> {
     let library = lua.create_table()?;
-    library.raw_set("pack", lua.create_function(pack)?)?;
-    library.raw_set(
-        "unpack",
-        lua.create_function(|lua, args: MultiValue| unpack(lua, &args, 0, 0))?,
-    )?;
-    let one = |lua: &Lua, args: MultiValue| {
-        let offset = integer(lua, &args, 2, "unpack_one", Some(0))?;
-        unpack(lua, &args, 1, offset)
-    };
-    library.raw_set("unpack_one", lua.create_function(one)?)?;
-    let limit = |lua: &Lua, args: MultiValue| {
-        let limit = integer(lua, &args, 2, "unpack_limit", None)?;
-        let offset = integer(lua, &args, 3, "unpack_limit", Some(0))?;
-        unpack(lua, &args, limit, offset)
-    };
-    library.raw_set("unpack_limit", lua.create_function(limit)?)?;
+    library.raw_set("pack", host.function(lua, pack)?)?;
+    let all = host.function(lua, |call, buffer| unpack(call, buffer, 0, 0))?;
+    library.raw_set("unpack", all)?;
+    let one = host.function(lua, |call, buffer| {
+        let offset = offset(call, 2, "unpack_one")?;
+        unpack(call, buffer, 1, offset)
+    })?;
+    library.raw_set("unpack_one", one)?;
+    let limit = host.function(lua, |call, buffer| {
+        let limit = to_i64(call.number(2, "unpack_limit")?);
+        let offset = offset(call, 3, "unpack_limit")?;
+        unpack(call, buffer, limit, offset)
+    })?;
+    library.raw_set("unpack_limit", limit)?;
     library.raw_set("_NAME", "cmsgpack")?;
     library.raw_set("_VERSION", "lua-cmsgpack 0.4.0")?;
     library.raw_set("_COPYRIGHT", "Copyright (C) 2012, Salvatore Sanfilippo")?;
@@ -49,75 +47,53 @@ pub(super) fn open(lua: &Lua) -> mlua::Result<Table> {
     Ok(library)
 }
 
-fn integer(
-    lua: &Lua,
-    args: &MultiValue,
-    n: usize,
-    name: &str,
-    default: Option<i64>,
-) -> mlua::Result<i64> {
-    let value = args.get(n - 1);
-    match (value, default) {
-        (None | Some(Value::Nil), Some(default)) => Ok(default),
-        _ => number(lua, value)?
-            .map(to_i64)
-            .ok_or_else(|| wrong_type(lua, n, name, "number", value)),
+fn offset(call: &Call<'_>, n: c_int, function: &str) -> Result<i64, Failure> {
+    match call.argument(n) {
+        Item::Missing | Item::Nil => Ok(0),
+        _ => call.number(n, function).map(to_i64),
     }
 }
 
 // ---- encoding
 
-fn pack(lua: &Lua, args: MultiValue) -> mlua::Result<mlua::String> {
-    if args.is_empty() {
-        return Err(bad_argument(
-            lua,
+fn pack(call: &mut Call<'_>, out: &mut Vec<u8>) -> Result<c_int, Failure> {
+    if call.arguments() == 0 {
+        return Err(Failure::argument(
             0,
             "pack",
             "MessagePack pack needs input.",
         ));
     }
-    let mut out = Vec::new();
-    let mut work = Work::new(lua);
-    for value in &args {
-        write(&mut out, &mut work, value, 0)?;
+    out.reserve(USUAL_BYTES);
+    for n in 1..=call.arguments() {
+        call.push_argument(n);
+        write(call, out, 0)?;
     }
-    lua.create_string(&out)
+    call.push_string(out);
+    Ok(1)
 }
 
-fn write(out: &mut Vec<u8>, work: &mut Work<'_>, value: &Value, level: usize) -> mlua::Result<()> {
-    if out.len() > super::MEMORY_LIMIT / 2 {
-        return Err(super::raise::Raise::Text(b"not enough memory".to_vec()).into());
-    }
-    work.add_value(value)?;
+/// Writes the value on top of the stack, and pops it.
+fn write(call: &mut Call<'_>, out: &mut Vec<u8>, level: usize) -> Result<(), Failure> {
+    let value = call.item(-1);
+    call.count_writing(value, out)?;
     match value {
-        Value::String(text) => {
-            let text = text.as_bytes();
+        Item::String(text) => {
             match text.len() {
                 n @ 0..32 => out.push(0xA0 | n as u8),
                 n @ 32..=0xFF => out.extend([0xD9, n as u8]),
                 n => head(out, n, 0xDA),
             }
-            out.extend_from_slice(&text);
+            out.extend_from_slice(text);
         }
-        Value::Boolean(on) => out.push(if *on { 0xC3 } else { 0xC2 }),
-        Value::Integer(n) => write_int(out, *n),
-        Value::Number(n) if n.fract_is_zero() => write_int(out, *n as i64),
-        Value::Number(n) => write_float(out, *n),
-        Value::Table(table) if level < MAX_PACK_DEPTH => write_table(out, work, table, level)?,
+        Item::Boolean(on) => out.push(if on { 0xC3 } else { 0xC2 }),
+        Item::Number(n) if (n as i64) as f64 == n => write_int(out, n as i64),
+        Item::Number(n) => write_float(out, n),
+        Item::Table { .. } if level < MAX_PACK_DEPTH => write_table(call, out, level)?,
         _ => out.push(0xC0),
     }
+    call.pop(1);
     Ok(())
-}
-
-/// Whether a float is an integer that fits into 64 bits.
-trait Integral {
-    fn fract_is_zero(self) -> bool;
-}
-
-impl Integral for f64 {
-    fn fract_is_zero(self) -> bool {
-        self.is_finite() && (self as i64) as f64 == self
-    }
 }
 
 /// Writes a length in 16 bits after `code`, or in 32 bits after the next code.
@@ -160,145 +136,109 @@ fn write_float(out: &mut Vec<u8>, n: f64) {
     }
 }
 
-fn write_table(
-    out: &mut Vec<u8>,
-    work: &mut Work<'_>,
-    table: &Table,
-    level: usize,
-) -> mlua::Result<()> {
-    let (mut pairs, mut most, mut array) = (0usize, 0.0f64, true);
-    for pair in table.pairs::<Value, Value>() {
-        let (key, _) = pair?;
-        work.add(VALUE)?;
+fn write_table(call: &mut Call<'_>, out: &mut Vec<u8>, level: usize) -> Result<(), Failure> {
+    let (mut pairs, mut most, mut array) = (0, 0.0f64, true);
+    call.push_nil();
+    while call.next_pair() {
+        call.count(VALUE)?;
         pairs += 1;
-        let index = match key {
-            Value::Integer(n) => n as f64,
-            Value::Number(n) => n,
+        let index = match call.item(-2) {
+            Item::Number(n) => n,
             _ => 0.0,
         };
-        array &= index > 0.0 && index <= f64::from(i32::MAX) && f64::from(index as i32) == index;
+        array &= index > 0.0 && f64::from(index as i32) == index;
         most = most.max(index);
+        call.pop(1);
     }
-    let short = |out: &mut Vec<u8>, n: usize, fixed: u8, code: u8| {
-        if n <= 15 {
-            out.push(fixed | n as u8);
-        } else {
-            head(out, n, code);
-        }
+    let mut header = |fixed: u8, code: u8| match pairs {
+        ..=15 => out.push(fixed | pairs as u8),
+        _ => head(out, pairs as usize, code),
     };
-    if array && most == pairs as f64 {
-        short(out, pairs, 0x90, 0xDC);
+    if array && most == f64::from(pairs) {
+        header(0x90, 0xDC);
         for i in 1..=pairs {
-            write(out, work, &table.raw_get::<Value>(i)?, level + 1)?;
+            call.push_element(i);
+            write(call, out, level + 1)?;
         }
         return Ok(());
     }
-    short(out, pairs, 0x80, 0xDE);
-    for pair in table.pairs::<Value, Value>() {
-        let (key, value) = pair?;
-        write(out, work, &key, level + 1)?;
-        write(out, work, &value, level + 1)?;
+    header(0x80, 0xDE);
+    call.push_nil();
+    while call.next_pair() {
+        call.push_copy(-2);
+        write(call, out, level + 1)?;
+        write(call, out, level + 1)?;
     }
     Ok(())
 }
 
 // ---- decoding
 
-fn unpack(lua: &Lua, args: &MultiValue, limit: i64, offset: i64) -> mlua::Result<MultiValue> {
-    let Some(text) = string_of(lua, args.front())? else {
-        return Err(wrong_type(lua, 1, "unpack", "string", args.front()));
-    };
-    let text = text.as_bytes();
+const MISSING: &str = "Missing bytes in input.";
+const BAD_FORMAT: &str = "Bad data format in input.";
+const TOO_MANY: &str =
+    "stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)";
+
+#[cold]
+fn broken(why: &str) -> Failure {
+    Failure::Message(why.into())
+}
+
+fn unpack(
+    call: &mut Call<'_>,
+    buffer: &mut Vec<u8>,
+    limit: i64,
+    offset: i64,
+) -> Result<c_int, Failure> {
+    let text = call.text(1, "unpack", buffer)?;
     let len = text.len();
     if offset < 0 || limit < 0 {
         let why = format!("Invalid request to unpack with offset of {offset} and limit of {len}.");
-        return Err(fail(lua, why));
+        return Err(Failure::Message(why));
     }
-    if offset as usize > len {
+    let Some(rest) = text.get(offset as usize..) else {
         let why = format!("Start offset {offset} greater than input length {len}.");
-        return Err(fail(lua, why));
-    }
-    let all = limit == 0 && offset == 0;
-    let limit = if all { i64::from(i32::MAX) } else { limit };
-    let mut reader = Reader {
-        lua,
-        work: Work::new(lua),
-        rest: &text[offset as usize..],
+        return Err(Failure::Message(why));
     };
-    let mut values = Vec::new();
-    while !reader.rest.is_empty() && (values.len() as i64) < limit {
-        if values.len() > MAX_RESULTS {
-            return Err(fail(lua, Broken::TooDeep.text()));
+    let all = limit == 0 && offset == 0;
+    let mut reader = Reader { call, rest };
+    let mut values = 0;
+    while !reader.rest.is_empty() && (all || i64::from(values) < limit) {
+        if values > MAX_RESULTS {
+            return Err(broken(TOO_MANY));
         }
-        let value = reader.value(0).map_err(|why| match why {
-            Stopped::Broken(why) => fail(lua, why.text()),
-            Stopped::Lua(error) => error,
-        })?;
-        values.push(value);
+        reader.value(0)?;
+        values += 1;
     }
-    let mut results = MultiValue::new();
-    if !all {
-        let at = if reader.rest.is_empty() {
-            -1.0
-        } else {
-            (len - reader.rest.len()) as f64
-        };
-        results.push_back(Value::Number(at));
+    if all {
+        return Ok(values);
     }
-    results.extend(values);
-    Ok(results)
+    let at = match reader.rest.len() {
+        0 => -1.0,
+        left => (len - left) as f64,
+    };
+    call.push_number(at);
+    call.move_to_front();
+    Ok(values + 1)
 }
 
-enum Broken {
-    Missing,
-    BadFormat,
-    TooDeep,
-}
-
-impl Broken {
-    fn text(&self) -> &'static str {
-        match self {
-            Broken::Missing => "Missing bytes in input.",
-            Broken::BadFormat => "Bad data format in input.",
-            Broken::TooDeep => {
-                "stack overflow (too many return values at once; use unpack_one or unpack_limit instead.)"
-            }
-        }
-    }
-}
-
-enum Stopped {
-    Broken(Broken),
-    Lua(mlua::Error),
-}
-
-impl From<Broken> for Stopped {
-    fn from(why: Broken) -> Stopped {
-        Stopped::Broken(why)
-    }
-}
-
-impl From<mlua::Error> for Stopped {
-    fn from(error: mlua::Error) -> Stopped {
-        Stopped::Lua(error)
-    }
-}
-
-struct Reader<'a> {
-    lua: &'a Lua,
-    work: Work<'a>,
+struct Reader<'a, 'c> {
+    call: &'c mut Call<'a>,
     rest: &'a [u8],
 }
 
-impl<'a> Reader<'a> {
-    fn take(&mut self, n: usize) -> Result<&'a [u8], Broken> {
-        let (head, rest) = self.rest.split_at_checked(n).ok_or(Broken::Missing)?;
+impl<'a> Reader<'a, '_> {
+    fn take(&mut self, n: usize) -> Result<&'a [u8], Failure> {
+        let (head, rest) = self
+            .rest
+            .split_at_checked(n)
+            .ok_or_else(|| broken(MISSING))?;
         self.rest = rest;
         Ok(head)
     }
 
     /// An unsigned integer of `n` bytes.
-    fn number(&mut self, n: usize) -> Result<u64, Broken> {
+    fn number(&mut self, n: usize) -> Result<u64, Failure> {
         Ok(self
             .take(n)?
             .iter()
@@ -306,69 +246,79 @@ impl<'a> Reader<'a> {
     }
 
     /// A signed integer of `n` bytes.
-    fn signed(&mut self, n: usize) -> Result<i64, Broken> {
+    fn signed(&mut self, n: usize) -> Result<i64, Failure> {
         let unused = 64 - 8 * n as u32;
         Ok((self.number(n)? << unused) as i64 >> unused)
     }
 
-    fn string(&mut self, n: usize) -> Result<Value, Stopped> {
+    fn string(&mut self, n: usize) -> Result<(), Failure> {
         let bytes = self.take(n)?;
-        Ok(Value::String(self.lua.create_string(bytes)?))
+        self.call.push_string(bytes);
+        Ok(())
     }
 
-    fn array(&mut self, n: usize, depth: usize) -> Result<Value, Stopped> {
-        let table = self.lua.create_table()?;
+    fn array(&mut self, n: usize, depth: usize) -> Result<(), Failure> {
+        self.call.push_table();
+        // (Each element takes a byte of the input, so the index stays small enough.)
         for i in 1..=n {
-            let value = self.value(depth + 1)?;
-            table.raw_set(i, value)?;
+            self.value(depth + 1)?;
+            self.call.set_element(i as c_int);
         }
-        Ok(Value::Table(table))
+        Ok(())
     }
 
-    fn map(&mut self, n: usize, depth: usize) -> Result<Value, Stopped> {
-        let table = self.lua.create_table()?;
+    fn map(&mut self, n: usize, depth: usize) -> Result<(), Failure> {
+        self.call.push_table();
         for _ in 0..n {
-            let (key, value) = (self.value(depth + 1)?, self.value(depth + 1)?);
-            table.raw_set(key, value)?;
+            self.value(depth + 1)?;
+            self.value(depth + 1)?;
+            self.call.set_field();
         }
-        Ok(Value::Table(table))
+        Ok(())
     }
 
-    fn value(&mut self, depth: usize) -> Result<Value, Stopped> {
+    /// Pushes the next value.
+    fn value(&mut self, depth: usize) -> Result<(), Failure> {
         if depth > MAX_UNPACK_DEPTH {
-            return Err(Broken::TooDeep.into());
+            return Err(broken(TOO_MANY));
         }
-        self.work.add(VALUE)?;
+        self.call.count(VALUE)?;
         let code = self.take(1)?[0];
-        let float = |n: f64| Ok(Value::Number(n));
+        let number = match code {
+            0x00..=0x7F => f64::from(code),
+            0xE0..=0xFF => f64::from(code as i8),
+            0xCA => f64::from(f32::from_bits(self.number(4)? as u32)),
+            0xCB => f64::from_bits(self.number(8)?),
+            0xCC..=0xCF => self.number(1 << (code - 0xCC))? as f64,
+            0xD0..=0xD3 => self.signed(1 << (code - 0xD0))? as f64,
+            _ => return self.other(code, depth),
+        };
+        self.call.push_number(number);
+        Ok(())
+    }
+
+    /// Pushes a value that is no number.
+    fn other(&mut self, code: u8, depth: usize) -> Result<(), Failure> {
         match code {
-            0x00..=0x7F => float(f64::from(code)),
-            0xE0..=0xFF => float(f64::from(code as i8)),
-            0xA0..=0xBF => self.string(usize::from(code & 0x1F)),
-            0x90..=0x9F => self.array(usize::from(code & 15), depth),
-            0x80..=0x8F => self.map(usize::from(code & 15), depth),
-            0xC0 => Ok(Value::Nil),
-            0xC2 | 0xC3 => Ok(Value::Boolean(code == 0xC3)),
-            0xCA => {
-                let bits = self.number(4)? as u32;
-                float(f64::from(f32::from_bits(bits)))
-            }
-            0xCB => float(f64::from_bits(self.number(8)?)),
-            0xCC..=0xCF => float(self.number(1 << (code - 0xCC))? as f64),
-            0xD0..=0xD3 => float(self.signed(1 << (code - 0xD0))? as f64),
+            0xA0..=0xBF => self.string(usize::from(code & 0x1F))?,
+            0x90..=0x9F => self.array(usize::from(code & 15), depth)?,
+            0x80..=0x8F => self.map(usize::from(code & 15), depth)?,
+            0xC0 => self.call.push_nil(),
+            0xC2 | 0xC3 => self.call.push_boolean(code == 0xC3),
             0xD9..=0xDB => {
                 let n = self.number(1 << (code - 0xD9))? as usize;
-                self.string(n)
+                self.string(n)?;
             }
             0xDC | 0xDD => {
                 let n = self.number(2 << (code - 0xDC))? as usize;
-                self.array(n, depth)
+                self.array(n, depth)?;
             }
             0xDE | 0xDF => {
                 let n = self.number(2 << (code - 0xDE))? as usize;
-                self.map(n, depth)
+                self.map(n, depth)?;
             }
-            _ => Err(Broken::BadFormat.into()),
+            _ => return Err(broken(BAD_FORMAT)),
         }
+        Ok(())
     }
 }

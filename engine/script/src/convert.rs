@@ -11,6 +11,7 @@ use core::slice;
 use mlua::{Lua, Table, Value, ffi};
 
 use super::format::{to_i64, write_g};
+use super::stack::{Item, push};
 use super::vm::{Finished, Process};
 use super::words::Words;
 use super::{MEMORY_LIMIT, work};
@@ -53,13 +54,6 @@ pub(super) unsafe fn push_error(state: *mut ffi::lua_State, text: &[u8]) {
     }
 }
 
-unsafe fn push(state: *mut ffi::lua_State, text: &[u8]) {
-    // SAFETY: the caller has ensured a free stack slot, and expects errors.
-    unsafe {
-        ffi::lua_pushlstring(state, text.as_ptr().cast(), text.len());
-    }
-}
-
 /// The bytes of the string at an index.
 ///
 /// # Safety
@@ -83,7 +77,9 @@ struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     fn line(&mut self) -> &'a [u8] {
-        let end = memchr::memchr(b'\r', self.rest).unwrap_or(self.rest.len());
+        // (Nearly all lines are a few digits.)
+        let end = self.rest.iter().position(|&c| c == b'\r');
+        let end = end.unwrap_or(self.rest.len());
         let line = &self.rest[..end];
         self.rest = self.rest.get(end + 2..).unwrap_or_default();
         line
@@ -203,7 +199,7 @@ impl<'a> Reader<'a> {
             ffi::lua_createtable(self.state, c_int::try_from(room).unwrap_or(c_int::MAX), 0);
             for i in 0..len {
                 self.value();
-                ffi::lua_rawseti(self.state, -2, i as ffi::lua_Integer + 1);
+                ffi::lua_rawseti_(self.state, -2, i as c_int + 1);
             }
         }
     }
@@ -270,7 +266,7 @@ pub(super) unsafe fn write_reply(
 ) -> Finished {
     // SAFETY: the value stays below everything that is pushed meanwhile.
     unsafe {
-        if ffi::lua_type(state, -1) == ffi::LUA_TTABLE {
+        if let Item::Table { is_array: false } = Item::at(state, -1) {
             if field(state, c"err") == ffi::LUA_TSTRING {
                 out.extend_from_slice(bytes(state, -1));
                 ffi::lua_pop(state, 1);
@@ -362,7 +358,7 @@ unsafe fn is_text(state: *mut ffi::lua_State, index: c_int) -> bool {
 unsafe fn field(state: *mut ffi::lua_State, name: &CStr) -> c_int {
     // SAFETY: the field's value replaces its name on the stack.
     unsafe {
-        ffi::lua_pushlstring(state, name.as_ptr(), name.count_bytes());
+        push(state, name.to_bytes());
         ffi::lua_rawget(state, -2)
     }
 }
@@ -499,17 +495,18 @@ impl Writer<'_> {
         // SAFETY: there is a value on top, and it stays there.
         unsafe {
             self.step();
-            let kind = ffi::lua_type(self.state, -1);
-            let is_table = kind == ffi::LUA_TTABLE;
+            let value = Item::at(self.state, -1);
+            let is_table = matches!(value, Item::Table { .. });
             if depth > MAX_DEPTH || (is_table && ffi::lua_checkstack(self.state, LEVEL) == 0) {
                 self.errors.push(b"ERR ");
                 return self.line(b'-', b"ERR reached lua stack limit");
             }
-            match kind {
-                ffi::LUA_TSTRING => self.bulk(bytes(self.state, -1)),
-                ffi::LUA_TNUMBER => self.integer(to_i64(ffi::lua_tonumber(self.state, -1))),
-                ffi::LUA_TBOOLEAN => self.boolean(ffi::lua_toboolean(self.state, -1) != 0),
-                ffi::LUA_TTABLE => self.table(depth),
+            match value {
+                Item::String(text) => self.bulk(text),
+                Item::Number(number) => self.integer(to_i64(number)),
+                Item::Boolean(on) => self.boolean(on),
+                Item::Table { is_array: true } => self.array(depth),
+                Item::Table { is_array: false } => self.table(depth),
                 _ => self.null(),
             }
         }
@@ -590,8 +587,8 @@ impl Writer<'_> {
             }
             ffi::lua_pop(state, 1);
             self.header(b'*', elements as usize);
-            for i in 1..=elements {
-                ffi::lua_rawgeti(state, -1, i);
+            for i in 1..=elements as c_int {
+                ffi::lua_rawgeti_(state, -1, i);
                 self.value(depth + 1);
                 ffi::lua_pop(state, 1);
             }

@@ -1,44 +1,30 @@
 //! Formats numbers as C's `%.Ng` does.
+#![allow(unsafe_code)]
 
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
-/// Appends `value` with `precision` significant digits, as `%.*g` does.
+use super::stack::lua_formatnumber;
+
+/// Appends `value` with `precision` significant digits, from 1 to 17, as `%.*g` does.
 pub(super) fn write_g(out: &mut Vec<u8>, value: f64, precision: usize) {
-    if value.is_nan() {
-        let text: &[u8] = if value.is_sign_negative() {
-            b"-nan"
-        } else {
-            b"nan"
-        };
-        return out.extend_from_slice(text);
+    /// `LUAI_MAXNUMBER2STR`.
+    const ROOM: usize = 32;
+    // (C libraries spell these differently.)
+    if !value.is_finite() {
+        out.extend(value.is_sign_negative().then_some(b'-'));
+        return out.extend_from_slice(if value.is_nan() { b"nan" } else { b"inf" });
     }
-    if value.is_infinite() {
-        return out.extend_from_slice(if value < 0.0 { b"-inf" } else { b"inf" });
-    }
-    let precision = precision.max(1);
-    let scientific = format!("{:.*e}", precision - 1, value);
-    let (digits, exponent) = scientific.split_once('e').unwrap_or((&scientific, "0"));
-    let exponent: i32 = exponent.parse().unwrap_or(0);
-    if exponent < -4 || exponent >= precision as i32 {
-        out.extend_from_slice(without_zeros(digits).as_bytes());
-        let sign = if exponent < 0 { '-' } else { '+' };
-        out.extend_from_slice(format!("e{sign}{:02}", exponent.abs()).as_bytes());
-    } else {
-        let decimals = (precision as i32 - 1 - exponent).max(0) as usize;
-        let text: String = format!("{value:.decimals$}");
-        out.extend_from_slice(without_zeros(&text).as_bytes());
-    }
+    let start = out.len();
+    out.extend_from_slice(&[0; ROOM]);
+    let (text, precision) = (out[start..].as_mut_ptr(), precision.clamp(1, 17));
+    // SAFETY: the buffer and the precision are as the function demands.
+    let len = unsafe { lua_formatnumber(text.cast(), value, precision as i32) };
+    out.truncate(start + len);
 }
 
-/// Removes trailing zeros from a decimal fraction.
-fn without_zeros(text: &str) -> &str {
-    if text.contains('.') {
-        text.trim_end_matches('0').trim_end_matches('.')
-    } else {
-        text
-    }
+/// Whether a positive number has no fraction.
+pub(super) fn is_integer(value: f64) -> bool {
+    value >= (1u64 << 52) as f64 || (value as i64) as f64 == value
 }
 
 /// Converts a float to an integer, as a C cast does on the platforms that Redis supports.
@@ -52,15 +38,69 @@ pub(super) fn to_i64(value: f64) -> i64 {
 
 #[cfg(test)]
 mod tests {
+    use alloc::format;
+    use alloc::string::String;
+
+    use proptest::prelude::*;
+
     use super::*;
+
+    fn g(value: f64, precision: usize) -> String {
+        let mut out = Vec::new();
+        write_g(&mut out, value, precision);
+        String::from_utf8(out).unwrap()
+    }
+
+    /// `%g` as the C standard defines it, on Rust's exact formatting.
+    fn by_definition(value: f64, precision: usize) -> String {
+        let trim = |text: &str| match text.contains('.') {
+            true => String::from(text.trim_end_matches('0').trim_end_matches('.')),
+            false => String::from(text),
+        };
+        let scientific = format!("{:.*e}", precision - 1, value);
+        let (digits, exponent) = scientific.split_once('e').unwrap();
+        let exponent: i32 = exponent.parse().unwrap();
+        if exponent < -4 || exponent >= precision as i32 {
+            return format!("{}e{exponent:+03}", trim(digits));
+        }
+        let decimals = (precision as i32 - 1 - exponent) as usize;
+        trim(&format!("{value:.decimals$}"))
+    }
+
+    /// Decimal and binary fractions, which have ties; numbers next to powers of ten; and any others.
+    fn numbers() -> impl Strategy<Value = f64> {
+        let digits = || (any::<i64>(), 0..64).prop_map(|(n, shift)| (n >> shift) as f64);
+        let power = |n: i32| format!("1e{n}").parse::<f64>().unwrap();
+        prop_oneof![
+            (digits(), 0..20).prop_map(move |(n, decimals)| n / power(decimals)),
+            (digits(), 0..60).prop_map(|(n, bits)| n / (1u64 << bits) as f64),
+            (-6..18, -99i64..99).prop_map(move |(n, steps)| {
+                f64::from_bits(power(n).to_bits().wrapping_add_signed(steps))
+            }),
+            prop::num::f64::NORMAL | prop::num::f64::SUBNORMAL | prop::num::f64::ZERO,
+        ]
+    }
+
+    proptest! {
+        #[test]
+        fn digits_are_exact(values in prop::collection::vec(numbers(), 20)) {
+            for value in values {
+                for precision in 1..=17 {
+                    prop_assert_eq!(g(value, precision), by_definition(value, precision));
+                }
+            }
+        }
+
+        #[test]
+        fn lua_reads_decimals_exactly(text in "-?[0-9]{1,17}\\.?[0-9]{0,9}") {
+            let lua = mlua::Lua::new();
+            let read: f64 = lua.load("return tonumber(...)").call(&*text).unwrap();
+            prop_assert_eq!(read.to_bits(), text.parse::<f64>().unwrap().to_bits());
+        }
+    }
 
     #[test]
     fn numbers_are_formatted_as_in_c() {
-        let g = |value, precision| {
-            let mut out = Vec::new();
-            write_g(&mut out, value, precision);
-            String::from_utf8(out).unwrap()
-        };
         assert_eq!(g(0.1, 17), "0.10000000000000001");
         assert_eq!(g(3.0, 17), "3");
         assert_eq!(g(1e15, 14), "1e+15");

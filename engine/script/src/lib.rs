@@ -5,8 +5,8 @@
 //! interpreter, nor the interpreter inside a command: the driver executes the command like any other, stores the
 //! reply, and resumes the interpreter. Time limits count instructions, so that runs are reproducible.
 //!
-//! Calls of scripts, and of commands by scripts, use Lua's C API directly (`calls.rs`, `convert.rs`), since they take
-//! most of the time of a short script. Everything else uses `mlua`.
+//! What takes most of the time of a short script uses Lua's C API directly: calls of scripts, and of commands by scripts
+//! (`calls.rs`, `convert.rs`), and the busiest libraries (`native.rs`, `search.rs`). Everything else uses `mlua`.
 //!
 //! This module knows no commands and no data: the driver decides what a script may do (`engine/src/scripting/`).
 #![no_std]
@@ -26,6 +26,7 @@ mod debug;
 mod flags;
 mod format;
 mod lua_struct;
+mod native;
 mod order;
 mod pattern;
 mod raise;
@@ -33,6 +34,7 @@ mod random;
 mod sandbox;
 mod search;
 mod shim;
+mod stack;
 mod vm;
 mod words;
 mod work;
@@ -48,8 +50,8 @@ use sha1::{Digest, Sha1};
 /// How many instructions run before the driver gets control.
 pub const SLICE: u32 = 100_000;
 
-/// Memory limit of one interpreter in bytes: a script that needs more fails. It must stay some megabytes above
-/// `LUAI_MAXMEMORY` in `engine/lua/`.
+/// Memory limit of one interpreter in bytes: a script that needs more fails. Lua enforces it, less a reserve of some
+/// megabytes (`LUAI_MAXMEMORY` in `engine/lua/`).
 pub const MEMORY_LIMIT: usize = 1 << 30;
 
 /// The SHA-1 of a script, in hexadecimal digits.

@@ -235,6 +235,10 @@ function coroutines.resume(...)
   return caught_raw(resume_(...))
 end
 
+-- Calls on ordinary tables skip the wrappers above (see `engine/lua/src/shortcuts.c`).
+for _, name in pairs_({ 'next', 'pairs', 'rawget' }) do G[name] = host.shortcut(name, G[name], next_) end
+for _, name in pairs_({ 'insert', 'remove' }) do tables[name] = host.shortcut(name, tables[name]) end
+
 -- Host functions accept only a limited number of arguments (see `shim.rs`).
 local too_many = { pack = "bad argument #0 to 'pack' (Too many arguments for MessagePack pack.)" }
 

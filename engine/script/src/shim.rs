@@ -10,14 +10,23 @@
 //! Compilers can miscompile the overflow checks in Lua's own `unpack` (CVE-2025-46817), so it is replaced here, too.
 #![allow(unsafe_code)]
 
-use core::ffi::{CStr, c_int};
+use core::ffi::c_int;
+use core::ptr;
 
 use mlua::{Function, Lua, ffi};
+
+use super::{native, stack};
 
 /// Most arguments of a call. With its results and nested tables they fit into Lua's reserve (`LUAI_MAXMEMORY`).
 const MAX_ARGUMENTS: c_int = 4000;
 
-/// Wraps `f`. A call with too many arguments raises an error with this text.
+/// The usual error for more.
+pub(super) const TOO_MANY: &str = "too many arguments";
+
+/// The upvalue that has this error, in the wrapper and in [`native`] functions.
+const WHY: c_int = 2;
+
+/// Wraps `f`, unless it is [`native`] and checks for itself. A call with too many arguments raises an error with this text.
 ///
 /// # Errors
 /// Out of memory.
@@ -25,9 +34,48 @@ pub(super) fn guard(
     lua: &Lua,
     (f, why): (Function, Option<mlua::String>),
 ) -> mlua::Result<Function> {
-    let why = why.map_or_else(|| lua.create_string("too many arguments"), Ok)?;
-    // SAFETY: the closure takes the two arguments from the stack as its upvalues, and is returned.
-    unsafe { lua.exec_raw((f, why), |state| ffi::lua_pushcclosure(state, enter, 2)) }
+    let why = why.map_or_else(|| lua.create_string(TOO_MANY), Ok)?;
+    let is_native = |f| ptr::fn_addr_eq(f, native::enter as ffi::lua_CFunction);
+    // SAFETY: the text becomes an upvalue: of a native function, or with the function of the wrapper, which is returned.
+    unsafe {
+        lua.exec_raw((f, why), |state| {
+            if ffi::lua_tocfunction(state, -2).is_some_and(is_native) {
+                ffi::lua_setupvalue(state, -2, WHY);
+            } else {
+                ffi::lua_pushcclosure(state, enter, 2);
+            }
+        })
+    }
+}
+
+/// The function with which the sandbox puts a shortcut before one of its wrappers.
+///
+/// # Errors
+/// Out of memory.
+pub(super) fn shortcut(lua: &Lua) -> mlua::Result<Function> {
+    // SAFETY: the function is the only value left on the stack.
+    unsafe {
+        lua.exec_raw((), |state| {
+            ffi::lua_pushcfunction(state, stack::lua_shortcut)
+        })
+    }
+}
+
+/// Raises an error if the running function has too many arguments; returns their number.
+///
+/// # Safety
+/// The function has the upvalue [`WHY`], and owns nothing that must be dropped.
+#[inline]
+pub(super) unsafe fn check_arguments(state: *mut ffi::lua_State) -> c_int {
+    // SAFETY: the caller guarantees it.
+    unsafe {
+        let n = ffi::lua_gettop(state);
+        if n > MAX_ARGUMENTS {
+            let why = ffi::lua_tostring(state, ffi::lua_upvalueindex(WHY));
+            ffi::luaL_error(state, c"%s".as_ptr(), why);
+        }
+        n
+    }
 }
 
 /// `unpack`. <https://www.lua.org/manual/5.1/manual.html#pdf-unpack>
@@ -57,7 +105,7 @@ unsafe extern "C-unwind" fn unpack_list(state: *mut ffi::lua_State) -> c_int {
         match c_int::try_from(results) {
             Ok(n) if ffi::lua_checkstack(state, n) != 0 => {
                 for i in first..=last {
-                    ffi::lua_rawgeti(state, 1, i.into());
+                    ffi::lua_rawgeti_(state, 1, i);
                 }
                 n
             }
@@ -70,15 +118,10 @@ unsafe extern "C-unwind" fn unpack_list(state: *mut ffi::lua_State) -> c_int {
 ///
 /// Owns nothing that must be dropped, so errors may jump over it.
 unsafe extern "C-unwind" fn enter(state: *mut ffi::lua_State) -> c_int {
-    const FORMAT: &CStr = c"%s";
     // SAFETY: Lua passes a valid state with the arguments on the stack and 20 free slots, of which one is used. Only
     // `guard` creates such closures, so the upvalues are its.
     unsafe {
-        let n = ffi::lua_gettop(state);
-        if n > MAX_ARGUMENTS {
-            let why = ffi::lua_tostring(state, ffi::lua_upvalueindex(2));
-            ffi::luaL_error(state, FORMAT.as_ptr(), why);
-        }
+        let n = check_arguments(state);
         ffi::lua_pushvalue(state, ffi::lua_upvalueindex(1));
         ffi::lua_insert(state, 1);
         ffi::lua_call(state, n, ffi::LUA_MULTRET);

@@ -337,14 +337,16 @@ fn run_jobs(kind: Kind, io: &Rc<Io>, yielder: &Yielder<Resume, Event>, first: Re
                     numbers: 0,
                     gc_pause: 0,
                 };
-                lua.set_memory_limit(MEMORY_LIMIT)?;
+                // Lua has its own limit, which counts blocks without their padding. With any limit, `mlua` expects
+                // allocations to fail.
+                lua.set_memory_limit(2 * MEMORY_LIMIT)?;
                 loop {
                     let outcome = match next.take() {
                         Some(Resume::Job(Job::Exit)) => return Ok(()),
                         Some(Resume::Job(job)) => interpreter.execute(&process, job),
                         Some(Resume::Continue) | None => Outcome::Ready,
                     };
-                    io.memory.set(lua.used_memory());
+                    io.memory.set(interpreter.memory());
                     next.set(Some(yielder.suspend(Event::Outcome(outcome))));
                 }
             })
@@ -425,6 +427,11 @@ impl Interpreter<'_> {
         outcome
     }
 
+    /// Bytes of the state, without the spare blocks that it keeps.
+    fn memory(&self) -> usize {
+        self.sandbox.runner.memory()
+    }
+
     fn store_function(&mut self, function: Function) -> Result<u32, Vec<u8>> {
         self.numbers += 1;
         let kept = self.functions.raw_set(self.numbers, function);
@@ -480,7 +487,7 @@ impl Interpreter<'_> {
         io.running.set(true);
         let finished = self.sandbox.runner.run(process, function, keys, resp3);
         io.running.set(false);
-        if self.lua.used_memory() > MEMORY_LIMIT / 8 {
+        if self.memory() > MEMORY_LIMIT / 8 {
             let _ = self.lua.gc_collect();
         }
         finished
@@ -490,7 +497,7 @@ impl Interpreter<'_> {
     /// factor is larger for small states, since each cycle visits the whole state.
     fn gc_pause(&mut self) {
         const SMALL: usize = 1 << 20;
-        let used = self.lua.used_memory();
+        let used = self.memory();
         let percent = if used < SMALL { 1000 } else { 200 };
         if percent != self.gc_pause {
             self.gc_pause = percent;

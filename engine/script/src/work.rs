@@ -11,7 +11,10 @@ pub(super) const COUNT_FUNCTION: &str = "count work";
 pub(super) const VALUE: usize = 128;
 
 /// Less work is not worth the call that reports it.
-const BATCH: usize = 8 * 1024;
+pub(super) const BATCH: usize = 8 * 1024;
+
+/// Reading fewer bytes is not counted.
+pub(super) const SHORT: usize = 1024;
 
 /// The work of one call that is not reported yet.
 pub(super) struct Work<'a> {
@@ -35,14 +38,6 @@ impl<'a> Work<'a> {
         }
         report(self.lua, core::mem::take(&mut self.pending))
     }
-
-    /// Adds the work of writing a value, without what a table contains.
-    ///
-    /// # Errors
-    /// The script must end.
-    pub fn add_value(&mut self, value: &Value) -> mlua::Result<()> {
-        self.add(VALUE + length(value))
-    }
 }
 
 /// For a function that reads all of its arguments.
@@ -58,7 +53,6 @@ pub(super) fn count_arguments(lua: &Lua, args: &MultiValue) -> mlua::Result<()> 
 /// # Errors
 /// The script must end.
 pub(super) fn count_reading(lua: &Lua, bytes: usize) -> mlua::Result<()> {
-    const SHORT: usize = 1024;
     match bytes {
         ..SHORT => Ok(()),
         bytes => report(lua, bytes),

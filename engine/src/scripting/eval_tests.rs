@@ -81,6 +81,90 @@ fn loading_libraries_leaves_little_garbage() {
     assert!(most < live * 3 / 2, "{most} bytes for {live}");
 }
 
+/// The reply to a script without arguments.
+fn evaluate(engine: &mut Engine, script: &str) -> String {
+    let quoted = script.replace('\\', "\\\\").replace('"', "\\\"");
+    run(engine, &format!("EVAL \"{quoted}\" 0"))
+}
+
+/// Recordings are replayed by running their scripts again, so these orders are those of all releases.
+#[test]
+fn tables_keep_their_order() {
+    let values = "local function values(t) \
+        local all = {} for _, v in pairs(t) do all[#all + 1] = v end return table.concat(all, ',') end";
+    let mut engine = engine();
+    for (script, order) in [
+        (
+            "local t = {} for i = 1, 12 do t['k' .. i] = i end t.k3 = nil t.x = 13 return values(t)",
+            "12,9,8,1,2,13,10,11,6,7,4,5",
+        ),
+        (
+            "local t = {} for _, i in ipairs({1, 2, 3, 9, 5, 4, 20, 6}) do t[i] = i end t.a = 0 return values(t)",
+            "1,2,3,4,5,6,0,20,9",
+        ),
+        (
+            "local t = {} for i = 1, 6 do t[('long'):rep(40) .. i] = i end return values(t)",
+            "2,1,5,4,6,3",
+        ),
+        (
+            r#"return values(cjson.decode([[{"to":1,"name":2,"items":3,"id":4,"price":5,"at":6}]]))"#,
+            "3,1,4,6,5,2",
+        ),
+        (
+            "return values(cmsgpack.unpack(cmsgpack.pack({to = 1, name = 2, items = 3, id = 4, [7] = 5})))",
+            "3,5,1,4,2",
+        ),
+    ] {
+        let reply = evaluate(&mut engine, &format!("{values} {script}"));
+        assert_eq!(reply, format!("${} {order}", order.len()), "{script}");
+    }
+}
+
+/// A table with a metatable takes the way through the sandbox's wrappers; one without takes the shortcuts.
+#[test]
+fn shortcuts_act_like_the_wrappers() {
+    let mut engine = engine();
+    for function in ["pairs", "next", "rawget", "table.insert", "table.remove"] {
+        for rest in [
+            "",
+            ", nil",
+            ", 1",
+            ", 2",
+            ", 9",
+            ", 'a'",
+            ", 'b'",
+            ", 1, 'x'",
+            ", {}, 1, 2",
+        ] {
+            let [plain, wrapped] = ["nil", "{}"].map(|metatable| {
+                let script = format!(
+                    "local t = setmetatable({{5, 6, a = 7}}, {metatable}) \
+                    local function pack(...) return {{select('#', ...), ...}} end \
+                    return {{pack(pcall(function() return pack({function}(t{rest})) end)), t}}"
+                );
+                evaluate(&mut engine, &script)
+            });
+            assert!(plain.starts_with("*2 *3 :2"), "{function}{rest}: {plain}");
+            assert_eq!(plain, wrapped, "{function}{rest}");
+        }
+    }
+}
+
+#[test]
+fn errors_of_commands_are_raised_if_the_reply_is_not_used() {
+    let mut engine = engine();
+    let script =
+        "redis.call('set', 'k', 'v') redis.pcall('incr', 'k') redis.call('lpop', 'k') return 1";
+    assert!(evaluate(&mut engine, script).starts_with("-WRONGTYPE"));
+}
+
+#[test]
+fn msgpack_with_an_impossible_key_is_refused() {
+    let mut engine = engine();
+    let script = "return {select(2, pcall(cmsgpack.unpack, string.char(0x81, 0xC0, 1)))}";
+    assert_eq!(evaluate(&mut engine, script), "*1 $18 table index is nil");
+}
+
 /// Strings that differ in a single byte have different hashes, whichever byte it is: after a collision the order of a
 /// table would depend on the order of insertion.
 #[test]
@@ -661,7 +745,7 @@ fn scripts_do_not_depend_on_addresses() {
     }
 }
 
-/// `mlua` holds a reference for each argument, each result and each level of nesting.
+/// A call needs a stack slot for each argument, each result and each level of nesting.
 #[test]
 fn library_calls_hold_many_values_at_once() {
     let mut engine = engine();

@@ -16,14 +16,10 @@ use mlua::{Function, LightUserData, Lua, ffi};
 use super::{Debugger, End, HookAction};
 use crate::convert::{bytes, push_error};
 use crate::format::write_g;
+use crate::stack::lua_toserial;
 use crate::vm::{Event, Process};
 use crate::{SLICE, TIMEOUT, sandbox};
 use reprise_base::resp::quote;
-
-unsafe extern "C-unwind" {
-    /// Like `lua_topointer`, but the same in each run: see `engine/lua/README.md`.
-    fn lua_toserial(state: *mut ffi::lua_State, index: c_int) -> *const core::ffi::c_void;
-}
 
 /// The deepest nesting that is shown.
 const MAX_DEPTH: usize = 10;
