@@ -262,6 +262,19 @@ fn node_clients_and_applications_work() {
 }
 
 #[test]
+fn bullmq_does_each_job_once() {
+    run(node(&["bullmq", "ioredis"]), "bullmq.js");
+}
+
+#[test]
+fn sidekiq_does_each_job_once() {
+    run(
+        interpreter("ruby", "Sidekiq", &["-rsidekiq", "-e1"]),
+        "sidekiq.rb",
+    );
+}
+
+#[test]
 fn phpredis_and_predis_work() {
     let probe = ["-r", "new Redis(); require 'Predis/Autoloader.php';"];
     run(
