@@ -4,6 +4,7 @@
 //! same data, and tables show medians. So other work on the machine hardly matters. The load, the rounds and the
 //! tables are those of `reprise benchmark`.
 
+mod applications;
 mod cluster;
 mod commands;
 mod data;
@@ -43,6 +44,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Measurement {
+    /// CPU time for each command under the loads of applications. Here the ratio is of the last server to the best other
+    Applications(applications::Options),
     /// CPU time of the server for each operation, and throughput
     Commands(commands::Options),
     /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
@@ -66,6 +69,7 @@ enum Measurement {
 /// Runs the measurement that the command line names.
 pub fn run() -> ExitCode {
     let done = match Arguments::parse().measurement {
+        Measurement::Applications(options) => applications::run(&options),
         Measurement::Commands(options) => commands::run(&options),
         Measurement::Memory(options) => memory::run(&options),
         Measurement::Snapshot(options) => snapshot::run(&options),

@@ -35,6 +35,13 @@ impl Generator {
         Generator { tolerance, ..self }
     }
 
+    /// Each connection of a run begins with this command.
+    pub fn beginning_with(mut self, command: &[&str]) -> Generator {
+        let command: Vec<_> = command.iter().map(|word| word.as_bytes()).collect();
+        self.server.greeting.add(&command);
+        self
+    }
+
     /// Sends the batches in turn, again and again, for `-n` or `--duration`. For `-n`, `-P` and `--rate`, a batch is
     /// one request.
     pub fn run(&self, batches: &[Batch]) -> Result<Measurement, Error> {
@@ -53,14 +60,11 @@ impl Generator {
     }
 
     /// Sends one command on each connection, and then only reads from them for as long as `work` takes.
-    pub fn hold_during<T>(
-        mut self,
-        command: &[&str],
-        work: impl FnOnce() -> T,
-    ) -> Result<T, Error> {
-        let command: Vec<_> = command.iter().map(|word| word.as_bytes()).collect();
-        self.server.greeting.add(&command);
-        idle::hold_during(measure::connect(&self.options, &self.server)?, work)
+    pub fn hold_during<T>(self, command: &[&str], work: impl FnOnce() -> T) -> Result<T, Error> {
+        let Generator {
+            options, server, ..
+        } = self.beginning_with(command);
+        idle::hold_during(measure::connect(&options, &server)?, work)
     }
 
     fn prepare(&self, batches: &[Batch]) -> Run {

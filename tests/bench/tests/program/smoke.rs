@@ -9,21 +9,29 @@ fn port() -> String {
     first.expect("a free port").to_string()
 }
 
-/// Runs the program with little data. Returns the tables.
-fn bench(measurement: &str, options: &[&str]) -> String {
+/// Runs the program briefly on two servers, of which the second has these further options.
+fn run(measurement: &str, second: &str, options: &[&str]) -> Output {
     let server = subject_path().display();
-    let Output {
-        status,
-        stdout,
-        stderr,
-    } = Command::new(env!("CARGO_BIN_EXE_reprise-bench"))
+    Command::new(env!("CARGO_BIN_EXE_reprise-bench"))
         .arg(measurement)
-        .args([format!("first={server}"), format!("second={server}")])
+        .args([
+            format!("first={server}"),
+            format!("second={server} {second}"),
+        ])
         .args(["--port", &port(), "--client-cores", "0"])
         .args(["--runs", "1", "--seconds", "0.05"])
         .args(options)
         .output()
-        .expect("reprise-bench");
+        .expect("reprise-bench")
+}
+
+/// Runs the program with little data. Returns the tables.
+fn bench(measurement: &str, options: &[&str]) -> String {
+    let Output {
+        status,
+        stdout,
+        stderr,
+    } = run(measurement, "", options);
     let [stdout, stderr] =
         [stdout, stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     // Whether servers keep up depends on what else the machine does: that is for the reader of the table.
@@ -47,6 +55,31 @@ fn figures(tables: &str, name: &str) -> Vec<f64> {
         .iter()
         .filter_map(|cell| cell.parse().ok())
         .collect()
+}
+
+#[test]
+fn applications_are_measured() {
+    let tables = bench("applications", &["--keys", "200", "--batches", "50"]);
+    for load in "cache sessions limits jobs ranking streams pages full-cache".split(' ') {
+        let [first, second, ratio] = figures(&tables, load)[..] else {
+            panic!("{tables}")
+        };
+        assert!(
+            (second / first - ratio).abs() < 0.01 + ratio / 50.0,
+            "{tables}"
+        );
+    }
+    assert!(tables.contains("Geometric mean"), "{tables}");
+}
+
+#[test]
+fn an_error_reply_ends_the_measurement_of_applications() {
+    let options = ["--keys", "200", "--batches", "50", "--loads", "sessions"];
+    let output = run("applications", "--rename-command HINCRBY other", &options);
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(1), "{message}");
+    assert!(message.contains("second, sessions: "), "{message}");
+    assert!(message.contains("unknown command 'HINCRBY'"), "{message}");
 }
 
 #[test]

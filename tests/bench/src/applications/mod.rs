@@ -1,0 +1,173 @@
+//! `applications`: what a command costs under loads as applications make them, with the settings of production.
+
+mod loads;
+mod random;
+
+use crate::Result;
+use crate::data::VALUE;
+use crate::load::{RANDOM, generator};
+use crate::machine::Setup;
+use crate::report::figure;
+use crate::server::{Server, Spec, info};
+use clap::builder::PossibleValuesParser;
+use loads::{LOADS, Load};
+use random::Random;
+use redis::cmd;
+use reprise_client::benchmark::comparison::{medians, ratio, table};
+use reprise_client::benchmark::{Batch, Measurement};
+
+#[derive(clap::Args)]
+pub struct Options {
+    #[command(flatten)]
+    setup: Setup,
+    /// Loads, separated by commas
+    #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(names()), default_values = names())]
+    loads: Vec<String>,
+    /// Batches in one run, instead of --seconds. The first tenth is not measured
+    #[arg(long, default_value_t = 20_000, value_parser = clap::value_parser!(u32).range(10..=1_000_000))]
+    batches: u32,
+    /// Keys of the largest loads. The others, and the memory of the full cache, are in proportion
+    #[arg(long, default_value_t = 200_000, value_parser = clap::value_parser!(u32).range(100..))]
+    keys: u32,
+}
+
+/// SET of new keys, each of which evicts another. It is no mix of commands, and no part of the mean.
+const FULL_CACHE: &str = "full-cache";
+
+const PRODUCTION: &str = "--appendonly yes --auto-aof-rewrite-percentage 0 --maxmemory 2gb --maxmemory-policy allkeys-lru";
+const USER: &str = "app on >secret ~app:* &app:* +@all -@dangerous";
+
+fn names() -> Vec<&'static str> {
+    let mixed = LOADS.iter().map(|(name, _)| *name);
+    mixed.chain([FULL_CACHE]).collect()
+}
+
+fn words(text: &str) -> Vec<&str> {
+    text.split(' ').collect()
+}
+
+/// Microseconds of CPU time for each command that `send` sends.
+fn cost(server: &Server, send: impl FnOnce() -> Result<Measurement>) -> Result<f64> {
+    let mut conn = server.connect()?;
+    let errors = info(&mut conn, "stats", "total_error_replies")?;
+    let before = server.cpu()?;
+    let sent = send()?;
+    let cpu_us = (server.cpu()? - before) * 1e6;
+    // The generator does not look into the reply to EXEC.
+    if info(&mut conn, "stats", "total_error_replies")? != errors {
+        return Err("a command in a transaction got an error".into());
+    }
+    Ok(cpu_us / sent.answered as f64)
+}
+
+/// Each of 32 connections of a limited user sends one batch, and waits for its replies.
+fn mixed_cost(options: &Options, spec: &Spec, load: Load) -> Result<f64> {
+    let server = Server::start(&options.setup, spec, &words(PRODUCTION))?;
+    let mut conn = server.connect()?;
+    cmd("ACL").arg("SETUSER").arg(words(USER)).exec(&mut conn)?;
+    let mut random = Random::default();
+    let mut commands = load(&mut conn, &mut random, options.keys.into())?;
+    let add = |batch: Batch, command: &String| batch.with(&words(command));
+    let batches: Vec<Batch> = (0..options.batches)
+        .map(|_| commands(&mut random).iter().fold(Batch::default(), add))
+        .collect();
+    let send = |batches: &[Batch]| -> Result<Measurement> {
+        let manner = format!("--fast -c 32 -n {}", batches.len());
+        let clients = generator(server.port, &manner)?.beginning_with(&["AUTH", "app", "secret"]);
+        Ok(clients.run(batches)?)
+    };
+    let (warm_up, measured) = batches.split_at(batches.len() / 10);
+    send(warm_up)?;
+    cost(&server, || send(measured))
+}
+
+/// Eight connections send 64 SETs at a time to a cache of 200 MB, without a file or a user.
+fn full_cache_cost(options: &Options, spec: &Spec) -> Result<f64> {
+    // An empty server needs some of it.
+    let megabytes = (options.keys / 1000).max(4);
+    let settings = format!("--maxmemory {megabytes}mb --maxmemory-policy allkeys-lru");
+    let server = Server::start(&options.setup, spec, &words(&settings))?;
+    let set = [Batch::default().with(&["SET", &format!("key:{RANDOM}"), VALUE])];
+    let send = |requests: u32, seed: u32| -> Result<Measurement> {
+        let manner = format!("--fast -c 8 -P 64 -r 2000000000 -n {requests} --seed {seed}");
+        Ok(generator(server.port, &manner)?.run(&set)?)
+    };
+    // The values alone are a quarter of the memory in each round.
+    let mut conn = server.connect()?;
+    for round in 1..=8 {
+        send(megabytes * 2700, round)?;
+        if info(&mut conn, "stats", "evicted_keys")? != "0" {
+            return cost(&server, || send(options.batches * 64, 0));
+        }
+    }
+    Err("it evicts nothing".into())
+}
+
+/// The last figure, divided by the least of the others.
+fn ratio_to_best(figures: &[f64]) -> Option<f64> {
+    let (last, others) = figures.split_last()?;
+    ratio(Some(*last), others.iter().copied().reduce(f64::min))
+}
+
+/// The geometric mean of the mixed loads' ratios, and the worst of all.
+fn summary(ratios: &[(&str, f64)]) -> Option<String> {
+    let (name, worst) = ratios.iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
+    let mixed = ratios.iter().filter(|(name, _)| *name != FULL_CACHE);
+    let logs: Vec<f64> = mixed.map(|(_, ratio)| ratio.ln()).collect();
+    let mean = ratio(Some(logs.iter().sum()), Some(logs.len() as f64)).map(f64::exp);
+    Some(format!(
+        "Geometric mean of the mixed loads: {}. Worst: {worst:.2} ({name}).",
+        figure(mean)
+    ))
+}
+
+pub fn run(options: &Options) -> Result<()> {
+    let Setup { servers, runs, .. } = &options.setup;
+    options.setup.move_here()?;
+    let (mut rows, mut ratios) = (Vec::new(), Vec::new());
+    for name in &options.loads {
+        let found = medians(*runs, servers.len(), |_, server| {
+            let spec = &servers[server];
+            let cost = match LOADS.iter().find(|(known, _)| known == name) {
+                Some((_, load)) => mixed_cost(options, spec, *load),
+                None => full_cache_cost(options, spec),
+            };
+            (cost.map(|cost| [Some(cost)])).map_err(|e| format!("{}, {name}: {e}", spec.name))
+        })?;
+        let costs: Vec<f64> = found.into_iter().flatten().flatten().collect();
+        let ratio = ratio_to_best(&costs);
+        ratios.extend(ratio.map(|ratio| (name.as_str(), ratio)));
+        let mut row = vec![name.clone()];
+        row.extend(costs.into_iter().map(Some).chain([ratio]).map(figure));
+        eprintln!("{}", row.join("  "));
+        rows.push(row);
+    }
+    let mut head = vec!["load"];
+    head.extend(servers.iter().map(|spec| spec.name.as_str()));
+    head.push("last to best other");
+    println!("\nCPU time of the server for each command, in microseconds\n");
+    print!("{}", table(&head, &rows, head.len()));
+    if let Some(summary) = summary(&ratios) {
+        println!("\n{summary}");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_last_server_is_compared_with_the_best_other() {
+        assert_eq!(ratio_to_best(&[4.0, 2.0, 8.0, 1.0]), Some(0.5));
+        assert_eq!(ratio_to_best(&[1.0]), None);
+    }
+
+    #[test]
+    fn the_full_cache_may_be_the_worst_but_is_not_in_the_mean() {
+        let text = summary(&[("cache", 0.25), (FULL_CACHE, 3.0), ("jobs", 1.0)]);
+        let expected = "Geometric mean of the mixed loads: 0.50. Worst: 3.00 (full-cache).";
+        assert_eq!(text.as_deref(), Some(expected));
+        assert_eq!(summary(&[]), None);
+    }
+}
