@@ -234,3 +234,63 @@ fn repair_links_anew_only_what_a_hub_holds() {
     let is_kept = |it: &u32| set.graph.links(*it, 0) == sound.graph.links(*it, 0);
     assert!((0..600).filter(is_kept).count() > 10);
 }
+
+/// Adds, removes and searches; returns a hash of all links, distances and numbers of comparisons.
+fn fingerprint(quantisation: Quantisation, dim: usize, m: usize) -> u64 {
+    let mut random = Random::new([4; 32], "vectors");
+    let pool: Vec<_> = (0..170).map(|_| random_vector(&mut random, dim)).collect();
+    let mut set = VectorSet::new(Shape {
+        m,
+        ..set(quantisation, dim).shape().clone()
+    });
+    for at in 0..200 {
+        let attributes = format!("{{\"n\":{}}}", at % 3);
+        set.add(&name(at), &pool[at % 170], 30, Some(attributes.as_bytes()));
+        if at % 4 == 3 {
+            set.remove(&name(at / 2));
+        }
+    }
+    let mut seen = Vec::new();
+    for element in 0..set.len() as u32 {
+        for level in 0..=set.graph.level(element) {
+            let (index, distance) = set.farthest_link(element, level);
+            seen.extend([index, distance.to_bits()]);
+            seen.extend(set.graph.links(element, level));
+        }
+    }
+    let filter = Filter::compile(b".n == 1").expect("it is valid");
+    for (at, query) in pool[..12].iter().enumerate() {
+        let search = Search {
+            effort: 20,
+            filter: (at % 2 == 1).then_some(&filter),
+            tries: 25 + 5 * at,
+            ..looking_for(10, at % 3 == 2)
+        };
+        let mut searching = Searching::new(&set, query, search);
+        seen.extend(core::iter::from_fn(|| searching.advance()).map(|compared| compared as u32));
+        for found in searching.into_found() {
+            seen.extend([found.element(), found.distance().to_bits()]);
+        }
+    }
+    let bytes: Vec<u8> = seen.iter().flat_map(|it| it.to_le_bytes()).collect();
+    hash(&bytes)
+}
+
+/// Replicas of other releases and old recordings rely on this, on every CPU. The comparisons decide in which turn a
+/// long VSIM ends, and so in which order the writes behind it are executed.
+#[test]
+fn graphs_scores_and_steps_are_those_of_earlier_releases() {
+    let fingerprints = [
+        fingerprint(Quantisation::None, 53, 4),
+        fingerprint(Quantisation::None, 7, 24),
+        fingerprint(Quantisation::Q8, 75, 8),
+        fingerprint(Quantisation::Binary, 130, 8),
+    ];
+    let expected = [
+        0xc9c7_e4db_a428_a830,
+        0x6596_c3e4_693c_9424,
+        0xd6c6_c3f6_746a_4dcc,
+        0x7757_b3af_c571_0466,
+    ];
+    assert_eq!(fingerprints, expected);
+}
