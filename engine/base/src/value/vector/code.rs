@@ -5,6 +5,10 @@
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
+use core::array::from_fn;
+
+use super::kernel;
+use crate::value::hashtable::prefetch_lines;
 
 /// How the components of a set's vectors are stored.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -55,7 +59,7 @@ impl Code {
                 let scale = if range > 0.0 { 127.0 / range } else { 0.0 };
                 Code::Q8 {
                     range,
-                    values: unit.map(|x| libm::roundf(x * scale) as i8).collect(),
+                    values: unit.map(|x| round_to_i8(x * scale)).collect(),
                 }
             }
             Quantisation::Binary => {
@@ -93,31 +97,51 @@ impl Code {
     /// The distance from 0 (the same direction) to 2 (opposite).
     #[inline]
     pub fn distance(&self, other: &Code) -> f32 {
-        let distance = match (self, other) {
-            (
-                Code::Q8 { range, values },
-                Code::Q8 {
-                    range: r,
-                    values: v,
-                },
-            ) => 1.0 - dot_q8(values, v) as f32 * ((range / 127.0) * (r / 127.0)),
-            (Code::Float(a), Code::Float(b)) => 1.0 - dot(a, b),
-            (Code::Binary { dim, bits }, Code::Binary { bits: others, .. }) => {
-                let differing: u32 = bits
-                    .iter()
-                    .zip(&**others)
-                    .map(|(a, b)| (a ^ b).count_ones())
-                    .sum();
-                (differing * 2) as f32 / *dim as f32
+        let [distance] = self.distances([other].into_iter());
+        distance
+    }
+
+    /// The distances from up to `N` others, followed by filler.
+    #[inline]
+    pub(super) fn distances<'a, const N: usize>(
+        &self,
+        others: impl ExactSizeIterator<Item = &'a Code>,
+    ) -> [f32; N] {
+        let count = others.len().min(N);
+        let distances: [f32; N] = match self {
+            Code::Float(values) => {
+                let (mut batch, mut dots) = (Batch::<_, N>::new(), [0.0; N]);
+                batch.fill(others, |other| match other {
+                    Code::Float(values) => Some((values, 1.0)),
+                    _ => None,
+                });
+                kernel::dot_f32(values, &batch.vectors[..count], &mut dots);
+                from_fn(|n| 1.0 - dots[n] * batch.scales[n])
             }
-            _ => FARTHEST,
+            Code::Q8 { range, values } => {
+                let (mut batch, mut dots) = (Batch::<_, N>::new(), [0; N]);
+                batch.fill(others, |other| match other {
+                    Code::Q8 { range, values } => Some((values, range / 127.0)),
+                    _ => None,
+                });
+                kernel::dot_i8(values, &batch.vectors[..count], &mut dots);
+                from_fn(|n| 1.0 - dots[n] as f32 * ((range / 127.0) * batch.scales[n]))
+            }
+            Code::Binary { dim, bits } => {
+                let (mut batch, mut differing) = (Batch::<_, N>::new(), [0; N]);
+                batch.fill(others, |other| match other {
+                    Code::Binary { bits, .. } => Some((bits, 2.0)),
+                    _ => None,
+                });
+                kernel::hamming(bits, &batch.vectors[..count], &mut differing);
+                from_fn(|n| differing[n] as f32 * batch.scales[n] / *dim as f32)
+            }
         };
         // Infinite components give NaN, which is as far as can be.
-        if distance < FARTHEST {
-            distance.max(0.0)
-        } else {
-            FARTHEST
-        }
+        distances.map(|distance| match distance < FARTHEST {
+            true => distance.max(0.0),
+            false => FARTHEST,
+        })
     }
 
     /// Whether both are stored alike, bit for bit.
@@ -177,28 +201,41 @@ impl Code {
     }
 }
 
-/// The scalar product. Sums in lanes, which the compiler turns into vector instructions; the order is fixed, so the
-/// result is the same on every platform.
-fn dot(a: &[f32], b: &[f32]) -> f32 {
-    const LANES: usize = 16;
-    let ((a, a_rest), (b, b_rest)) = (a.as_chunks::<LANES>(), b.as_chunks::<LANES>());
-    let mut sums = [0f32; LANES];
-    for (a, b) in a.iter().zip(b) {
-        for (sum, (a, b)) in sums.iter_mut().zip(a.iter().zip(b)) {
-            *sum += a * b;
-        }
-    }
-    let sum: f32 = sums.iter().sum();
-    a_rest
-        .iter()
-        .zip(b_rest)
-        .fold(sum, |sum, (a, b)| sum + a * b)
+/// Vectors as a kernel takes them, each with the factor for its result.
+struct Batch<'a, T, const N: usize> {
+    vectors: [&'a [T]; N],
+    /// NaN for a vector of another quantisation.
+    scales: [f32; N],
 }
 
-/// The scalar product of 8-bit integers, exact for up to 2^17 dimensions.
-fn dot_q8(a: &[i8], b: &[i8]) -> i32 {
-    a.iter()
-        .zip(b)
-        .map(|(a, b)| i32::from(*a) * i32::from(*b))
-        .sum()
+impl<'a, T, const N: usize> Batch<'a, T, N> {
+    #[inline]
+    fn new() -> Self {
+        Batch {
+            vectors: [&[]; N],
+            scales: [f32::NAN; N],
+        }
+    }
+
+    /// Also prefetches the first cache line of each vector.
+    #[inline]
+    fn fill(
+        &mut self,
+        codes: impl Iterator<Item = &'a Code>,
+        unpack: impl Fn(&'a Code) -> Option<(&'a [T], f32)>,
+    ) {
+        for (n, code) in (0..N).zip(codes) {
+            if let Some((vector, scale)) = unpack(code) {
+                prefetch_lines(vector.as_ptr(), 0);
+                (self.vectors[n], self.scales[n]) = (vector, scale);
+            }
+        }
+    }
+}
+
+/// `roundf(x) as i8`, without a call.
+#[inline]
+pub(super) fn round_to_i8(x: f32) -> i8 {
+    // With 0.5 itself, the sum for the float below 0.5 would be rounded up to 1.
+    (x + 0.5f32.next_down().copysign(x)) as i8
 }

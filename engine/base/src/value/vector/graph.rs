@@ -16,11 +16,14 @@ mod linking;
 mod repair;
 
 use alloc::rc::Rc;
+use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
+use super::metric::Metric;
 use super::paged::Paged;
 use crate::value::copy_on_write::make_mut;
+use crate::value::hashtable::prefetch_lines;
 use crate::value::mover::Mover;
 use crate::value::stream::tree::Tree;
 
@@ -36,6 +39,17 @@ impl Found {
     pub(super) fn new(distance: f32, element: u32) -> Found {
         // The bits of numbers that are not negative are in the order of the numbers.
         Found(u64::from(distance.to_bits()) << 32 | u64::from(element))
+    }
+
+    /// An element whose distance is yet to be set.
+    #[inline]
+    pub(super) fn unmeasured(element: u32) -> Found {
+        Found::new(0.0, element)
+    }
+
+    #[inline]
+    pub(super) fn set_distance(&mut self, distance: f32) {
+        *self = Found::new(distance, self.element());
     }
 
     /// The element's number.
@@ -106,12 +120,13 @@ impl Links {
         self.to = renumbered.collect();
     }
 
-    /// Index and distance of the first of the farthest; `distance` gives that of an element.
-    fn farthest(&self, distance: impl Fn(u32) -> f32) -> (u32, f32) {
+    /// Index and distance of the first of the farthest, if these are the links of `element`.
+    fn farthest(&self, element: u32, metric: &impl Metric) -> (u32, f32) {
         if !self.farthest.1.is_nan() {
             return self.farthest;
         }
-        let distances = (0..).zip(self.to.iter().map(|to| distance(*to)));
+        let others = metric.measured(element, self.to.iter().copied());
+        let distances = (0..).zip(others.iter().map(|other| other.distance()));
         distances.fold(
             (0, 0.0),
             |far, next| if next.1 > far.1 { next } else { far },
@@ -127,8 +142,8 @@ struct Node {
     above: Option<Rc<Vec<Links>>>,
 }
 
-/// The graph. Distances are arguments: `between` gives that of two elements, `to` that of one from the query; `same`
-/// says whether two elements are twins.
+/// The graph. Distances are arguments: `between` or a `metric` gives that of two elements; `measure` sets those of
+/// several elements from the query.
 #[derive(Clone, Debug, Default)]
 pub struct Graph {
     nodes: Paged<Node>,
@@ -192,8 +207,30 @@ impl Graph {
         level: usize,
         between: &impl Fn(u32, u32) -> f32,
     ) -> (u32, f32) {
+        self.farthest_by(element, level, between)
+    }
+
+    pub(super) fn farthest_by(
+        &self,
+        element: u32,
+        level: usize,
+        metric: &impl Metric,
+    ) -> (u32, f32) {
         let links = self.at(element, level);
-        links.map_or((0, 0.0), |links| links.farthest(|to| between(element, to)))
+        links.map_or((0, 0.0), |links| links.farthest(element, metric))
+    }
+
+    /// Prefetches where an element's links are.
+    #[inline]
+    pub(super) fn prefetch_node(&self, element: u32) {
+        self.nodes.prefetch(element);
+    }
+
+    /// Prefetches an element's links.
+    #[inline]
+    pub(super) fn prefetch_links(&self, element: u32, level: usize) {
+        let links = self.links(element, level);
+        prefetch_lines(links.as_ptr(), size_of_val(links));
     }
 
     fn edit<R>(
@@ -266,16 +303,20 @@ impl Graph {
     }
 
     /// Walks from the entry towards the query, down to the level above `level`.
-    pub(super) fn approach(&self, level: usize, to: &impl Fn(u32) -> f32) -> Option<Found> {
+    pub(super) fn approach(&self, level: usize, measure: &impl Fn(&mut [Found])) -> Option<Found> {
         if self.nodes.len() == 0 {
             return None;
         }
-        let entry = self.entry();
-        let mut nearest = Found::new(to(entry), entry);
+        let mut around = vec![Found::unmeasured(self.entry())];
+        measure(&mut around);
+        let mut nearest = around[0];
         for level in (level + 1..=self.top_level()).rev() {
             loop {
-                let links = self.links(nearest.element(), level).iter();
-                match links.map(|next| Found::new(to(*next), *next)).min() {
+                let links = self.links(nearest.element(), level);
+                around.clear();
+                around.extend(links.iter().copied().map(Found::unmeasured));
+                measure(&mut around);
+                match around.iter().copied().min() {
                     Some(next) if next < nearest => nearest = next,
                     _ => break,
                 }

@@ -1,15 +1,20 @@
 //! The vector set: named vectors, of which the nearest to a query are found quickly.
 //!
-//! [`code`] stores and compares vectors, [`graph`] finds near ones, [`filter`] chooses by attributes, [`projection`]
-//! reduces dimensions. Elements are numbered without gaps; `vectors`, `elements` and `graph` all have them in this order.
+//! [`code`] stores vectors and compares them with the loops of `kernel`, [`graph`] finds near ones, [`filter`] chooses
+//! by attributes, [`projection`] reduces dimensions.
+//!
+//! Elements are numbered without gaps; `vectors`, `elements` and `graph` all have them in this order.
 //! All data is in shared pieces, so clones are cheap, and writes copy only what they change.
 
 pub mod code;
 pub mod filter;
 pub mod graph;
+pub(crate) mod kernel;
+mod metric;
 mod paged;
 pub mod projection;
 mod search;
+mod seen;
 #[cfg(test)]
 mod tests;
 
@@ -158,7 +163,7 @@ impl VectorSet {
 
     /// Index and distance of an element's farthest link on a level.
     pub fn farthest_link(&self, number: u32, level: usize) -> (u32, f32) {
-        self.graph.farthest(number, level, &between(&self.vectors))
+        self.graph.farthest_by(number, level, &self.vectors)
     }
 
     /// Adds an element, or changes its vector. `effort` is that of the search for elements to link it to. An existing
@@ -185,9 +190,8 @@ impl VectorSet {
         self.remove(name);
         self.put(name, code, norm, attributes.map(Rc::from).or(kept));
         let m = self.shape.m;
-        let (between, same) = (between(&self.vectors), same(&self.vectors));
         self.graph
-            .insert_with_twins(level_of(name), m, effort.max(m), &between, &same);
+            .insert_by(level_of(name), m, effort.max(m), &self.vectors);
         match old {
             None => Change::Added,
             Some(_) => Change::Changed,
@@ -238,8 +242,7 @@ impl VectorSet {
 
     /// Mends a graph from a snapshot in which some elements have far too many links.
     pub(crate) fn repair(&mut self) {
-        let (between, same) = (between(&self.vectors), same(&self.vectors));
-        self.graph.repair(self.shape.m, &between, &same);
+        self.graph.repair(self.shape.m, &self.vectors);
     }
 
     /// Removes an element; returns whether it existed.
@@ -247,12 +250,7 @@ impl VectorSet {
         let Some(number) = self.names.remove(name) else {
             return false;
         };
-        self.graph.remove_with_twins(
-            number,
-            self.shape.m,
-            &between(&self.vectors),
-            &same(&self.vectors),
-        );
+        self.graph.remove_by(number, self.shape.m, &self.vectors);
         self.vectors.swap_remove(number);
         if let Some(element) = self.elements.swap_remove(number) {
             self.forget_text(&element.attributes);
@@ -418,14 +416,6 @@ impl PartialEq for VectorSet {
         shape(self) == shape(other)
             && (0..self.len() as u32).all(|number| element(self, number) == element(other, number))
     }
-}
-
-fn between(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> f32 {
-    move |a, b| vectors.at(a).distance(vectors.at(b))
-}
-
-fn same(vectors: &Paged<Code>) -> impl Fn(u32, u32) -> bool {
-    move |a, b| vectors.at(a).is_same(vectors.at(b))
 }
 
 /// The level of an element in the graph: each is one in sixteen of the one below. It depends on the name alone, so that

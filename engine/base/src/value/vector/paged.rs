@@ -4,6 +4,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use crate::value::copy_on_write::make_mut;
+use crate::value::hashtable::prefetch_lines;
 use crate::value::mover::Mover;
 
 /// Elements of a page.
@@ -35,6 +36,12 @@ impl<T> Paged<T> {
     pub fn at(&self, index: u32) -> &T {
         let index = index as usize;
         &self.pages[index / PAGE][index % PAGE]
+    }
+
+    /// Prefetches the element at an index, which must exist.
+    #[inline]
+    pub fn prefetch(&self, index: u32) {
+        prefetch_lines(self.at(index), 0);
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &T> {

@@ -1,13 +1,17 @@
 //! Searches for the elements nearest to a vector. A search can be interrupted after every few comparisons.
 
 use alloc::collections::BinaryHeap;
-use alloc::vec;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 use core::ops::Range;
 
 use super::graph::{Found, Graph};
-use super::{Code, Filter, VectorSet, same};
+use super::metric::{Metric, measure};
+use super::seen::Seen;
+use super::{Code, Filter, VectorSet};
+
+/// Heaps begin with room for so many elements, which is enough for the usual efforts.
+const RESERVED: usize = 256;
 
 /// What a search looks for.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +67,7 @@ pub struct Searching<'a> {
 
 /// What a search has yet to compare.
 enum Left<'a> {
-    Elements(Range<u32>),
+    Elements(Scan),
     Graph(Exploration<'a>),
 }
 
@@ -72,11 +76,14 @@ impl<'a> Searching<'a> {
     pub fn new(set: &'a VectorSet, vector: &[f32], search: Search<'a>) -> Searching<'a> {
         let (query, _) = Code::new(vector, set.shape.quantisation);
         let (best, left) = if search.compares_all(set) {
-            (Best::new(search.count), Left::Elements(0..set.len() as u32))
+            (
+                Best::new(search.count),
+                Left::Elements(Scan::new(set.len())),
+            )
         } else {
             let mut best = Best::new(search.kept());
             let mut exploration = Exploration::new(&set.graph, 0, search.tries, search.kept());
-            let start = (set.graph).approach(0, &|number| set.code(number).distance(&query));
+            let start = (set.graph).approach(0, &|found| measure(&set.vectors, &query, found));
             let accepts = |number| search.accepts(set, number);
             exploration.start_at(start.as_slice(), &mut best, &accepts);
             (best, Left::Graph(exploration))
@@ -93,16 +100,15 @@ impl<'a> Searching<'a> {
     /// Compares some elements, and returns how many; `None` if the search has ended.
     #[inline]
     pub fn advance(&mut self) -> Option<usize> {
-        let to = |number| self.set.code(number).distance(&self.query);
+        let measure = |found: &mut [Found]| measure(&self.set.vectors, &self.query, found);
         let accepts = |number| self.search.accepts(self.set, number);
         match &mut self.left {
             Left::Graph(exploration) => {
-                exploration.advance(&mut self.best, &to, &same(&self.set.vectors), &accepts)
+                exploration.advance(&mut self.best, &measure, &self.set.vectors, &accepts)
             }
-            Left::Elements(elements) => {
-                let element = elements.next()?;
-                let found = Found::new(to(element), element);
-                if self.best.has_room_for(found) && accepts(element) {
+            Left::Elements(scan) => {
+                let found = scan.next(&measure)?;
+                if self.best.has_room_for(found) && accepts(found.element()) {
                     self.best.add(found);
                 }
                 Some(1)
@@ -120,16 +126,45 @@ impl<'a> Searching<'a> {
     }
 }
 
+/// Goes through all elements, and measures some at a time.
+struct Scan {
+    unmeasured: Range<u32>,
+    /// The next is the last.
+    measured: Vec<Found>,
+}
+
+impl Scan {
+    fn new(elements: usize) -> Scan {
+        Scan {
+            unmeasured: 0..elements as u32,
+            measured: Vec::new(),
+        }
+    }
+
+    #[inline]
+    fn next(&mut self, measure: &impl Fn(&mut [Found])) -> Option<Found> {
+        const AT_A_TIME: usize = 16;
+        if self.measured.is_empty() {
+            let elements = self.unmeasured.by_ref().take(AT_A_TIME);
+            self.measured.extend(elements.map(Found::unmeasured));
+            measure(&mut self.measured);
+            self.measured.reverse();
+        }
+        self.measured.pop()
+    }
+}
+
 /// The nearest elements so far.
 pub(super) struct Best {
     count: usize,
+    /// Its order decides in how many steps VSIM sorts the result, which a replay must repeat.
     heap: BinaryHeap<Found>,
 }
 
 impl Best {
     /// For up to `count` elements.
     pub fn new(count: usize) -> Best {
-        let heap = BinaryHeap::new();
+        let heap = BinaryHeap::with_capacity(count.min(RESERVED));
         Best { count, heap }
     }
 
@@ -164,6 +199,8 @@ pub(super) struct Exploration<'a> {
     level: usize,
     seen: Seen,
     open: BinaryHeap<Reverse<Found>>,
+    /// The elements that the last `advance` has seen for the first time.
+    reached: Vec<Found>,
     /// The nearest elements that were reached from their twins. They are kept apart: among the others they would fill all
     /// places, and the search would end at the first vector that many elements have.
     twins: Best,
@@ -178,7 +215,8 @@ impl<'a> Exploration<'a> {
             graph,
             level,
             seen: Seen::new(graph.len()),
-            open: BinaryHeap::new(),
+            open: BinaryHeap::with_capacity(RESERVED),
+            reached: Vec::new(),
             twins: Best::new(twins),
             tries,
         }
@@ -196,25 +234,28 @@ impl<'a> Exploration<'a> {
     pub fn advance(
         &mut self,
         best: &mut Best,
-        to: &impl Fn(u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
+        measure: &impl Fn(&mut [Found]),
+        metric: &impl Metric,
         accepts: &impl Fn(u32) -> bool,
     ) -> Option<usize> {
         let Reverse(next) = self.open.pop().filter(|next| best.has_room_for(next.0))?;
-        let mut compared = 0;
-        for &link in self.graph.links(next.element(), self.level) {
-            if !self.seen.add(link) {
-                continue;
-            }
-            compared += 1;
-            let found = Found::new(to(link), link);
-            let is_twin = found.distance() == next.distance() && same(next.element(), link);
+        let links = self.graph.links(next.element(), self.level);
+        self.seen.add_all(links, &mut self.reached);
+        if let Some(Reverse(probably_next)) = self.open.peek() {
+            self.graph
+                .prefetch_links(probably_next.element(), self.level);
+        }
+        measure(&mut self.reached);
+        for at in 0..self.reached.len() {
+            let found = self.reached[at];
+            let is_twin = found.distance() == next.distance()
+                && metric.are_twins(next.element(), found.element());
             if !self.visit(found, is_twin, best, accepts) {
                 self.open.clear();
-                break;
+                return Some(at + 1);
             }
         }
-        Some(compared)
+        Some(self.reached.len())
     }
 
     /// Returns false if that was the last try.
@@ -229,6 +270,7 @@ impl<'a> Exploration<'a> {
         if !best.has_room_for(found) || (is_twin && !self.twins.is_improved_by(found)) {
             return true;
         }
+        self.graph.prefetch_node(found.element());
         self.open.push(Reverse(found));
         if accepts(found.element()) {
             let kept = if is_twin { &mut self.twins } else { best };
@@ -236,23 +278,5 @@ impl<'a> Exploration<'a> {
         }
         self.tries = self.tries.saturating_sub(1);
         self.tries > 0
-    }
-}
-
-/// The elements that a search has seen.
-struct Seen(Vec<u64>);
-
-impl Seen {
-    fn new(elements: usize) -> Seen {
-        Seen(vec![0; elements.div_ceil(64)])
-    }
-
-    /// Returns whether the element is new.
-    #[inline]
-    fn add(&mut self, element: u32) -> bool {
-        let (word, bit) = (&mut self.0[element as usize / 64], 1 << (element % 64));
-        let new = *word & bit == 0;
-        *word |= bit;
-        new
     }
 }

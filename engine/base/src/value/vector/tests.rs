@@ -294,3 +294,23 @@ fn graphs_scores_and_steps_are_those_of_earlier_releases() {
     ];
     assert_eq!(fingerprints, expected);
 }
+
+#[test]
+fn components_are_rounded_as_by_roundf() {
+    let halves = (-260..=260).map(|halves| halves as f32 / 2.0);
+    let near = halves.flat_map(|x| [x.next_down(), x, x.next_up()]);
+    for x in near.chain([f32::NAN, f32::INFINITY, f32::MIN]) {
+        assert_eq!(code::round_to_i8(x), libm::roundf(x) as i8, "{x}");
+    }
+}
+
+#[test]
+fn vectors_of_different_quantisations_are_as_far_as_can_be() {
+    let all = [Quantisation::None, Quantisation::Q8, Quantisation::Binary];
+    let codes = all.map(|quantisation| Code::new(&[1.0], quantisation).0);
+    for a in &codes {
+        for b in &codes {
+            assert_eq!(a.distance(b), if a == b { 0.0 } else { 2.0 });
+        }
+    }
+}

@@ -8,6 +8,7 @@ use core::cell::Cell;
 use core::cmp::Reverse;
 
 use super::{Found, Graph, Links, capacity, top_key};
+use crate::value::vector::metric::Metric;
 use crate::value::vector::search::{Best, Exploration};
 
 impl Graph {
@@ -20,21 +21,20 @@ impl Graph {
         effort: usize,
         between: &impl Fn(u32, u32) -> f32,
     ) {
-        self.insert_with_twins(level, m, effort, between, &|_, _| false);
+        self.insert_by(level, m, effort, between);
     }
 
     /// Like [`Graph::insert`]. An element that finds a twin stays on level 0.
-    pub(crate) fn insert_with_twins(
+    pub(in crate::value::vector) fn insert_by(
         &mut self,
         level: usize,
         m: usize,
         effort: usize,
-        between: &impl Fn(u32, u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
+        metric: &impl Metric,
     ) {
         let new = self.len() as u32;
         self.push(Links::default(), Vec::new());
-        self.connect(new, level, m, effort, between, same);
+        self.connect(new, level, m, effort, metric);
     }
 
     /// Gives levels and links to an element that has none.
@@ -44,23 +44,24 @@ impl Graph {
         level: usize,
         m: usize,
         effort: usize,
-        between: &impl Fn(u32, u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
+        metric: &impl Metric,
     ) {
         if self.entry() == new {
             return self.raise(new, level);
         }
         // Not always 0: quantisation rounds, and a vector of zeros is equally far from all.
-        let own_distance = between(new, new);
+        let own_distance = metric.between(new, new);
         let twin = Cell::new(None);
-        let to = |other| {
-            let distance = between(new, other);
-            if distance == own_distance && twin.get().is_none() && same(new, other) {
-                twin.set(Some(Found::new(distance, other)));
-            }
-            distance
+        let is_twin = |other: &Found| {
+            other.distance() == own_distance && metric.are_twins(new, other.element())
         };
-        let entry: Vec<Found> = self.approach(level, &to).into_iter().collect();
+        let measure = |others: &mut [Found]| {
+            metric.measure(new, others);
+            if twin.get().is_none() {
+                twin.set(others.iter().copied().find(is_twin));
+            }
+        };
+        let entry: Vec<Found> = self.approach(level, &measure).into_iter().collect();
         let mut levels: Vec<(usize, Vec<Found>)> = Vec::new();
         for level in (0..=level.min(self.top_level())).rev() {
             if twin.get().is_some() {
@@ -72,21 +73,21 @@ impl Graph {
                 Exploration::new(self, level, usize::MAX, m),
             );
             exploration.start_at(starts, &mut best, &|_| true);
-            while (exploration.advance(&mut best, &to, same, &|_| true)).is_some() {}
+            while (exploration.advance(&mut best, &measure, metric, &|_| true)).is_some() {}
             levels.push((level, best.into_sorted()));
         }
         if let Some(twin) = twin.get() {
-            return self.join_twin(new, twin, m, between, same);
+            return self.join_twin(new, twin, m, metric);
         }
         self.raise(new, level);
         for (level, near) in levels {
-            for found in choose(&near, m, between) {
-                self.offer(new, found, level, m, between);
+            for found in choose(&near, m, metric) {
+                self.offer(new, found, level, m, metric);
             }
             if self.links(new, level).is_empty() {
                 let with_room = (near.iter()).find(|near| self.has_room(near.element(), level, m));
                 if let Some(found) = with_room.or(near.first()) {
-                    self.attach(new, *found, level, m, between);
+                    self.attach(new, *found, level, m, metric);
                 }
             }
         }
@@ -97,41 +98,27 @@ impl Graph {
     }
 
     /// A twin that an element is linked to.
-    fn linked_twin(&self, element: u32, same: &impl Fn(u32, u32) -> bool) -> Option<u32> {
+    fn linked_twin(&self, element: u32, metric: &impl Metric) -> Option<u32> {
         let mut links = self.links(element, 0).iter().copied();
-        links.find(|other| same(element, *other))
+        links.find(|other| metric.are_twins(element, *other))
     }
 
     /// Puts a new element into the chain of its twin.
-    fn join_twin(
-        &mut self,
-        new: u32,
-        twin: Found,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
-    ) {
-        if let Some(next) = self.linked_twin(twin.element(), same) {
+    fn join_twin(&mut self, new: u32, twin: Found, m: usize, metric: &impl Metric) {
+        if let Some(next) = self.linked_twin(twin.element(), metric) {
             return self.splice(new, twin, Found::new(twin.distance(), next), 0);
         }
-        self.offer(new, twin, 0, m, between);
+        self.offer(new, twin, 0, m, metric);
         if self.links(new, 0).is_empty() {
-            self.attach(new, twin, 0, m, between);
+            self.attach(new, twin, 0, m, metric);
         }
     }
 
     /// Links a new element to another, unless that has enough links to nearer ones.
-    fn offer(
-        &mut self,
-        new: u32,
-        found: Found,
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
+    fn offer(&mut self, new: u32, found: Found, level: usize, m: usize, metric: &impl Metric) {
         let (other, distance) = (found.element(), found.distance());
         if !self.has_room(other, level, m) {
-            let farthest = self.farthest(other, level, between);
+            let farthest = self.farthest_by(other, level, metric);
             self.edit(other, level, |links| links.farthest = farthest);
             let given_up = self.links(other, level)[farthest.0 as usize];
             // Whoever has few links keeps them, or searches would not find it.
@@ -145,16 +132,9 @@ impl Graph {
 
     /// Links an element that has no links to another in any case: if that has no room, in the middle of one of its
     /// links. That is the link whose other end is nearest, for which the detour is shortest.
-    fn attach(
-        &mut self,
-        alone: u32,
-        found: Found,
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        let ends = self.links(found.element(), level).iter();
-        match ends.map(|end| Found::new(between(alone, *end), *end)).min() {
+    fn attach(&mut self, alone: u32, found: Found, level: usize, m: usize, metric: &impl Metric) {
+        let ends = self.links(found.element(), level);
+        match metric.nearest(alone, ends.iter().copied()) {
             Some(end) if !self.has_room(found.element(), level, m) => {
                 self.splice(alone, found, end, level);
             }
@@ -173,19 +153,18 @@ impl Graph {
     /// Removes an element, links those around it with each other, and gives its number to the last element. No elements
     /// count as twins.
     pub fn remove(&mut self, element: u32, m: usize, between: &impl Fn(u32, u32) -> f32) {
-        self.remove_with_twins(element, m, between, &|_, _| false);
+        self.remove_by(element, m, between);
     }
 
     /// Like [`Graph::remove`]. A twin takes over the element's levels and links.
-    pub(crate) fn remove_with_twins(
+    pub(in crate::value::vector) fn remove_by(
         &mut self,
         element: u32,
         m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
+        metric: &impl Metric,
     ) {
         let (top, was_entry) = (self.level(element), self.entry() == element);
-        let heir = self.linked_twin(element, same);
+        let heir = self.linked_twin(element, metric);
         let neighbour = heir.or(self.links(element, 0).first().copied());
         if let Some(heir) = heir {
             self.raise(heir, top);
@@ -196,9 +175,9 @@ impl Graph {
                 self.unlink(element, *other, level);
             }
             if let Some(heir) = heir {
-                around.retain(|other| !self.inherit(heir, *other, level, m, between));
+                around.retain(|other| !self.inherit(heir, *other, level, m, metric));
             }
-            self.reconnect(&around, level, m, between);
+            self.reconnect(&around, level, m, metric);
         }
         self.tops.remove(&top_key(top, element));
         // Without tops, searches begin at number 0. From the middle of a chain of twins they would not get out.
@@ -210,7 +189,7 @@ impl Graph {
         if let Some(neighbour) = neighbour
             && was_entry
             && self.top_level() == 0
-            && self.linked_twin(first, same).is_some()
+            && self.linked_twin(first, metric).is_some()
         {
             self.raise(neighbour, 1);
         }
@@ -224,14 +203,14 @@ impl Graph {
         other: u32,
         level: usize,
         m: usize,
-        between: &impl Fn(u32, u32) -> f32,
+        metric: &impl Metric,
     ) -> bool {
         if self.links(heir, level).contains(&other) {
             return true;
         }
         let possible = other != heir && self.has_room(heir, level, m);
         if possible {
-            self.link(heir, other, between(heir, other), level);
+            self.link(heir, other, metric.between(heir, other), level);
         }
         possible
     }
@@ -261,13 +240,7 @@ impl Graph {
 
     /// Links the parts of a removed element's neighbours, which it may have been the only way between. Returns the
     /// elements that got a link.
-    fn bridge(
-        &mut self,
-        around: &[u32],
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) -> Vec<u32> {
+    fn bridge(&mut self, around: &[u32], level: usize, m: usize, metric: &impl Metric) -> Vec<u32> {
         let mut parts = self.parts(around, level);
         // Those with most room come first, since the others are linked to them.
         let room = |it: &u32| capacity(level, m).saturating_sub(self.links(*it, level).len());
@@ -276,10 +249,8 @@ impl Graph {
         for mut part in parts {
             joined.retain(|it| self.has_room(*it, level, m));
             part.retain(|it| self.has_room(*it, level, m));
-            let pairs = part
-                .iter()
-                .flat_map(|a| joined.iter().map(move |b| (*a, *b)));
-            if let Some((b, a)) = pairs.map(|(a, b)| (Found::new(between(a, b), b), a)).min() {
+            let with_nearest = |a: &u32| Some((metric.nearest(*a, joined.iter().copied())?, *a));
+            if let Some((b, a)) = part.iter().filter_map(with_nearest).min() {
                 self.link(a, b.element(), b.distance(), level);
                 served.extend([a, b.element()]);
             }
@@ -289,14 +260,8 @@ impl Graph {
     }
 
     /// Gives each of some elements that have lost a link another one among them.
-    fn reconnect(
-        &mut self,
-        around: &[u32],
-        level: usize,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-    ) {
-        let (mut served, mut linked) = (self.bridge(around, level, m, between), Vec::new());
+    fn reconnect(&mut self, around: &[u32], level: usize, m: usize, metric: &impl Metric) {
+        let (mut served, mut linked) = (self.bridge(around, level, m, metric), Vec::new());
         for a in around {
             if served.contains(a) || !self.has_room(*a, level, m) {
                 continue;
@@ -309,11 +274,11 @@ impl Graph {
                     && (alone || self.has_room(**b, level, m))
                     && linked.binary_search(b).is_err()
             });
-            let Some(nearest) = others.map(|b| Found::new(between(*a, *b), *b)).min() else {
+            let Some(nearest) = metric.nearest(*a, others.copied()) else {
                 continue;
             };
             match alone {
-                true => self.attach(*a, nearest, level, m, between),
+                true => self.attach(*a, nearest, level, m, metric),
                 false => self.link(*a, nearest.element(), nearest.distance(), level),
             }
             served.push(nearest.element());
@@ -323,13 +288,14 @@ impl Graph {
 
 /// Chooses up to `count` of near elements: first those that are nearer to the new one than to each other, so that the
 /// links lead into all directions, then the nearest of the rest.
-fn choose(near: &[Found], count: usize, between: &impl Fn(u32, u32) -> f32) -> Vec<Found> {
+fn choose(near: &[Found], count: usize, metric: &impl Metric) -> Vec<Found> {
     let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
     for found in near {
         if chosen.len() == count {
             return chosen;
         }
-        let apart = |other: &Found| between(found.element(), other.element()) > found.distance();
+        let apart =
+            |other: &Found| metric.between(found.element(), other.element()) > found.distance();
         if chosen.iter().all(apart) {
             chosen.push(*found);
         } else {

@@ -8,6 +8,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 
 use super::{Graph, Links, Node, capacity, top_key};
+use crate::value::vector::metric::Metric;
 
 /// A hub has more than this many times its capacity. Redis exceeds the capacity, too, but not by more.
 const HUB_FACTOR: usize = 2;
@@ -17,12 +18,7 @@ const EFFORT: usize = 200;
 
 impl Graph {
     /// Links anew what hubs hold together. All links must go both ways.
-    pub(crate) fn repair(
-        &mut self,
-        m: usize,
-        between: &impl Fn(u32, u32) -> f32,
-        same: &impl Fn(u32, u32) -> bool,
-    ) {
+    pub(in crate::value::vector) fn repair(&mut self, m: usize, metric: &impl Metric) {
         let around_hubs = self.around_hubs(m);
         if !around_hubs.contains(&true) {
             return;
@@ -36,7 +32,7 @@ impl Graph {
             self.raise(*first, 1);
         }
         for (element, level) in taken_out {
-            self.connect(element, level, m, EFFORT.max(m), between, same);
+            self.connect(element, level, m, EFFORT.max(m), metric);
         }
     }
 

@@ -1,0 +1,76 @@
+//! How the graph compares its elements, which it knows only by number.
+
+use smallvec::SmallVec;
+
+use super::paged::Paged;
+use super::{Code, Found};
+
+/// The distances between elements.
+pub(super) trait Metric {
+    fn between(&self, a: u32, b: u32) -> f32;
+
+    /// Whether two elements have equal vectors.
+    fn are_twins(&self, a: u32, b: u32) -> bool;
+
+    /// Sets the distance of each of `others` to that from one element.
+    fn measure(&self, from: u32, others: &mut [Found]);
+
+    /// Some elements with their distances from one.
+    fn measured(&self, from: u32, others: impl Iterator<Item = u32>) -> SmallVec<[Found; 32]> {
+        let mut others: SmallVec<_> = others.map(Found::unmeasured).collect();
+        self.measure(from, &mut others);
+        others
+    }
+
+    /// The one of some elements that is nearest to another.
+    fn nearest(&self, to: u32, others: impl Iterator<Item = u32>) -> Option<Found> {
+        self.measured(to, others).into_iter().min()
+    }
+}
+
+/// Any function of two elements. No elements count as twins.
+impl<F: Fn(u32, u32) -> f32> Metric for F {
+    fn between(&self, a: u32, b: u32) -> f32 {
+        self(a, b)
+    }
+
+    fn are_twins(&self, _: u32, _: u32) -> bool {
+        false
+    }
+
+    fn measure(&self, from: u32, others: &mut [Found]) {
+        for other in others {
+            other.set_distance(self(from, other.element()));
+        }
+    }
+}
+
+impl Metric for Paged<Code> {
+    #[inline]
+    fn between(&self, a: u32, b: u32) -> f32 {
+        self.at(a).distance(self.at(b))
+    }
+
+    fn are_twins(&self, a: u32, b: u32) -> bool {
+        self.at(a).is_same(self.at(b))
+    }
+
+    fn measure(&self, from: u32, others: &mut [Found]) {
+        measure(self, self.at(from), others);
+    }
+}
+
+/// Sets the distance of each of some elements to that from the query.
+pub(super) fn measure(vectors: &Paged<Code>, query: &Code, elements: &mut [Found]) {
+    const AT_A_TIME: usize = 32;
+    elements
+        .iter()
+        .for_each(|it| vectors.prefetch(it.element()));
+    for elements in elements.chunks_mut(AT_A_TIME) {
+        let others = elements.iter().map(|it| vectors.at(it.element()));
+        let distances: [f32; AT_A_TIME] = query.distances(others);
+        for (element, distance) in elements.iter_mut().zip(&distances) {
+            element.set_distance(*distance);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The elements that a search has seen.
+
+use alloc::vec;
+use alloc::vec::Vec;
+
+use hashbrown::HashSet;
+
+use super::Found;
+
+/// Up to so many elements, clearing a bit for each takes less time than hashing those that a usual search sees.
+const MOST_BITS: usize = 1 << 22;
+
+pub(super) enum Seen {
+    Bits(Vec<u64>),
+    Hashed(HashSet<u32>),
+}
+
+impl Seen {
+    /// For a graph of so many elements.
+    pub fn new(elements: usize) -> Seen {
+        match elements {
+            ..=MOST_BITS => Seen::Bits(vec![0; elements.div_ceil(64)]),
+            _ => Seen::Hashed(HashSet::with_capacity(3000)),
+        }
+    }
+
+    /// Returns whether the element is new.
+    #[inline]
+    pub fn add(&mut self, element: u32) -> bool {
+        match self {
+            Seen::Bits(words) => {
+                let (word, bit) = (&mut words[element as usize / 64], 1 << (element % 64));
+                let new = *word & bit == 0;
+                *word |= bit;
+                new
+            }
+            Seen::Hashed(elements) => elements.insert(element),
+        }
+    }
+
+    /// Adds elements, and replaces the content of `new` by those that are new.
+    #[inline]
+    pub fn add_all(&mut self, elements: &[u32], new: &mut Vec<Found>) {
+        new.resize(elements.len(), Found::unmeasured(0));
+        let mut count = 0;
+        for &element in elements {
+            // Without a branch, which could not be predicted.
+            new[count] = Found::unmeasured(element);
+            count += usize::from(self.add(element));
+        }
+        new.truncate(count);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::collections::BTreeSet;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn each_element_is_new_once(lists in vec(vec(1..200usize, 0..40), 0..10)) {
+            for elements in [199, MOST_BITS, MOST_BITS + 1] {
+                let (mut seen, mut model, mut new) = (Seen::new(elements), BTreeSet::new(), Vec::new());
+                for list in &lists {
+                    let mut list: Vec<u32> = list.iter().map(|back| (elements - back) as u32).collect();
+                    seen.add_all(&list, &mut new);
+                    list.retain(|element| model.insert(*element));
+                    prop_assert!(new.iter().map(|it| it.element()).eq(list));
+                }
+            }
+        }
+    }
+}
