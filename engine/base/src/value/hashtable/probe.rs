@@ -134,8 +134,18 @@ mod word {
     #[cfg(not(target_arch = "x86_64"))]
     pub(crate) fn prefetch(_bytes: &[u8], _lines: usize) {}
 
+    /// Prefetches the first cache line of a value.
+    #[cfg(target_arch = "aarch64")]
+    #[inline]
+    pub(crate) fn prefetch_at<T>(at: *const T) {
+        // SAFETY: a prefetch reads nothing; it takes any address.
+        unsafe {
+            core::arch::asm!("prfm pldl1keep, [{}]", in(reg) at, options(nostack, preserves_flags, readonly));
+        }
+    }
+
     /// No effect, as above.
-    #[cfg(not(target_arch = "x86_64"))]
+    #[cfg(not(any(target_arch = "aarch64", target_arch = "x86_64")))]
     pub(crate) fn prefetch_at<T>(_at: *const T) {}
 
     /// No effect, as above.
