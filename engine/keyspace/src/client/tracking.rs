@@ -23,6 +23,7 @@ use bytes::Bytes;
 use smallvec::SmallVec;
 
 use crate::acl::User;
+use crate::resp::{write_header, write_word};
 
 /// The tracking mode of a session.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -87,6 +88,9 @@ pub struct Listener<'a> {
     pub limits: Option<&'a User>,
 }
 
+/// Short keys lie in the nodes of their tree: a search would miss the cache for each key that it compares.
+type TrackedKey = SmallVec<[u8; 32]>;
+
 /// The ids of the clients that have read a key, sorted.
 type Readers = SmallVec<[u64; 2]>;
 
@@ -104,7 +108,7 @@ pub struct Tracking {
     /// Whether any client tracks.
     on: bool,
     clients: BTreeSet<u64>,
-    keys: BTreeMap<Box<[u8]>, Readers>,
+    keys: BTreeMap<TrackedKey, Readers>,
     /// Total number of readers over all keys.
     items: usize,
     /// Total length of the keys in bytes.
@@ -116,11 +120,11 @@ pub struct Tracking {
     /// The id of the client whose command is running; 0 for none.
     current: u64,
     /// The last key that was dropped for `tracking-table-max-keys`: dropping continues after it.
-    cursor: Box<[u8]>,
+    cursor: TrackedKey,
     /// How often in a row dropping did not reach the limit.
     attempts: usize,
     /// Removed tables, which are freed in steps.
-    garbage: Vec<BTreeMap<Box<[u8]>, Readers>>,
+    garbage: Vec<BTreeMap<TrackedKey, Readers>>,
 }
 
 /// Keys dropped at once; more after attempts that did not reach the limit.
@@ -132,18 +136,9 @@ fn array_of(key: &[u8]) -> Bytes {
 }
 
 fn array<'a>(keys: impl Iterator<Item = &'a [u8]>, count: usize) -> Bytes {
-    use crate::value::number::write_i64;
-    let mut out = Vec::new();
-    out.push(b'*');
-    write_i64(&mut out, count as i64);
-    out.extend_from_slice(b"\r\n");
-    for key in keys {
-        out.push(b'$');
-        write_i64(&mut out, key.len() as i64);
-        out.extend_from_slice(b"\r\n");
-        out.extend_from_slice(key);
-        out.extend_from_slice(b"\r\n");
-    }
+    let mut out = Vec::with_capacity(64);
+    write_header(&mut out, count);
+    keys.for_each(|key| write_word(&mut out, key));
     out.into()
 }
 
@@ -217,7 +212,7 @@ impl Tracking {
             Some(readers) => readers,
             None => {
                 self.key_bytes += key.len();
-                self.keys.entry(key.into()).or_default()
+                self.keys.entry(TrackedKey::from_slice(key)).or_default()
             }
         };
         if let Err(at) = readers.binary_search(&id) {
