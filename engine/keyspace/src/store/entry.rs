@@ -19,10 +19,12 @@
 #![warn(clippy::wildcard_enum_match_arm)]
 
 mod object;
+mod spares;
 
 use alloc::alloc::{Layout, alloc, dealloc, handle_alloc_error};
 use alloc::vec::Vec;
 use core::marker::PhantomData;
+use core::mem::ManuallyDrop;
 use core::ops::Deref;
 use core::ptr::{self, NonNull};
 
@@ -30,6 +32,7 @@ use super::item::ItemMeta;
 use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 pub use object::{Collection, Object, Registered, RegisteredCollection};
+pub(super) use spares::Spares;
 
 /// A borrowed value.
 #[derive(Clone, Copy, Debug)]
@@ -108,10 +111,22 @@ const _: () = assert!(
 impl Entry {
     /// Allocates an entry.
     pub fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
-        Entry::with_flags(key, value, deadline, access, 0)
+        Entry::with_flags(key, value, deadline, access, 0, allocate)
+    }
+
+    /// Like [`Entry::new`], in a spare block if one fits.
+    pub(super) fn reusing(
+        spares: &mut Spares,
+        key: &[u8],
+        value: Value<'_>,
+        deadline: Option<u64>,
+        access: u32,
+    ) -> Entry {
+        Entry::with_flags(key, value, deadline, access, 0, |size| spares.take(size))
     }
 
     /// Allocates an entry that has these flags besides those that follow from its content. Not [`FLAG_ITEM`].
+    /// `block_of` is [`allocate`] or [`Spares::take`].
     #[inline]
     fn with_flags(
         key: &[u8],
@@ -119,6 +134,7 @@ impl Entry {
         deadline: Option<u64>,
         access: u32,
         mut flags: u8,
+        block_of: impl FnOnce(usize) -> NonNull<u8>,
     ) -> Entry {
         let (kind, bytes): (u8, &[u8]) = match &value {
             Value::Bytes(b) if b.len() <= INLINE_MAX => (KIND_INLINE, b),
@@ -138,17 +154,7 @@ impl Entry {
         let key_at = slot_at + slot_size(kind);
         let total =
             size_class(key_at + key.len() + bytes.len() + usize::from(flags & FLAG_ITEM_ROOM));
-        let layout = layout(total);
-        // SAFETY: `total` is at least the header's 8 bytes.
-        let raw = unsafe { alloc(layout) };
-        let Some(at) = NonNull::new(raw) else {
-            handle_alloc_error(layout)
-        };
-        // The table stores 16 bits of hash above the address.
-        assert!(
-            raw.addr() >> 48 == 0,
-            "an allocation beyond 48 bits of address"
-        );
+        let at = block_of(total);
         let header = Header {
             access: [access as u8, (access >> 8) as u8, (access >> 16) as u8],
             kind,
@@ -207,14 +213,7 @@ impl Entry {
     /// The same entry in a new allocation.
     pub(super) fn moved(self) -> Entry {
         let layout = layout(self.view().size());
-        // SAFETY: an entry is never empty.
-        let Some(new) = NonNull::new(unsafe { alloc(layout) }) else {
-            handle_alloc_error(layout)
-        };
-        assert!(
-            new.addr().get() >> 48 == 0,
-            "an allocation beyond 48 bits of address"
-        );
+        let new = allocate(layout.size());
         let old = self.into_raw();
         // SAFETY: both blocks have this layout. Nothing points into an entry, so its bytes can be moved; the old block is
         // freed without dropping the object, which the new one owns.
@@ -223,6 +222,26 @@ impl Entry {
             dealloc(old, layout);
         }
         Entry(new.cast())
+    }
+
+    /// Drops the value, and passes ownership of the allocation to the caller.
+    #[inline]
+    fn into_block(self) -> NonNull<u8> {
+        let mut entry = ManuallyDrop::new(self);
+        // SAFETY: the entry is not used or dropped afterwards.
+        unsafe { entry.drop_object() };
+        entry.0.cast()
+    }
+
+    /// # Safety
+    /// Only the allocation may be used afterwards.
+    #[inline]
+    unsafe fn drop_object(&mut self) {
+        let view = self.view();
+        if view.header().kind == KIND_OBJECT {
+            // SAFETY: the invariant: the object is initialised and ours.
+            unsafe { ptr::drop_in_place(view.at(view.slot_at()).cast::<Object>()) };
+        }
     }
 
     /// Shared access to the entry.
@@ -432,7 +451,8 @@ impl<'a> EntryRef<'a> {
         };
         let room = if item.is_some() { FLAG_ITEM_ROOM } else { 0 };
         let flags = self.header().flags & (FLAG_MARK | FLAG_RAW) | room;
-        let mut entry = Entry::with_flags(self.key(), value, deadline, self.access(), flags);
+        let mut entry =
+            Entry::with_flags(self.key(), value, deadline, self.access(), flags, allocate);
         if let Some(item) = item {
             entry.view_mut().overwrite_item(item);
         }
@@ -631,13 +651,9 @@ impl ValueRef<'_> {
 impl Drop for Entry {
     fn drop(&mut self) {
         let size = self.view().size();
-        // SAFETY: the invariant: the object, if there is one, is initialised and ours; the
-        // allocation was made with this layout.
+        // SAFETY: this is the entry's last use, and its allocation was made with this layout.
         unsafe {
-            let view = self.view();
-            if view.header().kind == KIND_OBJECT {
-                ptr::drop_in_place(view.at(view.slot_at()).cast::<Object>());
-            }
+            self.drop_object();
             dealloc(self.0.as_ptr().cast(), layout(size));
         }
     }
@@ -650,6 +666,22 @@ impl core::fmt::Debug for EntryRef<'_> {
             .field("value", &self.value())
             .finish()
     }
+}
+
+/// Allocates a block for an entry of this size.
+#[inline]
+fn allocate(size: usize) -> NonNull<u8> {
+    let layout = layout(size.max(HEADER));
+    // SAFETY: the size is not zero.
+    let Some(block) = NonNull::new(unsafe { alloc(layout) }) else {
+        handle_alloc_error(layout)
+    };
+    // The table stores 16 bits of hash above the address.
+    assert!(
+        block.addr().get() >> 48 == 0,
+        "an allocation beyond 48 bits of address"
+    );
+    block
 }
 
 fn layout(size: usize) -> Layout {

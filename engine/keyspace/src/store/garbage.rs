@@ -5,7 +5,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
-use super::entry::{Entry, Object, Registered, ValueRef};
+use super::entry::{Entry, Object, Registered, Spares, ValueRef};
 use super::expiry::ExpiryIndex;
 use super::table::Table;
 
@@ -23,6 +23,8 @@ pub struct Garbage {
     bytes: usize,
     /// Number of keys and values freed in steps.
     freed: u64,
+    /// A few kilobytes at most, which are not counted.
+    pub(super) spares: Spares,
 }
 
 struct Piece {
@@ -60,10 +62,13 @@ fn chunks(object: &Object) -> usize {
 impl Garbage {
     /// Frees an entry that was removed from its table; a large value is freed later.
     pub fn add_entry(&mut self, entry: Entry) {
-        if let ValueRef::Object(object) = entry.view().value() {
-            // This clone keeps a large value alive when the entry is dropped.
+        if let ValueRef::Object(object) = entry.view().value()
+            && object.memory() > LARGE_VALUE
+        {
+            // This clone keeps the value alive when the entry is dropped.
             self.add_object(object.clone());
         }
+        self.spares.keep(entry);
     }
 
     /// Frees a value, later if it is large.

@@ -378,7 +378,7 @@ impl Store {
         if let Value::Object(Object::Hash(hash)) = &mut value {
             hash.share_names(&mut self.templates);
         }
-        Entry::new(key.bytes, value, deadline, access)
+        Entry::reusing(&mut self.garbage.spares, key.bytes, value, deadline, access)
     }
 
     /// Preallocates the table of an empty database for this many keys. Has no effect in cluster mode, where hashes are
