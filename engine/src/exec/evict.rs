@@ -6,6 +6,8 @@
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
 //! read, and a cache had half as many hits (`hit_ratio`).
 //!
+//! A recording is played by evicting the same keys again, so no release may draw its samples differently.
+//!
 //! If the data exceeds the limit, some keys are evicted before each command, as many as `maxmemory-eviction-tenacity`
 //! says; the rest between commands (`engine/upkeep.rs`). Commands run meanwhile: one is refused only when nothing is
 //! left that can be evicted. So that large writes do not exhaust memory, each command also evicts a part of what was
@@ -19,8 +21,9 @@ use super::parts::{Conditions, Parts};
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::face::Now;
+use crate::state::eviction::Candidate;
 pub use crate::state::eviction::Pool;
-use crate::store::Place;
+use crate::store::{Key, Place, Store};
 
 /// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
 /// constant so that every release evicts the same keys when it plays a recording.
@@ -131,20 +134,16 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
         if evicted >= most.max(1) && paid {
             break;
         }
-        let Some((db, key)) = candidate(parts, now) else {
+        let Some(victim) = victim(parts, now) else {
             return Room::Exhausted;
         };
-        let key = parts.keyspace.store.hasher().key(&key);
-        if let Some(place) = parts.keyspace.store.find(db, key) {
-            let counted = (&parts.config, &mut parts.stats);
-            (parts.keyspace).remove_between_commands(
-                counted,
-                db,
-                key,
-                place,
-                DeletionCause::Evicted,
-            );
-        }
+        let key = Key {
+            bytes: &victim.key,
+            hash: victim.hash,
+        };
+        let (counted, cause) = ((&parts.config, &mut parts.stats), DeletionCause::Evicted);
+        (parts.keyspace).remove_between_commands(counted, victim.db, key, victim.place, cause);
+        parts.pool.spare_key = victim.key;
     }
     Room::Evicting
 }
@@ -159,8 +158,16 @@ fn may_exceed_limit(parts: &Parts) -> bool {
     parts.is(Conditions::PAUSED | Conditions::LOADING) || follows || is_suspended
 }
 
+/// A key that is to be evicted.
+struct Victim {
+    db: usize,
+    key: Vec<u8>,
+    hash: u64,
+    place: Place,
+}
+
 /// Finds a key to evict.
-fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
+fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
     use MaxmemoryPolicy::{
         AllkeysLfu, AllkeysLru, AllkeysRandom, NoEviction, VolatileLfu, VolatileLru,
         VolatileRandom, VolatileTtl,
@@ -185,8 +192,17 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
                     &mut parts.keyspace,
                     db,
                     policy == VolatileRandom,
+                    1,
                 )?;
-                Some((db, parts.keyspace.store.entry(db, place).key().to_vec()))
+                let store = &parts.keyspace.store;
+                let key = parts.pool.copy_key(store.entry(db, place).key());
+                let hash = store.hasher().hash(&key);
+                Some(Victim {
+                    db,
+                    key,
+                    hash,
+                    place,
+                })
             })
         }
     }
@@ -196,10 +212,17 @@ fn candidate(parts: &mut Parts, now: Now) -> Option<(usize, Vec<u8>)> {
 /// one, but successive keys in it have similar deadlines, which makes a poor sample.
 const SAMPLE_TRIES: usize = 16;
 
-/// A random key of a database that may be evicted; with `expiring`, one that expires.
-fn sample(pool: &mut Pool, keyspace: &mut Keyspace, db: usize, expiring: bool) -> Option<Place> {
+/// A random key of a database that may be evicted; with `expiring`, one that expires. The caller takes `count` in a row.
+#[inline(always)]
+fn sample(
+    pool: &mut Pool,
+    keyspace: &mut Keyspace,
+    db: usize,
+    expiring: bool,
+    count: usize,
+) -> Option<Place> {
     for _ in 0..SAMPLE_TRIES {
-        let place = sample_any(pool, keyspace, db, expiring)?;
+        let place = sample_any(pool, keyspace, db, expiring, count)?;
         let store = &keyspace.store;
         if !store.hides(store.entry(db, place).key()) {
             return Some(place);
@@ -208,23 +231,22 @@ fn sample(pool: &mut Pool, keyspace: &mut Keyspace, db: usize, expiring: bool) -
     None
 }
 
+#[inline(always)]
 fn sample_any(
     pool: &mut Pool,
     keyspace: &mut Keyspace,
     db: usize,
     expiring: bool,
+    count: usize,
 ) -> Option<Place> {
     let Keyspace { store, random, .. } = keyspace;
     let database = store.database(db);
-    if !expiring {
-        return database.table().sample(|| random.word());
-    }
-    if database.expires() == 0 {
+    if expiring && database.expires() == 0 {
         return None;
     }
     for _ in 0..SAMPLE_TRIES {
-        let place = database.table().sample(|| random.word())?;
-        if store.entry(db, place).deadline().is_some() {
+        let place = pool.sampler.sample((db, database.table()), random, count)?;
+        if !expiring || store.entry(db, place).deadline().is_some() {
             return Some(place);
         }
     }
@@ -240,10 +262,11 @@ fn by_score(
     config: &Config,
     now: Now,
     policy: MaxmemoryPolicy,
-) -> Option<(usize, Vec<u8>)> {
+) -> Option<Victim> {
     use MaxmemoryPolicy::{VolatileLfu, VolatileLru, VolatileTtl};
     let lfu = access::is_lfu(config);
     let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
+    let count = config.maxmemory_samples as usize;
     if pool.policy.replace(policy) != Some(policy) {
         pool.candidates.clear();
     }
@@ -252,8 +275,8 @@ fn by_score(
             if keyspace.store.database(db).is_empty() {
                 continue;
             }
-            for _ in 0..config.maxmemory_samples {
-                let Some(place) = sample(pool, keyspace, db, expiring) else {
+            for _ in 0..count {
+                let Some(place) = sample(pool, keyspace, db, expiring, count) else {
                     break;
                 };
                 let entry = keyspace.store.entry(db, place);
@@ -265,22 +288,33 @@ fn by_score(
                 } else {
                     access::idle_s(now, entry.access()).into()
                 };
-                pool.offer(score, db, entry.key());
+                pool.offer(score, db, place, entry);
             }
         }
-        while let Some((_, db, key)) = pool.candidates.pop() {
-            let hashed = keyspace.store.hasher().key(&key);
-            let place = keyspace.store.find(db, hashed);
-            let place = place.filter(|_| !keyspace.store.hides_hash(hashed.hash));
-            // It may have been deleted or persisted since.
-            if place.is_some_and(|place| {
-                !expiring || keyspace.store.entry(db, place).deadline().is_some()
-            }) {
-                return Some((db, key));
-            }
+        if let Some(victim) = take_best(pool, &keyspace.store, expiring) {
+            return Some(victim);
         }
     }
     None
+}
+
+/// Takes candidates from the pool until one may still be evicted: it may have been deleted or persisted since.
+fn take_best(pool: &mut Pool, store: &Store, expiring: bool) -> Option<Victim> {
+    loop {
+        let Candidate { db, key, place, .. } = pool.candidates.pop()?;
+        let hashed @ Key { hash, .. } = store.hasher().key(&key);
+        if let Some((place, entry)) = store.find_again(db, hashed, place)
+            && !store.hides_hash(hash)
+            && (!expiring || entry.deadline().is_some())
+        {
+            return Some(Victim {
+                db,
+                key,
+                hash,
+                place,
+            });
+        }
+    }
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ use core::fmt;
 use core::mem;
 use core::ops::{Deref, DerefMut, Range};
 
+use super::hashtable::prefetch_lines;
 use super::mover::Mover;
 use super::size_class::size_class;
 
@@ -190,6 +191,14 @@ impl LongText {
             len,
             next: 0,
         }
+    }
+
+    /// Prefetches the block that says where the bytes are.
+    #[doc(hidden)]
+    #[inline]
+    pub fn prefetch_header(&self) {
+        // (The reference counts are before it.)
+        prefetch_lines(Rc::as_ptr(&self.inner).wrapping_byte_sub(16), 1);
     }
 
     /// Capacity of the buffer.

@@ -34,5 +34,5 @@ pub use operations::{Deadline, Store};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
-pub use table::{Located, same_key};
+pub use table::{Located, Sampler, same_key};
 pub use table::{POSITION_ZEROS, Place, Table};

@@ -199,6 +199,19 @@ impl Store {
             .find_entry(key.hash, key.bytes, &self.hints)
     }
 
+    /// Like [`Store::find_entry`], for a key that once was at `place`.
+    #[doc(hidden)]
+    #[inline]
+    pub fn find_again(
+        &self,
+        db: usize,
+        key: Key<'_>,
+        place: Place,
+    ) -> Option<(Place, EntryRef<'_>)> {
+        self.hints.set(key.hash, place);
+        self.find_entry(db, key)
+    }
+
     /// [`Store::find`] and [`Store::touch`] in one. Returns the entry, too.
     #[inline(always)]
     pub(crate) fn find_and_touch(

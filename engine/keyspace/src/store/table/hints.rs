@@ -26,7 +26,7 @@ impl Default for Hints {
 
 impl Hints {
     #[inline(always)]
-    pub(super) fn set(&self, hash: u64, place: Place) {
+    pub(in crate::store) fn set(&self, hash: u64, place: Place) {
         self.0[hash as usize % HINTS].set((hash, place));
     }
 

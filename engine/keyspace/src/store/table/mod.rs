@@ -4,7 +4,7 @@
 //! hash:  | directory bits (depth) | tag: 16 bits | fingerprint: 8 bits | …
 //!
 //! directory ──► segment: 1–64 buckets of 64 bytes, filled to about 0.85
-//!               bucket:  [7 fingerprints, overflow flag][7 × (tag in the high 16 bits, entry pointer)]
+//!               bucket:  [7 fingerprints, overflow count][7 × (tag in the high 16 bits, entry pointer)]
 //! ```
 //!
 //! The directory selects a segment; the tag selects the home bucket by range reduction (`tag × buckets >> 16`), so
@@ -24,7 +24,9 @@
 #![allow(unsafe_code)]
 
 mod directory;
+mod fetch;
 mod hints;
+mod sample;
 mod segment;
 
 use alloc::vec;
@@ -36,7 +38,9 @@ use smallvec::SmallVec;
 use super::entry::{Entry, EntryMut, EntryRef, ValueRef};
 use crate::value::mover::Mover;
 use directory::{DIRECTORY_BITS, Directories};
+pub(super) use fetch::fetch;
 pub(super) use hints::Hints;
+pub use sample::Sampler;
 use segment::{
     MAX_BUCKETS, SLOTS, Segment, TAG_SHIFT, buckets_for, next_size, prefetch, tag_of, untagged,
     with_tag,
@@ -79,88 +83,6 @@ pub struct Table {
 pub struct Located {
     hash: u64,
     segment: usize,
-}
-
-/// Prefetches what several lookups will read. Call it before the first lookup, with the segments
-/// already prefetched ([`Table::prefetch_segment`]). Each step of a lookup depends on the previous one, so all lookups
-/// advance together.
-#[inline]
-pub(super) fn fetch<'a>(lookups: impl Iterator<Item = (&'a Table, Located)>, hints: &Hints) {
-    let mut probes: SmallVec<[Probe<'a>; 32]> = SmallVec::new();
-    for (table, located) in lookups {
-        let probe = table.probe(located);
-        probe.prefetch_bucket();
-        probes.push(probe);
-    }
-    // Entries that do not fit their home bucket are usually in the next one.
-    let (probes, mut further) = (probes.as_mut_slice(), 0);
-    for at in 0..probes.len() {
-        if probes[at].prefetch_entry(hints) {
-            probes[further] = probes[at].next();
-            probes[further].prefetch_bucket();
-            further += 1;
-        }
-    }
-    for probe in &probes[..further] {
-        if probe.prefetch_entry(hints) {
-            probe.next().prefetch_bucket();
-        }
-    }
-}
-
-/// A search that has come to a bucket.
-#[derive(Clone, Copy)]
-struct Probe<'a> {
-    segment: &'a Segment,
-    bucket: &'a segment::Bucket,
-    hash: u64,
-    /// The segment's index, and the bucket's in it.
-    index: u32,
-    b: u16,
-    tag: u16,
-    fingerprint: u8,
-}
-
-impl Probe<'_> {
-    /// The same search in the next bucket.
-    #[inline(always)]
-    fn next(self) -> Self {
-        let b = self.segment.after(usize::from(self.b));
-        Probe {
-            bucket: self.segment.buckets.at(b),
-            b: b as u16,
-            ..self
-        }
-    }
-
-    #[inline(always)]
-    fn prefetch_bucket(&self) {
-        prefetch(ptr::from_ref(self.bucket).cast());
-    }
-
-    /// Prefetches the entry from the bucket, which should already be cached. True if the search must continue instead.
-    #[inline(always)]
-    fn prefetch_entry(&self, hints: &Hints) -> bool {
-        let mut matches = self.bucket.matches(self.fingerprint);
-        while matches != 0 {
-            let at = (matches.trailing_zeros() / 8) as u8;
-            let slot = self.bucket.slots[usize::from(at)];
-            if tag_of(slot) == self.tag {
-                let place = Place {
-                    segment: self.index,
-                    bucket: self.b,
-                    slot: at,
-                };
-                hints.set(self.hash, place);
-                prefetch(untagged(slot));
-                // Key and value often extend beyond the first cache line.
-                prefetch(untagged(slot).wrapping_add(64));
-                return false;
-            }
-            matches &= matches - 1;
-        }
-        self.bucket.overflowed()
-    }
 }
 
 /// Whether two keys are equal; for the usual lengths without a call.
@@ -234,30 +156,6 @@ impl Table {
         let segment = self.segments.as_ptr().wrapping_add(located.segment);
         prefetch(segment.cast());
         prefetch(segment.cast::<u8>().wrapping_add(64));
-    }
-
-    /// Prefetches the home bucket for a hash. Its segment should already be cached.
-    #[inline(always)]
-    pub fn prefetch_bucket(&self, hash: u64) {
-        self.probe(self.locate(hash)).prefetch_bucket();
-    }
-
-    /// Begins the search for a hash, at its home bucket.
-    #[inline(always)]
-    fn probe(&self, located: Located) -> Probe<'_> {
-        let (hash, index) = (located.hash, located.segment);
-        let segment = &self.segments[index];
-        let tag = segment.tag(hash);
-        let b = segment.home(tag);
-        Probe {
-            segment,
-            bucket: segment.buckets.at(b),
-            hash,
-            index: index as u32,
-            b: b as u16,
-            tag,
-            fingerprint: segment.fingerprint(hash),
-        }
     }
 
     /// Preallocates an empty table for this many entries (up to the limit of one directory), assuming evenly
@@ -461,9 +359,7 @@ impl Table {
     pub fn remove(&mut self, place: Place) -> Entry {
         let old = self.slot(place);
         let segment = &mut self.segments[place.segment as usize];
-        let bucket = segment.buckets.at_mut(usize::from(place.bucket));
-        bucket.put(usize::from(place.slot), ptr::null_mut(), 0);
-        segment.len -= 1;
+        segment.remove(usize::from(place.bucket), usize::from(place.slot));
         self.len -= 1;
         let (len, buckets) = (segment.len as usize, segment.buckets.len());
         // Not on every removal: when keys are removed in hash order, the remaining ones are clustered and do not fit
@@ -624,43 +520,6 @@ impl Table {
         u64::try_from(next << unit).ok()
     }
 
-    /// An entry near a random position; `None` only if the table is empty. `random` returns random words.
-    pub fn sample(&self, mut random: impl FnMut() -> u64) -> Option<Place> {
-        if self.len == 0 {
-            return None;
-        }
-        let mut index = self.segment_index(random());
-        while self.segments[index].len == 0 {
-            index = if index + 1 == self.segments.len() {
-                0
-            } else {
-                index + 1
-            };
-        }
-        let segment = &self.segments[index];
-        let slots = segment.buckets.len() * SLOTS;
-        let mut at = (random() % slots as u64) as usize;
-        loop {
-            let (b, i) = (at / SLOTS, at % SLOTS);
-            if !segment.buckets.at(b).slots[i].is_null() {
-                return Some(Place {
-                    segment: index as u32,
-                    bucket: b as u16,
-                    slot: i as u8,
-                });
-            }
-            // Drawing again rather than taking the next slot keeps the choice within the segment uniform; in a sparse
-            // segment, search on instead.
-            at = if (segment.len as usize) * 4 > slots {
-                (random() % slots as u64) as usize
-            } else if at + 1 == slots {
-                0
-            } else {
-                at + 1
-            };
-        }
-    }
-
     /// Frees entries of a discarded table until `budget` is used up. `cost` returns each value's cost, or takes over
     /// the value to free it separately. Returns whether no entry is left.
     pub fn free_some(
@@ -708,6 +567,7 @@ impl Table {
                 index,
                 "a segment is found where its hashes begin"
             );
+            segment.check_overflows();
             let mut len = 0;
             for bucket in segment.buckets.iter() {
                 for (i, &slot) in bucket

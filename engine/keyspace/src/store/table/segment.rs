@@ -2,7 +2,7 @@
 //!
 //! An entry's *tag* is the 16 hash bits after those that select its segment. The tag selects the home bucket by range
 //! reduction, which works for any number of buckets. If the home bucket is full, the entry goes to one of the next
-//! buckets, and the home's overflow flag tells lookups to continue.
+//! buckets, and the overflow counts of those that it has passed tell lookups to continue.
 //!
 //! An entry's *fingerprint* is eight more hash bits. If the segment's depth is a multiple of eight, they directly
 //! follow the tag. Each further split moves the tag by one bit, so that its new last bit is one of the fingerprint's:
@@ -41,7 +41,8 @@ const BYTES: u64 = 0x0101_0101_0101_0101;
 #[repr(C, align(64))]
 #[derive(Clone)]
 pub(super) struct Bucket {
-    /// Bytes 0–6: the fingerprint of each slot. Byte 7: the overflow flag, not zero if lookups must continue.
+    /// Bytes 0–6: the fingerprint of each slot. Byte 7: how many entries have passed this bucket when it was full, and
+    /// are still in a later one. Once it is 255, it stays.
     meta: u64,
     pub slots: [*mut u8; SLOTS],
 }
@@ -98,7 +99,22 @@ pub(super) fn prefetch(at: *const u8) {
 impl Bucket {
     #[inline]
     pub fn overflowed(&self) -> bool {
-        self.meta >> 56 != 0
+        self.overflows() != 0
+    }
+
+    #[inline]
+    fn overflows(&self) -> u8 {
+        (self.meta >> 56) as u8
+    }
+
+    #[inline]
+    fn add_overflow(&mut self) {
+        self.meta += u64::from(self.overflows() < u8::MAX) << 56;
+    }
+
+    #[inline]
+    fn remove_overflow(&mut self) {
+        self.meta -= u64::from(self.overflows() < u8::MAX) << 56;
     }
 
     #[inline]
@@ -107,7 +123,7 @@ impl Bucket {
     }
 
     #[inline]
-    pub fn put(&mut self, slot: usize, entry: *mut u8, fingerprint: u8) {
+    fn put(&mut self, slot: usize, entry: *mut u8, fingerprint: u8) {
         self.slots[slot] = entry;
         self.meta = self.meta & !(0xFF << (slot * 8)) | u64::from(fingerprint) << (slot * 8);
     }
@@ -355,7 +371,7 @@ impl Segment {
     }
 
     /// Inserts an entry (a pointer without tag); returns its bucket and slot, or `None` if there is no room near its
-    /// home.
+    /// home. Then the segment must be resized or split.
     #[inline]
     pub fn place(&mut self, entry: *mut u8, tag: u16, fingerprint: u8) -> Option<(u16, u8)> {
         let mut b = self.home(tag);
@@ -366,10 +382,43 @@ impl Segment {
                 self.len += 1;
                 return Some((b as u16, slot as u8));
             }
-            bucket.meta |= 1 << 56;
+            bucket.add_overflow();
             b = self.after(b);
         }
         None
+    }
+
+    /// Empties a slot of bucket `b`, without freeing its entry.
+    #[inline]
+    pub fn remove(&mut self, b: usize, slot: usize) {
+        let mut passed = self.home(tag_of(self.buckets.at(b).slots[slot]));
+        while passed != b {
+            self.buckets.at_mut(passed).remove_overflow();
+            passed = self.after(passed);
+        }
+        self.buckets.at_mut(b).put(slot, ptr::null_mut(), 0);
+        self.len -= 1;
+    }
+
+    /// Checks the overflow counts.
+    pub fn check_overflows(&self) {
+        let mut counts = [0usize; MAX_BUCKETS_AFTER_SPLIT];
+        for (b, bucket) in self.buckets.iter().enumerate() {
+            for &slot in bucket.slots.iter().filter(|slot| !slot.is_null()) {
+                let mut passed = self.home(tag_of(slot));
+                while passed != b {
+                    counts[passed] += 1;
+                    passed = self.after(passed);
+                }
+            }
+        }
+        for (bucket, count) in self.buckets.iter().zip(counts) {
+            let is_exact = usize::from(bucket.overflows()) == count;
+            assert!(
+                is_exact || bucket.overflows() == u8::MAX,
+                "overflows are counted"
+            );
+        }
     }
 
     /// Redistributes the entries to another number of buckets, at least `buckets`.
@@ -394,7 +443,7 @@ impl Segment {
             let mut b = self.home(tag_of(slot.entry));
             let mut probes = self.probes();
             while usize::from(filled[b]) == SLOTS {
-                self.buckets.at_mut(b).meta |= 1 << 56;
+                self.buckets.at_mut(b).add_overflow();
                 b = self.after(b);
                 probes -= 1;
                 if probes == 0 {

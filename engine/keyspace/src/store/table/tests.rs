@@ -1,5 +1,6 @@
 use super::super::entry::{Value, ValueRef};
 use super::*;
+use crate::random::Random;
 use alloc::collections::{BTreeMap, BTreeSet};
 use proptest::prelude::*;
 
@@ -68,6 +69,49 @@ fn segments_stay_full_while_the_table_grows() {
         "{} bytes",
         t.bytes()
     );
+}
+
+#[test]
+fn the_prefetch_finds_the_coming_samples_and_few_others() {
+    let mut t = Table::default();
+    (0..5000u32).for_each(|n| insert(&mut t, &n.to_le_bytes(), hash));
+    let mut random = Random::new([5; 32], "test");
+    for words in [0, 1, 2, 15, 100, 512] {
+        let mut visited = BTreeSet::new();
+        t.visit_samples(random.peek(words), |entry| {
+            visited.insert(entry.cast_const());
+        });
+        let (end, mut samples) = (random.position() + words as u64, 0);
+        while let Some(place) = t.sample(|| random.word())
+            && random.position() <= end
+        {
+            assert!(visited.contains(&t.entry(place).address()));
+            samples += 1;
+        }
+        assert!(samples >= words / 4 && visited.len() <= samples + 60);
+    }
+}
+
+#[test]
+fn the_prefetch_changes_no_sample() {
+    let mut tables = [Table::default(), Table::default(), Table::default()];
+    for n in 0..5000u32 {
+        insert(&mut tables[0], &n.to_le_bytes(), hash);
+        insert(&mut tables[1], &n.to_le_bytes(), skewed);
+    }
+    let (mut sampler, mut random) = (Sampler::default(), Random::new([6; 32], "test"));
+    let mut plain = random.clone();
+    for n in 0..3000 {
+        let (db, table) = (n / 700 % 3, &tables[n / 700 % 3]);
+        let address = |place| table.entry(place).address();
+        assert_eq!(
+            sampler.sample((db, table), &mut random, 5).map(address),
+            table.sample(|| plain.word()).map(address)
+        );
+        if n % 1000 < 50 {
+            assert_eq!(random.word(), plain.word());
+        }
+    }
 }
 
 #[test]
