@@ -145,6 +145,7 @@ impl<'a> Element<'a> {
         }
     }
 
+    #[inline]
     pub(super) fn of_entry(entry: Entry<'a>) -> Element<'a> {
         match entry {
             Entry::Int(value) => Element::of_int(value),
@@ -258,8 +259,16 @@ fn decode_wide(bytes: &[u8]) -> (Entry<'_>, usize) {
     (Entry::Int(value), size)
 }
 
+/// Whether a valid element is encoded as [`Element`] would encode it. No two encodings of a text have the same length.
+#[inline(always)]
+pub(super) fn is_shortest(element: &[u8]) -> bool {
+    matches!(element, [0x00..=0x7F] | [0x80..=0xBF, b':'..=0xFF, ..])
+        || Element::of_entry(decode(element, 0).0).size() == element.len()
+}
+
 /// Encoded length of the element at `at` in untrusted bytes, which may exceed them. `None` if the header is invalid or
 /// truncated.
+#[inline(always)]
 pub(super) fn checked_size(bytes: &[u8], at: usize) -> Option<usize> {
     let needed = match *bytes.get(at)? {
         0xE0..=0xEF => 2,

@@ -12,13 +12,13 @@
 //! Each text has only one encoding, so elements are found by comparing bytes.
 
 use super::compact_bytes::CompactBytes;
-use super::element::{Element, Entry, decode, size_at};
+use super::element::{Element, Entry, checked_size, decode, is_shortest, size_at};
 use super::listpack::{self, BACKLEN_MAX, END, HEADER, Malformed, write_backlen};
 use super::mover::Mover;
 use super::size_class::size_class;
 use crate::siphash::siphash;
 use alloc::vec::Vec;
-use smallvec::SmallVec;
+use xxhash_rust::xxh3::xxh3_64;
 
 /// A pack of this size gives a listpack of at most [`listpack::SAFE_BYTES`] for any content.
 const SAFE_BYTES: usize = listpack::SAFE_BYTES / 2;
@@ -66,8 +66,34 @@ impl Pack {
     /// # Errors
     /// The bytes are not a valid listpack.
     pub fn from_listpack(bytes: &[u8]) -> Result<Pack, Malformed> {
+        if let Some(pack) = Pack::from_usual_listpack(bytes) {
+            return Ok(pack);
+        }
         let entries = listpack::checked(bytes)?;
         Ok(Pack::of(bytes.len(), entries.map(Element::of_entry)))
+    }
+
+    /// The same in one pass, if the listpack is valid and counted, and its elements have their shortest form and a
+    /// backlen of one byte.
+    fn from_usual_listpack(list: &[u8]) -> Option<Pack> {
+        let (&[a, b, c, d, e, f], mut rest) = list.strip_suffix(&[END])?.split_first_chunk()?;
+        let (total, count) = (u32::from_le_bytes([a, b, c, d]), u16::from_le_bytes([e, f]));
+        if total as usize != list.len() || count == COUNT_UNKNOWN {
+            return None;
+        }
+        let mut bytes = Vec::with_capacity(size_class(rest.len().checked_sub(count.into())?));
+        for _ in 0..count {
+            let size = checked_size(rest, 0).filter(|size| *size < 128)?;
+            if usize::from(*rest.get(size)?) != size || !is_shortest(&rest[..size]) {
+                return None;
+            }
+            append_start(&mut bytes, rest, size);
+            rest = &rest[size + 1..];
+        }
+        rest.is_empty().then(|| Pack {
+            bytes: bytes.into(),
+            count,
+        })
     }
 
     /// A pack of these elements; `room` is a hint for their total size in bytes.
@@ -86,7 +112,7 @@ impl Pack {
 
     /// Every other element, beginning with the one at index `first`.
     pub(super) fn every_other(&self, first: usize) -> Pack {
-        let chosen = || self.slices().skip(first).step_by(2);
+        let chosen = || self.column(first, 2);
         Pack::of_slices(chosen().map(<[u8]>::len).sum(), chosen())
     }
 
@@ -184,23 +210,34 @@ impl Pack {
 
     /// Divides the elements into groups of `each`, and returns whether the groups' first elements are all different.
     pub fn all_differ(&self, each: usize) -> bool {
-        /// Up to this number, all are compared with each other.
-        const FEW: usize = 16;
-        let names: SmallVec<[&[u8]; FEW]> = self.slices().step_by(each).collect();
-        if names.len() <= FEW {
-            let differs = |(n, name)| !names[..n].contains(name);
-            return names.iter().enumerate().all(differs);
+        if self.fingerprints_differ(each) {
+            return true;
         }
         // Sorts by a hash, since there may be very many. It needs no secret key: elements with equal hashes are
         // compared.
-        let mut names: Vec<(u64, &[u8])> = names
-            .into_iter()
+        let mut names: Vec<(u64, &[u8])> = (self.column(0, each))
             .map(|element| (siphash((0, 0), element), element))
             .collect();
         names.sort_unstable_by_key(|(hash, _)| *hash);
         let differ =
             |run: &[(u64, &[u8])]| run.len() == 1 || (run.len() == 2 && run[0].1 != run[1].1);
         names.chunk_by(|a, b| a.0 == b.0).all(differ)
+    }
+
+    /// Proves [`Pack::all_differ`] for few groups, unless two fingerprints happen to be the same.
+    fn fingerprints_differ(&self, each: usize) -> bool {
+        const FEW: usize = 128;
+        let (mut fingerprints, mut filter) = ([0u32; FEW], [0u64; 32]);
+        self.column(0, each).enumerate().all(|(at, name)| {
+            let hash = xxh3_64(name);
+            let (word, bit) = (&mut filter[(hash >> 59) as usize], 1 << (hash >> 53 & 63));
+            if at == FEW || *word & bit != 0 && fingerprints[..at].contains(&(hash as u32)) {
+                return false;
+            }
+            *word |= bit;
+            fingerprints[at] = hash as u32;
+            true
+        })
     }
 
     /// Checks the consistency; O(n).
@@ -327,6 +364,7 @@ impl Pack {
     }
 
     /// The encoded elements.
+    #[inline(always)]
     pub(super) fn slices(&self) -> impl Iterator<Item = &[u8]> {
         let mut rest = &self.bytes[..];
         core::iter::from_fn(move || {
@@ -339,8 +377,34 @@ impl Pack {
         })
     }
 
+    /// The encoded element with index `column` in each group of `each`.
+    #[inline(always)]
+    pub(super) fn column(&self, column: usize, each: usize) -> impl Iterator<Item = &[u8]> {
+        let (mut elements, mut skipped) = (self.slices(), column);
+        core::iter::from_fn(move || {
+            for _ in 0..core::mem::replace(&mut skipped, each - 1) {
+                elements.next()?;
+            }
+            elements.next()
+        })
+    }
+
     fn sizes(&self) -> impl Iterator<Item = usize> {
         self.slices().map(<[u8]>::len)
+    }
+}
+
+/// Appends the first `size` bytes of `source`. A copy of a fixed length needs no call, and no branch on the length.
+#[inline(always)]
+fn append_start(out: &mut Vec<u8>, source: &[u8], size: usize) {
+    const CHUNK: usize = 32;
+    match source.first_chunk::<CHUNK>() {
+        Some(chunk) if size <= CHUNK && out.capacity() - out.len() >= CHUNK => {
+            let end = out.len() + size;
+            out.extend_from_slice(chunk);
+            out.truncate(end);
+        }
+        _ => out.extend_from_slice(&source[..size]),
     }
 }
 

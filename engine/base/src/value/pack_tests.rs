@@ -76,6 +76,46 @@ fn long_listpack_encodings_are_shortened() {
     assert_eq!(*pack.bytes, [7, 5, 0x81, b'a', 12]);
     bytes[4] = 3;
     assert_eq!(Pack::from_listpack(&bytes), Err(Malformed));
+    // Each also where it is the only one.
+    for (entry, short) in [
+        (0..4, &[7][..]),
+        (4..8, &[5]),
+        (8..15, b"\x81a"),
+        (15..19, &[12]),
+    ] {
+        let total = (HEADER + entry.len() + 1) as u8;
+        let bytes = [&[total, 0, 0, 0, 1, 0], &long[entry], &[END]].concat();
+        assert_eq!(*Pack::from_listpack(&bytes).unwrap().bytes, *short);
+    }
+}
+
+#[test]
+fn a_listpack_with_any_bit_flipped_is_converted_as_in_two_passes() {
+    let long = "x".repeat(70);
+    let words = [
+        "", "7", "-7", "07", "5000", "100000", "a name", &long, "9e9", "end",
+    ];
+    let mut valid = Vec::new();
+    of(&words.map(Vec::from)).write_listpack(&mut valid);
+    assert!(Pack::from_usual_listpack(&valid).is_some());
+    for bit in 0..valid.len() * 8 {
+        let mut bytes = valid.clone();
+        bytes[bit / 8] ^= 1 << (bit % 8);
+        let entries = listpack::checked(&bytes);
+        let expected = entries.map(|entries| Pack::of(0, entries.map(Element::of_entry)));
+        assert_eq!(Pack::from_listpack(&bytes), expected, "{bit}");
+    }
+}
+
+#[test]
+fn duplicates_are_found_among_few_and_many() {
+    for count in [1, 2, 127, 128, 129, 300] {
+        let numbers = || (0..count).map(Element::of_int);
+        assert!(Pack::of(0, numbers()).all_differ(1));
+        for again in [0, count / 2, count - 1] {
+            assert!(!Pack::of(0, numbers().chain([Element::of_int(again)])).all_differ(1));
+        }
+    }
 }
 
 #[test]

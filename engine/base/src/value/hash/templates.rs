@@ -71,7 +71,7 @@ impl Templates {
             }
         }
         let template = slot.template.as_ref()?;
-        (template.slices().eq(pairs.slices().step_by(2))).then(|| Rc::clone(template))
+        (template.slices().eq(pairs.column(0, 2))).then(|| Rc::clone(template))
     }
 }
 
@@ -82,7 +82,7 @@ fn fingerprint(pairs: &Pack) -> Option<u64> {
         return None;
     }
     let (mut fingerprint, mut bytes) = (0u64, 0);
-    for name in pairs.slices().step_by(2) {
+    for name in pairs.column(0, 2) {
         fingerprint = fingerprint.rotate_left(5).wrapping_mul(3) ^ xxh3_64(name);
         bytes += name.len();
     }
