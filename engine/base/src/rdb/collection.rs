@@ -19,8 +19,14 @@ pub(super) enum PartialCollection {
     Pairs(legacy::Pairs),
     /// A hash with expiring fields.
     TimedPairs { pairs: Vec<TimedPair>, times: Times },
-    /// A list; the number is its RDB type.
-    Parts { kind: u8, parts: Vec<ListPart> },
+    /// A list.
+    Parts {
+        /// Its RDB type.
+        kind: u8,
+        parts: Vec<ListPart>,
+        /// Some were returned already, so it is not empty even if all further nodes are.
+        is_begun: bool,
+    },
     /// A set.
     Elements(Vec<Vec<u8>>),
     /// A sorted set.
@@ -66,6 +72,7 @@ impl PartialCollection {
             kind if list::in_parts(kind) => PartialCollection::Parts {
                 kind,
                 parts: Vec::new(),
+                is_begun: false,
             },
             kind::SET => PartialCollection::Elements(Vec::new()),
             kind::ZSET | kind::ZSET_2 => PartialCollection::Members {
@@ -83,7 +90,7 @@ impl PartialCollection {
             PartialCollection::TimedPairs { pairs, times } => {
                 pairs.push(timed_pair(reader, *times)?)
             }
-            PartialCollection::Parts { kind, parts } => parts.extend(part(reader, *kind)?),
+            PartialCollection::Parts { kind, parts, .. } => parts.extend(part(reader, *kind)?),
             PartialCollection::Elements(elements) => elements.push(reader.string()?),
             PartialCollection::Members { members, binary } => {
                 members.push((reader.string()?, score(reader, *binary)?))
@@ -120,7 +127,12 @@ impl PartialCollection {
         match self {
             PartialCollection::Pairs(pairs) => Value::Hash(take(pairs)),
             PartialCollection::TimedPairs { pairs, .. } => Value::HashTimed(take(pairs)),
-            PartialCollection::Parts { parts, .. } => Value::List(take(parts)),
+            PartialCollection::Parts {
+                parts, is_begun, ..
+            } => {
+                *is_begun = true;
+                Value::List(take(parts))
+            }
             PartialCollection::Elements(elements) => Value::Set(take(elements)),
             PartialCollection::Members { members, .. } => Value::ZSet(take(members)),
         }
@@ -133,7 +145,9 @@ impl PartialCollection {
             PartialCollection::TimedPairs { pairs, .. } => {
                 (pairs.is_empty(), Value::HashTimed(pairs))
             }
-            PartialCollection::Parts { parts, .. } => (parts.is_empty(), Value::List(parts)),
+            PartialCollection::Parts {
+                parts, is_begun, ..
+            } => (parts.is_empty() && !is_begun, Value::List(parts)),
             PartialCollection::Elements(elements) => (elements.is_empty(), Value::Set(elements)),
             PartialCollection::Members { members, .. } => {
                 (members.is_empty(), Value::ZSet(members))

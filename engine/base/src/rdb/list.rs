@@ -122,7 +122,7 @@ pub(super) fn of_ziplist(blob: &[u8]) -> Result<Vec<ListPart>, &'static str> {
 #[cfg(test)]
 mod tests {
     use super::super::dump::{DumpError, dump, restore};
-    use super::super::{Value, ValueView, checksum};
+    use super::super::{Decoder, Event, Value, ValueView, checksum};
     use super::*;
     use crate::value::list::{End, Limits, PLAIN_AT};
     use alloc::vec;
@@ -244,6 +244,30 @@ mod tests {
             &[b"\x12\x81\xff\xff\xff\xff\xff\xff\xff\xff"],
         ] {
             assert_eq!(read(damaged), Err(DumpError::Format), "{damaged:?}");
+        }
+    }
+
+    #[test]
+    fn a_list_in_parts_may_end_with_empty_nodes() {
+        let mut listpack = Listpack::new();
+        let node = |list: &Listpack| [&[2, list.bytes().len() as u8], list.bytes()].concat();
+        let empty = node(&listpack);
+        listpack.append(b"a");
+        let bytes = [&b"\x12\x01k\x11"[..], &node(&listpack).repeat(16), &empty].concat();
+        let mut decoder = Decoder::items(&bytes).in_parts();
+        let mut nodes = 0;
+        loop {
+            match decoder.next_event().unwrap() {
+                Event::Part {
+                    value: Value::List(parts),
+                    ..
+                } => nodes += parts.len(),
+                Event::Key {
+                    value: Value::List(parts),
+                    ..
+                } => break assert_eq!(nodes + parts.len(), 16),
+                other => panic!("{other:?}"),
+            }
         }
     }
 
