@@ -1,11 +1,17 @@
 //! `files`: what snapshots and the append-only file cost.
 
+mod mixed_keys;
+
 use crate::Result;
 use crate::data::{VALUE, load, strings};
 use crate::machine::Setup;
 use crate::report::{Table, medians};
-use crate::server::Server;
+use crate::server::{Server, Spec};
 use crate::workload::{RunOptions, Workload, compare};
+use mixed_keys::MixedKeys;
+use std::collections::HashMap;
+use std::{fs, ptr};
+use tempfile::TempDir;
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -17,6 +23,9 @@ pub struct Options {
     /// Connections
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
     clients: u32,
+    /// Measure only the start with a snapshot of mixed keys
+    #[arg(long)]
+    only_start: bool,
 }
 
 const POLICIES: [(&str, &[&str]); 3] = [
@@ -34,6 +43,10 @@ const POLICIES: [(&str, &[&str]); 3] = [
 pub fn run(options: &Options) -> Result<()> {
     let setup = &options.setup;
     setup.move_here()?;
+    start_with_mixed_keys(options)?;
+    if options.only_start {
+        return Ok(());
+    }
     snapshots(options, Table::new("snapshot", &setup.servers))?;
 
     let mut cpu = Table::new("append-only file, pipeline", &setup.servers);
@@ -70,15 +83,62 @@ fn snapshots(options: &Options, mut table: Table) -> Result<()> {
         let dir = server.kill();
         let server = Server::start_on(setup, spec, &[], setup.port, dir)?;
         let loading = server.cpu()?;
-        let keys: u64 = redis::cmd("DBSIZE").query(&mut server.connect()?)?;
-        if keys != options.keys {
-            return Err(format!("{keys} keys were loaded").into());
-        }
+        expect_keys(&server, options.keys)?;
         Ok([saving, loading])
     })?;
     for (at, name) in ["SAVE", "start and load"].into_iter().enumerate() {
         table.row(name, &taken, at);
     }
     table.print(&format!("CPU time in seconds, {} keys", options.keys));
+    Ok(())
+}
+
+/// Each server starts with the snapshot that it has written itself, which is in the page cache.
+fn start_with_mixed_keys(options: &Options) -> Result<()> {
+    let setup = &options.setup;
+    let mut dirs = HashMap::new();
+    let taken = medians(setup, |spec| {
+        let dir = match dirs.remove(&ptr::from_ref(spec)) {
+            Some(dir) => dir,
+            None => save_mixed_keys(options, spec)?,
+        };
+        let megabytes = fs::metadata(dir.path().join("dump.rdb"))?.len() as f64 / 1e6;
+        let server = Server::start_on(setup, spec, &[], setup.port, dir)?;
+        let (clock, all) = (server.start.as_secs_f64(), server.cpu()?);
+        let main = (server.threads()?.into_iter()).find(|thread| thread.id == server.id());
+        expect_keys(&server, options.keys)?;
+        dirs.insert(ptr::from_ref(spec), server.kill());
+        Ok([clock, main.ok_or("no main thread")?.seconds, all, megabytes])
+    })?;
+    let mut table = Table::new("start", &setup.servers);
+    let names = [
+        "seconds by the clock",
+        "CPU seconds, main thread",
+        "CPU seconds, all threads",
+        "MB in the file",
+    ];
+    for (at, name) in names.into_iter().enumerate() {
+        table.row(name, &taken, at);
+    }
+    table.print(&format!(
+        "Start with a snapshot of {} mixed keys",
+        options.keys
+    ));
+    Ok(())
+}
+
+fn save_mixed_keys(options: &Options, spec: &Spec) -> Result<TempDir> {
+    let server = Server::start(&options.setup, spec, &[])?;
+    let (mut conn, keys) = (server.connect()?, MixedKeys::new());
+    load(&mut conn, (0..options.keys).flat_map(|n| keys.commands(n)))?;
+    redis::cmd("SAVE").exec(&mut conn)?;
+    Ok(server.kill())
+}
+
+fn expect_keys(server: &Server, expected: u64) -> Result<()> {
+    let keys: u64 = redis::cmd("DBSIZE").query(&mut server.connect()?)?;
+    if keys != expected {
+        return Err(format!("{keys} keys were loaded").into());
+    }
     Ok(())
 }

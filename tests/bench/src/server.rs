@@ -132,7 +132,8 @@ impl Server {
                 let log = fs::read_to_string(&log).unwrap_or_default();
                 return Err(format!("{} did not start:\n{}", spec.name, log.trim_end()).into());
             }
-            thread::sleep(Duration::from_millis(2));
+            // Each question takes some of the time that is measured.
+            thread::sleep(Duration::from_millis(2) + began.elapsed() / 100);
         }
         server.start = began.elapsed();
         Ok(server)
