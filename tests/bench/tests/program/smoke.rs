@@ -134,6 +134,7 @@ fn snapshots_are_measured() {
 #[test]
 fn files_are_measured() {
     let tables = bench("files", &["--keys", "1000"]);
+    assert_eq!(figures(&tables, "seconds by the clock").len(), 3);
     assert!(figures(&tables, "start and load").len() >= 2);
     assert!(figures(&tables, "always, 16").len() >= 2);
 }
