@@ -1,5 +1,8 @@
 //! What a row of the command table is made of: flags, ACL categories, and where the keys are.
 
+#[doc(hidden)]
+pub mod tip;
+
 use crate::data::keys::ParsedKeys;
 
 /// Finds the keys among a command's words by parsing its options. Returns ranges of words, each with the index of the

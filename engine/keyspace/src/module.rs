@@ -64,7 +64,7 @@ pub struct ModuleCommand {
     pub keys: &'static [KeySpec],
     /// Finds the keys, where the command's options decide which words are keys.
     pub key_parser: Option<KeyParser>,
-    /// Command tips, as in COMMAND INFO.
+    /// Command tips, as in COMMAND INFO, and [private ones](crate::command_spec::tip).
     pub tips: &'static [&'static str],
     /// Executes it.
     pub handler: DataHandler,
@@ -98,7 +98,7 @@ pub struct ModuleDoc {
 #[macro_export]
 macro_rules! module_commands {
     ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)* $($own:literal)?] [$($key:expr),*]
-       [$($tip:literal),*] $handler:expr $(, $key_parser:expr)?
+       [$($tip:expr),*] $handler:expr $(, $key_parser:expr)?
        => $upper:literal $since:literal $complexity:literal $summary:literal $syntax:literal
        $(deprecated $gone:literal $instead:literal)?;)*) => {
         &[$($crate::module::ModuleCommand {

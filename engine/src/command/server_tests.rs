@@ -508,3 +508,24 @@ fn mean_time_to_live_of_the_longest_lived_keys() {
     let info = run(&mut e, "INFO keyspace");
     assert!(info.contains("avg_ttl=9000000000000000000"), "{info}");
 }
+
+#[test]
+fn clients_are_not_told_of_private_tips() {
+    let reply = run(&mut engine(), "COMMAND INFO ping");
+    assert!(
+        reply.contains("*2 $25 request_policy:all_shards $29 response_policy:all_succeeded *0"),
+        "{reply}"
+    );
+}
+
+#[test]
+fn the_tips_say_how_a_forwarded_command_is_divided() {
+    use crate::exec::{forwardable::division, table::Index};
+    let index = Index::default();
+    let divided = (index.all().iter())
+        .filter_map(|it| Some(alloc::format!("{} {:?}", it.name, division(it)?)));
+    assert_eq!(
+        alloc::vec::Vec::from_iter(divided).join(", "),
+        "mget (1, Gather([])), mset (2, Same), del (1, Sum), unlink (1, Sum), exists (1, Sum), touch (1, Sum)"
+    );
+}

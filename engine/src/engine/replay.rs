@@ -9,7 +9,7 @@ use crate::client::{Session, alert};
 use crate::config::{Config, ProtectedAction};
 use crate::exec::parts::Conditions;
 use crate::exec::request::Request;
-use crate::exec::table::flag;
+use crate::exec::table::{Command, flag, tip};
 use crate::exec::{execute, request};
 use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
 use crate::rdb::Origin;
@@ -21,14 +21,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-/// Commands that only show something, besides those that read keys.
-const SHOWING: &str = "acl|getuser acl|list acl|log acl|users client|list cluster|countkeysinslot \
-    cluster|getkeysinslot cluster|info cluster|keyslot cluster|links cluster|myid cluster|nodes cluster|shards \
-    cluster|slots commandlog|get config|get echo function|list info latency|history latency|latest memory|stats \
-    ping pubsub|channels pubsub|numsub role script|exists sentinel|master sentinel|masters sentinel|replicas \
-    sentinel|sentinels slowlog|get slowlog|len time";
-
-/// The same among the subcommands of DEBUG.
+/// The subcommands of DEBUG that only show something.
 const SHOWING_DEBUG: [&[u8]; 3] = [b"digest", b"digest-value", b"object"];
 
 impl Engine {
@@ -97,9 +90,9 @@ impl Engine {
         let found = words
             .first()
             .and_then(|name| parts.index.find_original(name));
-        let is_showing = |name: &str| match (name, words.get(1)) {
+        let is_showing = |command: &Command| match (command.name, words.get(1)) {
             ("debug", Some(sub)) => SHOWING_DEBUG.iter().any(|s| s.eq_ignore_ascii_case(sub)),
-            _ => SHOWING.split(' ').any(|showing| showing == name),
+            _ => command.is(flag::READONLY) || command.has_tip(tip::SHOWS),
         };
         match found.map(|_| request::resolve(words, found)) {
             _ if db >= parts.keyspace.store.databases().len() => {
@@ -107,9 +100,7 @@ impl Engine {
             }
             None => session.out.error("ERR unknown command"),
             Some(Err(error)) => session.out.error(&error.0),
-            Some(Ok((number, command)))
-                if command.flags & flag::READONLY != 0 || is_showing(command.name) =>
-            {
+            Some(Ok((number, command))) if is_showing(command) => {
                 let request = Request {
                     args: words,
                     raw: None,

@@ -2,7 +2,7 @@
 //! commands would fail there.
 
 use super::parts::Parts;
-use super::table::{Command, flag};
+use super::table::{Command, flag, key, tip};
 use crate::client::Session;
 use crate::cluster::slot_of;
 use crate::value::number::parse_i64;
@@ -18,16 +18,20 @@ pub(crate) fn sample(parts: &mut Parts, session: &Session, command: &Command, ar
 
 fn is_possible(parts: &Parts, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
     let mut keys = Slots::default();
-    match command.name {
-        "move" | "swapdb" => return false,
-        "select" => return args.get(1).and_then(|word| parse_i64(word)) == Some(0),
-        "copy" => {
+    match command {
+        _ if command.is(flag::SELECT) => {
+            return args.get(1).and_then(|word| parse_i64(word)) == Some(0);
+        }
+        _ if command.has_tip(tip::DB_OPTION) => {
             let mut options = args.iter().skip(3);
             if options.any(|word| word.eq_ignore_ascii_case(b"db")) {
                 return false;
             }
         }
-        "sort" | "sort_ro" => {
+        _ if command.has_key(key::OTHER_DB) || command.has_tip(tip::SWAPS_DATABASES) => {
+            return false;
+        }
+        _ if command.reads_unnamed_keys() => {
             let mut pairs = args.windows(2).skip(2);
             let is = |word: &[u8], name: &[u8]| word.eq_ignore_ascii_case(name);
             let elsewhere = |pair: &[&[u8]]| {

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::table::{Command, category, flag, key};
+use super::table::{Command, category, flag, key, tip};
 use crate::acl::DatabaseUse;
 use crate::value::number::parse_i64;
 
@@ -22,14 +22,16 @@ pub(super) fn databases(
             number: Some(number),
         })
     };
-    let mut uses: Vec<DatabaseUse> = match command.name {
-        "select" => named(1).into_iter().collect(),
-        "swapdb" => [1, 2].into_iter().filter_map(named).collect(),
-        "move" => named(2).into_iter().collect(),
-        "copy" => (4..args.len())
+    let mut uses: Vec<DatabaseUse> = match command {
+        _ if command.is(flag::SELECT) => named(1).into_iter().collect(),
+        _ if command.has_tip(tip::SWAPS_DATABASES) => {
+            [1, 2].into_iter().filter_map(named).collect()
+        }
+        _ if command.has_tip(tip::DB_OPTION) => (4..args.len())
             .filter(|&at| args[at - 1].eq_ignore_ascii_case(b"db"))
             .filter_map(named)
             .collect(),
+        _ if command.has_key(key::OTHER_DB) => named(2).into_iter().collect(),
         _ => Vec::new(),
     };
     let own = match uses_all(command, args) {
@@ -46,13 +48,13 @@ fn uses_all(command: &Command, args: &[&[u8]]) -> bool {
         args.get(2)
             .is_some_and(|word| word.eq_ignore_ascii_case(name))
     };
-    command.is(flag::ALL_DBS) || command.name == "cluster|migration" && !action_is(b"status")
+    command.is(flag::ALL_DBS) || command.has_tip(tip::CONTROLS_MIGRATION) && !action_is(b"status")
 }
 
 /// Whether the command works on its client's database: it has keys, or a category for that.
 fn uses_current(command: &Command) -> bool {
     const ON_KEYS: u32 = category::KEYSPACE | category::READ | category::WRITE;
-    command.name != "swapdb"
+    !command.has_tip(tip::SWAPS_DATABASES)
         && (command.categories & ON_KEYS != 0
             || command
                 .keys

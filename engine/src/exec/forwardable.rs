@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::parts::Parts;
-use super::table::Command;
+use super::table::{Begin, Command, Find, KeySpec, tip};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::state::forwarding::Merge;
@@ -20,25 +20,32 @@ pub(crate) fn is_on(parts: &Parts, session: &Session) -> bool {
 
 /// For a command that can be divided by its keys: the words for each key, and how replies are merged.
 pub(crate) fn division(command: &Command) -> Option<(usize, Merge)> {
-    match command.name {
-        "mget" => Some((1, Merge::Gather(Vec::new()))),
-        "mset" => Some((2, Merge::Same)),
-        "del" | "unlink" | "exists" | "touch" => Some((1, Merge::Sum)),
-        _ => None,
+    let [
+        KeySpec {
+            begin: Begin::Index(1),
+            find: Find::Range { last: -1, step, .. },
+            ..
+        },
+    ] = command.keys
+    else {
+        return None;
+    };
+    let merge = || merge_by_tips(command).unwrap_or(Merge::Gather(Vec::new()));
+    command.has_tip(tip::MULTI_SHARD).then(|| (*step, merge()))
+}
+
+/// How the replies of several shards are merged; `None` if they are lists.
+pub(crate) fn merge_by_tips(command: &Command) -> Option<Merge> {
+    match command.has_tip(tip::SUM) {
+        true => Some(Merge::Sum),
+        false => command.has_tip(tip::ALL_SUCCEEDED).then_some(Merge::Same),
     }
 }
 
 /// Whether a command that this node has refused with `error` can be forwarded, or queued for a transaction that can be.
 pub(crate) fn is_possible(command: &Command, is_queued: bool, error: &CommandError) -> bool {
-    !is_bound_here(command) && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
-}
-
-/// Whether a command with keys acts on its connection, or on the node that gets it.
-pub(crate) fn is_bound_here(command: &Command) -> bool {
-    matches!(
-        command.name,
-        "ssubscribe" | "sunsubscribe" | "migrate" | "restore-asking"
-    )
+    !command.has_tip(tip::BOUND_TO_NODE)
+        && (*error != CROSS_SLOT || !is_queued && division(command).is_some())
 }
 
 /// The error for a command that does not mean the same on the one node that executes a transaction.

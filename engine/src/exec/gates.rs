@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::long::interleaving;
 use super::parts::{Conditions, Parts};
 use super::request::Request;
-use super::table::{Command, flag};
+use super::table::{Command, flag, tip};
 use super::{compatibility, evict, locks, permission, tracking};
 use super::{redirect, request};
 use crate::acl::Context;
@@ -146,7 +146,7 @@ fn needs_room(
 
 /// Whether the candidate of a replication group asks for our newer data: we get no link until it has that.
 fn is_fetch(parts: &Parts, session: &Session, command: &Command) -> bool {
-    command.name == "psync" && parts.replication.fetches(session.conn)
+    command.has_tip(tip::CONTINUES_STREAM) && parts.replication.fetches(session.conn)
 }
 
 /// The checks after `maxmemory`: whether the server's role and state allow the command.
@@ -172,7 +172,7 @@ fn check_server(
     let writes = any(flag::WRITE);
     if !trusted {
         if parts.is(Conditions::DISK_ERROR)
-            && (writes || command.name == "ping")
+            && (writes || command.has_tip(tip::REPORTS_DISK_ERROR))
             && let Some(gate) = parts.persistence.write_gate()
         {
             return Refuse(CommandError::text(gate.message()));
@@ -258,8 +258,9 @@ fn check_server(
 /// Whether a write is refused for lack of replicas.
 fn lacks_replicas(parts: &Parts, now: Now, command: &Command, request: &Request<'_>) -> bool {
     // It writes no key, and the source of a migration serves its slots to nobody until it has the answer.
-    let is_question =
-        || command.name == "cluster|transfer" && request.args[2].eq_ignore_ascii_case(b"outcome");
+    let is_question = || {
+        command.has_tip(tip::TRANSFERS_SLOTS) && request.args[2].eq_ignore_ascii_case(b"outcome")
+    };
     !(parts.replication.writes_allowed(now) || is_question() && parts.replication.has_quorum())
 }
 
@@ -268,7 +269,7 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
     // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
     let is_by_client =
         parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
-    let opens_slot = command.name == "cluster|setslot"
+    let opens_slot = command.has_tip(tip::ASSIGNS_SLOT)
         && (!is_by_client || parts.config.min_replicas_to_ack > 0);
     opens_slot || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }

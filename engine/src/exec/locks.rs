@@ -7,7 +7,7 @@
 
 use super::parts::{Conditions, Parts};
 use super::request::Request;
-use super::table::{Command, flag, key};
+use super::table::{Command, flag, key, tip};
 use crate::client::{Session, alert};
 
 /// Whether a command must wait because it may write a locked key. `flags` are the command's, or those that its
@@ -73,23 +73,18 @@ fn writes_locked_key<'a>(
     words: usize,
     word: impl Fn(usize) -> &'a [u8],
 ) -> bool {
-    if matches!(command.name, "replicaof" | "slaveof") {
+    if command.has_tip(tip::CHANGES_PRIMARY) {
         return parts.long.holds_stream();
     }
     if flags & (flag::WRITE | flag::MAY_REPLICATE) == 0 {
         return false;
     }
-    let db = match command.name {
-        // These may write any key.
-        "eval" | "evalsha" | "fcall" | "flushall" | "flushdb" | "swapdb"
-            if parts.is(Conditions::MIGRATING) =>
-        {
-            return true;
-        }
-        // These use keys of two databases.
-        _ if command.has_key(key::OTHER_DB) => None,
-        _ => db,
-    };
+    let may_write_any_key = command.is(flag::SCRIPT) && !command.is(flag::READONLY)
+        || command.has_tip(tip::WRITES_DATABASE);
+    if may_write_any_key && parts.is(Conditions::MIGRATING) {
+        return true;
+    }
+    let db = db.filter(|_| !command.has_key(key::OTHER_DB));
     let mut found = false;
     // If the arguments are contradictory there are no keys: the command will fail.
     let _ = command.each_key(words, &word, |i, _| {

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 
 use super::database_use::databases;
 use super::parts::{Parts, Server};
-use super::table::{Command, Uses, access, flag, key};
+use super::table::{Command, Uses, access, flag, key, tip};
 use crate::acl::{self, Acl, ChannelUse, Context, Denied, Entry, KeyUse, Question, Reason, UserId};
 use crate::client::{Session, alert};
 use crate::config::TlsAuthClientsUser;
@@ -71,10 +71,10 @@ fn only_reads_bits(args: &[&[u8]]) -> bool {
 
 /// The channels that a command publishes or subscribes to.
 fn channels(command: &Command, args: &[&[u8]]) -> Vec<ChannelUse> {
-    let (count, is_pattern) = match command.name {
+    let (count, is_pattern) = match command {
         _ if command.publishes() => (1, false),
-        "subscribe" | "ssubscribe" => (usize::MAX, false),
-        "psubscribe" => (usize::MAX, true),
+        _ if command.has_tip(tip::SUBSCRIBES) => (usize::MAX, false),
+        _ if command.has_tip(tip::SUBSCRIBES_TO_PATTERNS) => (usize::MAX, true),
         _ => return Vec::new(),
     };
     let words = (1..args.len()).take(count);

@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 use alloc::format;
 
 use super::parts::{Conditions, Parts};
-use super::table::flag;
+use super::table::{flag, tip};
 use super::{forwardable, pubsub, tracking};
 use crate::client::{Blocked, ReplyMode, Session, alert};
 use crate::face::{LogLevel, Now};
@@ -105,11 +105,11 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     };
     let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
-    match command.name {
+    match command {
         _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
-        "cluster|setslot" => true,
-        // Reads without the flag. An operator gives a slot away when it seems empty.
-        "cluster|getkeysinslot" | "cluster|countkeysinslot" => read_waits(),
+        _ if command.has_tip(tip::ASSIGNS_SLOT) => true,
+        // An operator gives a slot away when it seems empty.
+        _ if command.has_tip(tip::READS_SLOT) => read_waits(),
         // Only the number of subscribers.
         _ if command.publishes() => false,
         _ => command.flags & flag::READONLY != 0 && read_waits() || command.flags & changes != 0,

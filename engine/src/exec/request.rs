@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::parts::Parts;
-use super::table::{Command, flag};
+use super::table::{Command, flag, tip};
 use crate::data::error::CommandError;
 use crate::resp::{Arg, shown};
 use crate::script;
@@ -146,17 +146,17 @@ pub(crate) fn effective_flags(parts: &Parts, command: &'static Command, args: &[
 }
 
 fn flags_of_script(parts: &Parts, command: &'static Command, args: &[&[u8]]) -> u32 {
-    let declared = match (command.name, args.get(1)) {
-        ("eval" | "eval_ro", Some(body)) => script::shebang(body).ok().map(|s| s.flags),
-        ("evalsha" | "evalsha_ro", Some(sha)) => script::sha_of(sha)
+    let declared = match args.get(1) {
+        Some(sha) if command.has_tip(tip::SCRIPT_BY_DIGEST) => script::sha_of(sha)
             .and_then(|sha| parts.scripts.cache.get(&sha))
             .map(|script| script.flags),
-        ("fcall" | "fcall_ro", Some(name)) => parts
+        Some(name) if command.has_tip(tip::SCRIPT_BY_NAME) => parts
             .scripts
             .libraries
             .function(name)
             .map(|function| function.flags),
-        _ => None,
+        Some(body) => script::shebang(body).ok().map(|s| s.flags),
+        None => None,
     };
     match declared {
         Some(flags) if flags & script::flag::COMPATIBLE == 0 => {

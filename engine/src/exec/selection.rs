@@ -7,7 +7,7 @@ use super::execute;
 use super::parts::Parts;
 use super::propagated::is_from_primary;
 use super::request::Request;
-use super::table::Handler;
+use super::table::{Handler, flag, tip};
 use crate::client::Session;
 use crate::data::error::CommandError;
 use crate::value::number::parse_i64;
@@ -38,14 +38,17 @@ impl MissingDb {
         let Some((_, command)) = request.command else {
             return false;
         };
-        if let ("select", [_, db]) = (command.name, request.args) {
+        if let [_, db] = request.args
+            && command.is(flag::SELECT)
+        {
             let db = parse_i64(db).and_then(|db| u32::try_from(db).ok());
             if let Some(db) = db.filter(|_| is_from_primary(parts)) {
                 *self = MissingDb::of(parts, db);
             }
         }
         let Some(db) = self.0 else { return false };
-        let uses_it = matches!(command.handler, Handler::Data(_)) && command.name != "swapdb";
+        let uses_it =
+            matches!(command.handler, Handler::Data(_)) && !command.has_tip(tip::SWAPS_DATABASES);
         if uses_it {
             let error = CommandError::text(format!("ERR There is no DB {db} here"));
             let start = session.out.position();

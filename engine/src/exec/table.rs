@@ -43,7 +43,7 @@ pub struct Command {
     pub keys: &'static [KeySpec],
     /// Finds the keys, where the command's options decide which words are keys.
     pub key_parser: Option<KeyParser>,
-    /// Command tips, as in COMMAND INFO.
+    /// Command tips, as in COMMAND INFO, and [private ones](tip).
     pub tips: &'static [&'static str],
     /// How it is executed.
     pub handler: Handler,
@@ -52,7 +52,7 @@ pub struct Command {
 }
 
 macro_rules! commands {
-    ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)*] [$($key:expr),*] [$($tip:literal),*]
+    ($($name:literal $arity:literal [$($flag:ident)*] [$($category:ident)*] [$($key:expr),*] [$($tip:expr),*]
        $handler:expr $(=> $subcommands:ident)? $(, $key_parser:expr)?;)*) => {
         [$($crate::exec::table::Command {
             name: $name,
@@ -84,6 +84,12 @@ impl Command {
     #[inline]
     pub(crate) fn has_key(&self, flags: u16) -> bool {
         self.keys.iter().any(|spec| spec.flags & flags != 0)
+    }
+
+    /// Whether it has this [tip].
+    #[inline]
+    pub(crate) fn has_tip(&self, tip: &str) -> bool {
+        self.tips.contains(&tip)
     }
 
     /// Whether it sends a message to a channel.
@@ -182,11 +188,10 @@ impl Command {
     #[inline]
     pub fn element(&self) -> Option<(usize, usize)> {
         let of_elements = category::SET | category::HASH;
-        match self.name {
-            "zadd" | "zincrby" => Some((1, 3)),
-            "zmscore" | "zrank" | "zrem" | "zrevrank" | "zscore" => Some((1, 2)),
-            _ => (self.flags & flag::FAST != 0 && self.categories & of_elements != 0)
-                .then_some((1, 2)),
+        let is_lookup = self.is(flag::FAST) && self.categories & of_elements != 0;
+        match self.has_tip(tip::ELEMENT_AFTER_SCORE) {
+            true => Some((1, 3)),
+            false => (is_lookup || self.has_tip(tip::ELEMENT_AFTER_KEY)).then_some((1, 2)),
         }
     }
 

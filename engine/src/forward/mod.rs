@@ -13,7 +13,7 @@ use alloc::boxed::Box;
 use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, flag};
+use crate::exec::table::{Command, flag, tip};
 use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::state::calls::Calls;
@@ -51,10 +51,10 @@ fn begin(
     args: &[&[u8]],
 ) -> Result<(), CommandError> {
     let plan = plan::of(parts, session, command, args)?;
-    let watch = match command.name {
-        "exec" | "watch" => parts.forwarding.watches.remove(&session.conn),
-        _ => None,
-    };
+    let takes_watch = command.is(flag::EXEC) || command.has_tip(tip::WATCHES);
+    let watch = takes_watch
+        .then(|| parts.forwarding.watches.remove(&session.conn))
+        .flatten();
     if command.is(flag::EXEC) {
         execute::discard(parts, session);
     }

@@ -9,9 +9,9 @@ use bytes::Bytes;
 use crate::client::{Multi, Session};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
-use crate::exec::forwardable::{CROSS_SLOT, division, is_bound_here, not_in_transaction};
+use crate::exec::forwardable::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, category, flag};
+use crate::exec::table::{Command, flag, tip};
 use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
 use crate::script;
@@ -72,8 +72,8 @@ pub(super) fn of(
         .get(&session.conn)
         .map(|watch| watch.slot);
     let slot = first_slot(command, args.len(), |i| args[i]);
-    match (command.name, division(command)) {
-        ("exec", _) => {
+    match division(command) {
+        _ if command.is(flag::EXEC) => {
             let multi = session
                 .multi
                 .as_deref()
@@ -88,7 +88,7 @@ pub(super) fn of(
                 false => plan.merge = Merge::Abort,
             }
         }
-        ("scan", _) => {
+        _ if command.is(flag::ALL_SHARDS) && command.has_tip(tip::SPECIAL_ROUTE) => {
             let number = core::str::from_utf8(args[1])
                 .ok()
                 .and_then(|text| text.parse().ok());
@@ -99,7 +99,7 @@ pub(super) fn of(
                 .push(part(Target::Slot(slot_of(&cursor)), &words));
             plan.merge = Merge::Scan;
         }
-        (name, _) if command.is(flag::ALL_SHARDS) => {
+        _ if command.is(flag::ALL_SHARDS) => {
             let shards = parts
                 .in_cluster()
                 .nodes()
@@ -111,31 +111,24 @@ pub(super) fn of(
             if plan.parts.is_empty() {
                 return Err(CommandError::fixed("CLUSTERDOWN The cluster is down"));
             }
-            plan.merge = match name {
-                "keys" => Merge::Concatenate,
-                "dbsize" => Merge::Sum,
-                _ => Merge::Same,
-            };
+            plan.merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
         }
-        (_, Some((step, merge))) => {
+        Some((step, merge)) => {
             if !(args.len() - 1).is_multiple_of(step) {
                 return Err(crate::exec::request::wrong_arity(command));
             }
             (plan.parts, plan.merge) = divide(args, step, merge);
         }
-        (name, None) => {
+        None => {
+            let watches = command.has_tip(tip::WATCHES);
             let slot = slot.ok_or(CommandError::SYNTAX)?;
-            if name == "watch" && watched.is_some_and(|watched| watched != slot) {
+            if watches && watched.is_some_and(|watched| watched != slot) {
                 return Err(CROSS_SLOT);
             }
             let mut only = part(Target::Slot(slot), args);
             only.with_script = with_script(parts, command, args).map(Bytes::from);
             plan.parts.push(only);
-            plan.merge = if name == "watch" {
-                Merge::Watch
-            } else {
-                Merge::Same
-            };
+            plan.merge = if watches { Merge::Watch } else { Merge::Same };
         }
     }
     Ok(plan)
@@ -162,10 +155,13 @@ fn divide(args: &[&[u8]], step: usize, mut merge: Merge) -> (Vec<Part>, Merge) {
 
 /// An EVALSHA as EVAL, if this node has the script: the client has loaded it only here.
 fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
-    let name: &[u8] = match command.name {
-        "evalsha" => b"EVAL",
-        "evalsha_ro" => b"EVAL_RO",
-        _ => return None,
+    if !command.has_tip(tip::SCRIPT_BY_DIGEST) {
+        return None;
+    }
+    let name: &[u8] = if command.is(flag::READONLY) {
+        b"EVAL_RO"
+    } else {
+        b"EVAL"
     };
     let script = parts.scripts.cache.get(&script::sha_of(args[1])?)?;
     let mut bytes = Vec::new();
@@ -189,12 +185,8 @@ fn transaction(
             .map(|arg| arg.of(&queued.request))
             .collect();
         let own = first_slot(command, words.len(), |i| words[i]);
-        let works_anywhere = matches!(
-            command.name,
-            "ping" | "echo" | "time" | "publish" | "unwatch"
-        ) || command.categories & category::SCRIPTING != 0
-            && !command.name.contains('|');
-        if own.is_none() && !works_anywhere || is_bound_here(command) {
+        let works_anywhere = command.has_tip(tip::ANY_NODE) || command.is(flag::SCRIPT);
+        if own.is_none() && !works_anywhere || command.has_tip(tip::BOUND_TO_NODE) {
             return Err(not_in_transaction(command));
         }
         slot = slot.or(own);

@@ -1,6 +1,6 @@
 //! What every request needs to know of its command's row, worked out once.
 
-use super::{Command, Handler, flag, key};
+use super::{Command, Handler, flag, key, tip};
 use crate::acl::{READ, WRITE};
 
 /// See the module's documentation.
@@ -40,7 +40,7 @@ impl Shape {
             key: command.first_key().unwrap_or(0) as u8,
             element: command.element().map_or(0, |(_, element)| element as u8),
             is_quick: matches!(command.handler, Handler::Data(_))
-                && (command.is(flag::FAST) || command.name == "set"),
+                && (command.is(flag::FAST) || command.has_tip(tip::QUICK)),
             uses,
         }
     }

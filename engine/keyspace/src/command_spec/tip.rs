@@ -1,0 +1,85 @@
+//! The tips of a row that the engine reads.
+//!
+//! A row can get no further field, since programs may make one, and its flags have no room. So what is special about a
+//! few commands is a private tip, which clients do not see. Tips cost nothing in a row that has none. A property that has to
+//! be combined over a transaction is a [flag](super::flag) instead.
+
+/// Its keys may be in several shards, each of which gets its own.
+pub const MULTI_SHARD: &str = "request_policy:multi_shard";
+/// It goes from shard to shard by its cursor, if it is for all shards.
+pub const SPECIAL_ROUTE: &str = "request_policy:special";
+/// The replies of shards are added up.
+pub const SUM: &str = "response_policy:agg_sum";
+/// The replies of shards are the same, unless one fails.
+pub const ALL_SUCCEEDED: &str = "response_policy:all_succeeded";
+
+/// Whether clients are told of a tip.
+pub fn is_public(tip: &str) -> bool {
+    !tip.starts_with('_')
+}
+
+macro_rules! private_tips {
+    ($($(#[$doc:meta])* $name:ident;)*) => {
+        $($(#[$doc])* pub const $name: &str = concat!("_", stringify!($name));)*
+    };
+}
+
+private_tips! {
+    /// It is not forwarded: it acts on its connection, or on the node that gets it.
+    BOUND_TO_NODE;
+    /// It has no keys, and means the same on each node of a cluster.
+    ANY_NODE;
+    /// It lets the next command use a slot that is being imported.
+    ASKS;
+    /// It gives a slot another owner or state.
+    ASSIGNS_SLOT;
+    /// It shows the keys of a slot, without being a read.
+    READS_SLOT;
+    /// It deletes the keys of slots.
+    TRIMS_SLOTS;
+    /// It begins or stops migrations, which are of all databases, unless its action is `STATUS`.
+    CONTROLS_MIGRATION;
+    /// It is a step of a migration; with the action `OUTCOME`, only a question.
+    TRANSFERS_SLOTS;
+
+    /// It begins a transaction.
+    BEGINS_TRANSACTION;
+    /// It watches its keys for a transaction.
+    WATCHES;
+    /// Its arguments are channels to subscribe to.
+    SUBSCRIBES;
+    /// Its arguments are patterns to subscribe to.
+    SUBSCRIBES_TO_PATTERNS;
+    /// It does not use up a `CLIENT CACHING`.
+    KEEPS_CACHING;
+
+    /// It changes all keys of a database.
+    WRITES_DATABASE;
+    /// It uses the two databases that it names, and not its client's.
+    SWAPS_DATABASES;
+    /// Its [other database](super::key::OTHER_DB) follows the option `DB`, instead of the key.
+    DB_OPTION;
+
+    /// It names its script by the digest.
+    SCRIPT_BY_DIGEST;
+    /// It names a function.
+    SCRIPT_BY_NAME;
+
+    /// It makes this server follow another primary, or none.
+    CHANGES_PRIMARY;
+    /// It asks for the replication stream from an offset on.
+    CONTINUES_STREAM;
+    /// A replica sends it on its link.
+    FROM_REPLICA;
+    /// It fails like a write while the disk does.
+    REPORTS_DISK_ERROR;
+    /// It only shows something, without being a read: a recording answers it.
+    SHOWS;
+
+    /// Its time hardly depends on the data, though Redis does not call it fast.
+    QUICK;
+    /// It looks up the element that follows its key.
+    ELEMENT_AFTER_KEY;
+    /// It looks up the element that follows its key and a score.
+    ELEMENT_AFTER_SCORE;
+}
