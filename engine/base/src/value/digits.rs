@@ -4,7 +4,7 @@
 const ZEROS: u64 = 0x3030_3030_3030_3030;
 
 /// The first number with more than eight digits.
-const NINE_DIGITS: u64 = 100_000_000;
+pub(super) const NINE_DIGITS: u64 = 100_000_000;
 
 /// Numbers of up to so many digits fit 64 bits.
 pub(super) const SAFE_DIGITS: usize = 19;
@@ -57,35 +57,36 @@ fn spread(value: u32) -> u64 {
     tens | (twos - tens * 10) << 8
 }
 
-/// The digits of a number from 1 to 99,999,999, and how many they are.
+/// The digits of a number below 10⁸, and how many they are.
 #[inline]
 pub(crate) fn eight_digits(value: u64) -> (u64, usize) {
     let digits = spread(value as u32);
-    let zeros = digits.trailing_zeros() / 8;
+    let zeros = (digits | 1 << 56).trailing_zeros() / 8;
     ((digits | ZEROS) >> (8 * zeros), 8 - zeros as usize)
 }
 
-/// Writes a number to the end of `out`; returns where it begins. The bytes before it may be overwritten.
+/// A number as twenty digits, and the index at which it begins after the leading zeros.
 #[inline(always)]
-pub(super) fn write_at_end(out: &mut [u8; 20], value: u64) -> usize {
-    if value < 10 {
-        out[19] = b'0' + value as u8;
-        return 19;
-    }
+pub(super) fn twenty_digits(value: u64) -> ([u8; 20], usize) {
     let leading_zeros = |digits: u64| digits.trailing_zeros() as usize / 8;
-    let (upper, low) = (value / NINE_DIGITS, spread((value % NINE_DIGITS) as u32));
-    out[12..].copy_from_slice(&(low | ZEROS).to_le_bytes());
-    if upper == 0 {
-        return 12 + leading_zeros(low);
-    }
-    let (top, middle) = (upper / NINE_DIGITS, spread((upper % NINE_DIGITS) as u32));
-    out[4..12].copy_from_slice(&(middle | ZEROS).to_le_bytes());
-    if top == 0 {
-        return 4 + leading_zeros(middle);
-    }
-    let top = spread(top as u32);
-    out[..4].copy_from_slice(&(top | ZEROS).to_le_bytes()[4..]);
-    leading_zeros(top) - 4
+    let (mut top, mut middle, low) = (0, 0, spread((value % NINE_DIGITS) as u32));
+    let start = match value / NINE_DIGITS {
+        0 => 12 + leading_zeros(low | 1 << 56),
+        upper @ ..NINE_DIGITS => {
+            middle = spread(upper as u32);
+            4 + leading_zeros(middle)
+        }
+        upper => {
+            top = spread((upper / NINE_DIGITS) as u32) >> 32;
+            middle = spread((upper % NINE_DIGITS) as u32);
+            leading_zeros(top)
+        }
+    };
+    let mut digits = [0; 20];
+    digits[..4].copy_from_slice(&((top | ZEROS) as u32).to_le_bytes());
+    digits[4..12].copy_from_slice(&(middle | ZEROS).to_le_bytes());
+    digits[12..].copy_from_slice(&(low | ZEROS).to_le_bytes());
+    (digits, start)
 }
 
 #[cfg(test)]
@@ -106,9 +107,8 @@ mod tests {
     }
 
     fn check(value: u64) {
-        let (text, mut out) = (format!("{value}"), [0; 20]);
-        let start = write_at_end(&mut out, value);
-        assert_eq!(&out[start..], text.as_bytes());
+        let (text, (digits, start)) = (format!("{value}"), twenty_digits(value));
+        assert_eq!(&digits[start..], text.as_bytes());
         assert_eq!(read(0, text.as_bytes()), (value, &[][..]));
         let whole = read_number(text.as_bytes()).map(|(value, _)| value);
         assert_eq!(whole, (text.len() <= SAFE_DIGITS).then_some(value));

@@ -43,16 +43,18 @@ pub struct ItoaBuffer {
 impl ItoaBuffer {
     /// Formats `value`.
     pub fn new(value: i64) -> ItoaBuffer {
-        let mut bytes = [0; I64_TEXT_MAX];
-        let mut start = digits::write_at_end(&mut bytes, value.unsigned_abs());
-        if value < 0 {
-            start -= 1;
-            bytes[start] = b'-';
-        }
-        ItoaBuffer {
-            bytes,
-            start: start as u8,
-        }
+        let (bytes, start) = digits::twenty_digits(value.unsigned_abs());
+        let start = start as u8;
+        let text = ItoaBuffer { bytes, start };
+        if value < 0 { text.negated() } else { text }
+    }
+
+    /// Not inlined: a write at a variable index would make every text be built on the stack, and copied from there.
+    #[inline(never)]
+    fn negated(mut self) -> ItoaBuffer {
+        self.start -= 1;
+        self.bytes[usize::from(self.start)] = b'-';
+        self
     }
 }
 
@@ -316,6 +318,7 @@ pub fn write_score(out: &mut Vec<u8>, value: f64) {
 
 /// Converts a double to an integer if it is one within ±2^62. Small sorted sets store such scores as integers and
 /// therefore lose the sign of −0.
+#[inline]
 pub fn integer_of(value: f64) -> Option<i64> {
     const LIMIT: f64 = (1u64 << 62) as f64;
     if !(-LIMIT..=LIMIT).contains(&value) {

@@ -2,7 +2,7 @@
 
 use core::ops::Deref;
 
-use crate::value::digits::{read_number, write_at_end};
+use crate::value::digits::{NINE_DIGITS, eight_digits, read_number, twenty_digits};
 
 /// An entry's id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -86,15 +86,21 @@ impl StreamId {
 
     /// The id's text.
     pub fn text(self) -> IdBuffer {
-        let mut bytes = [0; 41];
-        let mut write_before = |end: usize, value| {
-            let room = bytes[..end].last_chunk_mut().expect("both numbers fit");
-            end - room.len() + write_at_end(room, value)
+        let (ms, start) = twenty_digits(self.ms);
+        let mut bytes = [b'-'; 41];
+        bytes[..20].copy_from_slice(&ms);
+        let len = if self.seq < NINE_DIGITS {
+            let (digits, len) = eight_digits(self.seq);
+            bytes[21..29].copy_from_slice(&digits.to_le_bytes());
+            len
+        } else {
+            let (mut digits, start) = twenty_digits(self.seq);
+            digits.copy_within(start.., 0);
+            bytes[21..].copy_from_slice(&digits);
+            digits.len() - start
         };
-        let dash = write_before(41, self.seq) - 1;
-        let start = write_before(dash, self.ms) as u8;
-        bytes[dash] = b'-';
-        IdBuffer { bytes, start }
+        let (start, end) = (start as u8, 21 + len as u8);
+        IdBuffer { bytes, start, end }
     }
 }
 
@@ -186,8 +192,10 @@ fn parse_u64(text: &[u8]) -> Option<u64> {
 /// An id's text on the stack.
 #[derive(Clone, Copy)]
 pub struct IdBuffer {
+    /// The dash is in the middle.
     bytes: [u8; 41],
     start: u8,
+    end: u8,
 }
 
 impl Deref for IdBuffer {
@@ -195,7 +203,7 @@ impl Deref for IdBuffer {
 
     #[inline]
     fn deref(&self) -> &[u8] {
-        &self.bytes[usize::from(self.start)..]
+        &self.bytes[self.start.into()..self.end.into()]
     }
 }
 
