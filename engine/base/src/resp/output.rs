@@ -8,7 +8,7 @@ use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::number_line::{push_number_line, push_word};
+use super::number_line::{has_window, push_bulk, push_number_line, push_short_bulk, push_word};
 use crate::value::hashtable::prefetch_lines;
 use crate::value::long_text::LongText;
 use crate::value::number;
@@ -429,9 +429,7 @@ impl Output {
         if self.tail.len() + bytes.len() + 32 > TAIL_MAX {
             return self.bulk_across_chunks(bytes);
         }
-        push_number_line(&mut self.tail, b'$', bytes.len() as i64);
-        self.tail.extend_from_slice(bytes);
-        self.tail.extend_from_slice(b"\r\n");
+        push_bulk(&mut self.tail, bytes);
     }
 
     #[cold]
@@ -475,6 +473,20 @@ impl Output {
 
     /// An integer as a bulk string.
     pub fn bulk_int(&mut self, n: i64) {
+        if !(0..100_000_000).contains(&n)
+            || !has_window(&self.tail)
+            || self.tail.len() + 64 > TAIL_MAX
+        {
+            return self.bulk_int_in_pieces(n);
+        }
+        let (digits, len) = number::eight_digits(n as u64);
+        push_short_bulk(&mut self.tail, len, |room| {
+            room[..8].copy_from_slice(&digits.to_le_bytes())
+        });
+    }
+
+    #[inline(never)]
+    fn bulk_int_in_pieces(&mut self, n: i64) {
         if !(1..100_000_000).contains(&n) {
             return self.bulk(&number::ItoaBuffer::new(n));
         }
@@ -555,17 +567,18 @@ impl Output {
     }
 
     /// A floating point number (in RESP2 a bulk string).
+    #[inline]
     pub fn double(&mut self, value: f64) {
         // Fast path: most numbers are integers. Negative zero gets a sign.
-        if let Some(integer) = number::integer_of(value)
-            && (integer != 0 || value.is_sign_positive())
-        {
-            return if self.resp3 {
-                self.header(b',', integer)
-            } else {
-                self.bulk_int(integer)
-            };
+        match number::integer_of(value).filter(|n| *n != 0 || value.is_sign_positive()) {
+            Some(integer) if self.resp3 => self.header(b',', integer),
+            Some(integer) => self.bulk_int(integer),
+            None => self.fraction(value),
         }
+    }
+
+    #[inline(never)]
+    fn fraction(&mut self, value: f64) {
         let mut text = Vec::with_capacity(24);
         number::write_f64(&mut text, value);
         self.double_text(&text);
@@ -618,9 +631,12 @@ mod tests {
             let (mut out, len) = (Output::default(), alloc::format!("{n}").len());
             out.int(n);
             out.bulk_int(n);
+            out.expect(100);
+            out.bulk_int(n);
+            let bulk = alloc::format!("${len}\r\n{n}\r\n");
             assert_eq!(
                 sendable(&out),
-                alloc::format!(":{n}\r\n${len}\r\n{n}\r\n").as_bytes()
+                alloc::format!(":{n}\r\n{bulk}{bulk}").as_bytes()
             );
         }
     }

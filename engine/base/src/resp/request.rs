@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use super::Arg;
-use super::number_line::push_number_line;
+use super::number_line::{push_bulk, push_number_line};
 
 /// Appends a request: an array of bulk strings.
 pub fn write_command(out: &mut Vec<u8>, words: &[&[u8]]) {
@@ -20,9 +20,7 @@ pub fn write_header(out: &mut Vec<u8>, words: usize) {
 /// Appends a word of a request.
 #[inline]
 pub fn write_word(out: &mut Vec<u8>, word: &[u8]) {
-    push_number_line(out, b'$', word.len() as i64);
-    out.extend_from_slice(word);
-    out.extend_from_slice(b"\r\n");
+    push_bulk(out, word);
 }
 
 /// Where each word is in what [`write_command`] appends.
