@@ -449,13 +449,7 @@ impl List {
         let needle = Needle::new(text);
         match &mut self.0 {
             Form::Chunk(chunk) => {
-                let hits = chunk.iter().filter(|entry| needle.is(*entry)).count();
-                let count = hits.min(sweep.left);
-                let skip = if end == End::Back { hits - count } else { 0 };
-                if count > 0 {
-                    chunk.remove_equal(&needle, skip, count);
-                }
-                sweep.left -= count;
+                sweep.left -= chunk.remove_nearest(&needle, end, sweep.left);
                 true
             }
             Form::Tree(tree) => {

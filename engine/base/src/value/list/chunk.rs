@@ -9,6 +9,7 @@
 
 use crate::value::mover::Mover;
 use alloc::vec::Vec;
+use core::iter::successors;
 
 use super::{End, Limits};
 use crate::value::element::{Element, Entry, decode};
@@ -250,21 +251,48 @@ impl Chunk {
 
     /// Removes up to `count` elements that equal `needle`, after skipping the first `skip` such elements.
     pub fn remove_equal(&mut self, needle: &Needle<'_>, skip: usize, count: usize) {
-        let (mut at, mut kept_to) = (self.start as usize, self.start as usize);
-        let (mut seen, mut removed) = (0, 0);
-        while at < self.buf.len() {
+        self.remove_equal_from(self.start as usize, needle, skip, count);
+    }
+
+    /// Removes up to `count` elements that equal `needle`, those nearest to an end. Returns their number.
+    pub(super) fn remove_nearest(&mut self, needle: &Needle<'_>, end: End, count: usize) -> usize {
+        let (start, len) = (self.start as usize, self.buf.len());
+        let is_hit = |at: &usize| needle.is(decode(&self.buf, *at).0);
+        let first_hit = match end {
+            End::Front => successors(Some(start), |at| (*at < len).then(|| self.after(*at)))
+                .take_while(|at| *at < len)
+                .find(is_hit),
+            End::Back => successors(Some(len), |at| (*at > start).then(|| self.before(*at)))
+                .skip(1)
+                .filter(is_hit)
+                .take(count)
+                .last(),
+        };
+        let before = self.len();
+        if let Some(at) = first_hit.filter(|_| count > 0) {
+            self.remove_equal_from(at, needle, 0, count);
+        }
+        before - self.len()
+    }
+
+    /// Like [`Chunk::remove_equal`], among the entries from offset `at` on.
+    fn remove_equal_from(&mut self, mut at: usize, needle: &Needle<'_>, skip: usize, count: usize) {
+        let (mut kept_to, mut seen, mut removed) = (at, 0, 0);
+        while at < self.buf.len() && removed < count {
             let end = self.after(at);
-            let hit = removed < count && needle.is(decode(&self.buf, at).0);
+            let hit = needle.is(decode(&self.buf, at).0);
             seen += usize::from(hit);
             if hit && seen > skip {
                 removed += 1;
             } else {
-                self.buf.copy_within(at..end, kept_to);
+                if removed > 0 {
+                    self.buf.copy_within(at..end, kept_to);
+                }
                 kept_to += end - at;
             }
             at = end;
         }
-        self.buf.truncate(kept_to);
+        self.buf.drain(kept_to..at);
         self.count -= removed as u32;
         self.shrink_buffer();
     }
