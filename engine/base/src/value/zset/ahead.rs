@@ -2,12 +2,13 @@
 
 use smallvec::SmallVec;
 
-use super::tree::{Hash, Tree};
+use super::index::Lookup;
+use super::tree::Tree;
 use super::{Form, ZSet};
 use crate::value::hashtable::{TOGETHER, probe};
 
 /// A lookup that is about to happen.
-pub struct Ahead<'a>(&'a Tree, Hash);
+pub struct Ahead<'a>(&'a Tree, Lookup<'a>);
 
 impl ZSet {
     /// Prepares a prefetch for the lookup of a member, if the set is too large to stay in the cache.
@@ -15,9 +16,9 @@ impl ZSet {
     pub fn ahead(&self, member: &[u8]) -> Option<Ahead<'_>> {
         match &self.0 {
             Form::Tree(tree) if tree.is_worth_prefetching() => {
-                let hash = tree.hash(member);
-                tree.index.prefetch_segment(hash.0);
-                Some(Ahead(tree, hash))
+                let lookup = tree.index.lookup(tree.hash(member).0);
+                lookup.prefetch_segment();
+                Some(Ahead(tree, lookup))
             }
             _ => None,
         }
@@ -26,17 +27,10 @@ impl ZSet {
 
 /// Prefetches the index entries of all lookups, then the slots of their leaves, and then the leaves.
 pub fn fetch(lookups: &[Ahead<'_>]) {
-    for Ahead(tree, hash) in lookups {
-        tree.index.prefetch(hash.0);
-    }
+    lookups.iter().for_each(|ahead| ahead.1.prefetch());
     let mut leaves = SmallVec::<[_; TOGETHER]>::new();
-    for Ahead(tree, hash) in lookups {
-        if let Some(leaf) = tree
-            .index
-            .leaves(hash.0)
-            .next()
-            .map(|number| tree.leaf(number))
-        {
+    for Ahead(tree, lookup) in lookups {
+        if let Some(leaf) = lookup.leaves().next().map(|number| tree.leaf(number)) {
             probe::prefetch_at(leaf);
             leaves.push(leaf);
         }

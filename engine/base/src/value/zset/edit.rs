@@ -170,9 +170,9 @@ impl Tree {
         };
         let next = (self.is_worth_prefetching() && next < leaf.count())
             .then(|| self.hash(leaf.member(next)));
-        next.inspect(|next| self.index.prefetch_segment(next.0));
+        next.inspect(|next| self.index.lookup(next.0).prefetch_segment());
         self.remove_at(place, hash);
-        next.inspect(|next| self.index.prefetch_removal(next.0));
+        next.inspect(|next| self.index.lookup(next.0).prefetch_removal());
     }
 
     /// Removes `n` members from a leaf, but not from the index; then merges or frees small parts.

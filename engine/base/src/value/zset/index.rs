@@ -115,6 +115,57 @@ impl Segment {
     }
 }
 
+/// A hash with its segment, if the index has any, and the number of leading bits that the segment's hashes share.
+#[derive(Clone, Copy)]
+pub(super) struct Lookup<'a> {
+    segment: Option<&'a Segment>,
+    hash: u32,
+    bits: u32,
+}
+
+impl<'a> Lookup<'a> {
+    /// The leaves that may contain a member with this hash.
+    #[inline(always)]
+    pub(super) fn leaves(self) -> impl Iterator<Item = u32> + use<'a> {
+        let entries = self.segment.map_or(&[][..], |segment| {
+            &segment.entries()[segment.place_of(self.hash, self.bits)..]
+        });
+        (entries.iter())
+            .take_while(move |entry| hash_of(**entry) == self.hash)
+            .map(|entry| *entry as u32)
+    }
+
+    /// Prefetches the address of the segment, which the other prefetches read.
+    #[inline]
+    pub(super) fn prefetch_segment(self) {
+        self.segment.inspect(|segment| probe::prefetch_at(*segment));
+    }
+
+    /// Prefetches what [`Lookup::leaves`] reads first.
+    #[inline]
+    pub(super) fn prefetch(self) {
+        self.prefetch_lines(2);
+    }
+
+    /// Prefetches what the removal of the hash reads and moves.
+    #[inline]
+    pub(super) fn prefetch_removal(self) {
+        self.prefetch_lines(2 * MEAN_ENTRIES / 8);
+    }
+
+    #[inline]
+    fn prefetch_lines(self, lines: usize) {
+        if let Some(Segment(Some(words))) = self.segment {
+            // Estimates the position from the segment's capacity: reading its number of entries would wait for
+            // memory.
+            let within = u64::from(self.hash.checked_shl(self.bits).unwrap_or(0));
+            let at = ((within * words.len() as u64) >> 32) as usize;
+            probe::prefetch_words(&words[..1], 1);
+            probe::prefetch_words(&words[at.saturating_sub(4)..], lines);
+        }
+    }
+}
+
 impl Index {
     /// Moves the segments of a chunk; returns whether another follows. See [`Mover`].
     pub(super) fn defrag(&mut self, chunk: usize, mover: &mut Mover<'_>) -> bool {
@@ -142,54 +193,32 @@ impl Index {
         ((backwards & ((1 << level) - 1)) as usize, level)
     }
 
-    /// The leaves that may contain a member with this hash.
-    #[inline]
-    pub(super) fn leaves(&self, hash: u32) -> impl Iterator<Item = u32> {
-        let (mut entries, mut at): (&[u64], usize) = (&[], 0);
+    /// Begins the lookup of a hash. Does not read its segment yet.
+    #[inline(always)]
+    pub(super) fn lookup(&self, hash: u32) -> Lookup<'_> {
+        let (mut segment, mut bits) = (None, 0);
         if self.len > 0 {
-            let (number, bits) = self.locate(hash);
-            let segment = self.segments.get(number);
-            (entries, at) = (segment.entries(), segment.place_of(hash, bits));
+            let number;
+            (number, bits) = self.locate(hash);
+            segment = Some(self.segments.get(number));
         }
-        entries[at..]
-            .iter()
-            .take_while(move |entry| hash_of(**entry) == hash)
-            .map(|entry| *entry as u32)
+        Lookup {
+            segment,
+            hash,
+            bits,
+        }
+    }
+
+    /// The leaves that may contain a member with this hash.
+    #[inline(always)]
+    pub(super) fn leaves(&self, hash: u32) -> impl Iterator<Item = u32> {
+        self.lookup(hash).leaves()
     }
 
     /// Prefetches what a lookup of this hash reads first.
     #[inline]
     pub(super) fn prefetch(&self, hash: u32) {
-        self.prefetch_from(hash, 2);
-    }
-
-    /// Prefetches the address of a hash's segment, which the other prefetches read.
-    #[inline]
-    pub(super) fn prefetch_segment(&self, hash: u32) {
-        if self.len > 0 {
-            probe::prefetch_at(self.segments.get(self.locate(hash).0));
-        }
-    }
-
-    /// Prefetches what the removal of this hash reads and moves.
-    #[inline]
-    pub(super) fn prefetch_removal(&self, hash: u32) {
-        self.prefetch_from(hash, 2 * MEAN_ENTRIES / 8);
-    }
-
-    #[inline]
-    fn prefetch_from(&self, hash: u32, lines: usize) {
-        if self.len > 0 {
-            let (number, bits) = self.locate(hash);
-            if let Some(words) = &self.segments.get(number).0 {
-                // Estimates the position from the segment's capacity: reading its number of entries would wait for
-                // memory.
-                let within = u64::from(hash.checked_shl(bits).unwrap_or(0));
-                let at = ((within * words.len() as u64) >> 32) as usize;
-                probe::prefetch_words(&words[..1], 1);
-                probe::prefetch_words(&words[at.saturating_sub(4)..], lines);
-            }
-        }
+        self.lookup(hash).prefetch();
     }
 
     fn segment_mut(&mut self, hash: u32) -> (&mut Segment, u32) {

@@ -12,7 +12,7 @@
 //! member compares sixteen tags at once; searching for a position uses binary search over the scores.
 
 use crate::value::copy_on_write::make_mut_slice;
-use crate::value::hashtable::{prefetch_lines, probe};
+use crate::value::hashtable::probe;
 use crate::value::mover::Mover;
 use crate::value::size_class::size_class;
 use alloc::rc::Rc;
@@ -22,9 +22,6 @@ use core::cmp::Ordering;
 pub(super) const MAX_ENTRIES: usize = 64;
 /// Maximum size of a leaf's allocation, unless a single member needs more.
 pub(super) const MAX_BYTES: usize = 2048;
-
-/// How much of a leaf is prefetched.
-const PREFETCHED_BYTES: usize = 23 * 64;
 
 const HEADER: usize = 8;
 /// Size of the reference counts before the bytes.
@@ -206,8 +203,13 @@ impl Leaf {
     /// Prefetches the leaf.
     #[inline]
     pub(super) fn prefetch(&self) {
+        // Four lines in each round: the loop itself would cost more than they do.
         let bytes = self.bytes();
-        prefetch_lines(bytes.as_ptr(), bytes.len().min(PREFETCHED_BYTES));
+        for round in 0..bytes.len().div_ceil(256).min(6) {
+            for line in 0..4 {
+                probe::prefetch_at(bytes.as_ptr().wrapping_add(256 * round + 64 * line));
+            }
+        }
     }
 
     /// The index of a member; `tag` is the low byte of its hash.

@@ -102,22 +102,24 @@ impl Node {
 
     /// The index of a child, which must exist.
     pub(super) fn find(&self, number: u32) -> usize {
-        let at = self
-            .children
-            .iter()
-            .position(|child| child.number == number);
-        at.expect("a child's parent has it")
+        self.find_about(number, 0)
     }
 
-    /// Like [`Node::find`], if the index is probably `about`.
+    /// Like [`Node::find`], starting at the approximate index `about`.
     #[inline]
     pub(super) fn find_about(&self, number: u32, about: u8) -> usize {
         let is_it = |child: &Child| child.number == number;
-        // A sibling before it may have come or gone.
-        let about = usize::from(about);
-        let mut near = [about, about + 1, about.wrapping_sub(1)].into_iter();
-        near.find(|at| self.children.get(*at).is_some_and(is_it))
-            .unwrap_or_else(|| self.find(number))
+        // New siblings push it back, so the search begins forwards.
+        let (before, after) = self
+            .children
+            .split_at(self.children.len().min(about.into()));
+        match after.iter().position(is_it) {
+            Some(at) => before.len() + at,
+            None => before
+                .iter()
+                .rposition(is_it)
+                .expect("a child's parent has it"),
+        }
     }
 
     /// Number of members below the children before index `at`, of `total` below all. Adds up the shorter side.
@@ -249,12 +251,13 @@ impl Tree {
     }
 
     /// Finds a member.
-    #[inline]
     pub(super) fn find(&self, hash: Hash, member: &[u8]) -> Option<Place> {
-        self.index.leaves(hash.0).find_map(|leaf| {
-            let at = self.leaf(leaf).find(hash.tag(), member)?;
-            Some(Place { leaf, at })
-        })
+        for leaf in self.index.leaves(hash.0) {
+            if let Some(at) = self.leaf(leaf).find(hash.tag(), member) {
+                return Some(Place { leaf, at });
+            }
+        }
+        None
     }
 
     /// A member's score.
