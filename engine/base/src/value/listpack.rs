@@ -245,11 +245,14 @@ impl Appender<'_> {
     fn element(&mut self, element: &Element<'_>) {
         self.count += 1;
         element.append_to(self.bytes);
-        let mut backlen = [0; BACKLEN_MAX];
-        let len = write_backlen(element.size(), &mut backlen);
-        backlen[..len]
-            .iter()
-            .for_each(|byte| self.bytes.push(*byte));
+        match element.size() {
+            size @ 0..128 => self.bytes.push(size as u8),
+            size => {
+                let mut backlen = [0; BACKLEN_MAX];
+                let len = write_backlen(size, &mut backlen);
+                self.bytes.extend(backlen.into_iter().take(len));
+            }
+        }
     }
 }
 
@@ -289,7 +292,7 @@ impl<'a> Iter<'a> {
     }
 
     /// Skips up to `count` entries without decoding them.
-    #[inline]
+    #[inline(always)]
     pub fn pass(&mut self, count: usize) {
         for _ in 0..count {
             if self.front == self.back {

@@ -204,29 +204,33 @@ impl Block {
 
     /// Appends an entry; `base` is the block's id.
     pub fn append(&mut self, base: StreamId, id: StreamId, pairs: &[&[u8]]) {
-        let Some(head) = self.head() else {
-            return;
-        };
-        let same = head.fields == pairs.len() / 2
-            && (head.names.clone().zip(pairs.iter().step_by(2))).all(|(name, text)| match name {
-                Entry::Str(name) => name == *text,
-                Entry::Int(n) => parse_i64(text) == Some(n),
+        let (pairs, _) = pairs.as_chunks::<2>();
+        let (mut words, fields) = (self.list.iter(), pairs.len() as i64);
+        let live = words.next_int().unwrap_or(0);
+        words.pass(1);
+        let same = words.next_int() == Some(fields)
+            && pairs.iter().all(|[field, _]| match words.next() {
+                Some(Entry::Str(name)) => name == *field,
+                Some(Entry::Int(n)) => parse_i64(field) == Some(n),
+                None => false,
             });
-        let live = head.live;
-        let texts = pairs.iter().map(|text| text.len() + 4).sum::<usize>();
-        self.list.append_with(texts + 24, |w| {
+        let room =
+            |[field, value]: &[&[u8]; 2]| value.len() + 4 + if same { 0 } else { field.len() + 4 };
+        let room = 16 + pairs.iter().map(room).sum::<usize>();
+        self.list.append_with(room, |w| {
             w.int(if same { SAME_FIELDS } else { 0 });
             w.int(id.ms.wrapping_sub(base.ms) as i64);
             w.int(id.seq.wrapping_sub(base.seq) as i64);
-            let fields = pairs.len() / 2;
-            if same {
-                pairs.iter().skip(1).step_by(2).for_each(|v| w.text(v));
-                w.int(fields as i64 + 3);
-            } else {
-                w.int(fields as i64);
-                pairs.iter().for_each(|text| w.text(text));
-                w.int(fields as i64 * 2 + 4);
+            if !same {
+                w.int(fields);
             }
+            for [field, value] in pairs {
+                if !same {
+                    w.text(field);
+                }
+                w.text(value);
+            }
+            w.int(if same { fields + 3 } else { fields * 2 + 4 });
         });
         if let Some(first) = self.list.first() {
             self.list.replace_int(first, live + 1);
