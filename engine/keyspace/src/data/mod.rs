@@ -24,6 +24,7 @@ pub mod hyperloglog;
 pub mod item;
 pub mod keys;
 pub mod keyspace;
+mod keyword;
 pub mod lcs;
 pub mod limits;
 pub mod list;

@@ -12,6 +12,7 @@ use crate::data::collection;
 use crate::data::collection::find;
 use crate::data::context::{Data, Overdue};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyword::is_keyword;
 use crate::data::string::integer;
 use crate::store::{Key, Place, Signal};
 use crate::value::listpack::SAFE_BYTES;
@@ -63,13 +64,13 @@ impl Options<'_> {
 /// Parses IDMP or IDMPAUTO and the names after it; returns the number of names, too.
 fn parse_message<'a>(args: &[&'a [u8]]) -> Option<Result<(Message<'a>, usize), CommandError>> {
     let (message, count, error) = match *args {
-        [word, producer, ..] if word.eq_ignore_ascii_case(b"idmpauto") => {
+        [word, producer, ..] if is_keyword(word, b"idmpauto") => {
             let name = None;
             let empty = "ERR syntax error, IDMPAUTO requires a non-empty producer ID";
             let error = producer.is_empty().then_some(empty);
             (Message { producer, name }, 1, error)
         }
-        [word, producer, name, ..] if word.eq_ignore_ascii_case(b"idmp") => {
+        [word, producer, name, ..] if is_keyword(word, b"idmp") => {
             let error = match (producer.is_empty(), name.is_empty()) {
                 (true, _) => Some("ERR syntax error, IDMP requires a non-empty producer ID"),
                 (_, true) => Some("ERR syntax error, IDMP requires a non-empty idempotent ID"),
@@ -101,11 +102,11 @@ fn parse<'a>(d: &Data<'_>, args: &[&'a [u8]], is_xadd: bool) -> Result<Options<'
     while at < args.len() {
         let word = args[at];
         let more = args.len() - 1 - at;
-        let by_id = word.eq_ignore_ascii_case(b"minid");
+        let by_id = is_keyword(word, b"minid");
         if is_xadd && word == b"*" {
             o.id_at = at;
             break;
-        } else if more > 0 && (by_id || word.eq_ignore_ascii_case(b"maxlen")) {
+        } else if more > 0 && (by_id || is_keyword(word, b"maxlen")) {
             if o.trim.is_some() {
                 return Err(CommandError::fixed(
                     "ERR syntax error, MAXLEN and MINID options at the same time are not compatible",
@@ -131,7 +132,7 @@ fn parse<'a>(d: &Data<'_>, args: &[&'a [u8]], is_xadd: bool) -> Result<Options<'
                 limit: 0,
             });
             o.trim_at = at;
-        } else if more > 0 && word.eq_ignore_ascii_case(b"limit") {
+        } else if more > 0 && is_keyword(word, b"limit") {
             at += 1;
             let most = u64::try_from(integer(args[at])?)
                 .map_err(|_| CommandError::fixed("ERR The LIMIT argument must be >= 0."))?;
@@ -146,7 +147,7 @@ fn parse<'a>(d: &Data<'_>, args: &[&'a [u8]], is_xadd: bool) -> Result<Options<'
                 ));
             }
             at += names;
-        } else if is_xadd && word.eq_ignore_ascii_case(b"nomkstream") {
+        } else if is_xadd && is_keyword(word, b"nomkstream") {
             o.no_mkstream = true;
         } else if is_xadd {
             o.id = match IdText::parse(word) {
@@ -517,12 +518,12 @@ pub fn xsetid(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let mut words = args[3..].iter();
     while let Some(word) = words.next() {
         match words.next() {
-            Some(value) if word.eq_ignore_ascii_case(b"entriesadded") => {
+            Some(value) if is_keyword(word, b"entriesadded") => {
                 let value = u64::try_from(integer(value)?)
                     .map_err(|_| CommandError::fixed("ERR entries_added must be positive"))?;
                 added = Some(value);
             }
-            Some(value) if word.eq_ignore_ascii_case(b"maxdeletedid") => {
+            Some(value) if is_keyword(word, b"maxdeletedid") => {
                 max_deleted = Some(strict_id(value)?);
                 if max_deleted.is_some_and(|max_deleted| id < max_deleted) {
                     return Err(CommandError::fixed(

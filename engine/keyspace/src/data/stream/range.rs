@@ -4,6 +4,7 @@ use super::{Item, range_end, range_start, reply_item, reply_items};
 use crate::data::collection::{Reading, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyword::is_keyword;
 use crate::data::long;
 use crate::data::pace::Pace;
 use crate::data::string::integer;
@@ -39,7 +40,7 @@ fn range(d: &mut Data<'_>, args: &[&[u8]], back: bool) -> Outcome {
     let mut words = args[4..].iter();
     while let Some(word) = words.next() {
         match words.next() {
-            Some(most) if word.eq_ignore_ascii_case(b"count") => {
+            Some(most) if is_keyword(word, b"count") => {
                 count = Some(u64::try_from(integer(most)?).unwrap_or(0));
             }
             _ => return Err(CommandError::SYNTAX),

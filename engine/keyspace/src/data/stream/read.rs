@@ -17,6 +17,7 @@ use crate::data::collection;
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::keys::ParsedKeys;
+use crate::data::keyword::is_keyword;
 use crate::data::long::{self, Values};
 use crate::data::pace::Pace;
 use crate::data::string::integer;
@@ -106,13 +107,13 @@ fn parse<'k, 'a>(
     while at < args.len() {
         let word = args[at];
         let more = args.len() - 1 - at;
-        if more >= 1 && word.eq_ignore_ascii_case(b"block") {
+        if more >= 1 && is_keyword(word, b"block") {
             at += 1;
             r.block = Some(timeout_milliseconds(args[at], now)?);
-        } else if more >= 1 && word.eq_ignore_ascii_case(b"count") {
+        } else if more >= 1 && is_keyword(word, b"count") {
             at += 1;
             r.count = u64::try_from(integer(args[at])?).unwrap_or(0);
-        } else if more >= 1 && word.eq_ignore_ascii_case(b"streams") {
+        } else if more >= 1 && is_keyword(word, b"streams") {
             let rest = &args[at + 1..];
             if rest.len() % 2 == 1 {
                 return Err(CommandError::fixed(if grouped {
@@ -123,19 +124,19 @@ fn parse<'k, 'a>(
             }
             (r.keys, r.ids) = rest.split_at(rest.len() / 2);
             break;
-        } else if more >= 1 && word.eq_ignore_ascii_case(b"maxcount") {
+        } else if more >= 1 && is_keyword(word, b"maxcount") {
             at += 1;
             r.most = Some(positive(
                 args[at],
                 "ERR MAXCOUNT must be a positive integer",
             )?);
-        } else if more >= 1 && word.eq_ignore_ascii_case(b"maxsize") {
+        } else if more >= 1 && is_keyword(word, b"maxsize") {
             at += 1;
             r.most_bytes = Some(positive(
                 args[at],
                 "ERR MAXSIZE must be a positive integer",
             )?);
-        } else if more >= 1 && word.eq_ignore_ascii_case(b"claim") {
+        } else if more >= 1 && is_keyword(word, b"claim") {
             if !grouped {
                 return Err(CommandError::fixed(
                     "ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.",
@@ -151,7 +152,7 @@ fn parse<'k, 'a>(
                 ));
             }
             r.claim_ms = Some(idle_ms);
-        } else if more >= 2 && word.eq_ignore_ascii_case(b"group") {
+        } else if more >= 2 && is_keyword(word, b"group") {
             if !grouped {
                 return Err(CommandError::fixed(
                     "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead.",
@@ -159,7 +160,7 @@ fn parse<'k, 'a>(
             }
             r.group = Some((args[at + 1], args[at + 2]));
             at += 2;
-        } else if word.eq_ignore_ascii_case(b"noack") {
+        } else if is_keyword(word, b"noack") {
             if !grouped {
                 return Err(CommandError::fixed(
                     "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.",

@@ -7,6 +7,7 @@ use crate::config::NotifyEvents;
 use crate::data::collection::{Reading, find, read};
 use crate::data::context::Data;
 use crate::data::error::{CommandError, Outcome};
+use crate::data::keyword::is_keyword;
 use crate::data::limits::zset_limits;
 use crate::data::long;
 use crate::data::pace::{LOOKUP, Pace};
@@ -145,16 +146,16 @@ impl<'a> Query<'a> {
         let mut rest = &args[2..];
         while let [word, tail @ ..] = rest {
             rest = tail;
-            if !storing && word.eq_ignore_ascii_case(b"withscores") {
+            if !storing && is_keyword(word, b"withscores") {
                 scores = true;
-            } else if word.eq_ignore_ascii_case(b"limit") && tail.len() >= 2 {
+            } else if is_keyword(word, b"limit") && tail.len() >= 2 {
                 (offset, limit) = (integer(tail[0])?, integer(tail[1])?);
                 rest = &tail[2..];
-            } else if !fixed_back && back.is_none() && word.eq_ignore_ascii_case(b"rev") {
+            } else if !fixed_back && back.is_none() && is_keyword(word, b"rev") {
                 back = Some(true);
-            } else if !fixed_by && by.is_none() && word.eq_ignore_ascii_case(b"bylex") {
+            } else if !fixed_by && by.is_none() && is_keyword(word, b"bylex") {
                 by = Some(By::Member);
-            } else if !fixed_by && by.is_none() && word.eq_ignore_ascii_case(b"byscore") {
+            } else if !fixed_by && by.is_none() && is_keyword(word, b"byscore") {
                 by = Some(By::Score);
             } else {
                 return Err(CommandError::SYNTAX);
