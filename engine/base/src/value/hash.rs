@@ -265,6 +265,15 @@ impl Hash {
         }
     }
 
+    /// Prefetches the values of a small hash.
+    #[doc(hidden)]
+    #[inline]
+    pub fn prefetch(&self) {
+        if let Shape::Plain(Form::Pack(values) | Form::Templated { values, .. }) = &self.0 {
+            values.prefetch();
+        }
+    }
+
     /// Prepares a prefetch for the lookup of a field, if that is worthwhile.
     #[inline]
     pub fn ahead(&self, field: &[u8]) -> Option<Ahead<'_>> {

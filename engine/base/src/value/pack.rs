@@ -13,6 +13,7 @@
 
 use super::compact_bytes::CompactBytes;
 use super::element::{Element, Entry, checked_size, decode, is_shortest, size_at};
+use super::hashtable::prefetch_lines;
 use super::listpack::{self, BACKLEN_MAX, END, HEADER, Malformed, write_backlen};
 use super::mover::Mover;
 use super::size_class::size_class;
@@ -154,6 +155,13 @@ impl Pack {
     /// See [`Mover`].
     pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
         self.bytes.defrag(mover);
+    }
+
+    /// Prefetches the first elements.
+    #[doc(hidden)]
+    #[inline]
+    pub fn prefetch(&self) {
+        prefetch_lines(self.bytes.as_ptr(), self.bytes.len().min(256));
     }
 
     /// Heap memory.

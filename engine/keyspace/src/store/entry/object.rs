@@ -7,10 +7,11 @@ use super::INLINE_MAX;
 use crate::data_type::{AnyValue, DataType};
 use crate::value::copy_on_write::make_mut;
 use crate::value::hash::Hash;
-use crate::value::hashtable::Ahead;
+use crate::value::hashtable::{Ahead, prefetch_lines};
 use crate::value::list::List;
 use crate::value::long_text::LongText;
 use crate::value::mover::Mover;
+use crate::value::pack::Pack;
 use crate::value::set::Set;
 use crate::value::stream::Stream;
 use crate::value::vector::VectorSet;
@@ -205,6 +206,19 @@ impl Object {
                 | Registered(_),
                 _,
             ) => false,
+        }
+    }
+
+    /// Prefetches the block to which a small collection, a list or a string points.
+    #[inline]
+    pub(in crate::store) fn prefetch(&self) {
+        match self {
+            Object::Str(text) => text.prefetch_header(),
+            Object::Hash(hash) => hash.prefetch(),
+            Object::Set(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
+            Object::ZSet(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
+            Object::List(list) => prefetch_lines(Rc::as_ptr(list), 0),
+            Object::Stream(_) | Registered(_) => {}
         }
     }
 

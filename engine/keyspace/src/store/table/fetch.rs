@@ -67,11 +67,12 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
                     line = line.wrapping_add(64);
                 }
             }
-            ValueRef::Object(Object::Str(text)) => {
-                text.prefetch_header();
-                texts.push(text);
+            ValueRef::Object(object) => {
+                object.prefetch();
+                if let Object::Str(text) = object {
+                    texts.push(text);
+                }
             }
-            ValueRef::Object(_) => {}
         }
     }
     for text in texts {
