@@ -320,7 +320,7 @@ const SCRIPT: &str = "local replies, i = {}, 1 \
     end \
     return replies";
 
-/// Commands as an EVAL of [`SCRIPT`].
+/// Commands as an EVAL of `SCRIPT`.
 pub fn script(commands: &[Argv]) -> Argv {
     let mut keys: Vec<&[u8]> = Vec::new();
     for key in commands.iter().flat_map(|argv| keys_of(argv)) {

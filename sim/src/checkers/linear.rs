@@ -1,6 +1,6 @@
 //! D1, D2, D5, D6, R6: is there an order of the operations that explains what the clients saw?
 //!
-//! For each key group and each primary term, a linearizability [search] looks for
+//! For each key group and each primary term, a linearizability `search` looks for
 //! an order that respects real time and the sequential [model](crate::model). A transaction is one operation on the
 //! group (D6). An operation with an unknown outcome may take effect once, late, or never. A key's deadline is a window;
 //! once a key was seen expired, it stays expired (D5).
@@ -9,7 +9,7 @@
 //! be lost: with `appendfsync always` none that was acknowledged (D2), with `everysec` those of the last two seconds,
 //! after a failover those beyond the promoted replica's offset (R6), after a coordinated one none (R7).
 //!
-//! Where that search reaches its [`Limits`], the group is searched again in [parts].
+//! Where that search reaches its [`Limits`], the group is searched again in `parts`.
 
 // What changes inside a state is only the cache of its hash.
 #![allow(clippy::mutable_key_type)]

@@ -2,7 +2,7 @@
 //!
 //! During warm-up and chaos, operations and faults happen at the times of the plan. From `chaos_until` on there are no
 //! new faults. Some nodes stay away while the others must serve every key; then everything is healed, replicas catch
-//! up, and all nodes are restarted (see [`phases`]).
+//! up, and all nodes are restarted (see `phases`).
 
 use crate::acl_client::{self, AclClient};
 use crate::apps::{Application, Job};

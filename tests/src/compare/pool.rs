@@ -263,7 +263,7 @@ const TYPES: &[&str] = &[
     "string", "hash", "list", "set", "zset", "stream", "HASH", "nosuch",
 ];
 
-/// Values to which [`DIRECTIVES`] are reset before each script.
+/// Values to which `DIRECTIVES` are reset before each script.
 pub const DEFAULTS: &[(&str, &str)] = &[
     ("hash-max-listpack-entries", "128"),
     ("hash-max-listpack-value", "64"),

@@ -1,9 +1,9 @@
 //! `reprise benchmark`: a load generator with the options, the tests and the output of `redis-benchmark`.
 //!
-//! The [`suite`] says which tests run. Each is [`measure`]d on its own connections ([`client`], [`link`]), which
-//! [`worker`] threads poll. A connection has one [`pipeline`] of requests under way at a time, and the [`schedule`] says
-//! when the next is due, the [`rhythm`] with which system calls it is sent. Its [`replies`] are counted.
-//! The result is a [`report`], or a line of a [`compare`] table.
+//! The `suite` says which tests run. Each is measured (`measure`) on its own connections (`client`, `link`), which
+//! `worker` threads poll. A connection has one `pipeline` of requests under way at a time, and the `schedule` says
+//! when the next is due, the `rhythm` with which system calls it is sent. Its `replies` are counted.
+//! The result is a `report`, or a line of a `compare` table.
 //!
 //! `reprise-bench` has the same load from a `Generator`, and the same `comparison`.
 

@@ -1,8 +1,8 @@
 //! `reprise cli`: sends commands and prints replies, with the options, output and exit codes of `redis-cli`.
 //!
-//! [`arguments`] reads the command line. What follows is the cluster manager, one of the [`modes`], a
-//! [single command](single), a [script](eval), or commands line by line from the [`prompt`]. The last three send their
-//! commands through a [`session`].
+//! `arguments` reads the command line. What follows is the cluster manager, one of the `modes`, a
+//! `single` command, a script (`eval`), or commands line by line from the `prompt`. The last three send their
+//! commands through a `session`.
 
 mod arguments;
 mod eval;
