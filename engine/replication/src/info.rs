@@ -6,6 +6,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::fmt::{self, Write};
 use reprise_base::Now;
+use reprise_base::info_lines;
 use reprise_base::journal::Journal;
 
 /// The reply of ROLE.
@@ -119,24 +120,16 @@ impl Replication {
         let length = backlog.map_or(0, |start| journal.end() - start);
         // Redis counts bytes from one.
         let first = backlog.map_or(0, |start| start + 1);
-        write!(
-            out,
-            "master_failover_state:{}\r\n\
-             master_replid:{}\r\n\
-             master_replid2:{}\r\n\
-             master_repl_offset:{}\r\n\
-             second_repl_offset:{}\r\n\
-             repl_backlog_active:{}\r\n\
-             repl_backlog_size:{}\r\n\
-             repl_backlog_first_byte_offset:{first}\r\n\
-             repl_backlog_histlen:{length}\r\n",
-            self.failover_state(),
-            self.ids.current(),
-            self.ids.previous(),
-            journal.end(),
-            self.ids.second_offset(),
-            u8::from(backlog.is_some()),
-            self.settings.backlog_bytes,
+        info_lines!(out;
+            "master_failover_state:{}", self.failover_state();
+            "master_replid:{}", self.ids.current();
+            "master_replid2:{}", self.ids.previous();
+            "master_repl_offset:{}", journal.end();
+            "second_repl_offset:{}", self.ids.second_offset();
+            "repl_backlog_active:{}", u8::from(backlog.is_some());
+            "repl_backlog_size:{}", self.settings.backlog_bytes;
+            "repl_backlog_first_byte_offset:{first}";
+            "repl_backlog_histlen:{length}";
         )
     }
 
@@ -157,30 +150,24 @@ impl Replication {
             false => -1,
         };
         let transfer = following.transfer();
-        write!(
-            out,
-            "master_host:{host}\r\n\
-             master_port:{port}\r\n\
-             master_link_status:{}\r\n\
-             master_last_io_seconds_ago:{last_io}\r\n\
-             master_sync_in_progress:{}\r\n\
-             slave_read_repl_offset:{}\r\n\
-             slave_repl_offset:{applied}\r\n",
-            if up { "up" } else { "down" },
-            u8::from(transfer.is_some()),
-            applied + if up { following.unapplied() } else { 0 },
+        info_lines!(out;
+            "master_host:{host}";
+            "master_port:{port}";
+            "master_link_status:{}", if up { "up" } else { "down" };
+            "master_last_io_seconds_ago:{last_io}";
+            "master_sync_in_progress:{}", u8::from(transfer.is_some());
+            "slave_read_repl_offset:{}", applied + if up { following.unapplied() } else { 0 };
+            "slave_repl_offset:{applied}";
         )?;
         let (buffered, peak) = following.buffered();
-        write!(
-            out,
-            "replica_full_sync_buffer_size:{buffered}\r\n\
-             replica_full_sync_buffer_peak:{peak}\r\n"
+        info_lines!(out;
+            "replica_full_sync_buffer_size:{buffered}";
+            "replica_full_sync_buffer_peak:{peak}";
         )?;
         if self.settings.dual_channel {
-            write!(
-                out,
-                "replicas_repl_buffer_size:{buffered}\r\n\
-                 replicas_repl_buffer_peak:{peak}\r\n"
+            info_lines!(out;
+                "replicas_repl_buffer_size:{buffered}";
+                "replicas_repl_buffer_peak:{peak}";
             )?;
         }
         if let Some((total, read)) = transfer {
@@ -189,14 +176,12 @@ impl Replication {
                 0 => 0.0,
                 total => read as f64 / total as f64 * 100.0,
             };
-            write!(
-                out,
-                "master_sync_total_bytes:{total}\r\n\
-                 master_sync_read_bytes:{read}\r\n\
-                 master_sync_left_bytes:{left}\r\n\
-                 master_sync_perc:{percent:.2}\r\n\
-                 master_sync_last_io_seconds_ago:{}\r\n",
-                following.last_io_s(now)
+            info_lines!(out;
+                "master_sync_total_bytes:{total}";
+                "master_sync_read_bytes:{read}";
+                "master_sync_left_bytes:{left}";
+                "master_sync_perc:{percent:.2}";
+                "master_sync_last_io_seconds_ago:{}", following.last_io_s(now);
             )?;
         }
         if !up {
@@ -204,14 +189,10 @@ impl Replication {
             let down = since.map_or(-1, |since| lag_s(now, since) as i64);
             write!(out, "master_link_down_since_seconds:{down}\r\n")?;
         }
-        write!(
-            out,
-            "slave_priority:{}\r\n\
-             slave_read_only:{}\r\n\
-             replica_announced:{}\r\n",
-            self.shown_priority(),
-            u8::from(self.settings.replica_read_only),
-            u8::from(self.settings.replica_announced),
+        info_lines!(out;
+            "slave_priority:{}", self.shown_priority();
+            "slave_read_only:{}", u8::from(self.settings.replica_read_only);
+            "replica_announced:{}", u8::from(self.settings.replica_announced);
         )?;
         self.info_incomplete(following, out)
     }
@@ -225,9 +206,9 @@ impl Replication {
         }
         if settings.min_replicas_to_ack > 0 {
             let (state, timeouts) = self.acknowledgement_state();
-            write!(
-                out,
-                "min_replicas_ack_state:{state}\r\nmin_replicas_ack_timeouts:{timeouts}\r\n"
+            info_lines!(out;
+                "min_replicas_ack_state:{state}";
+                "min_replicas_ack_timeouts:{timeouts}";
             )?;
         }
         self.info_group(out)?;

@@ -16,6 +16,7 @@ use super::replica::Following;
 use alloc::format;
 use alloc::string::{String, ToString};
 use core::fmt::{self, Write};
+use reprise_base::info_lines;
 use reprise_base::resp::list_value;
 
 /// A capability, and an option of acknowledgements, by which a replica says that it is incomplete. Others ignore both.
@@ -125,14 +126,10 @@ impl Replication {
     /// A replica's fields of INFO on what it lacks.
     pub(super) fn info_incomplete(&self, following: &Following, out: &mut String) -> fmt::Result {
         let failures = following.load_failures();
-        write!(
-            out,
-            "replica_incomplete:{}\r\n\
-             replica_unapplied_commands:{}\r\n\
-             replica_failed_loads:{}\r\n",
-            u8::from(self.is_incomplete()),
-            self.unapplied.as_ref().map_or(0, |u| u.commands),
-            failures.map_or(0, |failures| failures.count),
+        info_lines!(out;
+            "replica_incomplete:{}", u8::from(self.is_incomplete());
+            "replica_unapplied_commands:{}", self.unapplied.as_ref().map_or(0, |u| u.commands);
+            "replica_failed_loads:{}", failures.map_or(0, |failures| failures.count);
         )?;
         if let Some(Unapplied { first, .. }) = &self.unapplied {
             let first = reprise_base::resp::user_data(list_value(first));

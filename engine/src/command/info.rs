@@ -16,6 +16,7 @@ use crate::data::error::Outcome;
 use crate::exec::parts::{Conditions, Parts, Server};
 use crate::face::Now;
 use crate::resp::{list_value, one_line, unmarked, user_data};
+use reprise_base::info_lines;
 
 /// What the sections report from.
 struct Report<'a> {
@@ -172,61 +173,38 @@ fn server(s: &Report<'_>, out: &mut String) -> Result {
         "" => "Linux",
         os => os,
     };
-    let os = one_line(os);
-    write!(
-        out,
-        "redis_version:{}\r\n\
-         redis_git_sha1:00000000\r\n\
-         redis_git_dirty:0\r\n\
-         redis_build_id:0000000000000000\r\n\
-         redis_mode:{mode}\r\n\
-         os:{}\r\n\
-         arch_bits:{}\r\n\
-         monotonic_clock:POSIX clock_gettime\r\n\
-         multiplexing_api:epoll\r\n\
-         atomicvar_api:c11-builtin\r\n\
-         gcc_version:0.0.0\r\n\
-         process_id:{}\r\n\
-         process_supervised:{}\r\n\
-         run_id:{}\r\n\
-         tcp_port:{}\r\n\
-         server_time_usec:{}\r\n\
-         uptime_in_seconds:{up_s}\r\n\
-         uptime_in_days:{}\r\n\
-         hz:{}\r\n\
-         configured_hz:{}\r\n\
-         lru_clock:{}\r\n\
-         executable:{}\r\n\
-         config_file:{}\r\n\
-         io_threads_active:{}\r\n\
-         reprise_version:{}\r\n\
-         server_mode:{mode}\r\n\
-         availability_zone:{}\r\n",
-        crate::REDIS_VERSION,
-        os,
-        usize::BITS,
-        s.parts.process.memory_report.process_id,
-        match config.supervised {
+    info_lines!(out;
+        "redis_version:{}", crate::REDIS_VERSION;
+        "redis_git_sha1:00000000";
+        "redis_git_dirty:0";
+        "redis_build_id:0000000000000000";
+        "redis_mode:{mode}";
+        "os:{}", one_line(os);
+        "arch_bits:{}", usize::BITS;
+        "monotonic_clock:POSIX clock_gettime";
+        "multiplexing_api:epoll";
+        "atomicvar_api:c11-builtin";
+        "gcc_version:0.0.0";
+        "process_id:{}", s.parts.process.memory_report.process_id;
+        "process_supervised:{}", match config.supervised {
             Supervised::Upstart => "upstart",
             Supervised::Systemd => "systemd",
             _ => "no",
-        },
-        core::str::from_utf8(&s.parts.process.run_id).unwrap_or_default(),
-        if config.port > 0 {
-            config.port
-        } else {
-            config.tls_port
-        },
-        s.now.unix_us,
-        up_s / 86_400,
-        config.hz,
-        config.hz,
-        (s.now.unix_us / 1_000_000) & 0xFF_FFFF,
-        one_line(&config.executable),
-        one_line(&config.config_file),
-        u8::from(s.parts.process.threads_report.active),
-        env!("CARGO_PKG_VERSION"),
-        config.availability_zone,
+        };
+        "run_id:{}", core::str::from_utf8(&s.parts.process.run_id).unwrap_or_default();
+        "tcp_port:{}", if config.port > 0 { config.port } else { config.tls_port };
+        "server_time_usec:{}", s.now.unix_us;
+        "uptime_in_seconds:{up_s}";
+        "uptime_in_days:{}", up_s / 86_400;
+        "hz:{}", config.hz;
+        "configured_hz:{}", config.hz;
+        "lru_clock:{}", (s.now.unix_us / 1_000_000) & 0xFF_FFFF;
+        "executable:{}", one_line(&config.executable);
+        "config_file:{}", one_line(&config.config_file);
+        "io_threads_active:{}", u8::from(s.parts.process.threads_report.active);
+        "reprise_version:{}", env!("CARGO_PKG_VERSION");
+        "server_mode:{mode}";
+        "availability_zone:{}", config.availability_zone;
     )?;
     let listeners = [
         ("tcp", config.port, &config.bind.0),
@@ -276,40 +254,25 @@ fn clients(s: &Report<'_>, out: &mut String) -> Result {
             ("client_pause", actions, left_ms)
         }
     };
-    write!(
-        out,
-        "connected_clients:{}\r\n\
-         cluster_connections:{}\r\n\
-         maxclients:{}\r\n\
-         client_recent_max_input_buffer:{}\r\n\
-         client_recent_max_output_buffer:{}\r\n\
-         blocked_clients:{}\r\n\
-         tracking_clients:{}\r\n\
-         pubsub_clients:{}\r\n\
-         watching_clients:{}\r\n\
-         clients_in_timeout_table:{}\r\n\
-         active_clients:{}\r\n\
-         total_watched_keys:{}\r\n\
-         total_blocking_keys:{}\r\n\
-         total_blocking_keys_on_nokey:{}\r\n\
-         paused_reason:{reason}\r\n\
-         paused_actions:{actions}\r\n\
-         paused_timeout_milliseconds:{paused_ms}\r\n",
-        s.parts.sessions.clients.len() + usize::from(s.parts.sessions.primary.is_some())
-            - census.replicas,
-        s.parts.cluster.as_ref().map_or(0, |c| c.connections()),
-        s.parts.config.maxclients,
-        census.largest_query,
-        census.largest_output,
-        census.blocked,
-        s.parts.keyspace.watches.tracking.clients(),
-        census.subscribed,
-        watches.watchers(),
-        census.timed,
-        census.active,
-        watches.len(),
-        watches.waits.keys(),
-        watches.waits.keys_of_groups(),
+    info_lines!(out;
+        "connected_clients:{}", s.parts.sessions.clients.len() + usize::from(s.parts.sessions.primary.is_some())
+            - census.replicas;
+        "cluster_connections:{}", s.parts.cluster.as_ref().map_or(0, |c| c.connections());
+        "maxclients:{}", s.parts.config.maxclients;
+        "client_recent_max_input_buffer:{}", census.largest_query;
+        "client_recent_max_output_buffer:{}", census.largest_output;
+        "blocked_clients:{}", census.blocked;
+        "tracking_clients:{}", s.parts.keyspace.watches.tracking.clients();
+        "pubsub_clients:{}", census.subscribed;
+        "watching_clients:{}", watches.watchers();
+        "clients_in_timeout_table:{}", census.timed;
+        "active_clients:{}", census.active;
+        "total_watched_keys:{}", watches.len();
+        "total_blocking_keys:{}", watches.waits.keys();
+        "total_blocking_keys_on_nokey:{}", watches.waits.keys_of_groups();
+        "paused_reason:{reason}";
+        "paused_actions:{actions}";
+        "paused_timeout_milliseconds:{paused_ms}";
     )
 }
 
@@ -330,98 +293,59 @@ fn persistence(s: &Report<'_>, out: &mut String) -> Result {
         s.parts.stats.rdb_copied_bytes,
         s.parts.stats.aof_copied_bytes,
     );
-    write!(
-        out,
-        "loading:{}\r\n\
-         async_loading:{}\r\n\
-         current_cow_peak:{copied}\r\n\
-         current_cow_size:{copied}\r\n\
-         current_cow_size_age:0\r\n\
-         current_fork_perc:{:.2}\r\n\
-         current_save_keys_processed:{}\r\n\
-         current_save_keys_total:{}\r\n\
-         rdb_changes_since_last_save:{}\r\n\
-         rdb_bgsave_in_progress:{}\r\n\
-         rdb_last_save_time:{}\r\n\
-         rdb_last_bgsave_status:{}\r\n\
-         rdb_last_bgsave_time_sec:{}\r\n\
-         rdb_current_bgsave_time_sec:{}\r\n\
-         rdb_saves:{}\r\n\
-         rdb_saves_consecutive_failures:{}\r\n\
-         rdb_last_cow_size:{rdb_copied}\r\n\
-         rdb_last_load_keys_expired:{}\r\n\
-         rdb_last_load_keys_loaded:{}\r\n",
-        u8::from(info.loading || s.parts.is(Conditions::LOADING) || other_history),
-        u8::from(s.parts.replication.synchronises() && !other_history),
-        info.walked.percent(),
-        info.walked.keys,
-        info.walked.total,
-        info.rdb_changes_since_last_save,
-        u8::from(info.rdb_bgsave_in_progress),
-        info.rdb_last_save_time,
-        status(info.rdb_last_bgsave_ok),
-        info.rdb_last_bgsave_time_sec,
-        info.rdb_current_bgsave_time_sec,
-        info.rdb_saves,
-        info.rdb_saves_consecutive_failures,
-        info.rdb_last_load_keys_expired,
-        info.rdb_last_load_keys_loaded,
+    info_lines!(out;
+        "loading:{}", u8::from(info.loading || s.parts.is(Conditions::LOADING) || other_history);
+        "async_loading:{}", u8::from(s.parts.replication.synchronises() && !other_history);
+        "current_cow_peak:{copied}";
+        "current_cow_size:{copied}";
+        "current_cow_size_age:0";
+        "current_fork_perc:{:.2}", info.walked.percent();
+        "current_save_keys_processed:{}", info.walked.keys;
+        "current_save_keys_total:{}", info.walked.total;
+        "rdb_changes_since_last_save:{}", info.rdb_changes_since_last_save;
+        "rdb_bgsave_in_progress:{}", u8::from(info.rdb_bgsave_in_progress);
+        "rdb_last_save_time:{}", info.rdb_last_save_time;
+        "rdb_last_bgsave_status:{}", status(info.rdb_last_bgsave_ok);
+        "rdb_last_bgsave_time_sec:{}", info.rdb_last_bgsave_time_sec;
+        "rdb_current_bgsave_time_sec:{}", info.rdb_current_bgsave_time_sec;
+        "rdb_saves:{}", info.rdb_saves;
+        "rdb_saves_consecutive_failures:{}", info.rdb_saves_consecutive_failures;
+        "rdb_last_cow_size:{rdb_copied}";
+        "rdb_last_load_keys_expired:{}", info.rdb_last_load_keys_expired;
+        "rdb_last_load_keys_loaded:{}", info.rdb_last_load_keys_loaded;
     )?;
-    write!(
-        out,
-        "aof_enabled:{}\r\n\
-         aof_rewrite_in_progress:{}\r\n\
-         aof_rewrite_scheduled:{}\r\n\
-         aof_last_rewrite_time_sec:{}\r\n\
-         aof_current_rewrite_time_sec:{}\r\n\
-         aof_last_bgrewrite_status:{}\r\n\
-         aof_rewrites:{}\r\n\
-         aof_rewrites_consecutive_failures:{}\r\n\
-         aof_last_write_status:{}\r\n\
-         aof_last_cow_size:{aof_copied}\r\n\
-         module_fork_in_progress:0\r\n\
-         module_fork_last_cow_size:0\r\n",
-        u8::from(info.aof_enabled),
-        u8::from(info.aof_rewrite_in_progress),
-        u8::from(info.aof_rewrite_scheduled),
-        info.aof_last_rewrite_time_sec,
-        info.aof_current_rewrite_time_sec,
-        status(info.aof_last_bgrewrite_ok),
-        info.aof_rewrites,
-        info.aof_rewrites_consecutive_failures,
-        status(info.aof_last_write_ok),
+    info_lines!(out;
+        "aof_enabled:{}", u8::from(info.aof_enabled);
+        "aof_rewrite_in_progress:{}", u8::from(info.aof_rewrite_in_progress);
+        "aof_rewrite_scheduled:{}", u8::from(info.aof_rewrite_scheduled);
+        "aof_last_rewrite_time_sec:{}", info.aof_last_rewrite_time_sec;
+        "aof_current_rewrite_time_sec:{}", info.aof_current_rewrite_time_sec;
+        "aof_last_bgrewrite_status:{}", status(info.aof_last_bgrewrite_ok);
+        "aof_rewrites:{}", info.aof_rewrites;
+        "aof_rewrites_consecutive_failures:{}", info.aof_rewrites_consecutive_failures;
+        "aof_last_write_status:{}", status(info.aof_last_write_ok);
+        "aof_last_cow_size:{aof_copied}";
+        "module_fork_in_progress:0";
+        "module_fork_last_cow_size:0";
     )?;
     if let Some(aof) = &info.aof {
-        write!(
-            out,
-            "aof_current_size:{}\r\n\
-             aof_base_size:{}\r\n\
-             aof_pending_rewrite:0\r\n\
-             aof_buffer_length:{}\r\n\
-             aof_pending_bio_fsync:{}\r\n\
-             aof_delayed_fsync:{}\r\n",
-            aof.current_size,
-            aof.base_size,
-            aof.buffer_length,
-            aof.pending_fsync,
-            aof.delayed_fsync,
+        info_lines!(out;
+            "aof_current_size:{}", aof.current_size;
+            "aof_base_size:{}", aof.base_size;
+            "aof_pending_rewrite:0";
+            "aof_buffer_length:{}", aof.buffer_length;
+            "aof_pending_bio_fsync:{}", aof.pending_fsync;
+            "aof_delayed_fsync:{}", aof.delayed_fsync;
         )?;
     }
     if let Some(loading) = &info.while_loading {
-        write!(
-            out,
-            "loading_start_time:{}\r\n\
-             loading_total_bytes:{}\r\n\
-             loading_rdb_used_mem:{}\r\n\
-             loading_loaded_bytes:{}\r\n\
-             loading_loaded_perc:{:.2}\r\n\
-             loading_eta_seconds:{}\r\n",
-            loading.start_time,
-            loading.total_bytes,
-            loading.rdb_used_mem,
-            loading.loaded_bytes,
-            loading.loaded_perc,
-            loading.eta_seconds,
+        info_lines!(out;
+            "loading_start_time:{}", loading.start_time;
+            "loading_total_bytes:{}", loading.total_bytes;
+            "loading_rdb_used_mem:{}", loading.rdb_used_mem;
+            "loading_loaded_bytes:{}", loading.loaded_bytes;
+            "loading_loaded_perc:{:.2}", loading.loaded_perc;
+            "loading_eta_seconds:{}", loading.eta_seconds;
         )?;
     }
     Ok(())
@@ -446,164 +370,94 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
     let stats = &s.parts.stats;
     let sync = s.parts.replication.stats();
     let kilobytes = |rate: usize| stats.rates[rate].mean() as f64 / 1024.0;
-    write!(
-        out,
-        "total_connections_received:{}\r\n\
-         total_commands_processed:{}\r\n\
-         instantaneous_ops_per_sec:{}\r\n\
-         total_net_input_bytes:{}\r\n\
-         total_net_output_bytes:{}\r\n\
-         total_net_repl_input_bytes:{}\r\n\
-         total_net_repl_output_bytes:{}\r\n\
-         instantaneous_input_kbps:{:.2}\r\n\
-         instantaneous_output_kbps:{:.2}\r\n\
-         instantaneous_input_repl_kbps:{:.2}\r\n\
-         instantaneous_output_repl_kbps:{:.2}\r\n\
-         rejected_connections:{}\r\n\
-         sync_full:{}\r\n\
-         sync_partial_ok:{}\r\n\
-         sync_partial_err:{}\r\n",
-        stats.connections,
-        stats.processed,
-        stats.rates[0].mean(),
-        stats.bytes_in,
-        stats.bytes_out,
-        stats.replication_in,
-        stats.replication_out,
-        kilobytes(1),
-        kilobytes(2),
-        kilobytes(3),
-        kilobytes(4),
-        stats.rejected_connections,
-        sync.sync_full,
-        sync.sync_partial_ok,
-        sync.sync_partial_err,
+    info_lines!(out;
+        "total_connections_received:{}", stats.connections;
+        "total_commands_processed:{}", stats.processed;
+        "instantaneous_ops_per_sec:{}", stats.rates[0].mean();
+        "total_net_input_bytes:{}", stats.bytes_in;
+        "total_net_output_bytes:{}", stats.bytes_out;
+        "total_net_repl_input_bytes:{}", stats.replication_in;
+        "total_net_repl_output_bytes:{}", stats.replication_out;
+        "instantaneous_input_kbps:{:.2}", kilobytes(1);
+        "instantaneous_output_kbps:{:.2}", kilobytes(2);
+        "instantaneous_input_repl_kbps:{:.2}", kilobytes(3);
+        "instantaneous_output_repl_kbps:{:.2}", kilobytes(4);
+        "rejected_connections:{}", stats.rejected_connections;
+        "sync_full:{}", sync.sync_full;
+        "sync_partial_ok:{}", sync.sync_partial_ok;
+        "sync_partial_err:{}", sync.sync_partial_err;
     )?;
     let subscribed = |scope| s.parts.sessions.channels.all(scope).len();
-    write!(
-        out,
-        "expired_subkeys:{}\r\n\
-         expired_subkeys_active:{}\r\n\
-         expired_keys:{}\r\n\
-         expired_keys_active:{}\r\n\
-         expired_stale_perc:0.00\r\n\
-         expired_time_cap_reached_count:0\r\n\
-         expire_cycle_cpu_milliseconds:0\r\n\
-         evicted_keys:{}\r\n\
-         evicted_clients:{}\r\n\
-         evicted_scripts:{}\r\n\
-         total_eviction_exceeded_time:0\r\n\
-         current_eviction_exceeded_time:0\r\n\
-         keyspace_hits:{}\r\n\
-         keyspace_misses:{}\r\n\
-         pubsub_channels:{}\r\n\
-         pubsub_patterns:{}\r\n\
-         pubsubshard_channels:{}\r\n\
-         latest_fork_usec:0\r\n\
-         total_forks:{}\r\n\
-         migrate_cached_sockets:{}\r\n\
-         slave_expires_tracked_keys:{}\r\n\
-         active_defrag_hits:{hits}\r\n\
-         active_defrag_misses:{misses}\r\n\
-         active_defrag_key_hits:{key_hits}\r\n\
-         active_defrag_key_misses:{key_misses}\r\n\
-         total_active_defrag_time:{total_time}\r\n\
-         current_active_defrag_time:{current_time}\r\n\
-         tracking_total_keys:{}\r\n\
-         tracking_total_items:{}\r\n\
-         tracking_total_prefixes:{}\r\n",
-        stats.expired_fields,
-        stats.fields_expired_in_background,
-        stats.expired,
-        stats.expired_in_background,
-        stats.evicted,
-        stats.evicted_clients,
-        stats.evicted_scripts,
-        stats.hits,
-        stats.misses,
-        subscribed(Scope::Channel),
-        subscribed(Scope::Pattern),
-        subscribed(Scope::Shard),
+    info_lines!(out;
+        "expired_subkeys:{}", stats.expired_fields;
+        "expired_subkeys_active:{}", stats.fields_expired_in_background;
+        "expired_keys:{}", stats.expired;
+        "expired_keys_active:{}", stats.expired_in_background;
+        "expired_stale_perc:0.00";
+        "expired_time_cap_reached_count:0";
+        "expire_cycle_cpu_milliseconds:0";
+        "evicted_keys:{}", stats.evicted;
+        "evicted_clients:{}", stats.evicted_clients;
+        "evicted_scripts:{}", stats.evicted_scripts;
+        "total_eviction_exceeded_time:0";
+        "current_eviction_exceeded_time:0";
+        "keyspace_hits:{}", stats.hits;
+        "keyspace_misses:{}", stats.misses;
+        "pubsub_channels:{}", subscribed(Scope::Channel);
+        "pubsub_patterns:{}", subscribed(Scope::Pattern);
+        "pubsubshard_channels:{}", subscribed(Scope::Shard);
+        "latest_fork_usec:0";
         // (Snapshots are what Redis forks for.)
-        stats.snapshots,
-        s.parts.suspended.transfers.connections(),
-        s.parts.own_keys.len(),
-        s.parts.keyspace.watches.tracking.keys(),
-        s.parts.keyspace.watches.tracking.items(),
-        s.parts.keyspace.watches.tracking.prefixes(),
-        hits = stats.defrag.hits,
-        misses = stats.defrag.misses,
-        key_hits = stats.defrag.key_hits,
-        key_misses = stats.defrag.key_misses,
-        total_time = stats.defrag.total_us / 1000,
-        current_time = stats.defrag.current_us / 1000,
+        "total_forks:{}", stats.snapshots;
+        "migrate_cached_sockets:{}", s.parts.suspended.transfers.connections();
+        "slave_expires_tracked_keys:{}", s.parts.own_keys.len();
+        "active_defrag_hits:{}", stats.defrag.hits;
+        "active_defrag_misses:{}", stats.defrag.misses;
+        "active_defrag_key_hits:{}", stats.defrag.key_hits;
+        "active_defrag_key_misses:{}", stats.defrag.key_misses;
+        "total_active_defrag_time:{}", stats.defrag.total_us / 1000;
+        "current_active_defrag_time:{}", stats.defrag.current_us / 1000;
+        "tracking_total_keys:{}", s.parts.keyspace.watches.tracking.keys();
+        "tracking_total_items:{}", s.parts.keyspace.watches.tracking.items();
+        "tracking_total_prefixes:{}", s.parts.keyspace.watches.tracking.prefixes();
     )?;
     let slow = s.parts.logs.slow_log.totals();
     let threaded = || s.parts.process.threads_report.threads.iter().skip(1);
-    write!(
-        out,
-        "unexpected_error_replies:{}\r\n\
-         total_error_replies:{}\r\n\
-         dump_payload_sanitizations:0\r\n\
-         total_reads_processed:{}\r\n\
-         total_writes_processed:{}\r\n\
-         io_threaded_reads_processed:{}\r\n\
-         io_threaded_writes_processed:{}\r\n\
-         io_threaded_total_prefetch_batches:0\r\n\
-         io_threaded_total_prefetch_entries:0\r\n\
-         client_query_buffer_limit_disconnections:{}\r\n\
-         client_output_buffer_limit_disconnections:{}\r\n\
-         reply_buffer_shrinks:0\r\n\
-         reply_buffer_expands:0\r\n\
-         acl_access_denied_auth:{}\r\n\
-         acl_access_denied_cmd:{}\r\n\
-         acl_access_denied_key:{}\r\n\
-         acl_access_denied_channel:{}\r\n\
-         acl_access_denied_tls_cert:{}\r\n\
-         acl_access_denied_db:{}\r\n\
-         eventloop_cycles:{}\r\n\
-         eventloop_duration_sum:{}\r\n\
-         eventloop_duration_cmd_sum:{}\r\n\
-         instantaneous_eventloop_cycles_per_sec:{}\r\n\
-         instantaneous_eventloop_duration_usec:{}\r\n\
-         eventloop_cycles_with_clients_processing:{}\r\n\
-         total_client_processing_events:{reads}\r\n\
-         avg_pipeline_length_sum:{}\r\n\
-         avg_pipeline_length_cnt:{reads}\r\n\
-         avg_pipeline_length:{:.2}\r\n\
-         slowlog_commands_count:{}\r\n\
-         slowlog_commands_time_ms_max:{:.2}\r\n\
-         slowlog_commands_time_ms_sum:{:.2}\r\n\
-         longest_turn_cpu_us:{}\r\n\
-         expired_fields:{}\r\n",
-        stats.unexpected_errors,
-        stats.error_replies,
-        stats.reads,
-        stats.writes,
-        threaded().map(|thread| thread.reads).sum::<u64>(),
-        threaded().map(|thread| thread.writes).sum::<u64>(),
-        stats.query_buffer_kills,
-        stats.output_buffer_kills,
-        stats.auth_failures,
-        stats.denied_commands,
-        stats.denied_keys,
-        stats.denied_channels,
-        stats.denied_certificates,
-        stats.denied_databases,
-        stats.turns.count,
-        stats.turns.total_us,
-        stats.turns.requests_us,
-        stats.turn_rate.mean(),
-        stats.turn_time.mean(),
-        stats.turns_with_reads,
-        stats.processed,
-        stats.processed as f64 / stats.reads.max(1) as f64,
-        slow.count,
-        slow.max as f64 / 1000.0,
-        slow.sum as f64 / 1000.0,
-        stats.longest_turn_cpu_us,
-        stats.expired_fields,
-        reads = stats.reads,
+    info_lines!(out;
+        "unexpected_error_replies:{}", stats.unexpected_errors;
+        "total_error_replies:{}", stats.error_replies;
+        "dump_payload_sanitizations:0";
+        "total_reads_processed:{}", stats.reads;
+        "total_writes_processed:{}", stats.writes;
+        "io_threaded_reads_processed:{}", threaded().map(|thread| thread.reads).sum::<u64>();
+        "io_threaded_writes_processed:{}", threaded().map(|thread| thread.writes).sum::<u64>();
+        "io_threaded_total_prefetch_batches:0";
+        "io_threaded_total_prefetch_entries:0";
+        "client_query_buffer_limit_disconnections:{}", stats.query_buffer_kills;
+        "client_output_buffer_limit_disconnections:{}", stats.output_buffer_kills;
+        "reply_buffer_shrinks:0";
+        "reply_buffer_expands:0";
+        "acl_access_denied_auth:{}", stats.auth_failures;
+        "acl_access_denied_cmd:{}", stats.denied_commands;
+        "acl_access_denied_key:{}", stats.denied_keys;
+        "acl_access_denied_channel:{}", stats.denied_channels;
+        "acl_access_denied_tls_cert:{}", stats.denied_certificates;
+        "acl_access_denied_db:{}", stats.denied_databases;
+        "eventloop_cycles:{}", stats.turns.count;
+        "eventloop_duration_sum:{}", stats.turns.total_us;
+        "eventloop_duration_cmd_sum:{}", stats.turns.requests_us;
+        "instantaneous_eventloop_cycles_per_sec:{}", stats.turn_rate.mean();
+        "instantaneous_eventloop_duration_usec:{}", stats.turn_time.mean();
+        "eventloop_cycles_with_clients_processing:{}", stats.turns_with_reads;
+        "total_client_processing_events:{}", stats.reads;
+        "avg_pipeline_length_sum:{}", stats.processed;
+        "avg_pipeline_length_cnt:{}", stats.reads;
+        "avg_pipeline_length:{:.2}", stats.processed as f64 / stats.reads.max(1) as f64;
+        "slowlog_commands_count:{}", slow.count;
+        "slowlog_commands_time_ms_max:{:.2}", slow.max as f64 / 1000.0;
+        "slowlog_commands_time_ms_sum:{:.2}", slow.sum as f64 / 1000.0;
+        "longest_turn_cpu_us:{}", stats.longest_turn_cpu_us;
+        "expired_fields:{}", stats.expired_fields;
     )?;
     if s.parts.config.cluster_compatibility_sample_ratio > 0 {
         write!(
@@ -618,13 +472,11 @@ fn stats(s: &Report<'_>, out: &mut String) -> Result {
 /// (The append-only file is not written by the event loop.)
 fn debug(s: &Report<'_>, out: &mut String) -> Result {
     let stats = &s.parts.stats;
-    write!(
-        out,
-        "eventloop_duration_aof_sum:0\r\n\
-         eventloop_duration_cron_sum:{}\r\n\
-         eventloop_duration_max:{}\r\n\
-         eventloop_cmd_per_cycle_max:{}\r\n",
-        stats.turns.ticks_us, stats.turns.longest_us, stats.most_commands,
+    info_lines!(out;
+        "eventloop_duration_aof_sum:0";
+        "eventloop_duration_cron_sum:{}", stats.turns.ticks_us;
+        "eventloop_duration_max:{}", stats.turns.longest_us;
+        "eventloop_cmd_per_cycle_max:{}", stats.most_commands;
     )
 }
 
@@ -638,20 +490,14 @@ fn replication(s: &Report<'_>, out: &mut String) -> Result {
 fn cpu(s: &Report<'_>, out: &mut String) -> Result {
     let report = &s.parts.process.memory_report;
     let (engine_user, engine_sys) = s.parts.process.threads_report.engine_cpu;
-    write!(
-        out,
-        "used_cpu_sys:{:.6}\r\n\
-         used_cpu_user:{:.6}\r\n\
-         used_cpu_sys_children:0.000000\r\n\
-         used_cpu_user_children:0.000000\r\n\
-         used_cpu_sys_main_thread:{:.6}\r\n\
-         used_cpu_user_main_thread:{:.6}\r\n\
-         used_active_time_main_thread:{:.6}\r\n",
-        report.cpu_sys,
-        report.cpu_user,
-        engine_sys,
-        engine_user,
-        s.parts.stats.turns.total_us as f64 / 1e6,
+    info_lines!(out;
+        "used_cpu_sys:{:.6}", report.cpu_sys;
+        "used_cpu_user:{:.6}", report.cpu_user;
+        "used_cpu_sys_children:0.000000";
+        "used_cpu_user_children:0.000000";
+        "used_cpu_sys_main_thread:{:.6}", engine_sys;
+        "used_cpu_user_main_thread:{:.6}", engine_user;
+        "used_active_time_main_thread:{:.6}", s.parts.stats.turns.total_us as f64 / 1e6;
     )
 }
 
@@ -660,13 +506,10 @@ fn hotkeys(s: &Report<'_>, out: &mut String) -> Result {
     let Some(session) = &s.parts.logs.hotkeys else {
         return Ok(());
     };
-    write!(
-        out,
-        "hotkeys-tracking-active:{}\r\n\
-         hotkeys-used-memory:{}\r\n\
-         hotkeys-cmd-cpu-time:0\r\n",
-        u8::from(session.is_active(s.now)),
-        session.bytes(),
+    info_lines!(out;
+        "hotkeys-tracking-active:{}", u8::from(session.is_active(s.now));
+        "hotkeys-used-memory:{}", session.bytes();
+        "hotkeys-cmd-cpu-time:0";
     )
 }
 
@@ -725,11 +568,10 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
         true if report.is_starting => "starting",
         true => "off",
     };
-    write!(
-        out,
-        "record_status:{status}\r\nrecord_file:{}\r\nrecord_last_error:{}\r\n",
-        one_line(&report.file),
-        one_line(&report.error)
+    info_lines!(out;
+        "record_status:{status}";
+        "record_file:{}", one_line(&report.file);
+        "record_last_error:{}", one_line(&report.error);
     )
 }
 

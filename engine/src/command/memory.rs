@@ -20,6 +20,7 @@ use crate::face::{Effect, Now};
 use crate::resp::Output;
 use crate::script::Kind;
 use crate::store::Table;
+use reprise_base::info_lines;
 
 /// Memory use by purpose, in bytes.
 pub(crate) struct Overview {
@@ -395,119 +396,74 @@ pub(crate) fn info(
     let o = Overview::new(parts, asking, now);
     let report = &parts.process.memory_report;
     let mut bytes_and_human = |name: &str, bytes: u64| {
-        write!(
-            out,
-            "{name}:{bytes}\r\n{name}_human:{}\r\n",
-            human_bytes(bytes)
+        info_lines!(out;
+            "{name}:{bytes}";
+            "{name}_human:{}", human_bytes(bytes);
         )
     };
     bytes_and_human("used_memory", o.used)?;
     bytes_and_human("used_memory_rss", o.resident)?;
     bytes_and_human("used_memory_peak", o.peak)?;
-    write!(
-        out,
-        "used_memory_peak_time:{}\r\n\
-         used_memory_peak_perc:{:.2}%\r\n\
-         used_memory_overhead:{}\r\n\
-         used_memory_startup:{}\r\n\
-         used_memory_dataset:{}\r\n\
-         used_memory_dataset_perc:{:.2}%\r\n\
-         allocator_allocated:{}\r\n\
-         allocator_active:{resident}\r\n\
-         allocator_resident:{resident}\r\n\
-         allocator_muzzy:0\r\n\
-         total_system_memory:{}\r\n\
-         total_system_memory_human:{}\r\n",
-        o.peak_s,
-        o.peak_percentage(),
-        o.overhead,
-        o.startup,
-        o.dataset(),
-        o.dataset_percentage(),
-        o.used,
-        report.system_bytes,
-        human_bytes(report.system_bytes),
-        resident = o.resident,
+    info_lines!(out;
+        "used_memory_peak_time:{}", o.peak_s;
+        "used_memory_peak_perc:{:.2}%", o.peak_percentage();
+        "used_memory_overhead:{}", o.overhead;
+        "used_memory_startup:{}", o.startup;
+        "used_memory_dataset:{}", o.dataset();
+        "used_memory_dataset_perc:{:.2}%", o.dataset_percentage();
+        "allocator_allocated:{}", o.used;
+        "allocator_active:{}", o.resident;
+        "allocator_resident:{}", o.resident;
+        "allocator_muzzy:0";
+        "total_system_memory:{}", report.system_bytes;
+        "total_system_memory_human:{}", human_bytes(report.system_bytes);
     )?;
     let scripts = &parts.scripts;
     let eval = scripts.vm_memory(Kind::Eval) as u64;
     let functions = scripts.vm_memory(Kind::Functions) as u64;
-    write!(
-        out,
-        "used_memory_lua:{eval}\r\n\
-         used_memory_vm_eval:{eval}\r\n\
-         used_memory_lua_human:{}\r\n\
-         used_memory_scripts_eval:{}\r\n\
-         number_of_cached_scripts:{}\r\n\
-         number_of_functions:{}\r\n\
-         number_of_libraries:{}\r\n\
-         used_memory_vm_functions:{functions}\r\n\
-         used_memory_vm_total:{}\r\n\
-         used_memory_vm_total_human:{}\r\n\
-         used_memory_functions:{}\r\n\
-         used_memory_scripts:{}\r\n\
-         used_memory_scripts_human:{}\r\n\
-         maxmemory:{}\r\n\
-         maxmemory_human:{}\r\n\
-         maxmemory_policy:{}\r\n",
-        human_bytes(eval),
-        o.scripts,
-        scripts.cache.len(),
-        scripts.libraries.functions(),
-        scripts.libraries.all().len(),
-        eval + functions,
-        human_bytes(eval + functions),
-        o.functions,
-        o.scripts + o.functions,
-        human_bytes(o.scripts + o.functions),
-        parts.config.maxmemory,
-        human_bytes(parts.config.maxmemory),
-        super::info::directive_value(&parts.config, b"maxmemory-policy"),
+    info_lines!(out;
+        "used_memory_lua:{eval}";
+        "used_memory_vm_eval:{eval}";
+        "used_memory_lua_human:{}", human_bytes(eval);
+        "used_memory_scripts_eval:{}", o.scripts;
+        "number_of_cached_scripts:{}", scripts.cache.len();
+        "number_of_functions:{}", scripts.libraries.functions();
+        "number_of_libraries:{}", scripts.libraries.all().len();
+        "used_memory_vm_functions:{functions}";
+        "used_memory_vm_total:{}", eval + functions;
+        "used_memory_vm_total_human:{}", human_bytes(eval + functions);
+        "used_memory_functions:{}", o.functions;
+        "used_memory_scripts:{}", o.scripts + o.functions;
+        "used_memory_scripts_human:{}", human_bytes(o.scripts + o.functions);
+        "maxmemory:{}", parts.config.maxmemory;
+        "maxmemory_human:{}", human_bytes(parts.config.maxmemory);
+        "maxmemory_policy:{}", super::info::directive_value(&parts.config, b"maxmemory-policy");
     )?;
-    write!(
-        out,
-        "allocator_frag_ratio:{fragmentation:.2}\r\n\
-         allocator_frag_bytes:{fragments}\r\n\
-         allocator_rss_ratio:1.00\r\n\
-         allocator_rss_bytes:0\r\n\
-         rss_overhead_ratio:1.00\r\n\
-         rss_overhead_bytes:0\r\n\
-         mem_fragmentation_ratio:{fragmentation:.2}\r\n\
-         mem_fragmentation_bytes:{fragments}\r\n\
-         mem_not_counted_for_evict:{}\r\n\
-         mem_replication_backlog:{}\r\n\
-         mem_total_replication_buffers:{journal}\r\n\
-         mem_replica_full_sync_buffer:{}\r\n\
-         mem_clients_slaves:{}\r\n\
-         mem_clients_normal:{clients}\r\n\
-         mem_clients_normal_shared:0\r\n\
-         mem_clients_normal_unshared:{clients}\r\n\
-         mem_cluster_links:{}\r\n\
-         mem_aof_buffer:{}\r\n\
-         mem_allocator:{}\r\n\
-         mem_overhead_db_hashtable_rehashing:0\r\n\
-         active_defrag_running:{defrag}\r\n\
-         lazyfree_pending_objects:{}\r\n\
-         lazyfreed_objects:{}\r\n",
+    info_lines!(out;
+        "allocator_frag_ratio:{:.2}", o.fragmentation();
+        "allocator_frag_bytes:{}", o.fragmentation_bytes();
+        "allocator_rss_ratio:1.00";
+        "allocator_rss_bytes:0";
+        "rss_overhead_ratio:1.00";
+        "rss_overhead_bytes:0";
+        "mem_fragmentation_ratio:{:.2}", o.fragmentation();
+        "mem_fragmentation_bytes:{}", o.fragmentation_bytes();
         // (What counts for clients is their last weight, which may be more than they have now.)
-        o.used.saturating_sub(o.counted),
-        o.backlog,
-        parts.replication.stream_buffer().0,
-        o.replicas,
-        o.links,
-        o.aof_buffer,
-        if report.allocator.is_empty() {
-            "libc"
-        } else {
-            report.allocator
-        },
-        parts.keyspace.store.garbage(),
-        parts.keyspace.store.freed(),
-        fragmentation = o.fragmentation(),
-        fragments = o.fragmentation_bytes(),
-        journal = o.journal,
-        clients = o.clients,
-        defrag = parts.stats.defrag.running_percent,
+        "mem_not_counted_for_evict:{}", o.used.saturating_sub(o.counted);
+        "mem_replication_backlog:{}", o.backlog;
+        "mem_total_replication_buffers:{}", o.journal;
+        "mem_replica_full_sync_buffer:{}", parts.replication.stream_buffer().0;
+        "mem_clients_slaves:{}", o.replicas;
+        "mem_clients_normal:{}", o.clients;
+        "mem_clients_normal_shared:0";
+        "mem_clients_normal_unshared:{}", o.clients;
+        "mem_cluster_links:{}", o.links;
+        "mem_aof_buffer:{}", o.aof_buffer;
+        "mem_allocator:{}", if report.allocator.is_empty() { "libc" } else { report.allocator };
+        "mem_overhead_db_hashtable_rehashing:0";
+        "active_defrag_running:{}", parts.stats.defrag.running_percent;
+        "lazyfree_pending_objects:{}", parts.keyspace.store.garbage();
+        "lazyfreed_objects:{}", parts.keyspace.store.freed();
     )
 }
 

@@ -20,6 +20,7 @@ use crate::face::Now;
 use crate::resp::{Output, one_line};
 use crate::sentinel::{Field, Sentinel, Simulated};
 use crate::value::number::parse_i64;
+use reprise_base::info_lines;
 
 const NOT_A_SENTINEL: CommandError = CommandError::fixed("ERR This instance is not a sentinel");
 const NOT_SAVED: &[u8] = b"-ERR Failed to save config file. Check server logs.\r\n";
@@ -366,29 +367,20 @@ pub(super) fn info(parts: &Parts, now: Now, out: &mut String) -> core::fmt::Resu
         return Ok(());
     };
     let summary = sentinel.summary(now);
-    write!(
-        out,
-        "sentinel_masters:{}\r\n\
-         sentinel_tilt:{}\r\n\
-         sentinel_tilt_since_seconds:{}\r\n\
-         sentinel_running_scripts:{}\r\n\
-         sentinel_scripts_queue_length:{}\r\n\
-         sentinel_simulate_failure_flags:{}\r\n",
-        sentinel.names().len(),
-        u8::from(summary.tilt_s.is_some()),
-        summary.tilt_s.map_or(-1, |seconds| seconds as i64),
-        summary.running_programs,
-        summary.programs,
-        summary.simulated,
+    info_lines!(out;
+        "sentinel_masters:{}", sentinel.names().len();
+        "sentinel_tilt:{}", u8::from(summary.tilt_s.is_some());
+        "sentinel_tilt_since_seconds:{}", summary.tilt_s.map_or(-1, |seconds| seconds as i64);
+        "sentinel_running_scripts:{}", summary.running_programs;
+        "sentinel_scripts_queue_length:{}", summary.programs;
+        "sentinel_simulate_failure_flags:{}", summary.simulated;
     )?;
     for (n, line) in sentinel.status_lines().enumerate() {
         write!(out, "master{n}:{line}\r\n")?;
     }
-    write!(
-        out,
-        "sentinel_total_tilt:{}\r\nsentinel_config_save_status:{}\r\n",
-        summary.tilts,
-        sentinel.save_error().map_or("ok", |_| "err"),
+    info_lines!(out;
+        "sentinel_total_tilt:{}", summary.tilts;
+        "sentinel_config_save_status:{}", sentinel.save_error().map_or("ok", |_| "err");
     )
 }
 

@@ -38,6 +38,7 @@ use core::fmt::{self, Write};
 use leader::{Candidate, Leader, Source, member_of};
 use member::Membership;
 use message::{Answer, Member};
+use reprise_base::info_lines;
 use reprise_base::journal::Journal;
 use reprise_base::{Address, ConnId, DiskError, DiskReply, DiskRequest, Now};
 use stamp::{Mark, Position, Roster, Term};
@@ -562,20 +563,14 @@ impl Replication {
         let outsiders = links
             .filter(|link| !member_of(link).is_some_and(|m| members.contains(&m.promise.member)));
         let names: Vec<String> = members.iter().map(ToString::to_string).collect();
-        write!(
-            out,
-            "group_state:{state}\r\n\
-             group_term:{}\r\n\
-             group_myid:{}\r\n\
-             group_members:{}\r\n\
-             group_quorum:{quorum}\r\n\
-             group_spare_members:{}\r\n\
-             group_outsiders:{}\r\n",
-            promise.term.number,
-            promise.member,
-            names.join(","),
-            self.spare_members(),
-            outsiders.count(),
+        info_lines!(out;
+            "group_state:{state}";
+            "group_term:{}", promise.term.number;
+            "group_myid:{}", promise.member;
+            "group_members:{}", names.join(",");
+            "group_quorum:{quorum}";
+            "group_spare_members:{}", self.spare_members();
+            "group_outsiders:{}", outsiders.count();
         )
     }
 }
