@@ -769,15 +769,3 @@ fn count_servers<'a>(mut links: impl Iterator<Item = &'a Link> + Clone) -> usize
 pub(super) fn lag_s(now: Now, since_us: u64) -> u64 {
     now.mono_us.saturating_sub(since_us) / 1_000_000
 }
-
-/// Parses a decimal integer as Redis does in arguments: no spaces, no plus sign, no leading zeros.
-pub(super) fn parse_i64(text: &[u8]) -> Option<i64> {
-    let digits = text.strip_prefix(b"-").unwrap_or(text);
-    let canonical = match digits {
-        [b'0'] => text.len() == 1,
-        [b'1'..=b'9', rest @ ..] => rest.iter().all(u8::is_ascii_digit),
-        _ => false,
-    };
-    let text = core::str::from_utf8(text).ok()?;
-    canonical.then(|| text.parse().ok())?
-}

@@ -5,7 +5,7 @@
 
 use super::Context;
 use super::group::{self, GROUP};
-use super::primary::{Filter, ReplconfOptions, Serving, parse_i64};
+use super::primary::{Filter, ReplconfOptions, Serving};
 use super::replica::{PROBE, Probe};
 use super::unapplied::INCOMPLETE;
 use alloc::format;
@@ -13,6 +13,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use reprise_base::ConnId;
 use reprise_base::resp::{error_text, is_host};
+use reprise_base::value::number::parse_i64;
 
 /// Redis accepts only addresses shorter than this.
 const MAX_HOST_BYTES: usize = 256;

@@ -87,28 +87,11 @@ fn line(session: &Session, now: Now, words: &[&[u8]]) -> Vec<u8> {
     };
     let mut line = alloc::format!("+{seconds}.{micros:06} [{} {peer}]", session.db).into_bytes();
     for word in words {
-        line.extend_from_slice(b" \"");
-        quote(&mut line, word);
-        line.push(b'"');
+        line.push(b' ');
+        crate::resp::quote(&mut line, word);
     }
     line.extend_from_slice(b"\r\n");
     line
-}
-
-/// Writes a word as it appears between quotes.
-fn quote(line: &mut Vec<u8>, word: &[u8]) {
-    for &byte in word {
-        match byte {
-            b'\\' | b'"' => line.extend_from_slice(&[b'\\', byte]),
-            b'\n' => line.extend_from_slice(b"\\n"),
-            b'\r' => line.extend_from_slice(b"\\r"),
-            b'\t' => line.extend_from_slice(b"\\t"),
-            7 => line.extend_from_slice(b"\\a"),
-            8 => line.extend_from_slice(b"\\b"),
-            b' '..=b'~' => line.push(byte),
-            _ => line.extend_from_slice(alloc::format!("\\x{byte:02x}").as_bytes()),
-        }
-    }
 }
 
 /// Stops monitoring: the session ends or is reset.

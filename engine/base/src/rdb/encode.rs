@@ -556,16 +556,7 @@ fn canonical_i32(text: &[u8]) -> Option<i32> {
     if text.is_empty() || text.len() > MAX_INT_TEXT {
         return None;
     }
-    let digits = text.strip_prefix(b"-").unwrap_or(text);
-    let canonical = match digits {
-        [b'0'] => text.len() == 1,
-        [b'1'..=b'9', rest @ ..] => rest.iter().all(u8::is_ascii_digit),
-        _ => false,
-    };
-    if !canonical {
-        return None;
-    }
-    core::str::from_utf8(text).ok()?.parse().ok()
+    i32::try_from(crate::value::number::parse_i64(text)?).ok()
 }
 
 #[cfg(test)]

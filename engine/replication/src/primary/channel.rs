@@ -8,12 +8,13 @@
 //! *Valkey's*: the link becomes a replica's when it asks for the stream from the snapshot's offset on. Until then the
 //! journal is kept for it ([`Reservation`]).
 
-use super::{Filter, Link, LinkState, ReplconfOptions, Serving, parse_i64};
+use super::{Filter, Link, LinkState, ReplconfOptions, Serving};
 use crate::{Context, Settings, SyncReply, seconds};
 use alloc::format;
 use alloc::vec::Vec;
 use bytes::Bytes;
 use reprise_base::journal::Journal;
+use reprise_base::value::number::parse_i64;
 use reprise_base::{ConnId, Now};
 
 /// Keeps the journal for a replica whose link has yet to ask for it.

@@ -1,12 +1,13 @@
 //! SYNC and PSYNC: whether a replica can continue from the backlog or needs a snapshot.
 
 use super::channel::common_way;
-use super::{Filter, Link, LinkState, Serving, parse_i64};
+use super::{Filter, Link, LinkState, Serving};
 use crate::id::ReplId;
 use crate::{Context, Ids, MAX_OFFSET};
 use alloc::format;
 use alloc::string::String;
 use bytes::Bytes;
+use reprise_base::value::number::parse_i64;
 use reprise_base::{Address, ConnId};
 
 /// A client's SYNC or PSYNC.
