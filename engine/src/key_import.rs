@@ -239,12 +239,7 @@ impl KeyImport {
             .commands()
             .find_original(words[0])
             .expect("a command");
-        let mut request = Request {
-            args: &words[..4 + usize::from(self.replaces)],
-            raw: None,
-            command: Some(command),
-            first_hash: None,
-        };
+        let mut request = Request::new(&words[..4 + usize::from(self.replaces)], Some(command));
         let store = &executor.keyspace().store;
         let found = store.find_entry(self.session.db, store.hasher().key(key));
         let deadline = found.as_ref().and_then(|(_, entry)| entry.deadline());

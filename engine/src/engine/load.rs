@@ -194,12 +194,7 @@ impl Engine {
             // These were meant for replicas. A client that subscribes while we load must not get them again.
             Some((_, command)) if command.publishes() => {}
             command => {
-                let request = Request {
-                    args: &words,
-                    raw: None,
-                    command,
-                    first_hash: None,
-                };
+                let request = Request::new(&words, command);
                 let errors = self.parts.stats.unexpected_errors;
                 if !(self.loader_db).refuses(&mut self.parts, &mut session, request) {
                     execute::process(&mut self.parts, &mut session, now, request);

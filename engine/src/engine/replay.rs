@@ -58,12 +58,7 @@ impl Engine {
         }
         let mut session = (self.loader.take()).unwrap_or_else(|| Session::trusted(now));
         session.db = effect.db;
-        let request = Request {
-            args: &words,
-            raw: None,
-            command: found,
-            first_hash: None,
-        };
+        let request = Request::new(&words, found);
         let parts = &mut self.parts;
         execute::execute(parts, &mut session, now, number, command, &request);
         let reply = session.out.take_back(session.out.sent());
@@ -101,12 +96,7 @@ impl Engine {
             None => session.out.error("ERR unknown command"),
             Some(Err(error)) => session.out.error(&error.0),
             Some(Ok((number, command))) if is_showing(command) => {
-                let request = Request {
-                    args: words,
-                    raw: None,
-                    command: found,
-                    first_hash: None,
-                };
+                let request = Request::new(words, found);
                 // Expired keys are hidden, not deleted.
                 parts.set(Conditions::REHEARSAL, true);
                 let debug = parts.config.enable_debug_command;

@@ -22,6 +22,19 @@ pub struct Request<'a> {
     pub first_hash: Option<u64>,
 }
 
+impl<'a> Request<'a> {
+    /// A request of which only the words are known.
+    #[inline]
+    pub(crate) fn new(args: &'a [&'a [u8]], command: Option<(usize, &'static Command)>) -> Self {
+        Request {
+            args,
+            raw: None,
+            command,
+            first_hash: None,
+        }
+    }
+}
+
 /// Calls `execute` with the words at these places of a request.
 #[inline(always)]
 pub(crate) fn with_words<R>(

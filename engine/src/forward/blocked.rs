@@ -26,12 +26,7 @@ pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
         let args: Vec<&[u8]> = (waiting.args.iter().map(|a| a.of(&waiting.request))).collect();
         let number = usize::from(waiting.number);
         let command = parts.index.all()[number];
-        let request = Request {
-            args: &args,
-            raw: None,
-            command: Some((number, command)),
-            first_hash: None,
-        };
+        let request = Request::new(&args, Some((number, command)));
         match redirect::check(parts, session, now, command, &request) {
             Some(Verdict::Redirect(error)) => refuse(parts, conn, now, &error.0),
             Some(Verdict::Forward) => forward_blocked(parts, conn, now, &waiting.clone()),

@@ -85,12 +85,7 @@ impl Call<'_> {
     /// Executes a Redis command, and drops its reply unless that is an error.
     pub(super) fn as_redis(&mut self, words: &[&[u8]]) -> Result<(), Stop> {
         let start = self.session.out.position();
-        let command = Command {
-            args: words,
-            raw: None,
-            command: self.executor.commands().find(words[0]),
-            first_hash: None,
-        };
+        let command = Command::new(words, self.executor.commands().find(words[0]));
         self.executor.process(self.session, self.now, command);
         match &self.session.out.take_back(start)[..] {
             [] => Err(Stop::Later),
@@ -110,12 +105,10 @@ pub(super) fn flush_if_due(executor: &mut Executor<'_>, now: Now) {
         .flush_at_ms
         .take_if(|at| *at <= now.unix_ms());
     if due.is_some() && !executor.is(Conditions::REPLICA) {
-        let command = Command {
-            args: &[b"flushdb", b"async"],
-            raw: None,
-            command: executor.commands().find_original(b"flushdb"),
-            first_hash: None,
-        };
+        let command = Command::new(
+            &[b"flushdb", b"async"],
+            executor.commands().find_original(b"flushdb"),
+        );
         executor.process(&mut Session::trusted(now), now, command);
     }
 }

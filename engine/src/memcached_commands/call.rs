@@ -60,12 +60,7 @@ impl Call<'_> {
             let name = words[0].escape_ascii();
             return self.refuse(&format!("CLIENT_ERROR not allowed: {name} is disabled"));
         };
-        let command = Command {
-            args: words,
-            raw: None,
-            command: Some(found),
-            first_hash: None,
-        };
+        let command = Command::new(words, Some(found));
         let error = match self
             .executor
             .check_gates(self.session, self.now, found, &command)

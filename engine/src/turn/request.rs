@@ -290,12 +290,7 @@ fn execute_other(
             Some(words) => {
                 let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
                 let command = parts.index.find(words[0]);
-                let request = Request {
-                    args: &words,
-                    raw: None,
-                    command,
-                    first_hash: None,
-                };
+                let request = Request::new(&words, command);
                 dispatch(parts, session, now, request);
             }
             None => refuse_invalid(parts, session, now, ProtocolError::UnbalancedQuotes),

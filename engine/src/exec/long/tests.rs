@@ -66,12 +66,7 @@ fn apply(replica: &mut Engine, effects: &[String]) {
     let mut session = crate::client::Session::trusted(NOW);
     for effect in effects {
         let args: Vec<&[u8]> = effect.split(' ').map(str::as_bytes).collect();
-        let request = crate::exec::request::Request {
-            args: &args,
-            raw: None,
-            command: replica.parts.index.find(args[0]),
-            first_hash: None,
-        };
+        let request = crate::exec::request::Request::new(&args, replica.parts.index.find(args[0]));
         crate::exec::execute::process(&mut replica.parts, &mut session, NOW, request);
     }
 }
