@@ -12,7 +12,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use core::mem;
 
-/// A batch ends when it has so many keys, or strings of so many bytes, or [`PART_ELEMENTS`].
+/// A batch ends when it has so many keys, or strings of so many bytes, or `PART_ELEMENTS`.
 pub const BATCH_KEYS: usize = 32;
 const BATCH_BYTES: usize = 64 << 10;
 
