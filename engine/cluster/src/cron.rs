@@ -8,9 +8,11 @@ use alloc::vec::Vec;
 use rand_core::RngCore;
 use reprise_base::Now;
 
-/// Microseconds between two runs.
-const PERIOD_US: u64 = 100_000;
-/// Milliseconds between a replica's pings to its primary: it is the first to notice when that falls silent.
+/// Milliseconds between two runs.
+pub(super) const PERIOD_MS: u64 = 100;
+/// A replica is the first to notice when its primary falls silent: it pings it so many times in a node timeout,
+const PRIMARY_PINGS: u64 = 15;
+/// but with at least so many milliseconds between two pings.
 const PRIMARY_PING_MS: u64 = 300;
 /// MEET is repeated for this many handshake timeouts to a node that does not connect to us.
 const MEET_RETRIES: u64 = 10;
@@ -42,7 +44,7 @@ impl Cron {
 
     /// Starts a run; returns its number and the milliseconds since the last one.
     fn begin(&mut self, now: Now) -> (u64, u64) {
-        self.next_us = now.mono_us + PERIOD_US;
+        self.next_us = now.mono_us + PERIOD_MS * 1000;
         self.round += 1;
         let gap = now.mono_ms() - self.last_ms.unwrap_or(now.mono_ms()).min(now.mono_ms());
         self.last_ms = Some(now.mono_ms());
@@ -72,7 +74,8 @@ impl Cluster {
             self.reconnect(now);
             self.search(now);
             self.announce_new_nodes(now);
-            if round.is_multiple_of(10) {
+            self.check_sparse(now);
+            if round.is_multiple_of(10) && !self.sparse.is_on {
                 self.ping_at_random(now);
             }
             self.check_neighbours(now);
@@ -225,7 +228,7 @@ impl Cluster {
         let is_ours = node.primary == Some(self.nodes.my_key()) && self.settings.shard_failover;
         let lessor = node.votes() && me.votes() || me.is_primary() && self.is_large() || is_ours;
         let pause = match self.settings.ping_interval_ms {
-            0 if me.primary == Some(key) => PRIMARY_PING_MS.min(timeout / 2),
+            0 if me.primary == Some(key) => self.primary_ping_ms(),
             0 => timeout / 2,
             ms => ms,
         };
@@ -236,13 +239,24 @@ impl Cluster {
         };
         let due = node.ping_sent.is_none()
             && since(node.pong_received.map(|pong| pong.mono)) > pause
-            && self.watches(key);
+            && self.watches(key)
+            && !self.postpones_ping(now, key);
         let pausing = self.manual.replica == Some(key) && self.nodes.me().is_primary();
         if due || pausing {
             self.ping(now, conn, Kind::Ping);
         } else if self.needs_meet_again(now, key) {
             self.ping(now, conn, Kind::Meet);
         }
+    }
+
+    /// Milliseconds between a replica's pings to its primary.
+    fn primary_ping_ms(&self) -> u64 {
+        let timeout = self.settings.node_timeout_ms;
+        let pause = match self.sparse.is_disabled {
+            true => PRIMARY_PING_MS,
+            false => PRIMARY_PING_MS.max(timeout / PRIMARY_PINGS),
+        };
+        pause.min(timeout / 2)
     }
 
     /// Whether to repeat MEET. A node that answered our MEET but never connected to us may have failed to do so, and

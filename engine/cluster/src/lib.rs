@@ -68,6 +68,7 @@ mod settings;
 mod shard;
 mod shard_election;
 pub mod slots;
+mod sparse;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -133,6 +134,7 @@ pub struct Cluster {
     handovers: handovers::Handovers,
     moves: moves::Moves,
     neighbours: neighbours::Neighbours,
+    sparse: sparse::Sparse,
     published: events::Published,
     search: seeds::Search,
     /// When an operator last sent a slot command after our last slot was moved away (monotonic milliseconds).
@@ -212,6 +214,7 @@ impl Cluster {
             contested_import: None,
             handovers: handovers::Handovers::default(),
             moves: moves::Moves::default(),
+            sparse: sparse::Sparse::default(),
             published: events::Published::default(),
             search: seeds::Search::default(),
             neighbours: neighbours::Neighbours::default(),
@@ -347,9 +350,13 @@ impl Cluster {
 
     /// Replaces the settings (CONFIG SET).
     pub fn set_settings(&mut self, now: Now, settings: Settings) {
+        let has_changed = settings != self.settings;
         self.settings = settings;
         self.apply_settings();
         self.close_disallowed();
+        if has_changed && self.sparse.is_on {
+            self.ping_all(now);
+        }
         self.todo.update_state = true;
         self.settle(now);
     }
@@ -498,10 +505,11 @@ impl Cluster {
         let is_news =
             (saved.as_ref().zip(before.as_ref())).is_some_and(|(new, old)| new.is_news_since(old));
         self.advertised = saved.or(before);
-        // (Regular pings would reach only the neighbours.)
+        // (Regular pings would reach only the neighbours, or take long.)
+        let must_tell = is_news && (self.is_large() || self.may_be_sparse());
         let is_deferred =
             |(at, what): &(u64, Deferred)| *at <= version && matches!(what, Deferred::Pong);
-        if is_news && self.is_large() && !self.deferred.iter().any(is_deferred) {
+        if must_tell && !self.deferred.iter().any(is_deferred) {
             self.pong_all(now);
         }
         self.decide(Decision::Saved { version });

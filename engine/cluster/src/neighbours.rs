@@ -1,6 +1,6 @@
 //! Whom a node pings in a large cluster, so that its traffic grows with the logarithm of the number of nodes.
 //!
-//! In a small cluster everybody pings everybody. In a large one a node pings only its *neighbours*: its shard, and the
+//! In a smaller cluster everybody pings everybody. In a large one a node pings only its *neighbours*: its shard, and the
 //! nodes that follow it in the order of names, which has nothing to do with where they are. If one of them is late, it
 //!
 //! - asks all others to ping that node, so that they come to suspect it as early as in a small cluster;

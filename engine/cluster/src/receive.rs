@@ -187,6 +187,7 @@ impl Cluster {
         self.update_flags(sender, ping.header);
         if ping.kind == Kind::Ping {
             self.update_address(conn, sender, ping.header);
+            self.sparse.on_ping(now, sender);
         }
         if ping.kind == Kind::Pong && self.links.get(&conn).is_some_and(|link| !link.inbound) {
             self.on_pong(now, sender);

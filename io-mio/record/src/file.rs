@@ -23,7 +23,10 @@ pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-1\n";
 /// The version in the headers that this program writes. A file of calls with this version is played exactly, any other with
 /// a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine comes to ask other
 /// things of the disk or to reply differently.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+3");
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+4");
+
+/// The versions whose cluster nodes pinged each other more often. The recorded answers fit only those pings.
+pub(crate) const DENSE_PINGS: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
 
 /// The bytes before a block's content.
 const HEAD_BYTES: usize = 17;

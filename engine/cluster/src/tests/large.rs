@@ -13,13 +13,6 @@ fn started(nodes: usize, seed: u64) -> World {
     world
 }
 
-/// Bytes that a node sends in a second while all is well.
-fn traffic(world: &mut World) -> u64 {
-    let before = world.bytes_sent;
-    world.run(TIMEOUT);
-    (world.bytes_sent - before) * 1000 / TIMEOUT / world.hosts.len() as u64
-}
-
 /// Cuts the first primary off. Returns the milliseconds until its replica takes writes, and from then until all agree.
 fn fail_over(world: &mut World) -> (u64, u64) {
     let replica = world.hosts.len() / 2;
@@ -37,9 +30,9 @@ fn fail_over(world: &mut World) -> (u64, u64) {
 
 #[test]
 fn traffic_grows_slower_than_the_cluster_and_failovers_stay_quick() {
-    let small = traffic(&mut started(34, 1));
+    let small = started(34, 1).traffic(TIMEOUT);
     let mut world = started(100, 2);
-    let large = traffic(&mut world);
+    let large = world.traffic(TIMEOUT);
     assert!(large * 2 < small * 3, "{small} and {large} bytes a second");
     let (replaced, _) = fail_over(&mut world);
     assert!(replaced <= TIMEOUT + 1200, "{replaced} ms");
@@ -64,7 +57,7 @@ fn a_replica_that_has_missed_the_failure_of_its_primary_learns_of_it() {
 fn a_thousand_nodes() {
     for nodes in [30, 100, 300, 1000] {
         let mut world = started(nodes, 3);
-        let (traffic, (replaced, agreed)) = (traffic(&mut world), fail_over(&mut world));
+        let (traffic, (replaced, agreed)) = (world.traffic(TIMEOUT), fail_over(&mut world));
         std::println!(
             "{nodes} nodes: {traffic} bytes a second, replaced in {replaced} ms, known {agreed} ms later"
         );

@@ -14,6 +14,7 @@ mod peers;
 mod seeds;
 mod settings;
 mod slots;
+mod sparse;
 mod successors;
 mod texts;
 mod world;

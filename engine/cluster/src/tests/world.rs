@@ -96,10 +96,13 @@ impl World {
 
     /// A cluster that starts from its files: the primaries, and then a replica for each.
     pub fn formed(primaries: usize, seed: u64) -> World {
-        let mut world = World::without_processes(2 * primaries, seed);
-        let names: Vec<NodeId> = (0..2 * primaries)
-            .map(|_| NodeId::random(&mut world.rng))
-            .collect();
+        World::formed_with(primaries, 2 * primaries, TIMEOUT, seed)
+    }
+
+    /// The same with any number of nodes, and a node timeout.
+    pub fn formed_with(primaries: usize, nodes: usize, timeout_ms: u64, seed: u64) -> World {
+        let mut world = World::without_processes(nodes, seed);
+        let names: Vec<NodeId> = (0..nodes).map(|_| NodeId::random(&mut world.rng)).collect();
         let line = |host: usize, flag: &str| {
             let shard = host % primaries;
             let (first, next) = (shard * 16384 / primaries, (shard + 1) * 16384 / primaries);
@@ -113,6 +116,7 @@ impl World {
             let lines = (0..names.len()).map(|n| line(n, if n == host { "myself," } else { "" }));
             world.hosts[host].disk = Disk::with_nodes_conf(&lines.collect::<String>());
             world.hosts[host].writing = host < primaries;
+            world.hosts[host].settings.node_timeout_ms = timeout_ms;
             world.start(host);
         }
         world
@@ -575,6 +579,13 @@ impl World {
             self.run(20);
         }
         (self.now_us - start) / MS
+    }
+
+    /// Advances the clock, and returns the bytes that a node has sent in a second meanwhile.
+    pub fn traffic(&mut self, ms: u64) -> u64 {
+        let before = self.bytes_sent;
+        self.run(ms);
+        (self.bytes_sent - before) * 1000 / ms / self.hosts.len() as u64
     }
 
     pub fn log_text(&self) -> String {

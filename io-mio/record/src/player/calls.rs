@@ -101,6 +101,9 @@ impl<'a> Run<'a> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
+        if file::DENSE_PINGS.contains(&self.part.header.version.as_str()) {
+            engine.keep_cluster_pings_dense();
+        }
         self.is_over =
             !(self.observer)(Seen::Start(Some(&engine))) || self.stop == Stop::After(self.last);
         let mut blocks = self.part.blocks()?;
