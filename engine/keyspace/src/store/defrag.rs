@@ -46,9 +46,6 @@ impl Store {
             pass.db = 0;
             return true;
         }
-        if matches!(pass.stage, Stage::Keys(0)) {
-            self.garbage.spares.clear();
-        }
         let database = &mut self.databases[pass.db];
         if let Some((key, from)) = pass.large.pop_front() {
             let place = database.table.find(self.hasher.hash(&key), &key);

@@ -23,7 +23,7 @@ pub struct Garbage {
     bytes: usize,
     /// Number of keys and values freed in steps.
     freed: u64,
-    /// A few kilobytes at most, which are not counted.
+    /// Not counted. Each step frees them, so that they keep no page from being returned.
     pub(super) spares: Spares,
 }
 
@@ -113,6 +113,7 @@ impl Garbage {
 
     /// Frees about `budget` keys and chunks of values (some kilobytes each). Returns whether nothing is left.
     pub fn free_some(&mut self, budget: usize) -> bool {
+        self.spares.clear();
         let mut budget = budget;
         while budget > 0
             && let Some(Piece { what, bytes }) = self.pieces.pop_front()

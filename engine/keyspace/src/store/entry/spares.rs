@@ -1,4 +1,4 @@
-//! The blocks of the last deleted entries, one of each size, for the next new ones.
+//! The blocks of the last deleted entries, for the next new ones.
 //!
 //! In a full cache each new key replaces another. The allocator would miss the processor's cache twice for that: for
 //! the page of the old block, and for another block that it hands out instead.
@@ -11,37 +11,64 @@ use super::{Entry, allocate, layout};
 /// Larger entries are rare: they have long keys.
 const BYTES_MAX: usize = 640;
 
-/// Invariant: the pointer at index `n` owns an allocation of [`layout`]`(8 * n)`.
-pub(in crate::store) struct Spares([Option<NonNull<u8>>; BYTES_MAX / 8 + 1]);
+/// Most blocks that are kept. Keys are evicted in bursts, as the buffers of clients grow and shrink.
+const BLOCKS_MAX: usize = 512;
+
+type Link = Option<NonNull<u8>>;
+
+/// Invariant: the link at index `n` owns an allocation of [`layout`]`(8 * n)`, which begins with another such link.
+pub(in crate::store) struct Spares {
+    lists: [Link; BYTES_MAX / 8 + 1],
+    len: usize,
+}
 
 impl Default for Spares {
     fn default() -> Spares {
-        Spares([None; BYTES_MAX / 8 + 1])
+        Spares {
+            lists: [None; BYTES_MAX / 8 + 1],
+            len: 0,
+        }
     }
 }
 
 impl Spares {
-    /// Drops an entry, but keeps its block if there is none of that size.
+    /// Drops an entry, but keeps its block if there is room.
     #[inline]
     pub fn keep(&mut self, entry: Entry) {
-        if let Some(spare @ None) = self.0.get_mut(entry.view().size() / 8) {
-            *spare = Some(entry.into_block());
+        if self.len < BLOCKS_MAX
+            && let Some(list) = self.lists.get_mut(entry.view().size() / 8)
+        {
+            let block = entry.into_block();
+            // SAFETY: the block is ours, has 8 bytes or more, and is aligned to 8.
+            unsafe { block.cast::<Link>().write(list.replace(block)) };
+            self.len += 1;
         }
     }
 
     /// A block of [`layout`]`(size)`, which the caller owns. `size` is a size class.
     #[inline]
     pub(super) fn take(&mut self, size: usize) -> NonNull<u8> {
-        let spare = self.0.get_mut(size / 8).and_then(Option::take);
-        spare.unwrap_or_else(|| allocate(size))
+        self.pop(size).unwrap_or_else(|| allocate(size))
+    }
+
+    #[inline]
+    fn pop(&mut self, size: usize) -> Link {
+        let list = self.lists.get_mut(size / 8)?;
+        let block = (*list)?;
+        // SAFETY: the invariant.
+        *list = unsafe { block.cast::<Link>().read() };
+        self.len -= 1;
+        Some(block)
     }
 
     /// Frees all blocks.
     pub fn clear(&mut self) {
-        for (n, spare) in self.0.iter_mut().enumerate() {
-            if let Some(block) = spare.take() {
+        let mut size = 0;
+        while self.len > 0 {
+            match self.pop(size) {
                 // SAFETY: the invariant.
-                unsafe { dealloc(block.as_ptr(), layout(8 * n)) };
+                Some(block) => unsafe { dealloc(block.as_ptr(), layout(size)) },
+                None => size += 8,
             }
         }
     }
@@ -79,5 +106,21 @@ mod tests {
             assert_eq!(new.view().key(), key);
             spares.keep(new);
         }
+    }
+
+    #[test]
+    fn a_limited_number_of_blocks_is_kept() {
+        let mut spares = Spares::default();
+        for len in 0..2 * BLOCKS_MAX {
+            spares.keep(Entry::new(
+                b"",
+                Value::Bytes(&[7; 100][..len % 100]),
+                None,
+                0,
+            ));
+        }
+        assert_eq!(spares.len, BLOCKS_MAX);
+        spares.clear();
+        assert!(spares.lists.iter().all(Option::is_none));
     }
 }
