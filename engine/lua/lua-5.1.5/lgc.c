@@ -27,6 +27,7 @@
 #define GCSWEEPMAX	40
 #define GCSWEEPCOST	10
 #define GCSWEEPCHAINS	32
+#define GCSWEEPAHEAD	16
 #define GCFINALIZECOST	100
 
 
@@ -57,7 +58,11 @@
 		reallymarkobject(g, obj2gco(t)); }
 
 
-#define setthreshold(g)  (g->GCthreshold = (g->estimate/100) * g->gcpause)
+static void setthreshold (global_State *g) {
+  lu_mem least = g->estimate + LUAI_MINGARBAGE;
+  g->GCthreshold = (g->estimate/100) * g->gcpause;
+  if (g->GCthreshold < least) g->GCthreshold = least;
+}
 
 
 static void removeentry (Node *n) {
@@ -437,6 +442,8 @@ static int sweepstrings (lua_State *L) {
   for (n = 0; n < GCSWEEPCHAINS && g->sweepstrgc < g->strt.size; n++) {
     GCObject **p = &g->strt.hash[g->sweepstrgc++];
     GCObject *curr;
+    if (g->sweepstrgc + GCSWEEPAHEAD < g->strt.size)
+      __builtin_prefetch(p[GCSWEEPAHEAD]);
     while ((curr = *p) != NULL) {
       if ((curr->gch.marked ^ WHITEBITS) & deadmask) {  /* not dead? */
         makewhite(g, curr);

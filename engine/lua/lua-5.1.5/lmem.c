@@ -101,6 +101,7 @@ inline void *luaM_malloc_ (lua_State *L, size_t size) {
   if (block == NULL || g->totalbytes + size > LUAI_MAXMEMORY)
     return callalloc(L, NULL, 0, size);
   g->spare.list[sizeclass(size)] = *cast(void **, block);
+  __builtin_prefetch(*cast(void **, block), 1);
   g->spare.bytes -= blocksize(size);
   g->totalbytes += size;
   return block;

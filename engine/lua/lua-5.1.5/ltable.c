@@ -477,6 +477,11 @@ static TValue *newkey (lua_State *L, Table *t, const TValue *key) {
 }
 
 
+int luaH_hasnodes (const Table *t) {
+  return t->node != dummynode;
+}
+
+
 /*
 ** search function for integers
 */

@@ -456,6 +456,15 @@
 
 
 /*
+@@ LUAI_MINGARBAGE is how much a state may grow before a cycle of the collector
+@* begins, however small it is.
+** Each cycle visits the whole state; but garbage that does not fit into the
+** CPU's cache is slow to sweep and to use again.
+*/
+#define LUAI_MINGARBAGE	((size_t)256 << 10)
+
+
+/*
 @@ LUAI_MAXSPARE is the most bytes of freed small blocks that a state
 @* keeps for its next allocations.
 */

@@ -376,8 +376,8 @@ static void Arith (lua_State *L, StkId ra, const TValue *rb,
       }
 
 
-#define gettable_op(t,key) { \
-        const TValue *v = ttistable(t) ? quickget(L, hvalue(t), key) : NULL; \
+/* `v' is the result if it is not NULL */
+#define gettable_op(v,t,key) { \
         if (v != NULL) \
           setobj2s(L, ra, v) \
         else \
@@ -414,15 +414,12 @@ static void Arith (lua_State *L, StkId ra, const TValue *rb,
       }
 
 
-static inline const TValue *rawgetvalue (Table *h, const TValue *key) {
-  if (ttisstring(key))
-    return luaH_getstr(h, rawtsvalue(key));
-  if (ttisnumber(key) && nvalue(key) >= 1 && nvalue(key) <= h->sizearray) {
-    int k;
-    lua_number2int(k, nvalue(key));
-    if (luai_numeq(cast_num(k), nvalue(key))) return &h->array[k-1];
-  }
-  return luaH_get(h, key);
+/* the place of h[key] if that is in the array part; otherwise NULL */
+static inline TValue *arrayslot (Table *h, const TValue *key) {
+  int k;
+  if (!ttisnumber(key) || !(nvalue(key) >= 1 && nvalue(key) <= h->sizearray)) return NULL;
+  lua_number2int(k, nvalue(key));
+  return luai_numeq(cast_num(k), nvalue(key)) ? &h->array[k-1] : NULL;
 }
 
 
@@ -430,12 +427,13 @@ static inline const TValue *rawgetvalue (Table *h, const TValue *key) {
 ** h[key] if it is in `h' or in a table that is its `__index', like the
 ** globals and the libraries of scripts; NULL if `luaV_gettable' must decide.
 */
-static inline const TValue *quickget (lua_State *L, Table *h, const TValue *key) {
-  const TValue *v = rawgetvalue(h, key);
+static inline __attribute__((always_inline))
+const TValue *quickfield (lua_State *L, Table *h, TString *key) {
+  const TValue *v = luaH_hasnodes(h) ? luaH_getstr(h, key) : luaO_nilobject;
   if (!ttisnil(v) || h->metatable == NULL) return v;
   v = luaH_getstr(h->metatable, G(L)->tmname[TM_INDEX]);
-  if (!ttistable(v) || !ttisstring(key)) return NULL;
-  v = luaH_getstr(hvalue(v), rawtsvalue(key));
+  if (!ttistable(v)) return NULL;
+  v = luaH_getstr(hvalue(v), key);
   return ttisnil(v) ? NULL : v;
 }
 
@@ -510,15 +508,22 @@ void luaV_execute (lua_State *L, int nexeccalls) {
       vmcase(OP_GETGLOBAL) {
         TValue g;
         TValue *rb = KBx(i);
+        const TValue *v = quickfield(L, cl->env, rawtsvalue(rb));
         sethvalue(L, &g, cl->env);
-        lua_assert(ttisstring(rb));
-        gettable_op(&g, rb);
+        gettable_op(v, &g, rb);
         vmnext;
       }
       vmcase(OP_GETTABLE) {
         TValue *rb = RB(i);
         TValue *rc = RKC(i);
-        gettable_op(rb, rc);
+        const TValue *v = NULL;
+        if (ttistable(rb)) {
+          if (ttisstring(rc))
+            v = quickfield(L, hvalue(rb), rawtsvalue(rc));
+          else if (hvalue(rb)->metatable == NULL)
+            v = arrayslot(hvalue(rb), rc);
+        }
+        gettable_op(v, rb, rc);
         vmnext;
       }
       vmcase(OP_SETGLOBAL) {
@@ -537,10 +542,9 @@ void luaV_execute (lua_State *L, int nexeccalls) {
       vmcase(OP_SETTABLE) {
         TValue *rb = RKB(i);
         TValue *rc = RKC(i);
-        const TValue *v = ttistable(ra) ? rawgetvalue(hvalue(ra), rb) : luaO_nilobject;
-        if (v != luaO_nilobject && hvalue(ra)->metatable == NULL) {  /* has a place? */
-          setobj2t(L, cast(TValue *, v), rc);
-          hvalue(ra)->flags = 0;
+        TValue *v = ttistable(ra) ? arrayslot(hvalue(ra), rb) : NULL;
+        if (v != NULL && hvalue(ra)->metatable == NULL) {
+          setobj2t(L, v, rc);
           luaC_barriert(L, hvalue(ra), rc);
         }
         else

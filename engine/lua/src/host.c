@@ -20,9 +20,15 @@ LUA_API void lua_view (lua_State *L, int idx, lua_View *view) {
     view->pointer = svalue(o);
   }
   else if (ttisnumber(o)) view->number = nvalue(o);
-  else if (ttistable(o)) view->size = hvalue(o)->node != dummynode;
+  else if (ttistable(o)) view->size = luaH_hasnodes(hvalue(o));
   else if (ttisboolean(o)) view->size = bvalue(o) != 0;
   else if (ttislightuserdata(o)) view->pointer = pvalue(o);
+}
+
+
+/* whether the table on top has a value at this index */
+LUA_API int lua_haselement (lua_State *L, int i) {
+  return !ttisnil(luaH_getnum(hvalue(L->top - 1), i));
 }
 
 

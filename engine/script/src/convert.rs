@@ -11,7 +11,7 @@ use core::slice;
 use mlua::{Lua, Table, Value, ffi};
 
 use super::format::{to_i64, write_g};
-use super::stack::{Item, push};
+use super::stack::{Item, lua_haselement, push};
 use super::vm::{Finished, Process};
 use super::words::Words;
 use super::{MEMORY_LIMIT, work};
@@ -580,14 +580,12 @@ impl Writer<'_> {
         // SAFETY: each element is popped again.
         unsafe {
             let mut elements = 0;
-            while ffi::lua_rawgeti(state, -1, elements + 1) != ffi::LUA_TNIL {
-                ffi::lua_pop(state, 1);
+            while lua_haselement(state, elements + 1) != 0 {
                 elements += 1;
                 self.step();
             }
-            ffi::lua_pop(state, 1);
             self.header(b'*', elements as usize);
-            for i in 1..=elements as c_int {
+            for i in 1..=elements {
                 ffi::lua_rawgeti_(state, -1, i);
                 self.value(depth + 1);
                 ffi::lua_pop(state, 1);

@@ -9,6 +9,7 @@ use mlua::ffi::{self, lua_State};
 
 unsafe extern "C-unwind" {
     pub fn lua_formatnumber(text: *mut c_char, number: f64, precision: c_int) -> usize;
+    pub fn lua_haselement(state: *mut lua_State, i: c_int) -> c_int;
     pub fn lua_protect(
         state: *mut lua_State,
         f: unsafe extern "C-unwind" fn(*mut lua_State, *mut c_void),

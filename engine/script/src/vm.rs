@@ -243,6 +243,7 @@ impl Vm {
     }
 
     /// Resumes it after any event except [`Event::Outcome`].
+    #[inline]
     pub fn go_on(&mut self) -> Event {
         self.resume(Resume::Continue)
     }
@@ -256,6 +257,7 @@ impl Vm {
         self.io.clear_reply();
     }
 
+    #[inline]
     fn resume(&mut self, resume: Resume) -> Event {
         match self.process.resume(resume) {
             CoroutineResult::Yield(event) => event,
@@ -285,6 +287,7 @@ impl Process<'_> {
     ///
     /// # Errors
     /// The reason why the script must end.
+    #[inline]
     pub fn wait(&self, event: Event) -> Result<(), &'static str> {
         let end = || self.io.ended.get().map_or(Ok(()), Err);
         end()?;
@@ -296,6 +299,7 @@ impl Process<'_> {
     ///
     /// # Errors
     /// The reason why the script must end.
+    #[inline]
     pub fn count_work(&self, bytes: usize) -> Result<(), &'static str> {
         let (mut steps, mut left) = (bytes / 16, self.io.search_steps.get() as usize);
         while steps >= left {
@@ -335,7 +339,6 @@ fn run_jobs(kind: Kind, io: &Rc<Io>, yielder: &Yielder<Resume, Event>, first: Re
                     sandbox,
                     functions,
                     numbers: 0,
-                    gc_pause: 0,
                 };
                 // Lua has its own limit, which counts blocks without their padding. With any limit, `mlua` expects
                 // allocations to fail.
@@ -398,13 +401,11 @@ struct Interpreter<'a> {
     functions: Table,
     /// The last number given to a function.
     numbers: u32,
-    /// See [`Interpreter::gc_pause`].
-    gc_pause: i32,
 }
 
 impl Interpreter<'_> {
     fn execute(&mut self, process: &Process<'_>, job: Job) -> Outcome {
-        let outcome = match job {
+        match job {
             Job::Compile(code) => Outcome::Compiled(
                 self.compile(&code, "@user_script")
                     .and_then(|f| self.store_function(f)),
@@ -422,9 +423,7 @@ impl Interpreter<'_> {
                 Outcome::Ready
             }
             Job::Exit => Outcome::Ready,
-        };
-        self.gc_pause();
-        outcome
+        }
     }
 
     /// Bytes of the state, without the spare blocks that it keeps.
@@ -491,17 +490,5 @@ impl Interpreter<'_> {
             let _ = self.lua.gc_collect();
         }
         finished
-    }
-
-    /// Sets when the next garbage collection cycle starts: when memory has grown by a factor since the last one. The
-    /// factor is larger for small states, since each cycle visits the whole state.
-    fn gc_pause(&mut self) {
-        const SMALL: usize = 1 << 20;
-        let used = self.memory();
-        let percent = if used < SMALL { 1000 } else { 200 };
-        if percent != self.gc_pause {
-            self.gc_pause = percent;
-            self.lua.gc_set_pause(percent);
-        }
     }
 }

@@ -15,6 +15,7 @@ const KEEP: usize = 64 * 1024;
 
 impl Words {
     /// Removes all words, but keeps the buffer unless it is larger than `KEEP`.
+    #[inline]
     pub fn clear(&mut self) {
         if self.bytes.capacity() > KEEP {
             self.bytes = Vec::new();
@@ -24,6 +25,7 @@ impl Words {
     }
 
     /// Appends a word.
+    #[inline]
     pub fn push(&mut self, word: &[u8]) {
         self.bytes.extend_from_slice(word);
         self.ends.push(self.bytes.len());
@@ -59,7 +61,9 @@ impl Words {
     }
 
     /// All words.
+    #[inline]
     pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
-        self.range(0..self.len())
+        let mut start = 0;
+        (self.ends.iter()).map(move |&end| &self.bytes[core::mem::replace(&mut start, end)..end])
     }
 }
