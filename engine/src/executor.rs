@@ -4,6 +4,8 @@
 //! the features' states it lends only the one in its type. `engine/tests/layers.rs` checks that these features do nothing
 //! with [`Parts`] but make a handle.
 
+mod scripts;
+
 use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -26,6 +28,7 @@ use crate::state::caller::Caller;
 use crate::state::calls::Calls;
 use crate::state::key_import::KeyImport;
 use crate::state::memcached;
+use crate::state::scripts::Scripts;
 use crate::state::sessions::Sessions;
 use crate::state::transfers::Transfers;
 
@@ -59,6 +62,7 @@ macro_rules! feature_states {
 
 feature_states! {
     memcached::State => memcached;
+    Scripts => scripts;
     Transfers => suspended.transfers;
     Vec<KeyImport> => key_imports;
 }
@@ -122,6 +126,10 @@ impl<'a, Own: FeatureState> Executor<'a, Own> {
         self.0.is(conditions)
     }
 
+    pub fn set(&mut self, condition: Conditions, on: bool) {
+        self.0.set(condition, on);
+    }
+
     pub fn log(&mut self, level: LogLevel, text: impl Into<String>) {
         self.0.log(level, text);
     }
@@ -181,6 +189,11 @@ impl<Own> Executor<'_, Own> {
         execute::execute(self.0, session, now, number, command, request);
     }
 
+    /// See [`execute::after_command`].
+    pub fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
+        execute::after_command(self.0, session, now, start);
+    }
+
     /// The context in which a session's commands use the data.
     pub fn data<'d>(&'d mut self, session: &'d mut Session, now: Now) -> Data<'d> {
         self.0.data(session, now, None)
@@ -237,11 +250,6 @@ impl Executor<'_, memcached::State> {
         execute::call_in_place(self.0, session, now, request, body);
     }
 
-    /// See [`execute::after_command`].
-    pub fn after_command(&mut self, session: &mut Session, now: Now, start: u64) {
-        execute::after_command(self.0, session, now, start);
-    }
-
     /// See [`http::close_http`].
     pub fn close_http(&mut self, session: &mut Session, now: Now) {
         http::close_http(self.0, session, now);
@@ -253,10 +261,6 @@ impl Executor<'_, Transfers> {
     /// To be called when a transfer has begun or ended.
     pub fn update_conditions(&mut self) {
         self.0.update_conditions();
-    }
-
-    pub fn set(&mut self, condition: Conditions, on: bool) {
-        self.0.set(condition, on);
     }
 
     /// Whether no command is executed, since files are read again.

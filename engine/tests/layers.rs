@@ -19,7 +19,7 @@ const LAYERS: &[&[&str]] = &[
 ];
 
 /// The features that have the executor's handle instead of the whole state.
-const WITH_HANDLE: &[&str] = &["key_import", "memcached_commands", "migrate"];
+const WITH_HANDLE: &[&str] = &["key_import", "memcached_commands", "migrate", "scripting"];
 
 /// What is there for tests and the simulator alone.
 const HARNESS: &[&str] = &["fuzz", "planted", "probe", "testing"];

@@ -74,7 +74,7 @@ pub fn describe(parts: &Parts, session: &Session, now: Now) -> String {
 pub fn client_line(parts: &Parts, session: &Session, now: Now) -> String {
     let mut line = Vec::with_capacity(LINE);
     write_line(&mut line, parts, session, now);
-    String::from_utf8_lossy(&line).into_owned()
+    String::from_utf8(line).unwrap_or_else(|e| String::from_utf8_lossy(e.as_bytes()).into_owned())
 }
 
 /// The approximate length of a line of CLIENT LIST.

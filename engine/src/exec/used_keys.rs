@@ -17,6 +17,13 @@ pub(crate) fn add_command(
     if used.has_all() {
         return None;
     }
+    if command.has_one_key()
+        && let Some(key) = command.first_key().and_then(|at| args.get(at))
+    {
+        let hash = hasher.hash(key);
+        used.add(hash, use_of(command.keys[0].flags));
+        return Some(hash);
+    }
     let mut first_hash = None;
     each_use(command, args, |at, how| {
         let hash = hasher.hash(args[at]);
@@ -43,12 +50,16 @@ pub(super) fn names_all_it_uses(command: &Command, args: &[&[u8]]) -> bool {
 /// Calls `emit` with the index of each key of a command, and how it is used.
 #[inline]
 pub(super) fn each_use(command: &Command, args: &[&[u8]], mut emit: impl FnMut(usize, Use)) {
-    let how = |flags: u16| match flags & key::RO == 0 || flags & key::CONSUMED != 0 {
+    // If the arguments are contradictory there are no keys: the command will fail.
+    let _ = command.each_key(args.len(), |i| args[i], |at, flags| emit(at, use_of(flags)));
+}
+
+/// How a key with these flags is used.
+fn use_of(flags: u16) -> Use {
+    match flags & key::RO == 0 || flags & key::CONSUMED != 0 {
         true => Use::Write,
         false => Use::Read,
-    };
-    // If the arguments are contradictory there are no keys: the command will fail.
-    let _ = command.each_key(args.len(), |i| args[i], |at, flags| emit(at, how(flags)));
+    }
 }
 
 #[cfg(test)]

@@ -126,7 +126,8 @@ pub(crate) fn begin_nested(
     command.has_key(key::SENT) && begin_transfer(&mut Executor::of(parts), session, now, args)
 }
 
-fn begin_transfer(
+/// Like [`begin_nested`], for a command that is known to be MIGRATE.
+pub(crate) fn begin_transfer(
     executor: &mut Executor<'_>,
     session: &Session,
     now: Now,

@@ -5,6 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
+use super::Executor;
 use super::permit::{self, Call};
 use super::rollback;
 use crate::client::{Session, alert};
@@ -12,7 +13,6 @@ use crate::cluster::slot_of;
 use crate::config;
 use crate::data::error::CommandError;
 use crate::exec::long::inner;
-use crate::exec::parts::Parts;
 use crate::exec::tracking;
 use crate::face::{Address, ConnId, Listener, LogLevel, Now};
 use crate::script::{self, Event, Finished, Job, Vm};
@@ -33,30 +33,30 @@ pub fn number_of_keys(word: &[u8], words_after: usize) -> Result<usize, CommandE
 }
 
 /// To be called if a script goes on after its first step: its client may be gone when a command is denied.
-pub(super) fn remember_client(running: &mut Running, parts: &Parts, caller: &Session) {
+pub(super) fn remember_client(running: &mut Running, executor: &Executor<'_>, caller: &Session) {
     if caller.is(alert::LIMITED) {
-        running.client = crate::exec::describe::client_line(parts, caller, running.start);
+        running.client = executor.client_line(caller, running.start);
     }
 }
 
 /// Starts a script in its interpreter.
 pub(super) fn start(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     caller: &Session,
     now: Now,
     call: &Call<'_>,
     mut vm: Box<Vm>,
     oom: bool,
 ) -> (Running, Event) {
-    vm.io.verbosity.set(verbosity(parts.config.loglevel));
+    vm.io.verbosity.set(verbosity(executor.config().loglevel));
     {
         let mut words = vm.io.words.borrow_mut();
         words.clear();
         call.words.iter().for_each(|word| words.push(word));
     }
     let declared = call.flags & script::flag::COMPATIBLE == 0;
-    parts.running.nested.begin();
-    let began_us = parts.scripts.step_us.unwrap_or(now.mono_us);
+    executor.nested().begin();
+    let began_us = executor.own().step_us.unwrap_or(now.mono_us);
     vm.io.clock_us.set(began_us);
     let event = vm.start(Job::Run {
         function: call.function,
@@ -68,9 +68,9 @@ pub(super) fn start(
         vm: Some(vm),
         kind: call.kind,
         name: SmallVec::from_slice(call.name),
-        session: session_for(&mut parts.scripts, caller, now),
-        number: parts
-            .index
+        session: session_for(executor.own_mut(), caller, now),
+        number: executor
+            .commands()
             .find_original(call.all[0])
             .map(|(number, _)| number),
         caller: caller.conn,
@@ -79,17 +79,17 @@ pub(super) fn start(
         read_only: call.read_only || (declared && call.flags & script::flag::NO_WRITES != 0),
         allow_oom: declared && call.flags & script::flag::ALLOW_OOM != 0,
         cross_slot: !declared
-            || parts.config.cluster_allow_cross_slot
+            || executor.config().cluster_allow_cross_slot
             || call.flags & script::flag::ALLOW_CROSS_SLOT_KEYS != 0,
         oom,
         wrote: false,
         slot: call
             .words
             .first()
-            .filter(|_| call.keys > 0)
+            .filter(|_| call.keys > 0 && executor.cluster().is_some())
             .map(|key| slot_of(key)),
         slots_at_start: in_transaction
-            .then(|| parts.suspended.admission.slots.clone())
+            .then(|| executor.suspended().admission.slots.clone())
             .flatten(),
         start: now,
         began_us,
@@ -99,14 +99,14 @@ pub(super) fn start(
         slices: 0,
         busy: false,
         in_transaction,
-        in_writing_transaction: permit::is_in_writing_transaction(parts, caller),
+        in_writing_transaction: permit::is_in_writing_transaction(executor, caller),
         is_plain: inner::is_plain(caller),
         others_us: 0,
         can_be_repeated: !in_transaction
             // (CLIENT CACHING holds for one request.)
             && caller.tracking.is_none()
             && call.flags & script::flag::HAS_UPVALUES == 0
-            && parts.index.keeps_name(call.all[0]),
+            && executor.commands().keeps_name(call.all[0]),
         begun: None,
         debug: None,
     };
@@ -147,13 +147,13 @@ fn session_for(scripts: &mut Scripts, caller: &Session, now: Now) -> Box<Session
 
 /// Ends a script: journals its writes and writes its reply.
 pub(super) fn end_script(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     caller: &mut Session,
     mut running: Running,
     finished: Finished,
 ) -> Result<(), CommandError> {
-    journal_writes(parts, &running, caller);
-    caller.last_offset = parts.keyspace.journal.end();
+    journal_writes(executor, &running, caller);
+    caller.last_offset = executor.keyspace().journal.end();
     caller.commands += core::mem::take(&mut running.session.commands);
     let Some(vm) = running.vm.take() else {
         unreachable!("a script has its interpreter until it is over");
@@ -163,45 +163,44 @@ pub(super) fn end_script(
     let mut errors = vm.io.errors.borrow_mut();
     let itself = matches!(finished, Finished::Error { counted: true, .. });
     if let Some(number) = running.number {
-        parts.stats.commands[number].failed += errors.len() as u64 + u64::from(itself);
+        executor.stats_mut().commands[number].failed += errors.len() as u64 + u64::from(itself);
     }
     if !errors.is_empty() {
-        errors.iter().for_each(|error| parts.stats.error(error));
+        errors
+            .iter()
+            .for_each(|error| executor.stats_mut().error(error));
         errors.clear();
     }
     drop(errors);
-    return_interpreter(parts, running, vm);
+    return_interpreter(executor, running, vm);
     outcome
 }
 
 /// Returns the interpreter and the session for the next script.
-pub(super) fn return_interpreter(parts: &mut Parts, running: Running, vm: Box<Vm>) {
+pub(super) fn return_interpreter(executor: &mut Executor<'_>, running: Running, vm: Box<Vm>) {
     match running.debug {
-        None => *parts.scripts.place(running.kind) = Some(vm),
-        Some(debug) => rollback::end(parts, debug),
+        None => *executor.own_mut().place(running.kind) = Some(vm),
+        Some(debug) => rollback::end(executor, debug),
     }
-    parts.scripts.session = Some(running.session);
+    executor.own_mut().session = Some(running.session);
 }
 
 /// Journals the script's writes.
-pub(super) fn journal_writes(parts: &mut Parts, running: &Running, caller: &Session) {
-    if let Some(log) = parts
-        .keyspace
-        .effects
-        .log
-        .as_mut()
-        .filter(|_| running.wrote)
+pub(super) fn journal_writes(executor: &mut Executor<'_>, running: &Running, caller: &Session) {
+    if running.wrote
+        && let Some(log) = &mut executor.keyspace_mut().effects.log
     {
         log.add_script(&running.name);
     }
-    parts.suspended.admission.writes |= running.in_transaction && running.wrote;
+    executor.suspended_mut().admission.writes |= running.in_transaction && running.wrote;
     if running.own_transaction {
-        parts.keyspace.effects.close(&mut parts.keyspace.journal);
-        let name = (running.number).map_or("eval", |number| parts.index.all()[number].name);
-        crate::exec::authors::sign(parts, caller, name);
+        let keyspace = executor.keyspace_mut();
+        keyspace.effects.close(&mut keyspace.journal);
+        let name = (running.number).map_or("eval", |number| executor.commands().all()[number].name);
+        executor.sign(caller, name);
     }
     // EVAL itself has changed nothing.
-    parts.keyspace.effects.begin();
+    executor.keyspace_mut().effects.begin();
 }
 
 fn write_reply(
@@ -219,9 +218,9 @@ fn write_reply(
         Finished::Error { counted, located } => {
             let mut text = Vec::new();
             if located {
-                let mut parts = reply.splitn(2, |&c| c == 0);
-                text.extend_from_slice(parts.next().unwrap_or_default());
-                if let Some(rest) = parts.next() {
+                let mut pieces = reply.splitn(2, |&c| c == 0);
+                text.extend_from_slice(pieces.next().unwrap_or_default());
+                if let Some(rest) = pieces.next() {
                     text.extend_from_slice(&running.name);
                     text.extend_from_slice(rest);
                 }

@@ -6,6 +6,7 @@
 
 use alloc::boxed::Box;
 
+use super::Executor;
 use super::call::{end_script, number_of_keys, remember_client, start};
 use super::drive::{Driven, drive};
 use super::parked::{finish_parked, park};
@@ -14,13 +15,12 @@ use super::rollback;
 use crate::client::{Blocked, Session, alert};
 use crate::data::error::{CommandError, Outcome};
 use crate::exec::parts::{Conditions, Parts, Server};
+use crate::exec::replies;
 use crate::exec::request::Request;
-use crate::exec::{execute, replies};
 use crate::face::{LogLevel, Now};
 use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Job, Kind, Vm};
-use crate::state::scripts::{Debug, Running, Scripts};
-use crate::state::suspended::Suspended;
+use crate::state::scripts::{Debug, Running};
 
 /// Most sessions with rollback at the same time.
 const ROLLBACK_SESSIONS_MAX: usize = 64;
@@ -41,9 +41,10 @@ pub fn begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     // (As in Redis, the end of the session is announced before the error.)
     s.session.out.array(1);
     s.session.out.simple(END);
-    s.parts.stats.error(&error.0);
-    if let Some((number, _)) = s.parts.index.find_original(args[0]) {
-        s.parts.stats.commands[number].failed += 1;
+    let executor = &mut Executor::of(s.parts);
+    executor.stats_mut().error(&error.0);
+    if let Some((number, _)) = executor.commands().find_original(args[0]) {
+        executor.stats_mut().commands[number].failed += 1;
     }
     s.session.out.error(&error.0);
     s.session.set(alert::CLOSING, true);
@@ -56,10 +57,11 @@ const END: &str = "<endsession>";
 fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), CommandError> {
     let error = |text: &[u8]| CommandError::text([b"ERR ", text].concat());
     let sync = s.session.is(alert::DEBUGS_SYNC);
-    if !sync && s.parts.scripts.with_rollback.len() >= ROLLBACK_SESSIONS_MAX {
+    let executor = &mut Executor::of(s.parts);
+    if !sync && executor.own().with_rollback.len() >= ROLLBACK_SESSIONS_MAX {
         return Err(error(b"Too many scripts are being debugged"));
     }
-    if s.parts.suspended.script.is_some() || s.parts.keyspace.effects.is_open() {
+    if executor.suspended().script.is_some() || executor.keyspace().effects.is_open() {
         return Err(error(b"Another script is under way"));
     }
     let keys = number_of_keys(args[2], args.len() - 3)?;
@@ -82,19 +84,19 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
         words: &args[3..],
         all: args,
     };
-    let oom = check_script(s.parts, s.session, s.now, &call)?;
+    let oom = check_script(executor, s.session, s.now, &call)?;
     let how = if sync { "synchronous" } else { "rolled back" };
     let text = alloc::format!("Debugging session ({how}) started");
-    s.parts.log(LogLevel::Warning, text);
-    let (mut running, event) = start(s.parts, s.session, s.now, &call, vm, oom);
-    remember_client(&mut running, s.parts, s.session);
+    executor.log(LogLevel::Warning, text);
+    let (mut running, event) = start(executor, s.session, s.now, &call, vm, oom);
+    remember_client(&mut running, executor, s.session);
     running.debug = Some(Debug {
         stopped: false,
         rollback: (!sync).then(Box::default),
     });
     running.words = args.iter().map(|word| word.to_vec()).collect();
     if sync {
-        s.parts.keyspace.effects.open();
+        executor.keyspace_mut().effects.open();
         running.own_transaction = true;
         // Other clients get BUSY from the beginning.
         running.busy = true;
@@ -103,26 +105,27 @@ fn try_begin(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Result<(), 
         running.session.no_touch = true;
     }
     s.session.set(alert::DEBUGGING, true);
-    go_on(s.parts, s.session, Box::new(running), event)
+    go_on(executor, s.session, Box::new(running), event)
 }
 
-/// Takes the place of [`execute::process`] for a client whose script is being debugged.
+/// Takes the place of [`crate::exec::execute::process`] for a client whose script is being debugged.
 #[cold]
 pub fn process(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    if parts.suspended.interleaving.is_some() {
-        replies::wait_for_pause(&mut parts.sessions, session);
+    let executor = &mut Executor::of(parts);
+    if executor.suspended().interleaving.is_some() {
+        replies::wait_for_pause(executor.sessions_mut(), session);
     } else {
         let start = session.out.position();
         session.active_ms = now.mono_ms();
-        command(parts, session, now, request.args);
-        execute::after_command(parts, session, now, start);
+        command(executor, session, now, request.args);
+        executor.after_command(session, now, start);
     }
-    execute::after_request(parts, session, now, &request);
+    executor.after_request(session, now, &request);
 }
 
 /// Handles the next command of the debugger's client.
-fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
-    let Some(mut running) = take(&mut parts.scripts, &mut parts.suspended, session) else {
+fn command(executor: &mut Executor<'_>, session: &mut Session, now: Now, args: &[&[u8]]) {
+    let Some(mut running) = take(executor, session) else {
         // (Unreachable: a session in this state has a stopped script.)
         return session.set(alert::CLOSING, true);
     };
@@ -141,32 +144,30 @@ fn command(parts: &mut Parts, session: &mut Session, now: Now, args: &[&[u8]]) {
     vm.io.clock_us.set(now.mono_us);
     let event = vm.go_on();
     let number = running.number;
-    if let Err(error) = go_on(parts, session, running, event) {
-        parts.stats.error(&error.0);
+    if let Err(error) = go_on(executor, session, running, event) {
+        executor.stats_mut().error(&error.0);
         if let Some(number) = number {
-            parts.stats.commands[number].failed += 1;
+            executor.stats_mut().commands[number].failed += 1;
         }
         session.out.error(&error.0);
     }
 }
 
 /// Takes the client's stopped script.
-fn take(
-    scripts: &mut Scripts,
-    suspended: &mut Suspended,
-    session: &Session,
-) -> Option<Box<Running>> {
+fn take(executor: &mut Executor<'_>, session: &Session) -> Option<Box<Running>> {
     let mine = |running: &Running| running.caller == session.conn && running.is_stopped();
+    let suspended = executor.suspended_mut();
     if suspended.script.as_deref().is_some_and(mine) {
         return suspended.script.take();
     }
+    let scripts = executor.own_mut();
     let at = scripts.with_rollback.iter().position(mine)?;
     Some(Box::new(scripts.with_rollback.remove(at)))
 }
 
 /// Runs the script until it stops, uses up its slice, or ends.
 fn go_on(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     session: &mut Session,
     mut running: Box<Running>,
     event: Event,
@@ -174,13 +175,13 @@ fn go_on(
     if let Some(debug) = &mut running.debug {
         debug.stopped = false;
     }
-    match drive(parts, &mut running, None, event, false) {
+    match drive(executor, &mut running, None, event, false) {
         Driven::Done(finished) => {
             if !running.rolls_back() {
-                parts.set(Conditions::SCRIPT, false);
+                executor.set(Conditions::SCRIPT, false);
             }
             end_session(&running, session);
-            return end_script(parts, session, *running, finished);
+            return end_script(executor, session, *running, finished);
         }
         Driven::Stopped => {
             stop(&mut running, &mut session.out);
@@ -190,11 +191,11 @@ fn go_on(
     }
     if !running.rolls_back() {
         let blocked = session.blocked.take();
-        park(parts, session, running);
+        park(executor, session, running);
         session.blocked = blocked;
     } else {
-        parts.keyspace.effects.begin();
-        parts.scripts.with_rollback.push(*running);
+        executor.keyspace_mut().effects.begin();
+        executor.own_mut().with_rollback.push(*running);
     }
     Ok(())
 }
@@ -238,12 +239,12 @@ fn send_lines(running: &Running, out: &mut Output, last: Option<&str>) {
 }
 
 /// Like [`stop`], for a script whose client is blocked.
-pub(super) fn stop_for_client(parts: &mut Parts, running: &mut Running) {
+pub(super) fn stop_for_client(executor: &mut Executor<'_>, running: &mut Running) {
     let conn = running.caller;
-    match parts.sessions.clients.get_mut(conn) {
+    match executor.sessions_mut().clients.get_mut(conn) {
         Some(session) => {
             stop(running, &mut session.out);
-            parts.unblock(conn);
+            executor.unblock(conn);
         }
         // (The script will run to its end: see `can_continue`.)
         None => stop(running, &mut Output::default()),
@@ -251,14 +252,14 @@ pub(super) fn stop_for_client(parts: &mut Parts, running: &mut Running) {
 }
 
 /// Whether the script can continue: it is not stopped, or it was killed, or its client is gone.
-pub(super) fn can_continue(parts: &Parts, running: &mut Running) -> bool {
+pub(super) fn can_continue(executor: &Executor<'_>, running: &mut Running) -> bool {
     if !running.is_stopped() {
         return true;
     }
     let Some(vm) = &running.vm else {
         return true;
     };
-    let gone = parts.sessions.clients.get(running.caller).is_none();
+    let gone = executor.sessions().clients.get(running.caller).is_none();
     if gone && let Some(debugger) = vm.io.debugger.borrow_mut().as_mut() {
         debugger.leave();
     }
@@ -270,8 +271,8 @@ pub(super) fn can_continue(parts: &Parts, running: &mut Running) -> bool {
 }
 
 /// If the script has run for too long: stops it in the debugger, or ends it if its client is gone.
-pub(super) fn check_busy_threshold(parts: &Parts, running: &Running, elapsed_ms: u64) {
-    let threshold_ms = match parts.config.busy_reply_threshold {
+pub(super) fn check_busy_threshold(executor: &Executor<'_>, running: &Running, elapsed_ms: u64) {
+    let threshold_ms = match executor.config().busy_reply_threshold {
         0 => DEFAULT_THRESHOLD_MS,
         threshold => threshold,
     };
@@ -281,7 +282,7 @@ pub(super) fn check_busy_threshold(parts: &Parts, running: &Running, elapsed_ms:
     if elapsed_ms < threshold_ms {
         return;
     }
-    if parts.sessions.clients.get(running.caller).is_none() {
+    if executor.sessions().clients.get(running.caller).is_none() {
         vm.io.ended.set(Some(script::TIMEOUT));
     } else if let Some(debugger) = vm.io.debugger.borrow_mut().as_mut() {
         debugger.stop();
@@ -290,18 +291,19 @@ pub(super) fn check_busy_threshold(parts: &Parts, running: &Running, elapsed_ms:
 
 /// Runs one slice of each script with rollback. Those whose client is gone are ended.
 pub fn advance(parts: &mut Parts, now: Now) {
-    if parts.scripts.with_rollback.is_empty() {
+    let executor = &mut Executor::of(parts);
+    if executor.own().with_rollback.is_empty() {
         return;
     }
-    for mut running in core::mem::take(&mut parts.scripts.with_rollback) {
-        if parts.sessions.clients.get(running.caller).is_none() {
+    for mut running in core::mem::take(&mut executor.own_mut().with_rollback) {
+        if executor.sessions().clients.get(running.caller).is_none() {
             if let Some(debug) = running.debug.take() {
-                rollback::end(parts, debug);
+                rollback::end(executor, debug);
             }
             continue;
         }
         if running.is_stopped() {
-            parts.scripts.with_rollback.push(running);
+            executor.own_mut().with_rollback.push(running);
             continue;
         }
         let Some(vm) = running.vm.as_mut() else {
@@ -309,17 +311,17 @@ pub fn advance(parts: &mut Parts, now: Now) {
         };
         vm.io.clock_us.set(now.mono_us);
         let event = vm.go_on();
-        match drive(parts, &mut running, None, event, false) {
+        match drive(executor, &mut running, None, event, false) {
             Driven::Done(finished) => {
-                finish_parked(parts, running, finished, now);
+                finish_parked(executor, running, finished, now);
                 continue;
             }
-            Driven::Stopped => stop_for_client(parts, &mut running),
+            Driven::Stopped => stop_for_client(executor, &mut running),
             Driven::Slice => {
                 let elapsed = running.elapsed_ms(now);
-                check_busy_threshold(parts, &running, elapsed);
+                check_busy_threshold(executor, &running, elapsed);
             }
         }
-        parts.scripts.with_rollback.push(running);
+        executor.own_mut().with_rollback.push(running);
     }
 }

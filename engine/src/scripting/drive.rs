@@ -1,20 +1,20 @@
 //! Runs the interpreter and executes the commands that the script calls.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
-use super::permit::{acl_check_cmd, check_command};
-use super::rollback;
+use super::permit::{Refusal, acl_check_cmd, check_command};
+use super::{Executor, rollback};
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::long::inner;
-use crate::exec::parts::Parts;
-use crate::exec::request::Request;
-use crate::exec::table::{Command, Handler};
-use crate::exec::{execute, nested, replies, used_keys};
+use crate::exec::nested;
+use crate::exec::table::{Command, Handler, key};
 use crate::journal::Audience;
 use crate::migrate;
+use crate::resp::Output;
 use crate::script::{self, Debugger, Event, Finished, Outcome, Vm};
 use crate::state::scripts::Running;
 
@@ -37,8 +37,8 @@ pub enum Driven {
 /// Runs the interpreter until the script ends or stops in the debugger. Unless `through` is set, also until it has
 /// used up a slice, and before and after a command that needs a step of its own. `caller` is the client's session in
 /// the first step, while that is taken out.
-pub fn drive(
-    parts: &mut Parts,
+pub(super) fn drive(
+    executor: &mut Executor<'_>,
     running: &mut Running,
     caller: Option<&Session>,
     mut event: Event,
@@ -52,16 +52,16 @@ pub fn drive(
         return failed;
     };
     let driven = loop {
-        for (level, line) in vm.io.log.borrow_mut().drain(..) {
-            parts.log(level, String::from_utf8_lossy(&line).into_owned());
+        if !vm.io.log.borrow().is_empty() {
+            write_log(executor, &vm);
         }
         match event {
             Event::Command => {
-                if command(parts, running, caller, &vm, through) {
+                if command(executor, running, caller, &vm, through) {
                     break Driven::Slice;
                 }
             }
-            Event::MayRun => acl_check_cmd(parts, running, &vm),
+            Event::MayRun => acl_check_cmd(executor, running, &vm),
             Event::Clock => {
                 if !through {
                     break Driven::Slice;
@@ -83,137 +83,165 @@ pub fn drive(
         event = vm.go_on();
     };
     running.vm = Some(vm);
-    rollback::hide_changes(parts, running);
+    rollback::hide_changes(executor, running);
     driven
+}
+
+#[cold]
+fn write_log(executor: &mut Executor<'_>, vm: &Vm) {
+    for (level, line) in vm.io.log.borrow_mut().drain(..) {
+        executor.log(level, String::from_utf8_lossy(&line).into_owned());
+    }
 }
 
 /// Executes the command that a script calls. True if the step must end, before or after the command.
 fn command(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     running: &mut Running,
     caller: Option<&Session>,
     vm: &Vm,
     through: bool,
 ) -> bool {
-    let words = core::mem::take(&mut *vm.io.words.borrow_mut());
-    let args: SmallVec<[&[u8]; 8]> = words.iter().collect();
-    let mut reply = core::mem::take(&mut *vm.io.reply.borrow_mut());
+    let words = vm.io.words.borrow();
+    let mut args = SmallVec::<[&[u8]; 16]>::new();
+    words.iter().for_each(|word| args.push(word));
+    let (args, reply) = (&args[..], &mut *vm.io.reply.borrow_mut());
     reply.clear();
-    let show = |f: &dyn Fn(&mut Debugger)| {
-        let mut debugger = vm.io.debugger.borrow_mut();
-        debugger.as_mut().filter(|d| d.shows()).map(f);
-    };
     let found = match running.pending.take() {
-        Some(number) => Ok((number, parts.index.all()[number])),
+        Some(number) => Ok((number, executor.commands().all()[number])),
         None => {
-            show(&|d| d.show_command(args.iter().copied()));
-            let found = check_command(parts, running, caller, &args);
-            found.and_then(|found| rollback::prepare_command(parts, running, found, &args))
+            show(running, vm, |d| d.show_command(args.iter().copied()));
+            let found = check_command(executor, running, caller, args);
+            found.and_then(|found| rollback::prepare_command(executor, running, found, args))
         }
     };
     // (Debugged scripts are not measured.)
     let timed = running.debug.is_none() && !running.session.is(alert::TRUSTED);
-    let mut step_ends = timed && parts.running.nested.needs_own_step();
-    match found {
-        Ok((_, command)) if running.rolls_back() && command.publishes() => {
-            rollback::count_listeners(parts, command, &args, &mut reply);
-            show(&|d| d.show_reply(&reply));
+    let has_own_step = timed && executor.nested().needs_own_step();
+    let (number, command) = match found {
+        Ok(found) => found,
+        Err(refusal) => {
+            refuse(executor, running, vm, refusal, reply);
+            return has_own_step;
         }
-        Ok((number, command))
-            if !through
-                && migrate::begin_nested(
-                    parts,
-                    &running.session,
-                    running.start,
-                    command,
-                    &args,
-                ) =>
-        {
-            running.pending = Some(number);
-            step_ends = true;
-        }
-        Ok((number, command))
-            if timed
-                && !through
-                && !step_ends
-                && nested::needs_own_step(&parts.stats.commands[number], command) =>
-        {
-            running.pending = Some(number);
-            step_ends = true;
-        }
-        Ok((number, command)) => {
-            if timed {
-                parts.running.nested.note(number);
-            }
-            let used = &mut parts.suspended.used_by_scripts;
-            let used_before = used.len();
-            let request = Request {
-                args: &args,
-                raw: None,
-                command: Some((number, command)),
-                first_hash: used_keys::add_command(
-                    used,
-                    parts.keyspace.store.hasher(),
-                    command,
-                    &args,
-                ),
-            };
-            inner::before(
-                parts,
-                running.session.db,
-                &args,
-                allowed(running, command, through),
-            );
-            let session = &mut running.session;
-            session.out.resp3 = vm.io.resp3.get();
-            let wanted = parts.keyspace.effects.wanted;
-            let audience = audience(vm.io.replicate.get());
-            parts.keyspace.effects.wanted &= audience.is_some();
-            parts.keyspace.effects.audience = audience.unwrap_or_default();
-            execute::call(parts, session, running.start, number, command, &request);
-            running.begun = inner::after(&mut parts.keyspace, number, &args);
-            if let Some(begun) = &running.begun {
-                if begun.is_write() {
-                    parts.suspended.used_by_scripts.truncate(used_before);
-                    running.pending = (!is_worth_repeating(running)).then_some(number);
-                } else {
-                    parts.running.nested.take_back(number);
-                }
-                step_ends = true;
-            }
-            running.can_be_repeated &= inner::can_be_repeated(command);
-            parts.keyspace.effects.wanted = wanted;
-            parts.keyspace.effects.audience = Audience::Everyone;
-            let out = &mut running.session.out;
-            out.slices()
-                .for_each(|bytes| reply.extend_from_slice(bytes));
-            out.advance(out.pending() as usize);
-            if !running.rolls_back() {
-                replies::after_nested(parts, running.start);
-            }
-            if reply.first() == Some(&b'-') {
-                show(&|d| d.show_error(reply.trim_ascii_end()));
-            }
-            show(&|d| d.show_reply(&reply));
-        }
-        Err((command, error)) => {
-            show(&|d| match error.strip_prefix(b"ERR ") {
-                Some(text) => d.show_error(text),
-                None => d.show_error(&[b"-", &error[..]].concat()),
-            });
-            parts.stats.error(&error);
-            if let Some(number) = command {
-                parts.stats.commands[number].rejected += 1;
-            }
-            reply.push(b'-');
-            reply.extend_from_slice(&error);
-            reply.extend_from_slice(b"\r\n");
-        }
+    };
+    if running.rolls_back() && command.publishes() {
+        rollback::count_listeners(executor, command, args, reply);
+        show(running, vm, |d| d.show_reply(reply));
+        return has_own_step;
     }
-    drop(args);
-    *vm.io.words.borrow_mut() = words;
-    *vm.io.reply.borrow_mut() = reply;
-    step_ends
+    if !through
+        && waits(
+            executor,
+            running,
+            (number, command),
+            args,
+            timed && !has_own_step,
+        )
+    {
+        running.pending = Some(number);
+        return true;
+    }
+    if timed {
+        executor.nested().note(number);
+    }
+    execute(executor, running, vm, (number, command), args, through);
+    take_reply(&mut running.session.out, reply);
+    if !running.rolls_back() {
+        executor.after_nested(running.start);
+    }
+    show(running, vm, |d| {
+        if reply.first() == Some(&b'-') {
+            d.show_error(reply.trim_ascii_end());
+        }
+        d.show_reply(reply);
+    });
+    has_own_step || running.begun.is_some()
+}
+
+/// Calls `f` if the script is being debugged line by line.
+#[inline]
+fn show(running: &Running, vm: &Vm, f: impl FnOnce(&mut Debugger)) {
+    if running.is_debugged() {
+        let mut debugger = vm.io.debugger.borrow_mut();
+        debugger.as_mut().filter(|d| d.shows()).map(f);
+    }
+}
+
+/// Answers a command that may not be executed.
+#[cold]
+fn refuse(
+    executor: &mut Executor<'_>,
+    running: &Running,
+    vm: &Vm,
+    refusal: Refusal,
+    reply: &mut Vec<u8>,
+) {
+    let (number, error) = refusal;
+    show(running, vm, |d| match error.strip_prefix(b"ERR ") {
+        Some(text) => d.show_error(text),
+        None => d.show_error(&[b"-", &error[..]].concat()),
+    });
+    executor.stats_mut().error(&error);
+    if let Some(number) = number {
+        executor.stats_mut().commands[number].rejected += 1;
+    }
+    reply.push(b'-');
+    reply.extend_from_slice(&error);
+    reply.extend_from_slice(b"\r\n");
+}
+
+/// Whether a command is left for a later step: a MIGRATE whose transfer this begins, or a command to be measured.
+#[inline]
+fn waits(
+    executor: &mut Executor<'_>,
+    running: &Running,
+    (number, command): (usize, &'static Command),
+    args: &[&[u8]],
+    may_measure: bool,
+) -> bool {
+    let (session, start) = (&running.session, running.start);
+    (command.has_key(key::SENT)
+        && migrate::begin_transfer(&mut executor.for_migrate(), session, start, args))
+        || (may_measure && nested::needs_own_step(&executor.stats().commands[number], command))
+}
+
+/// Executes a command with the protocol and the propagation that the script has chosen.
+#[inline]
+fn execute(
+    executor: &mut Executor<'_>,
+    running: &mut Running,
+    vm: &Vm,
+    (number, command): (usize, &'static Command),
+    args: &[&[u8]],
+    through: bool,
+) {
+    running.session.out.resp3 = vm.io.resp3.get();
+    let audience = audience(vm.io.replicate.get());
+    let effects = &mut executor.keyspace_mut().effects;
+    let wanted = effects.wanted;
+    effects.wanted &= audience.is_some();
+    effects.audience = audience.unwrap_or_default();
+    let allowed = allowed(running, command, through);
+    running.begun = executor.call_nested(running, (number, command), args, allowed);
+    if running.begun.as_ref().is_some_and(|begun| begun.is_write()) {
+        running.pending = (!is_worth_repeating(running)).then_some(number);
+    }
+    running.can_be_repeated &= inner::can_be_repeated(command);
+    let effects = &mut executor.keyspace_mut().effects;
+    (effects.wanted, effects.audience) = (wanted, Audience::Everyone);
+}
+
+/// Moves a command's output to `reply`.
+#[inline]
+fn take_reply(out: &mut Output, reply: &mut Vec<u8>) {
+    match out.whole() {
+        Some(bytes) => reply.extend_from_slice(bytes),
+        None => out
+            .slices()
+            .for_each(|bytes| reply.extend_from_slice(bytes)),
+    }
+    out.advance(out.pending() as usize);
 }
 
 /// What a script's command may do in steps.

@@ -2,6 +2,7 @@
 
 use alloc::rc::Rc;
 
+use super::Executor;
 use super::permit::Call;
 use super::{call, debugging};
 use crate::client::alert;
@@ -12,6 +13,7 @@ use crate::exec::parts::Server;
 use crate::script::{self, Event, Job, Kind, Sha};
 use crate::scripting;
 use crate::state::script_cache::Script;
+use crate::state::scripts::Scripts;
 
 const NO_SCRIPT: CommandError =
     CommandError::fixed("NOSCRIPT No matching script. Please use EVAL.");
@@ -42,16 +44,17 @@ fn eval_source(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         return debugging::begin(s, args, read_only);
     }
     let keys = call::number_of_keys(args[2], args.len() - 3)?;
-    let last = s.parts.scripts.last.as_ref();
+    let executor = &mut Executor::of(s.parts);
+    let last = executor.own().last.as_ref();
     let (sha, script) = match last.filter(|(_, script)| *script.body == *args[1]) {
         Some((sha, script)) => (*sha, Rc::clone(script)),
         None => {
             let sha = script::sha1hex(args[1]);
-            let script = match s.parts.scripts.cache.get(&sha) {
+            let script = match executor.own().cache.get(&sha) {
                 Some(script) => Rc::clone(script),
-                None => compile_for_eval(s, &sha, args[1])?,
+                None => compile_for_eval(executor, &sha, args[1])?,
             };
-            s.parts.scripts.last = Some((sha, Rc::clone(&script)));
+            executor.own_mut().last = Some((sha, Rc::clone(&script)));
             (sha, script)
         }
     };
@@ -67,7 +70,8 @@ fn eval_sha(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         ));
     }
     let keys = call::number_of_keys(args[2], args.len() - 3)?;
-    let script = Rc::clone(s.parts.scripts.cache.get(&sha).ok_or(NO_SCRIPT)?);
+    let executor = Executor::of(s.parts);
+    let script = Rc::clone(executor.own().cache.get(&sha).ok_or(NO_SCRIPT)?);
     run(s, args, (&sha, &script), keys, read_only)
 }
 
@@ -78,7 +82,8 @@ fn run(
     keys: usize,
     read_only: bool,
 ) -> Outcome {
-    s.parts.scripts.cache.record_use(sha, script);
+    let executor = &mut Executor::of(s.parts);
+    executor.own_mut().cache.record_use(sha, script);
     let call = Call {
         kind: Kind::Eval,
         function: script.function,
@@ -89,30 +94,29 @@ fn run(
         words: &args[3..],
         all: args,
     };
-    scripting::run(s.parts, s.session, s.now, &call)
+    scripting::run(executor, s.session, s.now, &call)
 }
 
 /// Compiles a script that came with EVAL. If there are many of those, the least recently used one is removed.
 fn compile_for_eval(
-    s: &mut Server<'_>,
+    executor: &mut Executor<'_>,
     sha: &Sha,
     body: &[u8],
 ) -> Result<Rc<Script>, CommandError> {
-    let script = compile(s, sha, body)?;
-    let scripts = &mut s.parts.scripts;
+    let scripts = executor.own_mut();
+    let script = compile(scripts, sha, body)?;
     if let Some(gone) = scripts.cache.make_evictable(sha, &script) {
         let vm = scripts.vm(Kind::Eval)?;
         let _ready = vm.start(Job::Forget(alloc::vec![gone.function]));
-        s.parts.stats.evicted_scripts += 1;
+        executor.stats_mut().evicted_scripts += 1;
     }
     Ok(script)
 }
 
 /// Compiles a script and adds it to the cache.
-fn compile(s: &mut Server<'_>, sha: &Sha, body: &[u8]) -> Result<Rc<Script>, CommandError> {
+fn compile(scripts: &mut Scripts, sha: &Sha, body: &[u8]) -> Result<Rc<Script>, CommandError> {
     let error = |text: &[u8]| CommandError::text([b"ERR ", text].concat());
     let head = script::shebang(body).map_err(|why| error(&why))?;
-    let scripts = &mut s.parts.scripts;
     let vm = scripts.vm(Kind::Eval)?;
     let event = vm.start(Job::Compile(body[head.code..].to_vec()));
     let Event::Outcome(script::Outcome::Compiled(compiled)) = event else {
@@ -128,9 +132,10 @@ fn compile(s: &mut Server<'_>, sha: &Sha, body: &[u8]) -> Result<Rc<Script>, Com
 /// `SCRIPT LOAD script`. <https://redis.io/commands/script-load/>
 pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let sha = script::sha1hex(args[2]);
-    match s.parts.scripts.cache.get(&sha) {
-        Some(_) => s.parts.scripts.cache.keep(&sha),
-        None => drop(compile(s, &sha, args[2])?),
+    let executor = &mut Executor::of(s.parts);
+    match executor.own().cache.get(&sha) {
+        Some(_) => executor.own_mut().cache.keep(&sha),
+        None => drop(compile(executor.own_mut(), &sha, args[2])?),
     }
     s.session.out.bulk(&sha);
     Ok(())
@@ -139,9 +144,10 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `SCRIPT EXISTS sha1 [sha1 …]`. <https://redis.io/commands/script-exists/>
 pub(crate) fn exists(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     s.session.out.array(args.len() - 2);
+    let executor = Executor::of(s.parts);
     for name in &args[2..] {
         let known =
-            script::sha_of(name).is_some_and(|sha| s.parts.scripts.cache.get(&sha).is_some());
+            script::sha_of(name).is_some_and(|sha| executor.own().cache.get(&sha).is_some());
         s.session.out.int(known.into());
     }
     Ok(())
@@ -149,7 +155,8 @@ pub(crate) fn exists(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `SCRIPT SHOW sha1`, as Valkey has it. <https://valkey.io/commands/script-show/>
 pub(crate) fn show(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let script = script::sha_of(args[2]).and_then(|sha| s.parts.scripts.cache.get(&sha));
+    let executor = Executor::of(s.parts);
+    let script = script::sha_of(args[2]).and_then(|sha| executor.own().cache.get(&sha));
     let script = script.ok_or(CommandError::fixed("NOSCRIPT No matching script."))?;
     s.session.out.bulk(&script.body);
     Ok(())
@@ -168,14 +175,14 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
     }
-    s.parts.scripts.flush();
+    Executor::of(s.parts).own_mut().flush();
     s.session.out.ok();
     Ok(())
 }
 
 /// `SCRIPT KILL`. <https://redis.io/commands/script-kill/>
 pub(crate) fn kill(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    scripting::kill(s.parts, Kind::Eval)?;
+    scripting::kill(&mut Executor::of(s.parts), Kind::Eval)?;
     s.session.out.ok();
     Ok(())
 }

@@ -2,6 +2,7 @@
 
 use alloc::rc::Rc;
 
+use super::Executor;
 use super::call;
 use super::libraries::{self, Policy};
 use super::permit::Call;
@@ -28,7 +29,8 @@ pub(crate) fn fcall_ro(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 fn call(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
     monitor::show_script(s, args);
-    let function = (s.parts.scripts.libraries.function(args[1]))
+    let executor = &mut Executor::of(s.parts);
+    let function = (executor.own().libraries.function(args[1]))
         .ok_or(CommandError::fixed("ERR Function not found"))?;
     let function = Rc::clone(function);
     if parse_i64(args[2]).is_none() {
@@ -45,7 +47,7 @@ fn call(s: &mut Server<'_>, args: &[&[u8]], read_only: bool) -> Outcome {
         words: &args[3..],
         all: args,
     };
-    scripting::run(s.parts, s.session, s.now, &call)
+    scripting::run(executor, s.session, s.now, &call)
 }
 
 /// `FUNCTION LOAD [REPLACE] code`. <https://redis.io/commands/function-load/>
@@ -61,16 +63,18 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ]));
         }
     }
-    let name = libraries::load(s.parts, code, !options.is_empty())?;
-    s.parts.keyspace.effects.dirty += 1;
+    let executor = &mut Executor::of(s.parts);
+    let name = libraries::load(executor, code, !options.is_empty())?;
+    executor.keyspace_mut().effects.dirty += 1;
     s.session.out.bulk(&name);
     Ok(())
 }
 
 /// `FUNCTION DELETE library`. <https://redis.io/commands/function-delete/>
 pub(crate) fn delete(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    libraries::delete(s.parts, args[2])?;
-    s.parts.keyspace.effects.dirty += 1;
+    let executor = &mut Executor::of(s.parts);
+    libraries::delete(executor, args[2])?;
+    executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
     Ok(())
 }
@@ -87,8 +91,9 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR FUNCTION FLUSH only supports SYNC|ASYNC option",
         ));
     }
-    libraries::flush(s.parts);
-    s.parts.keyspace.effects.dirty += 1;
+    let executor = &mut Executor::of(s.parts);
+    libraries::flush(executor);
+    executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
     Ok(())
 }
@@ -114,7 +119,8 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     }
     let out = &mut s.session.out;
     let matches = |name: &[u8]| pattern.is_none_or(|pattern| glob_match(pattern, name, true));
-    let all = s.parts.scripts.libraries.all();
+    let executor = Executor::of(s.parts);
+    let all = executor.own().libraries.all();
     out.array(all.keys().filter(|name| matches(name)).count());
     for (name, library) in all.iter().filter(|(name, _)| matches(name)) {
         out.map(if with_code { 4 } else { 3 });
@@ -148,10 +154,11 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `FUNCTION STATS`. <https://redis.io/commands/function-stats/>
 pub(crate) fn stats(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     let out = &mut s.session.out;
-    let scripts = &s.parts.scripts;
+    let executor = Executor::of(s.parts);
+    let scripts = executor.own();
     out.map(2);
     out.bulk(b"running_script");
-    match &s.parts.suspended.script {
+    match &executor.suspended().script {
         None => out.null(),
         Some(running) => {
             out.map(3);
@@ -185,14 +192,14 @@ fn engines(out: &mut Output, libraries: usize, functions: usize) {
 
 /// `FUNCTION KILL`. <https://redis.io/commands/function-kill/>
 pub(crate) fn kill(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    scripting::kill(s.parts, Kind::Functions)?;
+    scripting::kill(&mut Executor::of(s.parts), Kind::Functions)?;
     s.session.out.ok();
     Ok(())
 }
 
 /// `FUNCTION DUMP`. <https://redis.io/commands/function-dump/>
 pub(crate) fn dump(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let payload = dump::dump_functions(s.parts.keyspace.store.functions());
+    let payload = dump::dump_functions(Executor::of(s.parts).keyspace().store.functions());
     s.session.out.bulk(&payload);
     Ok(())
 }
@@ -219,8 +226,9 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         dump::DumpError::Format => CommandError::fixed("ERR given type is not a function"),
     })?;
-    libraries::restore(s.parts, &codes, policy)?;
-    s.parts.keyspace.effects.dirty += 1;
+    let executor = &mut Executor::of(s.parts);
+    libraries::restore(executor, &codes, policy)?;
+    executor.keyspace_mut().effects.dirty += 1;
     s.session.out.ok();
     Ok(())
 }

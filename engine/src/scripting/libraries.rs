@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::Executor;
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
 use crate::face::LogLevel;
@@ -16,26 +17,39 @@ fn failed(why: Vec<u8>) -> CommandError {
     CommandError::showing(&[b"ERR ", &why])
 }
 
+fn stored_code(executor: &Executor<'_>) -> Vec<Vec<u8>> {
+    executor
+        .keyspace()
+        .store
+        .functions()
+        .map(<[u8]>::to_vec)
+        .collect()
+}
+
+/// Notes that the compiled libraries are those of the store.
+fn note_version(executor: &mut Executor<'_>) {
+    executor.own_mut().libraries.version = executor.keyspace().store.functions_version();
+}
+
 /// Compiles the store's libraries if they have changed: after loading files or a primary's snapshot.
 pub fn refresh(parts: &mut Parts) {
-    let version = parts.keyspace.store.functions_version();
-    if parts.scripts.libraries.version == version {
+    compile_changes(&mut Executor::of(parts));
+}
+
+fn compile_changes(executor: &mut Executor<'_>) {
+    let version = executor.keyspace().store.functions_version();
+    if executor.own().libraries.version == version {
         return;
     }
-    parts.scripts.drop_vm(Kind::Functions);
+    executor.own_mut().drop_vm(Kind::Functions);
     let mut libraries = Libraries {
         version,
         ..Libraries::default()
     };
-    let codes: Vec<Vec<u8>> = parts
-        .keyspace
-        .store
-        .functions()
-        .map(<[u8]>::to_vec)
-        .collect();
+    let codes = stored_code(executor);
     let mut broken = Vec::new();
     if !codes.is_empty()
-        && let Ok(vm) = parts.scripts.vm(Kind::Functions)
+        && let Ok(vm) = executor.own_mut().vm(Kind::Functions)
     {
         for code in &codes {
             if let Err(why) = libraries.load(vm, code, true) {
@@ -43,26 +57,26 @@ pub fn refresh(parts: &mut Parts) {
             }
         }
     }
-    parts.scripts.libraries = libraries;
+    executor.own_mut().libraries = libraries;
     for why in broken {
         let why = crate::resp::user_error(why);
         let line = alloc::format!("A function library cannot be used: {why}");
-        parts.log(LogLevel::Warning, line);
+        executor.log(LogLevel::Warning, line);
     }
 }
 
 /// Changes the libraries, with the interpreter that runs them.
 fn edit<R>(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     change: impl FnOnce(&mut Libraries, &mut Vm) -> Result<R, Vec<u8>>,
 ) -> Result<R, CommandError> {
-    refresh(parts);
-    let mut libraries = core::mem::take(&mut parts.scripts.libraries);
-    let outcome = match parts.scripts.vm(Kind::Functions) {
+    compile_changes(executor);
+    let mut libraries = core::mem::take(&mut executor.own_mut().libraries);
+    let outcome = match executor.own_mut().vm(Kind::Functions) {
         Ok(vm) => change(&mut libraries, vm).map_err(failed),
         Err(error) => Err(error),
     };
-    parts.scripts.libraries = libraries;
+    executor.own_mut().libraries = libraries;
     outcome
 }
 
@@ -70,17 +84,21 @@ fn edit<R>(
 ///
 /// # Errors
 /// The library cannot be loaded.
-pub fn load(parts: &mut Parts, code: &[u8], replace: bool) -> Result<Vec<u8>, CommandError> {
-    let (name, old) = edit(parts, |libraries, vm| {
+pub(super) fn load(
+    executor: &mut Executor<'_>,
+    code: &[u8],
+    replace: bool,
+) -> Result<Vec<u8>, CommandError> {
+    let (name, old) = edit(executor, |libraries, vm| {
         let (name, old) = libraries.load(vm, code, replace)?;
         old.iter().for_each(|old| forget_library(vm, old));
         Ok((name, old))
     })?;
     if let Some(old) = old {
-        parts.keyspace.store.drop_function(&old.code);
+        executor.keyspace_mut().store.drop_function(&old.code);
     }
-    parts.keyspace.store.keep_function(code.to_vec());
-    parts.scripts.libraries.version = parts.keyspace.store.functions_version();
+    executor.keyspace_mut().store.keep_function(code.to_vec());
+    note_version(executor);
     Ok(name)
 }
 
@@ -88,29 +106,24 @@ pub fn load(parts: &mut Parts, code: &[u8], replace: bool) -> Result<Vec<u8>, Co
 ///
 /// # Errors
 /// There is no such library.
-pub fn delete(parts: &mut Parts, name: &[u8]) -> Result<(), CommandError> {
-    let library = edit(parts, |libraries, vm| {
+pub(super) fn delete(executor: &mut Executor<'_>, name: &[u8]) -> Result<(), CommandError> {
+    let library = edit(executor, |libraries, vm| {
         let library = libraries.unlink(name).ok_or(&b"Library not found"[..])?;
         forget_library(vm, &library);
         Ok(library)
     })?;
-    parts.keyspace.store.drop_function(&library.code);
-    parts.scripts.libraries.version = parts.keyspace.store.functions_version();
+    executor.keyspace_mut().store.drop_function(&library.code);
+    note_version(executor);
     Ok(())
 }
 
 /// FUNCTION FLUSH.
-pub fn flush(parts: &mut Parts) {
-    let codes: Vec<Vec<u8>> = parts
-        .keyspace
-        .store
-        .functions()
-        .map(<[u8]>::to_vec)
-        .collect();
+pub(super) fn flush(executor: &mut Executor<'_>) {
+    let codes = stored_code(executor);
     for code in codes {
-        parts.keyspace.store.drop_function(&code);
+        executor.keyspace_mut().store.drop_function(&code);
     }
-    refresh(parts);
+    compile_changes(executor);
 }
 
 /// What FUNCTION RESTORE does with existing libraries.
@@ -128,8 +141,12 @@ pub enum Policy {
 ///
 /// # Errors
 /// The libraries cannot be restored; nothing has changed.
-pub fn restore(parts: &mut Parts, codes: &[Vec<u8>], policy: Policy) -> Result<(), CommandError> {
-    edit(parts, |libraries, vm| {
+pub(super) fn restore(
+    executor: &mut Executor<'_>,
+    codes: &[Vec<u8>],
+    policy: Policy,
+) -> Result<(), CommandError> {
+    edit(executor, |libraries, vm| {
         let mut fresh = Libraries::default();
         let drop_fresh = |vm: &mut Vm, fresh: &Libraries| {
             fresh
@@ -161,19 +178,14 @@ pub fn restore(parts: &mut Parts, codes: &[Vec<u8>], policy: Policy) -> Result<(
         Ok(())
     })?;
     // Update the code in the store.
-    let old: Vec<Vec<u8>> = parts
-        .keyspace
-        .store
-        .functions()
-        .map(<[u8]>::to_vec)
-        .collect();
+    let old = stored_code(executor);
     old.iter()
-        .for_each(|code| parts.keyspace.store.drop_function(code));
-    let now: Vec<Vec<u8>> = (parts.scripts.libraries.libraries.values())
+        .for_each(|code| executor.keyspace_mut().store.drop_function(code));
+    let now: Vec<Vec<u8>> = (executor.own().libraries.libraries.values())
         .map(|library| library.code.clone())
         .collect();
     now.into_iter()
-        .for_each(|code| parts.keyspace.store.keep_function(code));
-    parts.scripts.libraries.version = parts.keyspace.store.functions_version();
+        .for_each(|code| executor.keyspace_mut().store.keep_function(code));
+    note_version(executor);
     Ok(())
 }

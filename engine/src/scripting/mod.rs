@@ -25,48 +25,50 @@ mod tests;
 use alloc::boxed::Box;
 
 use drive::{Driven, drive};
-use parked::park;
 pub(crate) use parked::remember_slots;
-pub use parked::{advance, count_step_time, kill};
+pub use parked::{advance, count_step_time};
+use parked::{kill, park};
 use permit::{Call, check_script};
 
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
-use crate::exec::parts::Parts;
 use crate::face::Now;
+use crate::state::scripts::Scripts;
 use call::{end_script, remember_client, start};
+
+type Executor<'a> = crate::executor::Executor<'a, Scripts>;
 
 /// Runs a script for a session. If it takes long, it is suspended: the session is blocked and gets its reply later.
 ///
 /// # Errors
 /// The script may not run, or has failed.
-pub fn run(
-    parts: &mut Parts,
+fn run(
+    executor: &mut Executor<'_>,
     caller: &mut Session,
     now: Now,
     call: &Call<'_>,
 ) -> Result<(), CommandError> {
-    let oom = check_script(parts, caller, now, call)?;
-    parts.scripts.vm(call.kind)?;
-    let Some(vm) = parts.scripts.place(call.kind).take() else {
+    let oom = check_script(executor, caller, now, call)?;
+    executor.own_mut().vm(call.kind)?;
+    let Some(vm) = executor.own_mut().place(call.kind).take() else {
         unreachable!("the interpreter was made above");
     };
-    let opened = !parts.keyspace.effects.is_open();
+    let opened = !executor.keyspace().effects.is_open();
     if opened {
-        parts.keyspace.effects.open();
-        parts.suspended.used_by_scripts.clear();
+        executor.keyspace_mut().effects.open();
+        executor.suspended_mut().used_by_scripts.clear();
     }
-    let (mut running, event) = start(parts, caller, now, call, vm, oom);
+    let (mut running, event) = start(executor, caller, now, call, vm, oom);
     running.own_transaction = opened;
     // Commands from a file or from our primary are not interrupted.
-    let may_park =
-        !caller.is(alert::TRUSTED) && (!caller.is(alert::MULTI) || parts.scripts.step_us.is_some());
-    match drive(parts, &mut running, Some(caller), event, !may_park) {
-        Driven::Done(finished) => end_script(parts, caller, running, finished),
+    let may_park = !caller.is(alert::TRUSTED)
+        && (!caller.is(alert::MULTI) || executor.own().step_us.is_some());
+    match drive(executor, &mut running, Some(caller), event, !may_park) {
+        Driven::Done(finished) => end_script(executor, caller, running, finished),
         Driven::Slice | Driven::Stopped => {
             running.words = call.all.iter().map(|word| word.to_vec()).collect();
-            remember_client(&mut running, parts, caller);
-            park(parts, caller, Box::new(running));
+            remember_client(&mut running, executor, caller);
+            park(executor, caller, Box::new(running));
             Ok(())
         }
     }

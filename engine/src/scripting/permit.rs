@@ -4,36 +4,34 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::acl;
+use super::Executor;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;
-use crate::exec::describe::client_line;
 use crate::exec::forwardable::CROSS_SLOT;
-use crate::exec::parts::{Conditions, Parts};
-use crate::exec::redirect::redirect;
+use crate::exec::parts::Conditions;
+use crate::exec::permission;
 use crate::exec::request::Request;
 use crate::exec::table::{Command, flag};
-use crate::exec::{compatibility, evict, permission};
-use crate::exec::{demotion, request};
 use crate::face::Now;
 use crate::script::{self, Kind, Vm};
 use crate::state::scripts::Running;
 
 /// Checks whether a script may run; returns whether memory is above `maxmemory`.
 pub(super) fn check_script(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     caller: &Session,
     now: Now,
     call: &Call<'_>,
 ) -> Result<bool, CommandError> {
     let is = |bit: u32| call.flags & bit != 0;
     let trusted = caller.is(alert::TRUSTED);
-    let is_admitted = is_in_writing_transaction(parts, caller);
-    let stale =
-        parts.is(Conditions::STALE) && !parts.config.replica_serve_stale_data && !is_admitted;
+    let is_admitted = is_in_writing_transaction(executor, caller);
+    let stale = executor.is(Conditions::STALE)
+        && !executor.config().replica_serve_stale_data
+        && !is_admitted;
     let fail = |text: &'static str| Err(CommandError::fixed(text));
-    let oom = parts.is(Conditions::MAXMEMORY) && !trusted && lacks_room(parts, caller, now);
+    let oom = executor.is(Conditions::MAXMEMORY) && !trusted && lacks_room(executor, caller, now);
     if is(script::flag::COMPATIBLE) {
         if stale {
             return fail(
@@ -42,7 +40,7 @@ pub(super) fn check_script(
         }
         return Ok(oom);
     }
-    if is(script::flag::NO_CLUSTER) && parts.cluster.is_some() {
+    if is(script::flag::NO_CLUSTER) && executor.cluster().is_some() {
         return fail("ERR Can not run script on cluster, 'no-cluster' flag is set.");
     }
     if stale && !is(script::flag::ALLOW_STALE) {
@@ -52,15 +50,12 @@ pub(super) fn check_script(
     }
     if !is(script::flag::NO_WRITES) {
         let is_exempt = trusted || is_admitted;
-        if demotion::is_replica_or_about_to_be(parts)
-            && parts.config.replica_read_only
-            && !is_exempt
-        {
+        if executor.is_read_only() && !is_exempt {
             return fail("READONLY Can not run script with write flag on readonly replica");
         }
-        if parts.is(Conditions::DISK_ERROR)
+        if executor.is(Conditions::DISK_ERROR)
             && !is_exempt
-            && let Some(gate) = parts.persistence.write_gate()
+            && let Some(gate) = executor.write_gate()
         {
             return Err(CommandError::text(format!(
                 "MISCONF {} Writable scripts are blocked. Use 'no-writes' flag for read only scripts.{}",
@@ -74,9 +69,9 @@ pub(super) fn check_script(
         if call.read_only {
             return fail("ERR Can not execute a script with write flag using *_ro command.");
         }
-        if parts.is(Conditions::MIN_REPLICAS)
+        if executor.is(Conditions::MIN_REPLICAS)
             && !is_admitted
-            && !parts.replication.writes_allowed(now)
+            && !executor.has_enough_replicas(now)
         {
             return fail("NOREPLICAS Not enough good replicas to write.");
         }
@@ -90,18 +85,18 @@ pub(super) fn check_script(
 }
 
 /// No key is evicted in the middle of a transaction, and what it has added does not count against its scripts.
-fn lacks_room(parts: &mut Parts, caller: &Session, now: Now) -> bool {
+fn lacks_room(executor: &mut Executor<'_>, caller: &Session, now: Now) -> bool {
     match caller.is(alert::MULTI) {
-        true => parts.suspended.admission.lacks_room,
-        false => !evict::make_room(parts, now),
+        true => executor.suspended().admission.lacks_room,
+        false => !executor.make_room(now),
     }
 }
 
 /// Whether a script of this caller is a part of a transaction that was allowed to write, and stays so.
-pub(super) fn is_in_writing_transaction(parts: &Parts, caller: &Session) -> bool {
+pub(super) fn is_in_writing_transaction(executor: &Executor<'_>, caller: &Session) -> bool {
     caller.is(alert::MULTI)
-        && parts.suspended.admission.writes
-        && !parts.suspended.admission.administers
+        && executor.suspended().admission.writes
+        && !executor.suspended().admission.administers
 }
 
 /// The number of the command that was refused, if it is known, and the error.
@@ -109,12 +104,12 @@ pub(super) type Refusal = (Option<usize>, Vec<u8>);
 
 /// Checks whether a script may call a command. For `caller` see [`drive`](super::drive::drive).
 pub(super) fn check_command(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     running: &mut Running,
     caller: Option<&Session>,
     args: &[&[u8]],
 ) -> Result<(usize, &'static Command), Refusal> {
-    let Some((number, command)) = request::find(parts, args) else {
+    let Some((number, command)) = executor.find(args) else {
         return Err((
             None,
             b"ERR Unknown Redis command called from script".to_vec(),
@@ -125,59 +120,49 @@ pub(super) fn check_command(
     if !command.arity_ok(args.len()) {
         return fail("ERR Wrong number of args calling Redis command from script");
     }
-    if is(flag::NOSCRIPT) && !parts.scripts.unrestricted {
+    if is(flag::NOSCRIPT) && !executor.own().unrestricted {
         return fail("ERR This Redis command is not allowed from script");
     }
     // It must not end halfway, whatever has become of the server since it began; nor must its transaction.
     let must_finish = running.wrote || running.in_writing_transaction;
-    if !parts.conditions.is_empty()
-        && !must_finish
-        && parts.is(Conditions::STALE)
-        && !parts.config.replica_serve_stale_data
+    if !must_finish
+        && executor.is(Conditions::STALE)
+        && !executor.config().replica_serve_stale_data
         && !is(flag::STALE)
     {
         return fail("ERR Can not execute the command on a stale replica");
     }
-    if running.session.is(alert::LIMITED) {
-        let client = |parts: &Parts| match caller.or(parts.sessions.clients.get(running.caller)) {
-            Some(caller) => client_line(parts, caller, running.start),
-            None => running.client.clone(),
-        };
-        let (session, start) = (&running.session, running.start);
-        let (named, lua) = ((number, command), acl::Context::Lua);
-        let verdict = permission::check(parts, session, start, named, args, lua, Some(&client));
-        if let Err(denied) = verdict {
-            let why = permission::explanation(&parts.acl, session.user, denied, command);
-            return Err((
-                Some(number),
-                [b"ERR ACL failure in script: ", &*why].concat(),
-            ));
-        }
+    if running.session.is(alert::LIMITED)
+        && let Err(denied) = executor.check_permission(running, caller, (number, command), args)
+    {
+        let why = permission::explanation(executor.acl(), running.session.user, denied, command);
+        let error = [b"ERR ACL failure in script: ", &*why].concat();
+        return Err((Some(number), error));
     }
-    if parts.is(Conditions::COMPATIBILITY) {
-        compatibility::sample(parts, &running.session, command, args);
+    if executor.is(Conditions::COMPATIBILITY) {
+        executor.sample_compatibility(&running.session, command, args);
     }
     if running.read_only && is(flag::WRITE | flag::MAY_REPLICATE) {
         return fail("ERR Write commands are not allowed from read-only scripts.");
     }
     let trusted = running.session.is(alert::TRUSTED);
     if is(flag::WRITE) && !must_finish && !trusted {
-        if demotion::is_replica_or_about_to_be(parts) && parts.config.replica_read_only {
+        if executor.is_read_only() {
             return fail("READONLY You can't write against a read only replica.");
         }
-        if parts.is(Conditions::DISK_ERROR)
-            && let Some(gate) = parts.persistence.write_gate()
+        if executor.is(Conditions::DISK_ERROR)
+            && let Some(gate) = executor.write_gate()
         {
             return fail(&gate.message());
         }
-        if parts.is(Conditions::MIN_REPLICAS) && !parts.replication.writes_allowed(running.start) {
+        if executor.is(Conditions::MIN_REPLICAS) && !executor.has_enough_replicas(running.start) {
             return fail("NOREPLICAS Not enough good replicas to write.");
         }
     }
     if running.oom && is(flag::DENYOOM) && !running.allow_oom && !running.wrote && !trusted {
         return fail("OOM command not allowed when used memory > 'maxmemory'.");
     }
-    if parts.cluster.is_some() && !trusted {
+    if executor.cluster().is_some() && !trusted {
         let request = Request {
             args,
             raw: None,
@@ -189,7 +174,7 @@ pub(super) fn check_command(
         let goes_on = |error: &CommandError| {
             must_finish && *error != CROSS_SLOT && had_slots_of(running, command, args)
         };
-        let refusal = redirect(parts, session, running.start, command, &request);
+        let refusal = executor.redirect(session, running.start, command, &request);
         if let Some(error) = refusal.filter(|error| !goes_on(error)) {
             return fail(match &error.0[..] {
                 b"CLUSTERDOWN The cluster is down and only accepts read commands" => {
@@ -232,16 +217,15 @@ fn had_slots_of(running: &Running, command: &Command, args: &[&[u8]]) -> bool {
 }
 
 /// `redis.acl_check_cmd`: whether the script's user may execute a command.
-pub(super) fn acl_check_cmd(parts: &Parts, running: &Running, vm: &Vm) {
+pub(super) fn acl_check_cmd(executor: &Executor<'_>, running: &Running, vm: &Vm) {
     let words = vm.io.words.borrow();
     let args: Vec<&[u8]> = words.iter().collect();
     let mut reply = vm.io.reply.borrow_mut();
     reply.clear();
     let limited = running.session.is(alert::LIMITED);
-    reply.extend_from_slice(match request::find(parts, &args) {
+    reply.extend_from_slice(match executor.find(&args) {
         Some((number, command)) if limited => {
-            let asked = (running.session.user, running.session.db);
-            match permission::verdict(parts, asked, (number, command), &args) {
+            match executor.permits(&running.session, (number, command), &args) {
                 Ok(()) => b":1\r\n",
                 Err(_) => b":0\r\n",
             }

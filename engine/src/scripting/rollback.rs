@@ -10,9 +10,10 @@
 
 use alloc::vec::Vec;
 
+use super::Executor;
 use super::permit::Refusal;
 use crate::client::Scope;
-use crate::exec::parts::{Conditions, Parts};
+use crate::exec::parts::Conditions;
 use crate::exec::table::{Command, flag, key};
 use crate::state::scripts::{Aside, Debug, Rollback, Running, Versions};
 use crate::store::{OwnedValue, Parts as Version, Store};
@@ -32,12 +33,12 @@ impl Rollback {
     /// The command cannot be rolled back.
     pub(super) fn prepare(
         &mut self,
-        parts: &mut Parts,
+        executor: &mut Executor<'_>,
         db: usize,
         command: &'static Command,
         args: &[&[u8]],
     ) -> Result<(), &'static str> {
-        self.show(parts);
+        self.show(executor);
         let is = |flags: u32| command.flags & flags != 0;
         let writes = is(flag::WRITE | flag::MAY_REPLICATE);
         let general = is(flag::WRITE) && command.keys.is_empty();
@@ -55,7 +56,7 @@ impl Rollback {
         let mut dbs = alloc::vec![db];
         if command.has_key(key::OTHER_DB) {
             // COPY and MOVE also name another database: any number among the arguments may be it.
-            let count = parts.keyspace.store.databases().len();
+            let count = executor.keyspace().store.databases().len();
             let numbers = args[1..].iter().filter_map(|word| parse_i64(word));
             let numbers = numbers.filter_map(|n| usize::try_from(n).ok());
             dbs.extend(numbers.filter(|&n| n < count));
@@ -69,72 +70,72 @@ impl Rollback {
             for &name in &names {
                 let real = &mut aside.real;
                 real.entry((db, name.to_vec()))
-                    .or_insert_with(|| copy(&parts.keyspace.store, db, name));
+                    .or_insert_with(|| copy(&executor.keyspace().store, db, name));
             }
         }
         Ok(())
     }
 
-    fn show(&mut self, parts: &mut Parts) {
+    fn show(&mut self, executor: &mut Executor<'_>) {
         if self.aside.is_some() {
             return;
         }
-        parts.set(Conditions::REHEARSAL, true);
+        executor.set(Conditions::REHEARSAL, true);
         let own = core::mem::take(&mut self.own);
         let mut real = Versions::new();
         for ((db, name), version) in own {
-            let was = take(&mut parts.keyspace.store, db, &name);
-            put(&mut parts.keyspace.store, db, &name, version);
+            let was = take(&mut executor.keyspace_mut().store, db, &name);
+            put(&mut executor.keyspace_mut().store, db, &name, version);
             real.insert((db, name), was);
         }
         self.aside = Some(Aside {
             real,
-            watches: core::mem::take(&mut parts.keyspace.watches),
-            events: core::mem::take(&mut parts.keyspace.events),
-            monitors: core::mem::take(&mut parts.sessions.monitors),
-            own_keys: core::mem::take(&mut parts.own_keys),
-            wanted: core::mem::take(&mut parts.keyspace.effects.wanted),
-            log: parts.keyspace.effects.log.take(),
-            changes: parts.keyspace.changes,
+            watches: core::mem::take(&mut executor.keyspace_mut().watches),
+            events: core::mem::take(&mut executor.keyspace_mut().events),
+            monitors: core::mem::take(&mut executor.sessions_mut().monitors),
+            own_keys: core::mem::take(executor.own_keys_mut()),
+            wanted: core::mem::take(&mut executor.keyspace_mut().effects.wanted),
+            log: executor.keyspace_mut().effects.log.take(),
+            changes: executor.keyspace().changes,
         });
-        parts.keyspace.deliver_notices();
+        executor.keyspace_mut().deliver_notices();
     }
 
     /// Restores the real state.
-    pub(super) fn hide(&mut self, parts: &mut Parts) {
+    pub(super) fn hide(&mut self, executor: &mut Executor<'_>) {
         let Some(aside) = self.aside.take() else {
             return;
         };
         self.bytes = 0;
         for ((db, name), version) in aside.real {
-            let own = take(&mut parts.keyspace.store, db, &name);
-            put(&mut parts.keyspace.store, db, &name, version);
+            let own = take(&mut executor.keyspace_mut().store, db, &name);
+            put(&mut executor.keyspace_mut().store, db, &name, version);
             self.bytes += name.len() + own.as_ref().map_or(0, bytes);
             self.own.insert((db, name), own);
         }
         // Clients have seen nothing of the session's versions, and hear nothing of their removal.
-        parts.keyspace.deliver_notices();
-        parts.keyspace.watches = aside.watches;
-        parts.keyspace.update_listeners();
-        parts.keyspace.events = aside.events;
-        parts.sessions.monitors = aside.monitors;
-        parts.own_keys = aside.own_keys;
-        parts.keyspace.effects.wanted = aside.wanted;
-        parts.keyspace.effects.log = aside.log;
-        parts.keyspace.changes = aside.changes;
-        parts.set(Conditions::REHEARSAL, false);
+        executor.keyspace_mut().deliver_notices();
+        executor.keyspace_mut().watches = aside.watches;
+        executor.keyspace_mut().update_listeners();
+        executor.keyspace_mut().events = aside.events;
+        executor.sessions_mut().monitors = aside.monitors;
+        *executor.own_keys_mut() = aside.own_keys;
+        executor.keyspace_mut().effects.wanted = aside.wanted;
+        executor.keyspace_mut().effects.log = aside.log;
+        executor.keyspace_mut().changes = aside.changes;
+        executor.set(Conditions::REHEARSAL, false);
     }
 }
 
 /// Ends a debugging session: frees its versions, large ones in steps.
-pub(super) fn end(parts: &mut Parts, debug: Debug) {
+pub(super) fn end(executor: &mut Executor<'_>, debug: Debug) {
     let Some(mut rollback) = debug.rollback else {
         return;
     };
-    rollback.hide(parts);
+    rollback.hide(executor);
     for version in rollback.own.into_values().flatten() {
         if let OwnedValue::Object(object) = version.value {
-            parts.keyspace.store.discard_object(object);
+            executor.keyspace_mut().store.discard_object(object);
         }
     }
 }
@@ -170,29 +171,29 @@ fn put(store: &mut Store, db: usize, name: &[u8], version: Option<Version>) {
 
 /// Prepares a script's command to be rolled back, if the script's changes are; fails if that is impossible.
 pub(super) fn prepare_command(
-    parts: &mut Parts,
+    executor: &mut Executor<'_>,
     running: &mut Running,
     found: (usize, &'static Command),
     args: &[&[u8]],
 ) -> Result<(usize, &'static Command), Refusal> {
     let db = running.session.db;
     if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
-        let admitted = rollback.prepare(parts, db, found.1, args);
+        let admitted = rollback.prepare(executor, db, found.1, args);
         admitted.map_err(|why| (Some(found.0), why.as_bytes().to_vec()))?;
     }
     Ok(found)
 }
 
 /// Hides the changes that will be rolled back from other clients, after the script's commands.
-pub(super) fn hide_changes(parts: &mut Parts, running: &mut Running) {
+pub(super) fn hide_changes(executor: &mut Executor<'_>, running: &mut Running) {
     if let Some(rollback) = running.debug.as_mut().and_then(|d| d.rollback.as_mut()) {
-        rollback.hide(parts);
+        rollback.hide(executor);
     }
 }
 
 /// The reply to PUBLISH in a session with rollback: the number of subscribers; nothing is sent.
 pub(super) fn count_listeners(
-    parts: &Parts,
+    executor: &Executor<'_>,
     command: &Command,
     args: &[&[u8]],
     reply: &mut Vec<u8>,
@@ -202,6 +203,9 @@ pub(super) fn count_listeners(
         false => Scope::Channel,
     };
     reply.push(b':');
-    write_i64(reply, parts.sessions.channels.count(scope, args[1]) as i64);
+    write_i64(
+        reply,
+        executor.sessions().channels.count(scope, args[1]) as i64,
+    );
     reply.extend_from_slice(b"\r\n");
 }
