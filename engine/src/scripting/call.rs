@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use smallvec::SmallVec;
 
-use super::Executor;
+use super::handle::Executor;
 use super::permit::{self, Call};
 use super::rollback;
 use crate::client::{Session, alert};

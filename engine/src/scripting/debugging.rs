@@ -6,9 +6,9 @@
 
 use alloc::boxed::Box;
 
-use super::Executor;
 use super::call::{end_script, number_of_keys, remember_client, start};
 use super::drive::{Driven, drive};
+use super::handle::Executor;
 use super::parked::{finish_parked, park};
 use super::permit::{Call, check_script};
 use super::rollback;

@@ -5,8 +5,9 @@ use alloc::vec::Vec;
 
 use smallvec::SmallVec;
 
+use super::handle::Executor;
 use super::permit::{Refusal, acl_check_cmd, check_command};
-use super::{Executor, rollback};
+use super::rollback;
 use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::long::inner;

@@ -2,7 +2,7 @@
 
 use alloc::rc::Rc;
 
-use super::Executor;
+use super::handle::Executor;
 use super::permit::Call;
 use super::{call, debugging};
 use crate::client::alert;

@@ -2,8 +2,8 @@
 
 use alloc::rc::Rc;
 
-use super::Executor;
 use super::call;
+use super::handle::Executor;
 use super::libraries::{self, Policy};
 use super::permit::Call;
 use crate::data::error::{CommandError, Outcome};

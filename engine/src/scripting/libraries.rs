@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::Executor;
+use super::handle::Executor;
 use crate::data::error::CommandError;
 use crate::exec::parts::Parts;
 use crate::face::LogLevel;

@@ -15,6 +15,7 @@ pub mod eval;
 #[cfg(test)]
 mod eval_tests;
 pub mod function;
+mod handle;
 pub mod libraries;
 mod parked;
 mod permit;
@@ -25,6 +26,7 @@ mod tests;
 use alloc::boxed::Box;
 
 use drive::{Driven, drive};
+use handle::Executor;
 pub(crate) use parked::remember_slots;
 pub use parked::{advance, count_step_time};
 use parked::{kill, park};
@@ -33,10 +35,7 @@ use permit::{Call, check_script};
 use crate::client::{Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
-use crate::state::scripts::Scripts;
 use call::{end_script, remember_client, start};
-
-type Executor<'a> = crate::executor::Executor<'a, Scripts>;
 
 /// Runs a script for a session. If it takes long, it is suspended: the session is blocked and gets its reply later.
 ///

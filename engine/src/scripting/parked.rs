@@ -6,10 +6,10 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::Executor;
 use super::call::{end_script, journal_writes, return_interpreter};
 use super::debugging;
 use super::drive::{Driven, drive};
+use super::handle::Executor;
 use crate::client::{Blocked, Session};
 use crate::data::error::CommandError;
 use crate::exec::logs::Ended;

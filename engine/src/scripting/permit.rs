@@ -4,7 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::Executor;
+use super::handle::Executor;
 use crate::client::{Session, alert};
 use crate::cluster::slot_of;
 use crate::data::error::CommandError;

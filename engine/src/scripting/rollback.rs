@@ -10,7 +10,7 @@
 
 use alloc::vec::Vec;
 
-use super::Executor;
+use super::handle::Executor;
 use super::permit::Refusal;
 use crate::client::Scope;
 use crate::exec::parts::Conditions;
