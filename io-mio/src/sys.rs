@@ -6,7 +6,6 @@
 
 use rustix::fs::{Access, access};
 use rustix::process::{Resource, Rlimit};
-use rustix::time::{ClockId, Timespec, clock_gettime};
 use std::ffi::{CStr, CString, OsStr};
 use std::fs::File;
 use std::io;
@@ -14,8 +13,15 @@ use std::mem::MaybeUninit;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-fn microseconds(time: Timespec) -> u64 {
-    time.tv_sec as u64 * 1_000_000 + time.tv_nsec as u64 / 1000
+/// The nanoseconds of a clock that exists. Not by rustix, which in a static program finds no vDSO and makes a system call.
+fn clock_ns(clock: libc::clockid_t) -> u64 {
+    let mut time = MaybeUninit::<libc::timespec>::zeroed();
+    // SAFETY: zero is a valid time, and the call only writes to it.
+    let time = unsafe {
+        libc::clock_gettime(clock, time.as_mut_ptr());
+        time.assume_init()
+    };
+    time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
 }
 
 /// Asks the processor for a value's cache line, to write to it. This is only a hint.
@@ -37,7 +43,7 @@ pub fn is_executable(path: &Path) -> bool {
 
 /// CPU time of this thread in microseconds. This is a system call: do not use it for each command.
 pub fn thread_cpu_us() -> u64 {
-    microseconds(clock_gettime(ClockId::ThreadCPUTime))
+    clock_ns(libc::CLOCK_THREAD_CPUTIME_ID) / 1000
 }
 
 /// CPU time of another thread of this process in microseconds, if the system provides it.
@@ -66,16 +72,15 @@ pub fn cpu_us_of(thread: libc::pthread_t) -> Option<u64> {
 /// A clock that advances every few milliseconds and costs almost nothing to read.
 pub fn coarse_ns() -> u64 {
     #[cfg(target_os = "linux")]
-    const COARSE: ClockId = ClockId::MonotonicCoarse;
+    const COARSE: libc::clockid_t = libc::CLOCK_MONOTONIC_COARSE;
     #[cfg(not(target_os = "linux"))]
-    const COARSE: ClockId = ClockId::Monotonic;
-    let time = clock_gettime(COARSE);
-    time.tv_sec as u64 * 1_000_000_000 + time.tv_nsec as u64
+    const COARSE: libc::clockid_t = libc::CLOCK_MONOTONIC;
+    clock_ns(COARSE)
 }
 
 /// The system's monotonic clock in microseconds, which is the same for all processes.
 pub fn monotonic_us() -> u64 {
-    microseconds(clock_gettime(ClockId::Monotonic))
+    clock_ns(libc::CLOCK_MONOTONIC) / 1000
 }
 
 /// CPU seconds of the process, in user mode and in the kernel.
