@@ -2,6 +2,8 @@
 # docker run -p 127.0.0.1:6379:6379 -v reprise-data:/data -e REPRISE_PASSWORD=secret reprise
 # The manual is docs/containers.md.
 FROM rust:1-bookworm AS build
+# For profile-guided optimisation.
+RUN rustup component add llvm-tools
 WORKDIR /src
 COPY . .
 RUN binary=$(deploy/packages/build-static) && cp "$binary" /reprise
