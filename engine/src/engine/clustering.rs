@@ -94,14 +94,6 @@ pub(super) fn ip(address: &Address) -> String {
 }
 
 impl Engine {
-    /// For the player of recordings: a node of a cluster pings the others when earlier releases did.
-    #[doc(hidden)]
-    pub fn keep_cluster_pings_dense(&mut self) {
-        if let Some(cluster) = &mut self.parts.cluster {
-            cluster.keep_pings_dense();
-        }
-    }
-
     /// Passes an event to the cluster, if cluster mode is on, after updating its view of the server.
     pub(super) fn with_cluster(&mut self, now: Now, event: impl FnOnce(&mut Cluster)) {
         self.with_cluster_view(now, |cluster, view| {

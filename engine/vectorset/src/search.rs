@@ -19,6 +19,12 @@ const DEFAULT_EFFORT: usize = 100;
 /// How many elements a filter looks at for each one that is wanted, unless FILTER-EF says otherwise.
 const TRIES_PER_RESULT: usize = 100;
 
+/// Units of finding a vector, when many wait for memory together.
+const PREFETCHED_LOOKUP: usize = 3;
+
+/// So many bytes of a vector are compared in a unit of work.
+const COMPARED_BYTES_PER_UNIT: usize = 512;
+
 /// The options after the vector.
 struct Options {
     count: usize,
@@ -102,8 +108,12 @@ impl Options {
     }
 
     /// The work of comparing an element with the query, and of asking the filter about it.
-    fn units_of_comparison(&self, set: &VectorSet) -> usize {
-        LOOKUP * (1 + usize::from(self.filter.is_some())) + set.vector_bytes() / BYTES_PER_UNIT
+    fn units_of_comparison(&self, set: &VectorSet, has_old_costs: bool) -> usize {
+        let distance = match has_old_costs {
+            true => LOOKUP + set.vector_bytes() / BYTES_PER_UNIT,
+            false => PREFETCHED_LOOKUP + set.vector_bytes() / COMPARED_BYTES_PER_UNIT,
+        };
+        distance + LOOKUP * usize::from(self.filter.is_some())
     }
 }
 
@@ -136,7 +146,7 @@ fn query<'a, 'b>(
 /// `VSIM key (ELE element | FP32 blob | VALUES num x…) [WITHSCORES] [WITHATTRIBS] [COUNT n] [EPSILON distance]
 /// [EF effort] [FILTER expression] [FILTER-EF effort] [TRUTH] [NOTHREAD]`. <https://redis.io/commands/vsim/>
 pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let units = d.read_units();
+    let (units, has_old_costs) = (d.read_units(), d.keyspace.has_old_vector_costs);
     let Reading { value, out, .. } = read::<VectorSet>(d, args[1])?;
     let Some(set) = value else {
         out.array(0);
@@ -144,29 +154,36 @@ pub(crate) fn vsim(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let (vector, rest) = query(set, &args[2..])?;
     let o = Options::parse(rest)?;
+    let each = o.units_of_comparison(set, has_old_costs);
     // A write between two steps copies the set's lists of pages. That must be little beside the search.
-    let work = o.search().comparisons(set) * o.units_of_comparison(set);
+    let work = o.search().comparisons(set) * each;
     if work <= units.saturating_add(set.len() / 4) {
-        at_once(reply_nearest(set, &vector, &o, out, &mut Pace::endless()));
+        at_once(reply_nearest(
+            set,
+            &vector,
+            &o,
+            each,
+            out,
+            &mut Pace::endless(),
+        ));
         return Ok(());
     }
     let view = long::view(d, args[1]);
     long::reply_from_view(d, view, async move |set, out, pace| {
-        reply_nearest(set, &vector, &o, out, pace).await;
+        reply_nearest(set, &vector, &o, each, out, pace).await;
     })
 }
 
+/// `each`: the units of a comparison.
 async fn reply_nearest(
     set: &VectorSet,
     vector: &[f32],
     o: &Options,
+    each: usize,
     out: &mut Output,
     pace: &mut Pace,
 ) {
-    let (mut searching, each) = (
-        Searching::new(set, vector, o.search()),
-        o.units_of_comparison(set),
-    );
+    let mut searching = Searching::new(set, vector, o.search());
     while let Some(compared) = searching.advance() {
         pace.spend(2 + compared * each).await;
     }

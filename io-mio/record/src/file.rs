@@ -25,8 +25,8 @@ pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-1\n";
 /// things of the disk or to reply differently.
 pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+4");
 
-/// The versions whose cluster nodes pinged each other more often. The recorded answers fit only those pings.
-pub(crate) const DENSE_PINGS: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
+/// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
+pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
 
 /// The bytes before a block's content.
 const HEAD_BYTES: usize = 17;

@@ -41,6 +41,9 @@ pub struct Keyspace {
     pub(crate) types: Types,
     /// What a long command has left to do, or has prepared.
     pub long: Handover,
+    /// VSIM counts a comparison as the work that it was without vector instructions. Only for old recordings.
+    #[doc(hidden)]
+    pub has_old_vector_costs: bool,
     readers: Vec<Box<dyn NoticeReader>>,
 }
 
@@ -107,6 +110,7 @@ impl Keyspace {
             capped_changes: 0,
             types,
             long: Handover::default(),
+            has_old_vector_costs: false,
             readers: Vec::new(),
         }
     }

@@ -101,8 +101,8 @@ impl<'a> Run<'a> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
-        if file::DENSE_PINGS.contains(&self.part.header.version.as_str()) {
-            engine.keep_cluster_pings_dense();
+        if file::EARLIER_PACE.contains(&self.part.header.version.as_str()) {
+            engine.keep_earlier_pace();
         }
         self.is_over =
             !(self.observer)(Seen::Start(Some(&engine))) || self.stop == Stop::After(self.last);

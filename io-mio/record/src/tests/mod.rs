@@ -462,3 +462,11 @@ fn a_file_of_the_first_format_still_plays() {
     let digest = ask(&mut play(&recording, Stop::End), "DEBUG DIGEST");
     assert_eq!(digest, "+5a1d9e80d255a35a50cc1964f4fce15f5edb69e2");
 }
+
+/// Version 0.1.0+3 has recorded this: one client sent a long VSIM and `COPY n seen`, while another sent `INCR n` 40 times.
+#[test]
+fn a_write_behind_a_long_vsim_of_an_earlier_release_keeps_its_place() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/src/tests/long-vsim.rec");
+    let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
+    assert_eq!(ask(&mut moment, "MGET seen n"), "*2 $2 20 $2 40");
+}
