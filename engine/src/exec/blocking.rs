@@ -201,9 +201,11 @@ fn end(parts: &mut Parts, mut session: Box<Session>, waiting: &Waiting, now: Now
     session.blocked = None;
     parts.keyspace.watches.waits.remove(conn, waiting);
     replies::after_reply(parts, &mut session, now, start);
-    parts.sessions.clients.put(session);
-    parts.sessions.clients.queue_output(conn);
-    parts.sessions.clients.resume(conn);
+    // (A worker of a queue has sent nothing more. A turn for it would cost as much as its command.)
+    if !session.query.is_empty() || session.request_bytes > 0 || session.is_held_up {
+        parts.sessions.clients.resume(conn);
+    }
+    parts.sessions.clients.put_with_output(session);
 }
 
 /// Unblocks a session with a reply.

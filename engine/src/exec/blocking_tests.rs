@@ -176,3 +176,19 @@ fn expired_keys_wake_nobody() {
     };
     assert_eq!(keys(&mut engine, 0), ":1");
 }
+
+#[test]
+fn a_served_client_gets_another_turn_only_if_it_has_more_requests() {
+    for (requests, has_more) in [("BLPOP list 0", false), ("BLPOP list 0\r\nPING", true)] {
+        for is_in_one_turn in [false, true] {
+            let mut engine = engine();
+            let (waiter, first) = (join(&mut engine, 1), format!("{requests}\r\n"));
+            let reads = [(waiter, first.as_bytes()), (conn(), b"RPUSH list a\r\n")];
+            for reads in reads.chunks(1 + usize::from(is_in_one_turn)) {
+                let mut turn = engine.receive(reads);
+                while turn.step(NOW) {}
+            }
+            assert_eq!(engine.parts.sessions.clients.resuming(), has_more);
+        }
+    }
+}
