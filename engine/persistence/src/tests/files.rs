@@ -629,7 +629,7 @@ fn files_are_read_in_pieces() {
         world.answer_held(1);
     }
     assert!(world.ready);
-    assert_eq!((most, world.state.len()), (2, state.len()));
+    assert_eq!((most, world.state.len()), (crate::READ_AHEAD, state.len()));
 }
 
 #[test]
