@@ -421,6 +421,14 @@ impl Persistence {
         }
     }
 
+    /// Has the load that has just begun read only so many pieces ahead.
+    #[doc(hidden)]
+    pub fn limit_read_ahead(&mut self, pieces: usize) {
+        if let Some(load) = &mut self.load {
+            load.read_ahead = pieces;
+        }
+    }
+
     /// Whether data is being loaded (`-LOADING`).
     pub fn loading(&self) -> bool {
         self.load.as_ref().is_some_and(|load| !load.over())

@@ -118,6 +118,8 @@ pub(super) struct Load {
     pub locked: bool,
     /// The strings of the piece that the disk's next answer brings.
     pub offered: Decompressed,
+    /// Most pieces that are asked for or wait.
+    pub read_ahead: usize,
     stage: Stage,
     started: Now,
     /// File names in the append-only directory; `None` if the directory does not exist.
@@ -248,6 +250,7 @@ impl Load {
             dir_locked: false,
             locked: false,
             offered: Decompressed::default(),
+            read_ahead: READ_AHEAD,
             stage: Stage::LockDir,
             started: now,
             names: None,

@@ -3,6 +3,7 @@
 //! loaded are limited: beyond that the connection is not read ([`Engine::room`]).
 
 use super::applier::{Applier, LoadRules, batch_cost, event_cost};
+use super::earlier_pace::plain_events;
 use super::load::LOAD_STEP;
 use super::{Engine, LinkKind};
 use crate::config::{Config, VersionCheck};
@@ -56,6 +57,8 @@ pub(crate) struct IncomingSnapshot {
     ended: bool,
     /// The snapshot's length is known, which bounds the number of keys.
     size_known: bool,
+    /// See [`Engine::keep_earlier_pace`].
+    has_earlier_pace: bool,
 }
 
 impl IncomingSnapshot {
@@ -69,6 +72,7 @@ impl IncomingSnapshot {
                 .with_types(crate::registry::TYPES)
                 .in_parts(),
             store,
+            has_earlier_pace: false,
             applier: Applier::default(),
             facts: Facts::default(),
             stamp: None,
@@ -159,7 +163,18 @@ impl IncomingSnapshot {
         };
         self.more = true;
         while left > 0 && !self.is_loaded() {
-            if !single_key && let Some(batch) = self.decoder.next_batch() {
+            if !single_key && self.has_earlier_pace {
+                let (events, spent) = plain_events(&self.decoder.plain_keys());
+                for event in events {
+                    if self.failed.is_none() {
+                        self.apply(event, &rules);
+                    }
+                }
+                if spent > 0 {
+                    left = left.saturating_sub(spent);
+                    continue;
+                }
+            } else if !single_key && let Some(batch) = self.decoder.next_batch() {
                 self.keys += batch.keys.len() as u64;
                 left = left.saturating_sub(batch_cost(&batch));
                 let outcome = self.applier.apply_batch(&mut self.store, batch, &rules);
@@ -234,6 +249,7 @@ impl Engine {
         };
         let delay = self.parts.config.key_load_delay;
         if incoming.has_work() && !self.load_delay.must_wait(now, delay) {
+            incoming.has_earlier_pace = self.has_earlier_pace;
             incoming.step(&self.parts.config, now, delay != 0);
             self.load_delay.charge(now, delay, 1);
             self.parts.persistence.count_synchronised(incoming.keys);

@@ -22,7 +22,7 @@ use crate::store::Signal;
 /// Items of a file that are applied in one step.
 pub(super) const LOAD_STEP: usize = 256;
 
-fn cost(item: &LoadItem) -> usize {
+pub(super) fn cost(item: &LoadItem) -> usize {
     match item {
         LoadItem::Snapshot { event, .. } => event_cost(event),
         LoadItem::Command(_) => 1,
@@ -75,6 +75,9 @@ impl Engine {
         }
         let mut left = if delay == 0 { LOAD_STEP } else { 1 };
         self.load_delay.charge(now, delay, left as u64);
+        if self.has_earlier_pace {
+            return self.load_at_earlier_pace(now, left);
+        }
         while left > 0 {
             let mut spent = (delay == 0).then(|| self.load_batch(now)).flatten();
             spent = spent.or_else(|| self.load_item(now));
@@ -110,14 +113,18 @@ impl Engine {
     fn load_item(&mut self, now: Now) -> Option<usize> {
         let item = self.parts.persistence.poll_load(now)?;
         let cost = cost(&item);
+        self.apply_item(now, item);
+        Some(cost)
+    }
+
+    pub(super) fn apply_item(&mut self, now: Now, item: LoadItem) {
         match item {
             LoadItem::Snapshot { event, base } => self.load_event(now, event, base),
             LoadItem::Command(words) => self.load_command(now, &words),
         }
-        Some(cost)
     }
 
-    fn load_event(&mut self, now: Now, event: Event, base: bool) {
+    pub(super) fn load_event(&mut self, now: Now, event: Event, base: bool) {
         if let Event::Aux { name, value } = &event
             && name[..] != *ITEM_AUX.as_bytes()
         {

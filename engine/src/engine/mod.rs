@@ -6,6 +6,7 @@ mod clustering;
 mod connections;
 mod defrag;
 mod disk;
+mod earlier_pace;
 mod flush_before_load;
 mod housekeeping;
 mod incoming;
@@ -148,6 +149,8 @@ pub struct Engine {
     programs: VecDeque<ProgramRequest>,
     /// A sentinel is to exit once its configuration file is written.
     sentinel_stops: bool,
+    /// See [`Engine::keep_earlier_pace`].
+    has_earlier_pace: bool,
 }
 
 impl Engine {
@@ -261,6 +264,7 @@ impl Engine {
             reload: None,
             programs: VecDeque::new(),
             sentinel_stops: false,
+            has_earlier_pace: false,
         };
         engine.boot();
         engine

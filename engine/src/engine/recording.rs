@@ -20,16 +20,6 @@ impl Engine {
         }
     }
 
-    /// For the player of an earlier release's recording: keeps the pace of that release where the recorded inputs depend on it.
-    /// A cluster's recorded answers fit only its own pings, and the steps of a VSIM decide when its client's next write comes.
-    #[doc(hidden)]
-    pub fn keep_earlier_pace(&mut self) {
-        self.parts.keyspace.has_old_vector_costs = true;
-        if let Some(cluster) = &mut self.parts.cluster {
-            cluster.keep_pings_dense();
-        }
-    }
-
     /// Moves the whole changes in the log to `out`. True if the data was replaced meanwhile, so that only a new checkpoint
     /// says what it is.
     pub fn drain_changes(&mut self, out: &mut Vec<u8>) -> bool {

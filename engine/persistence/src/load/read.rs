@@ -6,8 +6,8 @@ use super::super::{Settings, aof_sum, file};
 use super::refuse::remedies;
 use super::tail::Tail;
 use super::{
-    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, READ_AHEAD, Reading, SIGNATURES,
-    Stage, Wait, is_snapshot,
+    Figures, File, Form, Found, Kind, Load, LoadItem, PIECE, Reading, SIGNATURES, Stage, Wait,
+    is_snapshot,
 };
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -97,7 +97,7 @@ impl Load {
         let (Some(reading), Some(this)) = (&mut self.reading, self.files.get(self.current)) else {
             return;
         };
-        while reading.read_lens.len() + reading.pieces.len() < READ_AHEAD
+        while reading.read_lens.len() + reading.pieces.len() < self.read_ahead
             && reading.next_offset < this.len
         {
             let len = PIECE.min(this.len - reading.next_offset);

@@ -470,3 +470,14 @@ fn a_write_behind_a_long_vsim_of_an_earlier_release_keeps_its_place() {
     let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
     assert_eq!(ask(&mut moment, "MGET seen n"), "*2 $2 20 $2 40");
 }
+
+/// Version 0.1.0+3 has recorded this: it loaded 2,000 keys, and meanwhile refused the first four of nine `INCR n`.
+#[test]
+fn a_write_that_an_earlier_release_refused_while_loading_is_refused_again() {
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/src/tests/refused-while-loading.rec"
+    );
+    let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
+    assert_eq!(ask(&mut moment, "GET n"), "$1 5");
+}
