@@ -35,8 +35,14 @@ impl Replication {
     pub fn allowed_replies(&self) -> u64 {
         // Those that waited when we became a replica must never leave. During a reload it takes long until they are dropped.
         let is_demotion = |action: &Action| matches!(action, Action::Demoted);
-        if self.settings.min_replicas_to_ack > 0 && self.out.0.iter().any(is_demotion) {
+        let is_declared = self.group.declared.is_active();
+        if (self.settings.min_replicas_to_ack > 0 || is_declared)
+            && self.out.0.iter().any(is_demotion)
+        {
             return 0;
+        }
+        if is_declared {
+            return self.group.declared.committed();
         }
         match self.waits_for_replicas() && self.acknowledgements.alone_since_us.is_none() {
             true => (self.acknowledgements.acked).min(self.group.committed(&self.settings)),
@@ -113,6 +119,7 @@ impl Replication {
     pub(super) fn can_be_acknowledged(&self) -> bool {
         let connected = self.serving.online_replicas() >= self.settings.min_replicas_to_ack;
         self.settings.min_replicas_ack_timeout_ms > 0
+            || self.group.declared.is_active()
             || connected && self.group.accepts_writes(&self.settings)
     }
 

@@ -211,7 +211,7 @@ impl Replication {
                 "min_replicas_ack_timeouts:{timeouts}";
             )?;
         }
-        self.info_group(out)?;
+        self.info_group(now, out)?;
         let links = self.serving.links.iter().filter(|link| !link.is_hidden());
         let shown = links.filter_map(|link| match link.state {
             LinkState::Background => Some((link, background_state(link))),

@@ -58,6 +58,10 @@ pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 pub use group::GROUP_QUESTION;
+#[doc(hidden)]
+pub use group::declared::{
+    Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,
+};
 #[cfg(feature = "verify")]
 pub use group::fuzz::round_trips;
 pub use group::{mark_command, mark_text};
@@ -204,6 +208,7 @@ impl Replication {
         cron.into_iter()
             .chain(snapshot)
             .chain(acknowledgement)
+            .chain(self.group.declared.deadline())
             .min()
     }
 
@@ -580,7 +585,8 @@ impl Replication {
 
     /// The primary that we were told to follow: host and port.
     pub fn primary(&self) -> Option<(&str, u16)> {
-        let following = self.following.as_ref().filter(|_| !self.is_fetching());
+        let is_own_choice = self.is_fetching() || self.group.declared.is_active();
+        let following = self.following.as_ref().filter(|_| !is_own_choice);
         following.map(Following::primary)
     }
 
@@ -666,7 +672,9 @@ impl Replication {
 
     /// Whether a replication group may count on this server's data.
     pub fn counts_for_group(&self) -> bool {
-        self.group.me.has_stamp() || self.settings.min_replicas_to_ack > 0
+        self.group.me.has_stamp()
+            || self.settings.min_replicas_to_ack > 0
+            || self.group.declared.is_active()
     }
 
     /// Whether a snapshot is arriving for which the old data was deleted.

@@ -720,7 +720,9 @@ impl Serving {
 
     /// Sends each link the journal, as far as its output buffer allows.
     pub fn pump(&mut self, cx: &mut Context<'_>) {
-        if cx.settings.min_replicas_to_ack > 0 && !cx.following && !self.links.is_empty() {
+        // (Members of a declared group acknowledge unasked.)
+        let asks = cx.settings.min_replicas_to_ack > 0 && !cx.group.declared.is_active();
+        if asks && !cx.following && !self.links.is_empty() {
             if cx.journal.end() == 0 && !self.hold_stream {
                 cx.journal.append_keepalive(PING);
             }

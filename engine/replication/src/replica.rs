@@ -35,7 +35,7 @@ mod stream;
 pub(super) use probe::{PROBE, Probe};
 
 use super::failover::Handover;
-use super::group::GROUP;
+use super::group::{GROUP, Term};
 use super::id::ReplId;
 use super::payload::Payload;
 use super::primary::{Serving, lag_s};
@@ -72,8 +72,11 @@ pub(super) struct LoadFailures {
 /// The link to our primary.
 #[derive(Debug)]
 pub(super) struct Following {
+    /// Empty for a member of a declared group that has no leader.
     host: String,
     port: u16,
+    /// In a declared group: the primary's term. Another term needs another handshake.
+    pub term: Option<Term>,
     /// In a cluster: the capabilities that name the primary and us.
     pub node_names: Option<[String; 2]>,
     state: State,
@@ -114,6 +117,8 @@ pub(super) struct Following {
     catching_up: Option<u64>,
     /// We were asked to acknowledge up to here, and will when it is durable.
     owes_ack_of: Option<u64>,
+    /// What we have last acknowledged on this link.
+    acknowledged: u64,
     joining: Joining,
     /// The ID by which the primary knows our history, if that is not our current one.
     earlier_id: Option<ReplId>,
@@ -179,6 +184,7 @@ impl Following {
         Following {
             host: host.to_string(),
             port,
+            term: None,
             node_names: None,
             state: State::Connect,
             link: None,
@@ -201,6 +207,7 @@ impl Following {
             channel: None,
             avoids_channel: false,
             catching_up: None,
+            acknowledged: 0,
             joining: Joining::default(),
             earlier_id: None,
             attempts: 0,
@@ -402,6 +409,7 @@ impl Following {
         }
         self.channel = None;
         self.catching_up = None;
+        self.acknowledged = 0;
         self.joining = Joining::default();
         self.state = State::Connect;
         self.line.clear();
@@ -412,7 +420,26 @@ impl Following {
 
     /// Starts the first attempt to connect.
     pub fn connect(&mut self, cx: &mut Context<'_>) {
-        self.attempt(cx, Attempt::First);
+        if !(self.host.is_empty() && cx.group.declared.is_active()) {
+            self.attempt(cx, Attempt::First);
+        }
+    }
+
+    /// The primary is known to be there: connects again after `pause_us`, and gives up a link that is silent for `patience_us`.
+    pub fn insist(&mut self, cx: &mut Context<'_>, pause_us: u64, patience_us: Option<u64>) {
+        let now_us = cx.now.mono_us;
+        let is_silent = patience_us.is_some_and(|us| now_us >= self.last_io_us + us);
+        let may_retry = self.load_failures().is_none_or(|f| now_us >= f.retry_us);
+        match &self.state {
+            State::Connect if may_retry && now_us >= self.attempt_us + pause_us => self.connect(cx),
+            // It may have to end another snapshot first.
+            State::Handshake(steps) if steps.front() == Some(&Step::Psync) => {}
+            State::Connected { .. } if self.received.is_waiting() => {}
+            State::Connecting | State::Handshake(_) | State::Connected { .. } if is_silent => {
+                self.time_out(cx);
+            }
+            _ => {}
+        }
     }
 
     fn attempt(&mut self, cx: &mut Context<'_>, attempt: Attempt) {
@@ -576,9 +603,16 @@ impl Following {
         let end = cx.journal.end();
         match cx.synced {
             _ if cx.incomplete => 0,
-            _ if !cx.settings.acks_when_durable => end,
+            _ if !cx.group.syncs_first(cx.settings) => end,
             Some(synced) if synced >= cx.journal.data_end() => end,
             synced => synced.unwrap_or(0),
+        }
+    }
+
+    /// Acknowledges new data without being asked.
+    pub fn acknowledge_data(&mut self, cx: &mut Context<'_>) {
+        if self.acknowledged < self.acknowledged(cx).min(cx.journal.data_end()) {
+            self.send_ack(cx);
         }
     }
 
@@ -605,6 +639,7 @@ impl Following {
             return;
         }
         let offset = self.acknowledged(cx);
+        self.acknowledged = offset;
         let owes = offset < cx.journal.data_end() && !cx.incomplete;
         self.owes_ack_of = owes.then(|| cx.journal.data_end());
         let offset = offset.to_string();

@@ -28,6 +28,9 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let same = directive.is_same(&parts.config, &fresh);
         let fixed = match name {
             "replicaof" => Some("REPLICAOF changes it"),
+            "group" | "appendonly" if fresh.refusal_by_group(&parts.config).is_some() => {
+                Some("a server leaves its group by starting without it")
+            }
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
             _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")

@@ -19,6 +19,7 @@ mod config_reload;
 mod connection;
 mod debug;
 pub mod docs;
+mod group;
 mod hotkeys;
 mod info;
 mod introspection;

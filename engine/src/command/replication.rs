@@ -28,6 +28,11 @@ pub(crate) fn replicaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             "ERR REPLICAOF not allowed in cluster mode.",
         ));
     }
+    if s.parts.replication.declared_group().is_active() {
+        return Err(CommandError::fixed(
+            "ERR REPLICAOF not allowed in a group: its members elect their leader.",
+        ));
+    }
     if s.parts.replication.failing_over() {
         return Err(CommandError::fixed(
             "ERR REPLICAOF not allowed while failing over.",
@@ -89,6 +94,11 @@ pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if parts.config.cluster_enabled {
         return Err(CommandError::fixed(
             "ERR FAILOVER not allowed in cluster mode. Use CLUSTER FAILOVER command instead.",
+        ));
+    }
+    if parts.replication.declared_group().is_active() {
+        return Err(CommandError::fixed(
+            "ERR FAILOVER not allowed in a group. Use GROUP HANDOVER instead.",
         ));
     }
     if let [_, word] = args
@@ -212,6 +222,11 @@ pub(crate) fn psync(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     if parts.config.cluster_enabled && request.wants_failover() {
         return Err(CommandError::fixed(
             "ERR PSYNC FAILOVER not allowed in cluster mode.",
+        ));
+    }
+    if parts.replication.declared_group().is_active() && request.wants_failover() {
+        return Err(CommandError::fixed(
+            "ERR PSYNC FAILOVER not allowed in a group.",
         ));
     }
     (parts.replication)

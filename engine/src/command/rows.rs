@@ -8,8 +8,8 @@ use alloc::vec::Vec;
 
 use super::{
     acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
-    connection, debug, hotkeys, info, introspection, latency, lolwut, memory, module, persistence,
-    replication, slowlog,
+    connection, debug, group, hotkeys, info, introspection, latency, lolwut, memory, module,
+    persistence, replication, slowlog,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -137,6 +137,18 @@ static REPLICATION: &[Command] = &commands! {
     "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [tip::SHOWS] Server(replication::role);
     "wait" 3 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min"] Server(replication::wait);
     "waitaof" 4 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min"] Server(replication::waitaof);
+    "group" -2 [] [SLOW] [] [] Container => GROUP;
+};
+
+static GROUP: &[Command] = &commands! {
+    "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::add);
+    "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::handover);
+    "group|hello" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [] Server(group::hello);
+    "group|help" 2 [LOADING STALE] [SLOW] [] [] Server(group::help);
+    "group|join" 2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::join);
+    "group|recover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::recover);
+    "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::remove);
+    "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(group::status);
 };
 
 static LIST: &[Command] = &commands! {

@@ -1,4 +1,4 @@
-//! Runs what works by connections to other nodes: migrations of slots, forwarded commands, imports of keys.
+//! Runs what works by connections to other nodes: migrations of slots, forwarded commands, imports of keys, a group's hellos.
 
 use super::Engine;
 use super::links::LinkKind;
@@ -8,17 +8,21 @@ use crate::{forward, key_import, moves};
 
 impl Engine {
     /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
-    /// changed the journal.
+    /// changed the journal, or left work for others.
     pub(super) fn run_calls(&mut self, now: Now, may_copy: bool) -> bool {
-        if self.parts.cluster.is_none() || self.boot.is_some() {
+        let is_node = self.parts.cluster.is_some();
+        if !is_node && !self.parts.config.declares_group() || self.boot.is_some() {
             return false;
         }
         let parts = &mut self.parts;
         let before = parts.keyspace.journal.end();
         let woken = parts.calls.take_woken();
-        moves::advance(parts, now, may_copy);
-        key_import::advance(parts, now);
-        forward::advance(parts, now, &woken);
+        let has_heard = !is_node && self.hellos.advance(parts, now, &woken);
+        if is_node {
+            moves::advance(parts, now, may_copy);
+            key_import::advance(parts, now);
+            forward::advance(parts, now, &woken);
+        }
         while let Some(want) = self.parts.calls.next_want() {
             match want {
                 Want::Connect(conn, peer) => {
@@ -29,6 +33,8 @@ impl Engine {
                 Want::Close(_) => {}
             }
         }
-        self.parts.keyspace.journal.end() != before || !self.parts.in_cluster().is_quiet()
+        has_heard
+            || self.parts.keyspace.journal.end() != before
+            || is_node && !self.parts.in_cluster().is_quiet()
     }
 }

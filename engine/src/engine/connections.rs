@@ -28,6 +28,7 @@ impl Engine {
             LinkKind::Primary | LinkKind::PrimarySnapshot | LinkKind::Sentinel => {
                 config.tls_replication
             }
+            LinkKind::Call if config.declares_group() => config.tls_replication,
             // Keys are migrated to another node of the cluster.
             LinkKind::Bus | LinkKind::Target | LinkKind::Call => config.tls_cluster,
         };
@@ -71,7 +72,10 @@ impl Engine {
             Some(LinkKind::Bus) => self.bus_connected(now, conn, peer, local),
             Some(LinkKind::Sentinel) => self.sentinel_connected(now, conn, peer, local),
             Some(LinkKind::Target) => self.parts.suspended.transfers.opened(conn),
-            Some(LinkKind::Call) => self.parts.calls.on_connected(conn),
+            Some(LinkKind::Call) => {
+                self.hellos.on_connected(conn, peer);
+                self.parts.calls.on_connected(conn);
+            }
         }
     }
 
@@ -197,7 +201,7 @@ impl Engine {
         let bus = parts.cluster.as_ref().map_or(0, |c| c.connections());
         let refusal = limits::refusal(
             &parts.config,
-            parts.acl.is_open(),
+            parts.acl.is_open() && !self.hellos.leads_to(&peer),
             &peer,
             parts.sessions.clients.len(),
             bus,

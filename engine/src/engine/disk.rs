@@ -34,6 +34,8 @@ pub(super) enum DiskOwner {
     Cluster,
     /// CONFIG REWRITE.
     ConfigFile,
+    /// A declared group's `group.conf`.
+    Group,
     /// The result does not matter.
     Nobody,
     /// Persistence.
@@ -120,6 +122,7 @@ impl Engine {
                 self.with_cluster(now, |cluster| cluster.on_disk(now, result))
             }
             Some(DiskOwner::ConfigFile) => self.on_config_file_reply(result),
+            Some(DiskOwner::Group) => self.parts.replication.on_group_disk(now, result),
             Some(DiskOwner::Replication) => self.parts.replication.on_disk(now, result),
             Some(DiskOwner::SyncFile) => self.on_sync_file_reply(now, result),
             Some(DiskOwner::Persistence) => {

@@ -4,10 +4,12 @@ mod applier;
 mod calls;
 mod clustering;
 mod connections;
+mod declared_group;
 mod defrag;
 mod disk;
 mod earlier_pace;
 mod flush_before_load;
+mod hellos;
 mod housekeeping;
 mod incoming;
 mod key_delay;
@@ -55,7 +57,7 @@ use crate::face::{
 use crate::persistence::Persistence;
 use crate::random::Random;
 use crate::registry::TYPES;
-use crate::replication::{Filter, Replication};
+use crate::replication::{Filter, GroupSettings, Replication};
 use crate::scripting;
 use crate::state::eviction::Pool;
 use crate::state::moves::Moves;
@@ -64,7 +66,9 @@ use crate::state::sessions::Sessions;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
+use declared_group::Retirement;
 use disk::{Boot, DiskOwner, DiskQueue};
+use hellos::Hellos;
 pub(crate) use incoming::IncomingSnapshot;
 use key_delay::KeyDelay;
 use latency_events::UpkeepWork;
@@ -124,6 +128,12 @@ pub struct Engine {
     acl_file: AclFile,
     /// The shutdown in progress.
     shutdown: Option<Shutdown>,
+    /// One that waits until another member leads our declared group.
+    retirement: Option<Retirement>,
+    /// The calls to the other members.
+    hellos: Hellos,
+    /// Its leader executes commands until either clock has this time.
+    serves_until: Now,
     /// The replication stream from our primary, while the link is up.
     primary_stream: Option<PrimaryStream>,
     /// The snapshot that is being received from our primary.
@@ -224,7 +234,11 @@ impl Engine {
         parts.process.startup_bytes =
             crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
         (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
-        if let Some((host, port)) = parts.config.replicaof.0.clone() {
+        (parts.replication.declared_group_mut()).configure(GroupSettings::of(&parts.config));
+        if parts.config.declares_group() {
+            parts.replication.start_in_group(now);
+            parts.set(Conditions::NOT_SERVING, true);
+        } else if let Some((host, port)) = parts.config.replicaof.0.clone() {
             parts.replication.start_following(now, &host, port);
         }
         parts.update_conditions();
@@ -252,6 +266,9 @@ impl Engine {
             rewrites: Rewrites::default(),
             acl_file: AclFile::default(),
             shutdown: None,
+            retirement: None,
+            hellos: Hellos::default(),
+            serves_until: declared_group::NEVER,
             primary_stream: None,
             incoming: None,
             full_syncs: 0,
@@ -372,6 +389,7 @@ impl Engine {
         self.drained = false;
         self.settled = false;
         self.step_due = true;
+        self.check_lease(now);
         if let Some(log) = &mut self.parts.keyspace.effects.log {
             log.now_us = now.unix_us;
         }
@@ -522,6 +540,7 @@ impl Engine {
         self.parts
             .replication
             .configure(replicate::settings(config));
+        (self.parts.replication.declared_group_mut()).configure(GroupSettings::of(config));
         let persistence = &mut self.parts.persistence;
         persistence.configure(persist::settings(config, &self.parts.process.run_id));
         persistence.keep_replaced_files(config.aof_disable_auto_gc);

@@ -17,7 +17,7 @@ use crate::store::Store;
 /// The settings of replication, from the configuration.
 pub(crate) fn settings(config: &Config) -> Settings {
     let text = |s: &alloc::string::String| (!s.is_empty()).then(|| s.clone());
-    let bytes = |s: &Vec<u8>| (!s.is_empty()).then(|| s.clone());
+    let bytes = |s: &[u8]| (!s.is_empty()).then(|| Vec::from(s));
     let limit = config.client_output_buffer_limit.replica;
     Settings {
         announce_ip: text(&config.replica_announce_ip),
@@ -25,7 +25,11 @@ pub(crate) fn settings(config: &Config) -> Settings {
         backlog_ttl_s: config.repl_backlog_ttl,
         diskless_load: true,
         diskless_sync: config.repl_diskless_sync,
-        diskless_sync_delay_s: u64::from(config.repl_diskless_sync_delay),
+        // A group may be unable to commit until the replica has its data.
+        diskless_sync_delay_s: match config.declares_group() {
+            true => 0,
+            false => u64::from(config.repl_diskless_sync_delay),
+        },
         diskless_sync_max_replicas: config.repl_diskless_sync_max_replicas as usize,
         dual_channel: config.dual_channel_replication_enabled,
         full_sync_buffer_bytes: config.replica_full_sync_buffer_limit,
@@ -50,7 +54,7 @@ pub(crate) fn settings(config: &Config) -> Settings {
         min_replicas_ack_timeout_ms: u64::from(config.min_replicas_ack_timeout),
         acks_when_durable: config.appendonly && config.appendfsync == AppendFsync::Always,
         ping_period_s: u64::from(config.repl_ping_replica_period),
-        primary_auth: bytes(&config.masterauth),
+        primary_auth: bytes(config.password_for_peers()),
         primary_user: bytes(&config.masteruser),
         rdb_channel: config.repl_rdb_channel,
         replica_announced: config.replica_announced,
@@ -68,6 +72,9 @@ impl Engine {
         }
         if self.parts.keyspace.changes > 0 {
             self.parts.replication.note_changes();
+        }
+        if self.parts.replication.declared_group().has_work() {
+            self.update_declared_group(now);
         }
         if self.parts.replication.has_group() {
             self.advance_group(now);
@@ -230,7 +237,7 @@ impl Engine {
             parts.keyspace.effects.keep_until_close();
             parts.replication.change_id();
         }
-        if parts.config.min_replicas_to_ack > 0 {
+        if parts.replies_need_replicas() {
             // Their writes may be lost now, and must not be acknowledged by the journal of another primary.
             parts.sessions.clients.doom_waiting();
             if let Some(caller) = parts.suspended.caller() {

@@ -110,6 +110,9 @@ impl Engine {
             shutdown.options.force |= options.force;
             return;
         }
+        if self.begin_retirement(now, options, asker) {
+            return;
+        }
         self.parts
             .log(LogLevel::Warning, "User requested shutdown...");
         self.report_status(Status::Stopping);
@@ -200,6 +203,7 @@ impl Engine {
     /// Advances the shutdown, if there is one.
     pub(super) fn shutdown_step(&mut self, now: Now) {
         self.end_retirement(now);
+        self.advance_retirement(now);
         let Some(Shutdown { options, stage, .. }) = self.shutdown else {
             return;
         };
@@ -256,9 +260,14 @@ impl Engine {
                     // The cluster state has changed since nodes.conf was saved last.
                     self.with_cluster(now, |cluster| cluster.flush(now));
                 }
+                if self.parts.replication.declared_group().is_active() {
+                    // Its file is to say that the others are complete.
+                    self.update_declared_group(now);
+                }
+                let is_saved = options.force || self.parts.replication.declared_group().is_saved();
                 match self.parts.persistence.flush_state() {
                     FlushState::Pending => {}
-                    FlushState::Done if !conf => {}
+                    FlushState::Done if !conf || !is_saved => {}
                     // The server itself has written to the log meanwhile, such as a PING for replicas.
                     FlushState::Done if self.flush_rest() => {}
                     FlushState::Failed if !options.force => {
@@ -368,6 +377,9 @@ impl Engine {
         self.parts
             .log(LogLevel::Notice, "Shutdown manually aborted.");
         self.parts.pauses.held_signal = None;
+        if self.retirement.take().is_some() {
+            self.fail_waiting_clients();
+        }
         if retirement::end(&mut self.parts.moves, &mut self.parts.calls).is_some() {
             self.fail_waiting_clients();
         }

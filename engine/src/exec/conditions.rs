@@ -51,6 +51,8 @@ bitflags::bitflags! {
         const NO_BASE = 1 << 18;
         /// `appendonly yes`: replies wait until the journal is written to the file.
         const APPEND_ONLY = 1 << 19;
+        /// We are in a declared group, and not its leader with a lease.
+        const NOT_SERVING = 1 << 20;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }
@@ -74,6 +76,12 @@ impl Parts {
     #[inline]
     pub fn is(&self, condition: Conditions) -> bool {
         self.conditions.intersects(condition)
+    }
+
+    /// Whether replies wait for other servers while this one is a primary.
+    #[inline]
+    pub(crate) fn replies_need_replicas(&self) -> bool {
+        self.config.min_replicas_to_ack > 0 || self.replication.declared_group().is_active()
     }
 
     /// Sets or clears a condition.
@@ -118,7 +126,7 @@ impl Parts {
             ),
             (
                 Conditions::ACKNOWLEDGED,
-                config.min_replicas_to_ack > 0 && !follows,
+                self.replies_need_replicas() && !follows,
             ),
             (
                 Conditions::COMPATIBILITY,

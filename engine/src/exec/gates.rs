@@ -171,6 +171,12 @@ fn check_server(
     };
     let writes = any(flag::WRITE);
     if !trusted {
+        if parts.is(Conditions::NOT_SERVING)
+            && !parts.is(Conditions::LOADING)
+            && (any(CHANGES) || any(flag::READONLY) && !session.is(alert::READONLY))
+        {
+            return refuse(crate::replication::NOT_LEADER);
+        }
         if parts.is(Conditions::DISK_ERROR)
             && (writes || command.has_tip(tip::REPORTS_DISK_ERROR))
             && let Some(gate) = parts.persistence.write_gate()

@@ -77,7 +77,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
         return;
     }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
-    if parts.config.min_replicas_to_ack > 0 && !shows_unacknowledged(parts, session) {
+    if parts.replies_need_replicas() && !shows_unacknowledged(parts, session) {
         return;
     }
     let offset = match parts.is(Conditions::ACKNOWLEDGED) {

@@ -198,6 +198,11 @@ impl Loader {
             let reason = "replicaof directive not allowed in cluster mode".into();
             return Err(FileError { line: None, reason });
         }
+        self.config.apply_group_defaults(&self.named);
+        if let Some(reason) = self.config.group_conflict() {
+            let reason = reason.into();
+            return Err(FileError { line: None, reason });
+        }
         let lines = core::mem::take(&mut self.config.sentinel);
         self.config.sentinel = sentinel_lines::merge(lines, &self.sentinel_lines);
         self.config.clamp();

@@ -8,6 +8,7 @@ mod checks;
 mod choices;
 mod comments;
 pub mod file;
+mod group;
 mod included;
 mod networks;
 mod portable;
@@ -26,6 +27,7 @@ mod without_effect;
 
 pub use choices::*;
 pub use file::SentinelLine;
+pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
 pub use included::Included;
 pub use networks::Networks;
 pub use seeds::Seeds;
@@ -235,6 +237,10 @@ impl Config {
         }
         wanted.clamp();
         wanted.raise_to_minimum(&directives);
+        if let Some((name, reason)) = wanted.refusal_by_group(self) {
+            let (name, reason) = (name.into(), reason.into());
+            return Err(ConfigError::Refused { name, reason });
+        }
         let mut changed: Vec<&'static str> = Vec::new();
         for directive in directives {
             let differs =

@@ -16,6 +16,7 @@ use super::choices::{
     VersionCheck,
 };
 use super::file::SentinelLine;
+use super::group::GroupAddresses;
 use super::included::Included;
 use super::networks::Networks;
 use super::seeds::Seeds;
@@ -440,6 +441,12 @@ directives! {
     min_replicas_to_ack: u32 = 0, "min-replicas-to-ack" => COUNT, [UNLISTED];
     /// Milliseconds; 0 for no time-out.
     min_replicas_ack_timeout: u32 = 0, "min-replicas-ack-timeout" => COUNT, [UNLISTED];
+    group: GroupAddresses = GroupAddresses::default(), "group", [MULTI | UNLISTED];
+    /// Milliseconds of silence after which a member is taken for absent.
+    group_timeout: u32 = 600, "group-timeout" => Rule::range(60, 60_000), [UNLISTED];
+    /// Milliseconds for which a command waits for a leader, or for a majority.
+    group_command_timeout: u32 = 3000, "group-command-timeout" => Rule::range(100, INT_MAX), [UNLISTED];
+    group_witness: bool = false, "group-witness", [IMMUTABLE | UNLISTED];
     propagation_error_behavior: PropagationErrorBehavior = PropagationErrorBehavior::Ignore,
         "propagation-error-behavior";
 

@@ -139,6 +139,15 @@ impl Output {
         before != self.holds.len() && self.sendable() > 0
     }
 
+    /// Removes all that is held back.
+    #[doc(hidden)]
+    pub fn drop_held(&mut self) {
+        if let Some(&(position, _)) = self.holds.front() {
+            self.holds.clear();
+            self.truncate(position);
+        }
+    }
+
     /// The journal offset that the first hold waits for.
     pub fn waits_for(&self) -> Option<u64> {
         self.holds.front().map(|&(_, need)| need)

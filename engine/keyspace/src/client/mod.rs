@@ -284,9 +284,16 @@ impl Clients {
         }
     }
 
+    /// The clients whose replies may wait for the journal, some of them more than once. They are never released.
+    #[doc(hidden)]
+    pub fn take_waiting(&mut self) -> impl Iterator<Item = ConnId> + use<> {
+        let waiting = core::mem::take(&mut self.awaiting_journal);
+        waiting.into_iter().map(|(_, conn)| conn)
+    }
+
     /// Closes all clients with replies that wait for the journal.
     pub fn doom_waiting(&mut self) {
-        for (_, conn) in core::mem::take(&mut self.awaiting_journal) {
+        for conn in self.take_waiting() {
             let session = self.get(conn);
             if session.is_some_and(|session| session.out.waits_for().is_some()) {
                 self.doom(conn);

@@ -1,5 +1,6 @@
 //! A group's primary: it stands for a term, is elected, marks its writes, and keeps the roster.
 
+use super::marks::{Log, Marks};
 use super::member::Membership;
 use super::message::{Answer, Member, Memory, Report};
 use super::promise::Promise;
@@ -7,7 +8,7 @@ use super::stamp::{Id, Mark, Position, Roster, Stamp, Term, mark_command};
 use crate::Context;
 use crate::actions::Outbox;
 use crate::primary::{Link, LinkState, Serving};
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -36,19 +37,12 @@ pub struct Source {
     pub position: Position,
 }
 
-/// An elected primary. Offsets are the journal's, and each is the end of a mark.
+/// An elected primary.
 #[derive(Debug)]
 pub struct Leader {
     /// The position of the data with which we were elected.
     inherited: Position,
-    /// The marks that too few members have yet.
-    pending: VecDeque<u64>,
-    /// The last mark.
-    marked: u64,
-    /// The last mark with a term or a roster.
-    changed: u64,
-    /// The last mark that every later leader will have.
-    pub(super) committed: u64,
+    pub(super) marks: Marks,
 }
 
 /// Who we are to the replicas.
@@ -61,10 +55,18 @@ pub fn answer(me: &Membership, promise: Promise, leader: Option<&Leader>) -> Ans
     }
 }
 
-/// Appends a mark to the journal; returns the offset after it.
-pub fn append(journal: &mut Journal, mark: &Mark) -> u64 {
-    journal.append_command(&mark_command(&mark.to_string()));
-    journal.end()
+impl Log for Journal {
+    fn append_mark(&mut self, mark: &Mark) -> u64 {
+        self.append_command(&mark_command(&mark.to_string()));
+        self.end()
+    }
+}
+
+/// Up to where a member has acknowledged the journal.
+pub fn acknowledged_by(member: Id, serving: &Serving) -> u64 {
+    let is = |link: &&Link| member_of(link).is_some_and(|m| m.promise.member == member);
+    let offsets = serving.links.iter().filter(is).map(Link::confirmed_offset);
+    offsets.max().unwrap_or(0)
 }
 
 /// What the server behind a link has reported, if it has a name.
@@ -163,15 +165,12 @@ impl Candidate {
         false
     }
 
-    /// Whether enough intact members have voted, or else all members: then no better data can turn up.
     fn has_quorum(&self, roster: &Roster) -> bool {
-        let votes = roster.members().iter().filter_map(|id| self.votes.get(id));
-        votes.filter(|vote| vote.memory == Memory::Intact).count() >= roster.quorum()
-            || self.has_all(roster)
+        roster.elects(|id| Some(self.votes.get(&id)?.memory == Memory::Intact))
     }
 
     fn has_all(&self, roster: &Roster) -> bool {
-        (roster.members().iter()).all(|id| self.votes.contains_key(id))
+        roster.has_all(|id| self.votes.contains_key(&id))
     }
 }
 
@@ -186,22 +185,17 @@ impl Leader {
             position: inherited,
             roster: Roster::new(Vec::from([promise.member]), 0),
             next: None,
+            seats: None,
         });
         stamp.position = Position { term, index: 0 };
-        let marked = append(cx.journal, &Mark::Whole(stamp.clone()));
+        let marks = Marks::begin(stamp, cx.journal);
         me.set_intact();
         me.remember_roster();
         (cx.out).notice(format!(
             "Leading the replication group in term {}",
             term.number
         ));
-        Leader {
-            inherited,
-            pending: VecDeque::from([marked]),
-            marked,
-            changed: marked,
-            committed: 0,
-        }
+        Leader { inherited, marks }
     }
 
     /// Counts acknowledgements, and appends a mark if there are new writes or the roster can take its next step.
@@ -214,51 +208,25 @@ impl Leader {
         let counts = cx.group.me.file.has_saved_roster();
         let stamp = cx.group.me.stamp.as_mut().expect("a leader has a stamp");
         let me = stamp.position.term.leader;
-        if counts && !self.pending.is_empty() {
-            let held = stamp.rosters().map(|r| held_by(r, (me, own), serving));
-            let held = held.min().unwrap_or(0);
-            while let Some(mark) = self.pending.front().filter(|mark| **mark <= held) {
-                self.committed = *mark;
-                self.pending.pop_front();
-            }
+        if counts {
+            self.marks.commit(stamp, |id| match id == me {
+                true => own,
+                false => acknowledged_by(id, serving),
+            });
         }
-        // One change at a time, and none before our own term is committed: every quorum then knows the last one.
-        let changes = self.committed >= self.changed
+        let changes = self.marks.allow_change()
             && !serving.holds_stream()
             && change_roster(stamp, serving, cx.settings.min_replicas_to_ack, cx.out);
         for link in serving.links.iter_mut().filter(|link| !link.counts) {
             let members = stamp.roster.members();
             link.counts = member_of(link).is_some_and(|m| members.contains(&m.promise.member));
         }
-        if !changes && cx.journal.data_end() == self.marked {
-            return;
-        }
-        stamp.position.index += 1;
-        let mark = match changes {
-            true => Mark::Whole(stamp.clone()),
-            false => Mark::Index(stamp.position.index),
-        };
-        self.marked = append(cx.journal, &mark);
-        self.pending.push_back(self.marked);
         if changes {
-            self.changed = self.marked;
+            self.marks.mark_change(stamp, cx.journal);
+        } else if cx.journal.data_end() != self.marks.last {
+            self.marks.mark_writes(stamp, cx.journal);
         }
     }
-}
-
-/// Up to where enough members of a roster have the journal. `own`: our name, and up to where we have it.
-fn held_by(roster: &Roster, own: (Id, u64), serving: &Serving) -> u64 {
-    let offset = |id: &Id| {
-        let is = |link: &&Link| member_of(link).is_some_and(|m| m.promise.member == *id);
-        let acknowledged = serving.links.iter().filter(is).map(Link::confirmed_offset);
-        match *id == own.0 {
-            true => own.1,
-            false => acknowledged.max().unwrap_or(0),
-        }
-    };
-    let offsets = || roster.members().iter().map(offset);
-    let enough = |at: &u64| offsets().filter(|other| other >= at).count() >= roster.copies();
-    offsets().filter(enough).max().unwrap_or(0)
 }
 
 /// Takes the next step towards the roster that fits the connected replicas; false if there is none.

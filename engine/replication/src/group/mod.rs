@@ -10,20 +10,26 @@
 //! 4. With the promises of a quorum of the members it is the [`leader`]. Behind the writes of each turn it appends a
 //!    mark with the next position, and replies leave when so many members have the mark that every quorum contains one.
 //!
+//! A [`declared`] group has the same terms, marks and rosters, but elects its leader itself.
+//!
 //! A [`member`] never takes data with an earlier position than its own. `docs/replication.md` has the argument.
 
+pub(crate) mod declared;
 #[cfg(feature = "verify")]
 pub(crate) mod fuzz;
 mod leader;
+mod marks;
 mod member;
 mod message;
 mod promise;
+mod seats;
 mod stamp;
+mod state_file;
 
 pub(super) use member::{Departure, Next};
 pub use message::GROUP_QUESTION;
 pub(super) use message::{GROUP, Offer, Report};
-pub(super) use stamp::parse;
+pub(super) use stamp::{Term, parse};
 pub use stamp::{mark_command, mark_text};
 
 use super::actions::Outbox;
@@ -35,13 +41,15 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 use core::fmt::{self, Write};
+use declared::Declared;
 use leader::{Candidate, Leader, Source, member_of};
+use marks::Log;
 use member::Membership;
 use message::{Answer, Member};
 use reprise_base::info_lines;
 use reprise_base::journal::Journal;
 use reprise_base::{Address, ConnId, DiskError, DiskReply, DiskRequest, Now};
-use stamp::{Mark, Position, Roster, Term};
+use stamp::{Mark, Position, Roster};
 
 /// The reply to a replica that has to ask again.
 pub(super) const NOT_NOW: &str = "NOMASTERLINK The replication group is not ready";
@@ -49,6 +57,7 @@ pub(super) const NOT_NOW: &str = "NOMASTERLINK The replication group is not read
 /// This server in its group, if it has one.
 #[derive(Debug)]
 pub(super) struct Group {
+    pub declared: Declared,
     pub me: Membership,
     role: Role,
     /// We have no data that another group's could not replace: see [`Replication::update_group`].
@@ -79,6 +88,7 @@ impl Settings {
 impl Group {
     pub fn new(seed: [u8; 32]) -> Group {
         Group {
+            declared: Declared::new(seed),
             me: Membership::new(seed),
             role: Role::None,
             is_blank: false,
@@ -103,14 +113,24 @@ impl Group {
 
     /// Whether time matters: for the file, or for a candidate's warning.
     pub fn needs_cron(&self) -> bool {
-        self.me.file.is_failing() || matches!(self.role, Role::Candidate(_))
+        self.me.file.is_failing()
+            || matches!(self.role, Role::Candidate(_))
+            || self.declared.needs_cron()
+    }
+
+    /// Whether we acknowledge only what is on our disk.
+    pub fn syncs_first(&self, settings: &Settings) -> bool {
+        match self.declared.is_active() {
+            true => self.declared.syncs_first(),
+            false => settings.acks_when_durable,
+        }
     }
 
     /// As a primary: up to which offset of the journal every later leader will have the data.
     pub fn committed(&self, settings: &Settings) -> u64 {
         match &self.role {
             _ if !settings.wants_group() => u64::MAX,
-            Role::Leader(leader) => leader.committed,
+            Role::Leader(leader) => leader.marks.committed,
             _ => 0,
         }
     }
@@ -125,6 +145,7 @@ impl Group {
     /// Whether a replica with this report may have our data. It was answered, but we may have changed since.
     pub fn admits(&self, report: Option<&Report>, following: bool) -> bool {
         match report {
+            _ if self.declared.is_active() => self.declared.admits(report),
             None | Some(Report::Outsider) => true,
             Some(Report::Fetch) => self.me.has_stamp(),
             Some(Report::Member(member)) => {
@@ -147,6 +168,7 @@ impl Group {
     /// As a replica: the server that we want to follow has made its offer.
     pub fn on_offer(&mut self, offer: Offer) -> Next {
         match (&self.role, offer) {
+            _ if self.declared.is_active() => self.declared.report(),
             (Role::Fetching(_), Offer::Group) => Next::Report(Report::Fetch),
             (Role::Fetching(_), _) => Next::Retry("it has left the group"),
             _ => self.me.on_offer(offer),
@@ -155,6 +177,9 @@ impl Group {
 
     /// As a replica: it has replied with this line to our report, which was `sent`.
     pub fn on_answer(&mut self, sent: &Report, line: &[u8], out: &mut Outbox) -> Next {
+        if self.declared.is_active() {
+            return self.declared.on_answer(line);
+        }
         let status = line.strip_prefix(b"+");
         if status == Some(message::NONE.as_bytes()) {
             return self.on_offer(Offer::None);
@@ -321,7 +346,7 @@ impl Replication {
         self.group.is_blank = is_blank;
         let durable = self.settings.acks_when_durable;
         self.group.me.reconcile(durable, &mut self.out);
-        if self.group.me.is_ready() {
+        if self.group.me.is_ready() && !self.group.declared.is_active() {
             self.end_fetch(now, journal);
             let (_, following, mut cx) = self.split(now, journal);
             match following {
@@ -387,7 +412,7 @@ impl Replication {
 
     fn leave_group(&mut self, journal: &mut Journal) {
         if self.group.me.has_stamp() {
-            leader::append(journal, &Mark::End);
+            journal.append_mark(&Mark::End);
         }
         self.group.me.leave();
         self.group.step_down();
@@ -431,6 +456,8 @@ impl Replication {
     /// What we say of our group in a replica's handshake.
     fn offer(&self) -> Offer {
         match &self.following {
+            // Its members report without being asked, and others are not to.
+            _ if self.group.declared.is_active() => Offer::None,
             None if self.settings.wants_group() => Offer::Group,
             Some(_) if self.group.me.has_stamp() => Offer::Group,
             Some(following) if !following.is_connected() => Offer::Unknown,
@@ -471,6 +498,11 @@ impl Replication {
         text: &[u8],
     ) -> Result<Option<Answer>, &'static str> {
         let report: Report = parse(text).map_err(|_| "ERR Invalid replication group report")?;
+        if self.group.declared.is_active() {
+            let answer = self.group.declared.answer(&report).ok_or(NOT_NOW)?;
+            self.serving.replconf.entry(conn).or_default().report = Some(report);
+            return Ok(Some(answer));
+        }
         let offer = self.offer();
         let options = self.serving.replconf.entry(conn).or_default();
         options.report = Some(report.clone()).filter(|_| offer != Offer::None);
@@ -511,7 +543,8 @@ impl Replication {
 
     /// The stamp of the present data, for a snapshot.
     pub fn stamp(&self) -> Option<String> {
-        self.group.me.stamp.as_ref().map(ToString::to_string)
+        let stamp = self.group.declared.stamp().or(self.group.me.stamp.as_ref());
+        stamp.map(ToString::to_string)
     }
 
     /// The data has reached a mark with this text, in the primary's stream or in our own files (`restored`).
@@ -521,6 +554,7 @@ impl Replication {
                 .warning("The data has an invalid mark of its replication group");
             Mark::End
         });
+        let mark = self.group.declared.apply(mark);
         self.group.me.apply(mark, restored);
     }
 
@@ -538,14 +572,14 @@ impl Replication {
 
     /// The data was replaced by the primary's snapshot, which has this stamp.
     pub fn replace_stamp(&mut self, text: Option<&[u8]>) {
-        match text {
-            Some(text) => self.apply_mark(text, false),
-            None => self.group.me.apply(Mark::End, false),
-        }
+        self.apply_mark(text.unwrap_or(b"-"), false);
     }
 
     /// The group's fields of INFO.
-    pub(super) fn info_group(&self, out: &mut String) -> fmt::Result {
+    pub(super) fn info_group(&self, now: Now, out: &mut String) -> fmt::Result {
+        if self.group.declared.is_active() {
+            return self.info_declared_group(now, out);
+        }
         let (me, role) = (&self.group.me, &self.group.role);
         let Some(promise) = me.file.wanted() else {
             return Ok(());

@@ -2,16 +2,18 @@
 //! snapshots, so it is exactly as durable as the data is.
 //!
 //! ```text
-//! stamp     group position roster [roster]     the second roster is the next one, while the members change
-//! position  term.index                         the last mark that the data contains
+//! stamp     group position roster [roster] [= seats]     the second roster is the next one, while the members change
+//! position  term.index                                   the last mark that the data contains
 //! term      number.leader
 //! roster    quorum/member,member,…
 //! ```
 //!
+//! Only a declared group has [seats](super::seats).
 //! Groups and members are 16 hexadecimal digits, the other numbers are decimal. A *mark* is the command
 //! `REPLCONF GETACK * MARK text`. Its text is a whole stamp, only the next index, or `-` if the group has ended. Redis
 //! and Valkey do not read beyond `GETACK`.
 
+use super::seats::Seats;
 use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
@@ -27,18 +29,18 @@ const MAX_NUMBER: u64 = 1 << 62;
 pub struct Malformed;
 
 /// Names a group or a member. It is chosen at random.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Id(pub u64);
 
 /// One attempt of one member to lead. Later terms are greater.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Term {
     pub number: u64,
     pub leader: Id,
 }
 
 /// How new data is. The default is that of data without a stamp.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Position {
     pub term: Term,
     /// Counts the marks of the term.
@@ -46,7 +48,7 @@ pub struct Position {
 }
 
 /// The members of a group, and how many of them make a leader.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Roster {
     /// In ascending order, and at least one.
     members: Vec<Id>,
@@ -54,17 +56,18 @@ pub struct Roster {
 }
 
 /// See the module's documentation.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Stamp {
     pub group: Id,
     pub position: Position,
     pub roster: Roster,
     /// The roster that replaces the other one. Until then elections and writes need both.
     pub next: Option<Roster>,
+    pub seats: Option<Seats>,
 }
 
 /// What a mark says.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Mark {
     /// The data belongs to no group any more.
     End,
@@ -84,6 +87,31 @@ impl Roster {
         let quorum = all.saturating_sub(replicas_to_ack);
         let quorum = quorum.max(replicas_to_ack.saturating_add(1)).min(all);
         Roster { members, quorum }
+    }
+
+    /// The roster in which more than half of the members make a leader.
+    pub fn majority(members: Vec<Id>) -> Roster {
+        let mut roster = Roster::new(members, 0);
+        roster.quorum = roster.members.len() / 2 + 1;
+        roster
+    }
+
+    /// Whether enough intact members have voted, or else all members: then no better data can turn up.
+    /// `vote` tells whether a member that has voted is intact.
+    pub fn elects(&self, vote: impl Fn(Id) -> Option<bool>) -> bool {
+        self.has_quorum(|id| vote(id) == Some(true)) || self.has_all(|id| vote(id).is_some())
+    }
+
+    pub fn has_quorum(&self, counts: impl Fn(Id) -> bool) -> bool {
+        self.members.iter().filter(|id| counts(**id)).count() >= self.quorum
+    }
+
+    pub fn has_all(&self, counts: impl Fn(Id) -> bool) -> bool {
+        self.members.iter().all(|id| counts(*id))
+    }
+
+    pub fn contains(&self, member: Id) -> bool {
+        self.members.contains(&member)
     }
 
     pub fn members(&self) -> &[Id] {
@@ -106,6 +134,25 @@ impl Stamp {
     pub fn rosters(&self) -> impl Iterator<Item = &Roster> {
         core::iter::once(&self.roster).chain(&self.next)
     }
+
+    /// How many members of one of its rosters must have a write. A declared group promises a majority.
+    pub fn copies(&self, roster: &Roster) -> usize {
+        match self.seats {
+            Some(_) => roster.quorum(),
+            None => roster.copies(),
+        }
+    }
+
+    /// Whether a member is in a roster, or holds a seat.
+    pub fn names(&self, member: Id) -> bool {
+        self.rosters().any(|roster| roster.contains(member))
+            || self.seats.iter().any(|seats| seats.of(member).is_some())
+    }
+
+    /// The group and its generation. Only positions of the same lineage say which data is newer.
+    pub fn lineage(&self) -> (Id, u64) {
+        (self.group, self.seats.as_ref().map_or(0, |s| s.generation))
+    }
 }
 
 /// The text of a mark, if this command is one.
@@ -125,7 +172,7 @@ pub fn parse<T: FromStr<Err = Malformed>>(text: &[u8]) -> Result<T, Malformed> {
     core::str::from_utf8(text).map_err(|_| Malformed)?.parse()
 }
 
-fn number(text: &str) -> Result<u64, Malformed> {
+pub(super) fn number(text: &str) -> Result<u64, Malformed> {
     let number = text.parse().ok().filter(|number| *number <= MAX_NUMBER);
     number.ok_or(Malformed)
 }
@@ -188,18 +235,31 @@ impl FromStr for Mark {
                 index => number(index).map(Mark::Index),
             };
         }
+        text.parse().map(Mark::Whole)
+    }
+}
+
+impl FromStr for Stamp {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Stamp, Malformed> {
+        let (text, seats) = match text.split_once(" = ") {
+            Some((text, seats)) => (text, Some(seats.parse()?)),
+            None => (text, None),
+        };
         let words: Vec<&str> = text.split(' ').collect();
         let (group, position, roster, next) = match words[..] {
             [group, position, roster] => (group, position, roster, None),
             [group, position, roster, next] => (group, position, roster, Some(next)),
             _ => return Err(Malformed),
         };
-        Ok(Mark::Whole(Stamp {
+        Ok(Stamp {
             group: group.parse()?,
             position: position.parse()?,
             roster: roster.parse()?,
             next: next.map(str::parse).transpose()?,
-        }))
+            seats,
+        })
     }
 }
 
@@ -232,7 +292,8 @@ impl fmt::Display for Roster {
 impl fmt::Display for Stamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.group, self.position)?;
-        self.rosters().try_for_each(|roster| write!(f, " {roster}"))
+        (self.rosters()).try_for_each(|roster| write!(f, " {roster}"))?;
+        self.seats.iter().try_for_each(|s| write!(f, " = {s}"))
     }
 }
 
@@ -279,7 +340,10 @@ mod tests {
     #[test]
     fn marks_are_read_as_they_were_written() {
         let whole = "00000000000000aa 3.0000000000000001.7 2/0000000000000001,0000000000000002 1/0000000000000001";
-        for text in ["-", "12", whole] {
+        let declared = alloc::format!(
+            "{whole} = 0 0000000000000001@a:1,w0000000000000002@[::1]:2,-@10.0.0.3:6379"
+        );
+        for text in ["-", "12", whole, &declared] {
             assert_eq!(text.parse::<Mark>().unwrap().to_string(), text);
             assert_eq!(mark_text(&mark_command(text)), Some(text.as_bytes()));
         }

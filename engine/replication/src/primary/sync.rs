@@ -271,7 +271,7 @@ impl Serving {
     }
 
     /// The first replica has come: creates the backlog. Earlier writes were not counted, so a new ID is needed.
-    fn create_first_backlog(&mut self, cx: &mut Context<'_>) {
+    pub fn create_first_backlog(&mut self, cx: &mut Context<'_>) {
         if self.backlog.is_none() {
             cx.ids.renew();
             self.create_backlog(cx.journal.end());

@@ -93,7 +93,9 @@ impl Following {
     }
 
     fn insists_on_options(&self, cx: &Context<'_>) -> bool {
-        let needs_group = cx.group.me.has_stamp() || cx.settings.min_replicas_to_ack > 0;
+        let needs_group = cx.group.me.has_stamp()
+            || cx.settings.min_replicas_to_ack > 0
+            || cx.group.declared.is_active();
         needs_group || self.refusals < MOST_REFUSALS
     }
 
@@ -225,7 +227,7 @@ impl Following {
                 "Master is currently unable to PSYNC but should be in the future: {text}"
             ));
             self.cut(cx);
-        } else if self.joining.offer == Offer::Group {
+        } else if self.joining.offer == Offer::Group || cx.group.declared.is_active() {
             // A member must acknowledge offsets.
             self.retry_later(cx, format!("Unexpected reply to PSYNC from master: {text}"));
         } else {

@@ -98,7 +98,8 @@ impl Following {
         let report = cx.group.me.report();
         let is_new = name(&report).is_some()
             && name(&report) != self.joining.reported.as_ref().and_then(name);
-        (is_new && self.is_connected() && !cx.group.is_fetching()).then_some(report)
+        let joins = !cx.group.is_fetching() && !cx.group.declared.is_active();
+        (is_new && self.is_connected() && joins).then_some(report)
     }
 
     /// The same for an acknowledgement that is being sent.

@@ -1,0 +1,187 @@
+//! `group`: the addresses of a replication group's members, and what that directive asks of the others.
+
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt;
+use core::str::FromStr;
+
+use super::setting::{Origin, Reason, Rewritten, Rule, Setting};
+use super::special::joined;
+use super::{AppendFsync, Config};
+
+/// A group has at most so many members.
+pub const MAX_GROUP_MEMBERS: usize = 15;
+
+const MAX_HOST_BYTES: usize = 253;
+
+/// Where a server listens for clients: `host:port`, or `[address]:port` for IPv6.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub struct Endpoint {
+    /// A name in lower case, or an address without brackets.
+    pub host: String,
+    /// Never 0.
+    pub port: u16,
+}
+
+impl FromStr for Endpoint {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Endpoint, &'static str> {
+        const INVALID: &str = "an address looks like 10.0.0.1:6379, db1:6379 or [fd00::1]:6379";
+        let (host, port) = text.rsplit_once(':').ok_or(INVALID)?;
+        let port = port.parse().ok().filter(|port| *port != 0).ok_or(INVALID)?;
+        let in_brackets = host.strip_prefix('[').and_then(|ip| ip.strip_suffix(']'));
+        let is_allowed = |byte: u8| {
+            byte.is_ascii_alphanumeric()
+                || b".-_".contains(&byte)
+                || in_brackets.is_some() && b":%".contains(&byte)
+        };
+        let host = in_brackets.unwrap_or(host).to_ascii_lowercase();
+        let is_valid = (1..=MAX_HOST_BYTES).contains(&host.len())
+            && host.bytes().all(is_allowed)
+            && host.contains(':') == in_brackets.is_some();
+        is_valid.then_some(Endpoint { host, port }).ok_or(INVALID)
+    }
+}
+
+impl fmt::Display for Endpoint {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.host.contains(':') {
+            true => write!(f, "[{}]:{}", self.host, self.port),
+            false => write!(f, "{}:{}", self.host, self.port),
+        }
+    }
+}
+
+/// The value of `group`: different addresses, in the order in which they were written.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupAddresses(Vec<Endpoint>);
+
+impl GroupAddresses {
+    /// Empty if this server is in no declared group.
+    pub fn endpoints(&self) -> &[Endpoint] {
+        &self.0
+    }
+}
+
+impl Setting for GroupAddresses {
+    fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
+        let mut endpoints = Vec::new();
+        for word in args.iter().filter(|word| !word.is_empty()) {
+            let endpoint: Endpoint = String::from_utf8_lossy(word).parse()?;
+            if endpoints.contains(&endpoint) {
+                return Err(alloc::format!("{endpoint} is named twice").into());
+            }
+            if endpoints.len() == MAX_GROUP_MEMBERS {
+                return Err(
+                    alloc::format!("a group has at most {MAX_GROUP_MEMBERS} members").into(),
+                );
+            }
+            endpoints.push(endpoint);
+        }
+        self.0 = endpoints;
+        Ok(())
+    }
+
+    fn value(&self, _: &Rule) -> Vec<u8> {
+        joined(self.0.iter().map(ToString::to_string))
+    }
+
+    fn rewritten(&self, rule: &Rule, _: &[u8]) -> Rewritten {
+        match self.value(rule) {
+            empty if empty.is_empty() => Rewritten::Absent,
+            value => Rewritten::one(value, true),
+        }
+    }
+}
+
+impl Config {
+    /// Whether `group` is set.
+    pub fn declares_group(&self) -> bool {
+        !self.group.0.is_empty()
+    }
+
+    /// The password with which this server logs in at others: `masterauth`, or in a group else its own.
+    pub fn password_for_peers(&self) -> &[u8] {
+        match self.masterauth.is_empty() && self.declares_group() {
+            true => &self.requirepass,
+            false => &self.masterauth,
+        }
+    }
+
+    /// Gives a member of a group its own defaults for the directives that are not `named`.
+    pub(super) fn apply_group_defaults(&mut self, named: &[&str]) {
+        if self.declares_group() {
+            self.appendonly |= !named.contains(&"appendonly");
+            if !named.contains(&"appendfsync") {
+                self.appendfsync = AppendFsync::Always;
+            }
+        }
+    }
+
+    /// The directive that keeps a running server from changing to this configuration, and why.
+    pub fn refusal_by_group(&self, before: &Config) -> Option<(&'static str, &'static str)> {
+        if before.declares_group() && !self.declares_group() {
+            return Some((
+                "group",
+                "a server leaves its group by starting without this directive",
+            ));
+        }
+        let name = if before.declares_group() {
+            "appendonly"
+        } else {
+            "group"
+        };
+        Some((name, self.group_conflict()?))
+    }
+
+    /// What keeps a server with this configuration from being a member of a group.
+    pub(super) fn group_conflict(&self) -> Option<&'static str> {
+        if !self.declares_group() {
+            None
+        } else if self.cluster_enabled || self.sentinel_mode {
+            Some("a member of a group can be neither a cluster node nor a sentinel")
+        } else if !self.appendonly {
+            Some("a member of a group needs its append-only file: set 'appendonly yes'")
+        } else {
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::file::Loader;
+
+    fn load(lines: &[&str]) -> Result<Config, Reason> {
+        let mut loader = Loader::default();
+        for line in lines {
+            let _ = loader.line(1, line.as_bytes()).map_err(|e| e.reason)?;
+        }
+        loader.finish().map_err(|error| error.reason)
+    }
+
+    #[test]
+    fn addresses_are_written_as_they_were_read() {
+        for text in ["10.0.0.1:6379", "db-1.example:1", "[fe80::1%eth0]:7000"] {
+            assert_eq!(text.parse::<Endpoint>().unwrap().to_string(), text);
+        }
+        for wrong in ["db1", ":1", "a:0", "a:70000", "::1:6379", "[a]:1", "a,b:1"] {
+            assert!(wrong.parse::<Endpoint>().is_err(), "{wrong}");
+        }
+        assert_eq!(load(&["group a:1 A:1"]).unwrap_err(), "a:1 is named twice");
+    }
+
+    #[test]
+    fn a_member_syncs_each_write_unless_it_is_told_otherwise() {
+        let config = load(&["group a:1 b:1 c:1"]).unwrap();
+        assert!(config.appendonly && config.appendfsync == AppendFsync::Always);
+        let config = load(&["appendfsync everysec", "group a:1"]).unwrap();
+        assert!(config.appendonly && config.appendfsync == AppendFsync::EverySec);
+        for line in ["appendonly no", "cluster-enabled yes"] {
+            assert!(load(&["group a:1", line]).is_err(), "{line}");
+        }
+    }
+}

@@ -1,0 +1,453 @@
+//! What a member's decisions mean for replication: which role the server has, whom it admits, and what it acknowledges.
+
+use super::super::leader::member_of;
+use super::super::marks::Log;
+use super::super::member::Next;
+use super::super::message::{self, Answer, Memory, Report};
+use super::super::promise::Promise;
+use super::super::stamp::{Id, Mark, parse};
+use super::super::state_file::Done;
+use super::member::{Local, Member};
+use super::orders::Pending;
+use super::voter::{Policy, Voter};
+use super::{Declared, Facts, GroupEvent, GroupOrder, PATH};
+use crate::Replication;
+use crate::replica::Following;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use core::fmt::{self, Write};
+use reprise_base::journal::Journal;
+use reprise_base::random::Random;
+use reprise_base::{DiskError, DiskReply, DiskRequest, Now, info_lines};
+
+/// An obstacle is logged when it has lasted for so many microseconds.
+const WARN_AFTER_US: u64 = 2_000_000;
+
+impl Declared {
+    /// Up to which offset of the journal replies may leave.
+    pub(crate) fn committed(&self) -> u64 {
+        let marks = self.member.as_ref().and_then(|member| member.voter.marks());
+        marks.map_or(u64::MAX, |marks| marks.committed)
+    }
+
+    pub(crate) fn deadline(&self) -> Option<u64> {
+        self.member.as_ref().map(|member| member.next_us)
+    }
+
+    pub(crate) fn needs_cron(&self) -> bool {
+        self.file.is_failing()
+    }
+
+    // ── The handshake: it only makes sure that both sides are in the same term ──────────────────
+
+    /// As a follower: what we report.
+    pub(crate) fn report(&self) -> Next {
+        let voter = self.member.as_ref().map(|member| &member.voter);
+        let Some((voter, term)) = voter.and_then(|voter| Some((voter, voter.durable_term()?)))
+        else {
+            return Next::Retry("its term is over");
+        };
+        Next::Report(Report::Member(message::Member {
+            position: voter.position(),
+            memory: Memory::Intact,
+            promise: Promise {
+                member: voter.name(),
+                group: voter.stamp().map(|stamp| stamp.group).unwrap_or_default(),
+                term,
+            },
+            leaders: None,
+        }))
+    }
+
+    /// As a leader: whether a replica with this report may have our data. Others than members always may.
+    pub(crate) fn admits(&self, report: Option<&Report>) -> bool {
+        let leader = self.member.as_ref().filter(|m| m.leadership.is_some());
+        match report {
+            Some(Report::Member(theirs)) => {
+                leader.is_some_and(|m| m.voter.term() == theirs.promise.term)
+            }
+            Some(_) => false,
+            None => true,
+        }
+    }
+
+    /// As a leader: our answer to a member.
+    pub(crate) fn answer(&self, report: &Report) -> Option<Answer> {
+        let stamp = self.stamp().filter(|_| self.admits(Some(report)))?;
+        Some(Answer {
+            group: stamp.group,
+            position: stamp.position,
+            term: Some(stamp.position.term),
+            inherited: None,
+        })
+    }
+
+    /// As a follower: the server has replied to our report with this line.
+    pub(crate) fn on_answer(&mut self, line: &[u8]) -> Next {
+        let answer = line
+            .strip_prefix(b"+")
+            .and_then(|text| parse::<Answer>(text).ok());
+        match (answer, &mut self.member) {
+            (Some(answer), Some(Member { voter, .. }))
+                if answer.term.is_some() && answer.term == voter.durable_term() =>
+            {
+                voter.on_admitted(answer.position);
+                Next::Synchronise
+            }
+            _ => Next::Retry("it does not lead the group"),
+        }
+    }
+
+    // ── The disk ────────────────────────────────────────────────────────────────────────────────
+
+    /// Follows how far our files have come. True if they have lagged behind for too long.
+    fn note_sync(
+        &mut self,
+        now_us: u64,
+        voter: &Voter,
+        synced: Option<u64>,
+        journal: &Journal,
+    ) -> bool {
+        // Without a complete file, offsets may be those of another history.
+        let Some(synced) = synced else {
+            self.syncing = None;
+            return false;
+        };
+        if let Some((position, ..)) = self.syncing.take_if(|(_, offset, _)| *offset <= synced) {
+            self.synced = position;
+        }
+        if journal.data_end() <= synced {
+            self.synced = voter.position();
+        } else if self.syncing.is_none() || !voter.syncs_first() {
+            let (position, offset, _) =
+                (self.syncing).unwrap_or((voter.position(), journal.data_end(), 0));
+            self.syncing = Some((position, offset, now_us));
+        }
+        let since = self.syncing.map(|(.., since_us)| since_us);
+        let mut waits = since.into_iter().chain(self.saving.as_ref().map(|s| s.1));
+        waits.any(|since_us| now_us >= since_us + self.settings.command_timeout_us)
+    }
+
+    fn advance_file(&mut self, now: Now) {
+        let voter = self.member.as_ref().map(|member| &member.voter);
+        let is_idle = (self.file.saver()).is_some_and(|saver| saver.version() == saver.durable());
+        if is_idle && voter.is_some_and(|voter| !voter.is_saved()) {
+            self.file.touch();
+        }
+        self.file.advance(now.mono_ms(), PATH, || {
+            let record = voter.expect("it has asked for that").record();
+            self.saving = Some((record.clone(), now.mono_us));
+            record.to_string()
+        });
+    }
+}
+
+impl Replication {
+    /// This server's declared group.
+    #[doc(hidden)]
+    #[inline]
+    pub fn declared_group(&self) -> &Declared {
+        &self.group.declared
+    }
+
+    /// The same, to pass on directives and statuses.
+    #[doc(hidden)]
+    pub fn declared_group_mut(&mut self) -> &mut Declared {
+        &mut self.group.declared
+    }
+
+    /// At startup, before data is loaded: the configuration declares a group.
+    #[doc(hidden)]
+    pub fn start_in_group(&mut self, now: Now) {
+        self.group.declared.is_active = true;
+        self.following = Some(Following::new(now, "", 0));
+    }
+
+    /// Has an order carried out for the client with this ID. [`GroupEvent::Outcome`] answers it.
+    #[doc(hidden)]
+    pub fn order_group(&mut self, now: Now, client: u64, order: GroupOrder) {
+        let declared = &mut self.group.declared;
+        declared.orders.push_back(Pending {
+            order,
+            client,
+            has_begun: false,
+            until_us: now.mono_us + declared.settings.command_timeout_us,
+        });
+    }
+
+    /// The next request for the disk, about `group.conf`. There is no other one until it has been answered.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn poll_group_disk(&mut self) -> Option<DiskRequest> {
+        self.group.declared.file.poll(PATH)
+    }
+
+    /// Handles the answer to that request.
+    #[doc(hidden)]
+    pub fn on_group_disk(&mut self, now: Now, result: Result<DiskReply, DiskError>) {
+        let declared = &mut self.group.declared;
+        match declared.file.on_disk(now.mono_ms(), result, &mut self.out) {
+            Some(Done::Read(text)) => {
+                let record = text.parse().ok();
+                if record.is_none() && !text.is_empty() {
+                    (self.out).warning(format!(
+                        "{PATH} is damaged: this server is a new member of its group"
+                    ));
+                }
+                declared.read = Some(record);
+            }
+            Some(Done::Saved) => {
+                if let (Some((record, _)), Some(member)) =
+                    (declared.saving.take(), &mut declared.member)
+                {
+                    member.voter.on_saved(record);
+                }
+            }
+            Some(Done::Removed) | None => {}
+        }
+        declared.is_stirred = true;
+    }
+
+    /// Does a declared group's work. Call it between commands, before the journal is written to the append-only file.
+    #[doc(hidden)]
+    pub fn update_declared_group(&mut self, now: Now, journal: &mut Journal, facts: Facts) {
+        if self.group.declared.settings.addresses.is_empty() {
+            return self.leave_declared_group(journal);
+        }
+        let local = Local {
+            facts,
+            is_healthy: false,
+            is_incomplete: self.has_unapplied(),
+            is_primary: !self.following(),
+            history: self.ids.current(),
+            offset: journal.end(),
+        };
+        if let Some(mut member) =
+            (self.group.declared.member.take()).or_else(|| self.begin_member(now, local))
+        {
+            self.update_member(&mut member, now, journal, local);
+            self.group.declared.member = Some(member);
+        }
+        self.group.declared.advance_file(now);
+        if let (_, Some(following), mut cx) = self.split(now, journal)
+            && cx.group.declared.is_active
+        {
+            following.acknowledge_data(&mut cx);
+        }
+    }
+
+    /// A primary without the directive must not pass for a member later. A replica's data stays a true copy.
+    fn leave_declared_group(&mut self, journal: &mut Journal) {
+        if !self.following() && self.group.declared.stamp.take().is_some() {
+            let text = "The data is of a group, but the directive is not set: this server is on its own from now on";
+            self.out.warning(text);
+            journal.append_mark(&Mark::End);
+        }
+    }
+
+    fn begin_member(&mut self, now: Now, local: Local) -> Option<Member> {
+        let declared = &mut self.group.declared;
+        let saved = declared.read.take()?;
+        let mut random = Random::new(declared.seed, "declared group");
+        let (settings, old) = (
+            declared.settings.clone(),
+            saved.as_ref().map(|record| record.member),
+        );
+        let voter = Voter::start(
+            saved,
+            declared.stamp.take(),
+            settings.is_witness,
+            Id(random.word()),
+        );
+        let name = voter.name();
+        match old {
+            Some(old) if old != name => self.out.warning(format!(
+                "This server no longer has the data of the member {old}: it is the new member {name}"
+            )),
+            _ => self.out.notice(format!("This server is {name} in its group")),
+        }
+        Some(Member::new(now, voter, settings, local, random))
+    }
+
+    fn update_member(
+        &mut self,
+        member: &mut Member,
+        now: Now,
+        journal: &mut Journal,
+        mut local: Local,
+    ) {
+        let declared = &mut self.group.declared;
+        let is_slow = declared.note_sync(now.mono_us, &member.voter, self.synced, journal);
+        let policy = match (local.facts.is_stopping, self.settings.acks_when_durable) {
+            (true, _) => Policy::Stopping,
+            (false, true) => Policy::Always,
+            (false, false) => Policy::Lazy,
+        };
+        member.voter.on_synced(declared.synced, policy);
+        local.is_healthy = local.facts.disk_works
+            && self.synced.is_some()
+            && !is_slow
+            && !declared.file.is_failing();
+        let gist = |l: &Local| (l.is_healthy, l.facts.is_retiring, l.facts.is_stopping);
+        // Most turns only move data.
+        let decides = core::mem::take(&mut declared.is_stirred)
+            || now.mono_us >= member.next_us
+            || gist(&local) != gist(&member.local)
+            || member.has_duties()
+            || !declared.orders.is_empty();
+        member.local = local;
+        let (serving, _, mut cx) = self.split(now, journal);
+        member.commit(&mut cx, serving);
+        if decides {
+            self.decide(member, now, journal);
+        }
+    }
+
+    fn decide(&mut self, member: &mut Member, now: Now, journal: &mut Journal) {
+        let (now_us, settings) = (now.mono_us, &member.settings);
+        member.clock.update(now);
+        let next_absence = member.peers.expire(now_us, settings.timeout_us);
+        member.next_us = (now_us + settings.heartbeat_us()).min(next_absence.unwrap_or(u64::MAX));
+        let (serving, _, mut cx) = self.split(now, journal);
+        if let Some(mut pending) = cx.group.declared.orders.pop_front() {
+            let outcome = pending.advance(member, &mut cx, serving);
+            let declared = &mut cx.group.declared;
+            match outcome {
+                Some(outcome) => declared
+                    .events
+                    .push_back(GroupEvent::Outcome(pending.client, outcome)),
+                None => declared.orders.push_front(pending),
+            }
+        }
+        if let Some(resignation) = member.lead(&mut cx, serving) {
+            let committed = resignation.committed;
+            (cx.group.declared.events).push_back(GroupEvent::Unconfirmed { committed });
+            serving.disconnect_all(&mut cx);
+        }
+        if member.leadership.is_none() {
+            member.update(now, cx.out);
+        }
+        if member.voter.is_elected() {
+            self.take_office(member, now, journal);
+        } else if member.leadership.is_none() {
+            self.follow_member(member, now, journal);
+        }
+        self.report_state(member, now);
+    }
+
+    fn take_office(&mut self, member: &mut Member, now: Now, journal: &mut Journal) {
+        self.activate();
+        self.unset_primary(now, journal);
+        let (serving, _, mut cx) = self.split(now, journal);
+        // Only links that have reported this term may count.
+        let reported = serving
+            .links
+            .iter()
+            .filter(|link| member_of(link).is_some());
+        for conn in reported.map(|link| link.conn).collect::<Vec<_>>() {
+            serving.disconnect(&mut cx, conn);
+        }
+        serving.check_snapshot_replicas(&mut cx);
+        serving.create_first_backlog(&mut cx);
+        member.voter.take_office(journal);
+        member.on_took_office(now.mono_us);
+        let term = member.voter.term().number;
+        self.out.notice(format!("Leading the group in term {term}"));
+    }
+
+    /// From now on the group decides our role, and we are in no other.
+    fn activate(&mut self) {
+        if !core::mem::replace(&mut self.group.declared.is_active, true) {
+            self.group.me.leave();
+            self.group.step_down();
+        }
+    }
+
+    /// Makes this server the replica of the member's leader, or of nobody.
+    fn follow_member(&mut self, member: &Member, now: Now, journal: &mut Journal) {
+        let (leader, was_active) = (member.followed(), self.group.declared.is_active);
+        if !was_active
+            && leader.is_none()
+            && !member.voter.is_witness()
+            && member.voter.stamp().is_none()
+        {
+            return;
+        }
+        self.activate();
+        let (host, port) = leader.map_or(("", 0), |address| (address.host.as_str(), address.port));
+        let term = leader.map(|_| member.voter.term());
+        let is_same = |f: &Following| was_active && f.primary() == (host, port) && f.term == term;
+        let changes = !self.following.as_ref().is_some_and(is_same);
+        if changes {
+            self.set_primary(now, journal, host, port);
+        }
+        let (_, Some(following), mut cx) = self.split(now, journal) else {
+            return;
+        };
+        following.term = term;
+        // Its stream could go on without a whole mark, after which we would have no position.
+        if changes && was_active && leader.is_some() && member.voter.stamp().is_none() {
+            following.discard_history(&mut cx);
+        }
+        let status = member
+            .other_leader()
+            .filter(|status| Some(status.ballot.term) == term);
+        if let Some(status) = status {
+            let is_behind = status.ballot.position() > member.voter.position();
+            let settings = &member.settings;
+            let patience_us = is_behind.then_some(2 * settings.timeout_us);
+            following.insist(&mut cx, settings.heartbeat_us(), patience_us);
+        }
+    }
+
+    /// Tells the other members, waiting clients and the log what they have to know.
+    fn report_state(&mut self, member: &mut Member, now: Now) {
+        let (declared, now_us) = (&mut self.group.declared, now.mono_us);
+        if let Some(status) = member.status(now) {
+            declared.addresses = member.addresses();
+            member.peers.forget_addresses_except(&declared.addresses);
+            if (declared.announced.as_ref()).is_none_or(|earlier| status.is_news_after(earlier)) {
+                declared.news += 1;
+                declared.announced = Some(status);
+            }
+        }
+        let has_stalled = member.stalled_us(now_us) >= member.settings.command_timeout_us;
+        if has_stalled > core::mem::replace(&mut declared.has_stalled, has_stalled) {
+            let text = "No majority of the group acknowledges writes: commands fail until one has caught up";
+            self.out.warning(text);
+            let committed = member.voter.marks().map_or(0, |marks| marks.committed);
+            (declared.events).push_back(GroupEvent::Unconfirmed { committed });
+        }
+        if declared.obstacle.as_ref().map(|(text, _)| text) != member.obstacle.as_ref() {
+            declared.obstacle =
+                (member.obstacle.clone()).map(|text| (text, Some(now_us + WARN_AFTER_US)));
+        }
+        if let Some((text, due)) = &mut declared.obstacle
+            && due.take_if(|due_us| now_us >= *due_us).is_some()
+        {
+            self.out.warning(format!("No leader to follow: {text}"));
+        }
+    }
+
+    /// The fields of INFO.
+    pub(crate) fn info_declared_group(&self, now: Now, out: &mut String) -> fmt::Result {
+        let view = self.group.declared.view(now);
+        let voters = view.members.iter().filter(|member| member.votes);
+        let names: Vec<&str> = voters.map(|member| member.name.as_str()).collect();
+        let links = self.serving.online_servers();
+        let is_there = |member: &&super::MemberView| member.votes && member.is_present;
+        info_lines!(out;
+            "group_state:{}", view.state;
+            "group_term:{}", view.term;
+            "group_myid:{}", view.name;
+            "group_members:{}", names.join(",");
+            "group_quorum:{}", view.quorum;
+            "group_spare_members:{}", view.spare;
+            "group_outsiders:{}", links.filter(|link| member_of(link).is_none()).count();
+            "group_leader:{}", view.leader.as_ref().map(ToString::to_string).unwrap_or_default();
+            "group_has_leader:{}", u8::from(view.leader.is_some());
+            "group_absent_members:{}", view.members.len() - view.members.iter().filter(is_there).count();
+        )
+    }
+}

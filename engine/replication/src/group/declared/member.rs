@@ -1,0 +1,490 @@
+//! A member's initiative: whom it follows, whom it supports if there is no leader, and when it stands itself.
+//!
+//! It acts on the latest status of each server, not on messages, so none of them needs to arrive, and none twice.
+//! Nothing here can make the group unsafe, except the times of [leases](super::lease): the [`Voter`] refuses the rest.
+
+use super::super::seats::Seats;
+use super::super::stamp::{Id, Position, Roster, Stamp, Term};
+use super::founding::{self, Founding};
+use super::leadership::Leadership;
+use super::lease::{self, Clock};
+use super::peers::Peers;
+use super::status::{Applicant, Status};
+use super::voter::{Standing, Voter};
+use super::{Facts, GroupSettings};
+use crate::ReplId;
+use crate::actions::Outbox;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use reprise_base::Now;
+use reprise_base::config::Endpoint;
+use reprise_base::random::Random;
+
+/// What the server around a member is like now.
+#[derive(Clone, Copy, Debug)]
+pub struct Local {
+    pub facts: Facts,
+    /// Its disk works, and keeps up.
+    pub is_healthy: bool,
+    /// Its data lacks commands of its leader.
+    pub is_incomplete: bool,
+    pub is_primary: bool,
+    pub history: ReplId,
+    pub offset: u64,
+}
+
+/// See the module's documentation. Times are monotonic microseconds.
+#[derive(Debug)]
+pub struct Member {
+    pub voter: Voter,
+    pub peers: Peers,
+    pub settings: GroupSettings,
+    pub local: Local,
+    pub clock: Clock,
+    pub leadership: Option<Leadership>,
+    process: Id,
+    serial: u64,
+    random: Random,
+    bound_until_us: u64,
+    /// Our last lease: its term, and its end on the leader's clock.
+    granted: (Term, u64),
+    /// The last leader that we have seen, and where.
+    followed: Option<(Term, Endpoint)>,
+    supports: Option<Id>,
+    can_win: bool,
+    /// We have handed over to this member, and support it until then.
+    successor: Option<(Id, u64)>,
+    /// We stand for a new generation, alone.
+    recovers: bool,
+    /// An operator has let the group replace our data.
+    yields: bool,
+    /// Why we have no leader, unless we only wait for an election.
+    pub obstacle: Option<String>,
+    /// When time alone may change something.
+    pub next_us: u64,
+}
+
+impl Member {
+    pub fn new(
+        now: Now,
+        voter: Voter,
+        settings: GroupSettings,
+        local: Local,
+        mut random: Random,
+    ) -> Member {
+        Member {
+            voter,
+            peers: Peers::default(),
+            settings,
+            local,
+            clock: Clock::new(now),
+            leadership: None,
+            process: Id(random.word()),
+            serial: 0,
+            random,
+            bound_until_us: now.mono_us + lease::LONGEST_US,
+            granted: Default::default(),
+            followed: None,
+            supports: None,
+            can_win: false,
+            successor: None,
+            recovers: false,
+            yields: false,
+            obstacle: None,
+            next_us: 0,
+        }
+    }
+
+    // ── Statuses ────────────────────────────────────────────────────────────────────────────────
+
+    /// Ours, but for its serial number; `None` until our name is durable.
+    pub fn status(&self, now: Now) -> Option<Status> {
+        let ballot = self.voter.ballot()?;
+        let (term, lease_us) = self.granted;
+        let applicant = ballot.stamp.is_none().then(|| Applicant {
+            list: self.settings.digest,
+            history: self.local.history,
+            has_data: self.has_own_data(),
+            is_primary: self.local.is_primary,
+        });
+        Some(Status {
+            process: self.process,
+            serial: self.serial,
+            sent_us: self.clock.read(now),
+            lease_us: if term == ballot.term { lease_us } else { 0 },
+            ballot,
+            address: self.address_of(self.voter.name()).cloned(),
+            supports: self.supports,
+            can_win: self.can_win,
+            is_willing: self.is_willing(),
+            offset: self.local.offset,
+            for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
+            applicant,
+        })
+    }
+
+    pub fn next_status(&mut self, now: Now) -> Option<Status> {
+        self.clock.update(now);
+        self.serial += 1;
+        self.status(now)
+    }
+
+    /// A status has come: as an answer from an address, or in a call.
+    ///
+    /// # Errors
+    /// It is from another server that has our name.
+    pub fn hear(
+        &mut self,
+        now: Now,
+        from: Option<&Endpoint>,
+        status: Status,
+    ) -> Result<(), &'static str> {
+        let (member, is_own) = (status.member(), status.process == self.process);
+        if member == self.voter.name() && !is_own {
+            return Err("ERR Another server has a copy of this one's group.conf");
+        }
+        if let Some(address) = from {
+            self.peers.note_answer(address, Some(member));
+        }
+        if !is_own {
+            self.peers.hear(now.mono_us, status);
+        }
+        // So that our answer has the lease.
+        if member == self.voter.term().leader && self.leadership.is_none() {
+            self.follow(member);
+        }
+        Ok(())
+    }
+
+    /// The addresses to call.
+    pub fn addresses(&self) -> Vec<Endpoint> {
+        let mut addresses = self.settings.addresses.clone();
+        let leaders = self.peers.present().filter(|status| status.leads());
+        let stamps = leaders.filter_map(|status| status.ballot.stamp.as_ref());
+        let stamps = (stamps.filter(|stamp| self.voter.may_take(stamp))).chain(self.voter.stamp());
+        for stamp in stamps {
+            let seats = stamp.seats.iter().flat_map(|seats| &seats.all);
+            addresses.extend(seats.map(|seat| seat.address.clone()));
+            // A member may have moved.
+            let holders = self.peers.present().filter(|s| stamp.names(s.member()));
+            addresses.extend(holders.filter_map(|status| status.address.clone()));
+        }
+        addresses.sort_unstable();
+        addresses.dedup();
+        addresses
+    }
+
+    // ── What it knows ───────────────────────────────────────────────────────────────────────────
+
+    pub fn seats(&self) -> Option<&Seats> {
+        self.voter.stamp()?.seats.as_ref()
+    }
+
+    /// Where a server answers; its seat's address, if it does so there.
+    pub fn address_of(&self, member: Id) -> Option<&Endpoint> {
+        let seat = self.seats().and_then(|seats| seats.of(member));
+        (self.peers).address_of(member, seat.map(|seat| &seat.address))
+    }
+
+    /// Whether each of our rosters fulfils this.
+    pub fn all_rosters(&self, holds: impl Fn(&Roster) -> bool) -> bool {
+        (self.voter.stamp()).is_some_and(|stamp| stamp.rosters().all(holds))
+    }
+
+    pub fn is_willing(&self) -> bool {
+        let (local, name) = (&self.local, self.voter.name());
+        local.is_healthy
+            && !local.facts.is_retiring
+            && self.settings.may_lead
+            && (self.voter.stamp()).is_some_and(|stamp| stamp.roster.contains(name))
+    }
+
+    fn has_own_data(&self) -> bool {
+        !(self.local.facts.is_blank || self.yields || self.voter.is_witness())
+    }
+
+    /// The latest leader of our group that is present, other than ourselves.
+    pub fn other_leader(&self) -> Option<&Status> {
+        let lineage = |status: &Status| status.ballot.stamp.as_ref().map(Stamp::lineage);
+        let is_ours = |stamp: &Stamp| match self.voter.stamp() {
+            Some(_) => self.voter.may_take(stamp),
+            None => self.is_invited(stamp),
+        };
+        let leaders = self.peers.present().filter(|status| status.leads());
+        let ours = leaders.filter(|status| status.ballot.stamp.as_ref().is_some_and(is_ours));
+        ours.max_by_key(|status| (lineage(status), status.ballot.term))
+    }
+
+    /// Whether a group names us, or has a seat at our address.
+    pub fn is_invited(&self, stamp: &Stamp) -> bool {
+        let name = self.voter.name();
+        let mut seats = stamp.seats.iter().flat_map(|seats| &seats.all);
+        stamp.names(name) || seats.any(|seat| self.peers.at(&seat.address) == Some(name))
+    }
+
+    /// The leader whose data we take.
+    pub fn followed(&self) -> Option<&Endpoint> {
+        let (term, address) = self.followed.as_ref()?;
+        (Some(*term) == self.voter.durable_term() && !self.voter.is_witness()).then_some(address)
+    }
+
+    // ── Without an office ───────────────────────────────────────────────────────────────────────
+
+    /// Does all that a member has to do while it does not lead.
+    pub fn update(&mut self, now: Now, out: &mut Outbox) {
+        let now_us = now.mono_us;
+        let owner = self.peers.known(self.voter.term().leader);
+        let has_resigned =
+            owner.is_some_and(|peer| self.voter.shows_resignation(&peer.status.ballot));
+        if has_resigned || now_us >= self.bound_until_us {
+            self.voter.unbind();
+        }
+        if has_resigned {
+            self.followed = None;
+        }
+        self.successor.take_if(|(_, until_us)| now_us >= *until_us);
+        (self.supports, self.can_win, self.obstacle) = (None, false, None);
+        let leader = self.other_leader().map(Status::member);
+        match leader {
+            _ if self.recovers => self.supports = Some(self.voter.name()),
+            Some(leader) if self.follow(leader) => {}
+            _ => self.seek_leader(now, leader, out),
+        }
+        if self.bound_until_us > now_us {
+            self.next_us = self.next_us.min(self.bound_until_us);
+        }
+    }
+
+    /// Follows a server, if it leads and we may.
+    fn follow(&mut self, leader: Id) -> bool {
+        let Some(peer) = self.peers.known(leader).filter(|peer| peer.is_present) else {
+            return false;
+        };
+        let (status, ballot) = (&peer.status, &peer.status.ballot);
+        if self.reason_not_to_follow(status).is_some()
+            || self.recovers
+            || !self.voter.follow(ballot)
+        {
+            return false;
+        }
+        let length_us = self.settings.lease_us();
+        self.bound_until_us = self.bound_until_us.max(peer.heard_us + length_us);
+        self.granted = (ballot.term, status.sent_us + lease::usable(length_us));
+        if let Some(stamp) = &status.for_witness {
+            self.voter.witness(stamp);
+        }
+        let seat = (ballot.stamp.as_ref()).and_then(|stamp| stamp.seats.as_ref()?.of(leader));
+        if let Some(address) = self
+            .peers
+            .address_of(leader, seat.map(|seat| &seat.address))
+        {
+            self.followed = Some((ballot.term, address.clone()));
+        }
+        (self.supports, self.can_win, self.successor) = (Some(leader), false, None);
+        true
+    }
+
+    fn reason_not_to_follow(&self, leader: &Status) -> Option<&'static str> {
+        let stamp = leader.ballot.stamp.as_ref()?;
+        // Those whom a group names have agreed to that.
+        let has_agreed = self.voter.stamp().is_some() || stamp.names(self.voter.name());
+        if !self.is_invited(stamp) {
+            Some("this server is not a member of its group. GROUP ADD makes it one")
+        } else if !has_agreed && self.has_own_data() {
+            Some("this server has data of its own. GROUP JOIN lets the group replace it")
+        } else {
+            None
+        }
+    }
+
+    /// Votes, stands, or says whom it would vote for. There may be a `leader` whom we cannot follow.
+    fn seek_leader(&mut self, now: Now, leader: Option<Id>, out: &mut Outbox) {
+        let name = self.voter.name();
+        let refusal = leader.and_then(|leader| self.reason_not_to_follow(self.peers.get(leader)?));
+        if let Some(reason) = refusal {
+            (self.obstacle, self.followed) = (Some(reason.into()), None);
+            return self.voter.resign();
+        }
+        let founding = match (self.voter.stamp(), self.status(now)) {
+            (None, Some(own)) => Founding::of(&self.settings.addresses, &self.peers, &own)
+                .map_err(|obstacle| self.obstacle = Some(obstacle))
+                .ok(),
+            _ => None,
+        };
+        let founder = founding.as_ref().map(|founding| founding.founder);
+        let is_ours = |status: &&Status| match &status.ballot.stamp {
+            Some(stamp) => self.voter.is_kin(&status.ballot) && stamp.names(name),
+            None => Some(status.member()) == founder,
+        };
+        let ours: Vec<&Status> = self.peers.present().filter(is_ours).collect();
+        let candidates = (ours.iter()).filter(|s| s.ballot.standing == Standing::Candidate);
+        let candidate = candidates.max_by_key(|status| status.ballot.term);
+        if let Some(candidate) = candidate {
+            self.voter.vote(&candidate.ballot);
+        }
+        let promised = candidate.filter(|status| status.ballot.term == self.voter.term());
+        let can_win = self.is_electable(|status| self.voter.would_count(&status.ballot));
+        self.supports = if let Some(candidate) = promised {
+            Some(candidate.member())
+        } else if self.voter.standing() == Standing::Candidate {
+            Some(name)
+        } else if leader.is_some() || self.voter.is_bound() {
+            // A leader with an earlier term than ours stands again when it sees that.
+            leader
+        } else {
+            founder.or_else(|| self.choose(&ours, can_win))
+        };
+        self.can_win = can_win && leader.is_none();
+        if !can_win && leader.is_none() && self.voter.stamp().is_some() {
+            self.obstacle = Some(self.why_not_electable());
+        }
+        if self.supports == Some(name) {
+            self.campaign(founding, out);
+        }
+    }
+
+    /// Whether we would be elected by those who are present and fulfil this.
+    fn is_electable(&self, votes: impl Fn(&Status) -> bool) -> bool {
+        let vote = |id| match id == self.voter.name() {
+            true => Some(self.voter.is_intact()),
+            false => (self.peers.get(id).filter(|s| votes(s))).map(|s| s.ballot.is_intact),
+        };
+        !(self.voter.is_witness() || self.local.is_incomplete || self.local.facts.is_stopping)
+            && self.all_rosters(|roster| roster.elects(vote))
+    }
+
+    fn why_not_electable(&self) -> String {
+        let is_there = |id| {
+            id == self.voter.name()
+                || (self.peers.get(id)).is_some_and(|s| self.voter.is_kin(&s.ballot))
+        };
+        let absent = self.absent_members().join(", ");
+        if !self.all_rosters(|roster| roster.has_quorum(is_there)) {
+            format!(
+                "a majority of the members is away or has lost its data ({absent}). If that is for good, see GROUP RECOVER"
+            )
+        } else if absent.is_empty() {
+            "another member has newer data".into()
+        } else {
+            format!(
+                "acknowledged writes may be only on {absent}. If that is gone for good, see GROUP RECOVER"
+            )
+        }
+    }
+
+    /// The addresses, or else the names, of the members that are not present with the group's data.
+    pub fn absent_members(&self) -> Vec<String> {
+        let rosters = self.voter.stamp().into_iter().flat_map(Stamp::rosters);
+        let is_absent = |id: &&Id| {
+            **id != self.voter.name()
+                && (self.peers.get(**id)).is_none_or(|s| !self.voter.is_kin(&s.ballot))
+        };
+        let describe = |id: &Id| match self.seats().and_then(|seats| seats.of(*id)) {
+            Some(seat) => format!("{}", seat.address),
+            None => format!("{id}"),
+        };
+        let members = rosters.flat_map(Roster::members);
+        let mut absent: Vec<String> = members.filter(is_absent).map(describe).collect();
+        absent.sort_unstable();
+        absent.dedup();
+        absent
+    }
+
+    /// Our trial vote. All rank those who can win alike, so the first of them gets the votes of all whom it sees.
+    fn choose(&self, others: &[&Status], can_win: bool) -> Option<Id> {
+        if let Some((successor, _)) = self.successor {
+            return Some(successor);
+        }
+        let last_leader = self.peers.get(self.voter.term().leader);
+        let heir = last_leader.and_then(|status| status.supports);
+        let rank = |id: Id, is_willing: bool, position: Position, offset: u64| {
+            (Some(id) == heir, is_willing, position, offset, id)
+        };
+        let (name, position) = (self.voter.name(), self.voter.position());
+        let own = can_win.then(|| rank(name, self.is_willing(), position, self.local.offset));
+        let others = (others.iter().filter(|status| status.can_win))
+            .map(|s| rank(s.member(), s.is_willing, s.ballot.position(), s.offset));
+        others.chain(own).max().map(|(.., id)| id)
+    }
+
+    /// Stands for as long as enough members support us, and counts their votes.
+    fn campaign(&mut self, founding: Option<Founding>, out: &mut Outbox) {
+        let (name, term) = (self.voter.name(), self.voter.term());
+        for status in self.peers.present() {
+            self.voter.count(&status.ballot);
+        }
+        if self.voter.is_elected() {
+            return;
+        }
+        let supports = |status: &Status| {
+            status.supports == Some(name) && self.voter.would_count(&status.ballot)
+        };
+        let is_supported = match &founding {
+            Some(founding) => {
+                let others = founding.members().filter(|id| *id != name);
+                others
+                    .map(|id| self.peers.get(id))
+                    .all(|status| status.is_some_and(supports))
+            }
+            None => self.is_electable(supports),
+        };
+        let supporters = self.peers.present().filter(|status| supports(status));
+        let seen = supporters.map(|s| s.ballot.term).max().unwrap_or_default();
+        if !is_supported {
+            self.voter.resign();
+        } else if self.voter.standing() != Standing::Candidate || seen > term {
+            let charter = founding.map(|founding| founding.charter(Id(self.random.word())));
+            if self.voter.stand(seen, charter) {
+                let number = self.voter.term().number;
+                out.notice(format!("Standing for term {number} of the group"));
+            }
+        }
+    }
+
+    // ── Changes of office ───────────────────────────────────────────────────────────────────────
+
+    pub fn on_took_office(&mut self, now_us: u64) {
+        let first = self.voter.marks().map_or(0, |marks| marks.last);
+        self.leadership = Some(Leadership::new(now_us, first));
+        (self.supports, self.can_win) = (Some(self.voter.name()), false);
+        (self.successor, self.obstacle, self.recovers) = (None, None, false);
+    }
+
+    /// Stops leading, in favour of this member if there is one.
+    pub fn step_down(&mut self, now_us: u64, successor: Option<Id>) {
+        self.voter.resign();
+        self.leadership = None;
+        self.successor = successor.map(|id| (id, now_us + self.settings.timeout_us));
+    }
+
+    /// `GROUP RECOVER FORCE`: stands for a new generation, of which we are the only member at first.
+    pub fn recover(&mut self) -> Result<(), &'static str> {
+        let name = self.voter.name();
+        let (Some(stamp), Some(mut seats)) = (self.voter.stamp(), self.seats().cloned()) else {
+            return Err("ERR This server has no data of a group");
+        };
+        let address = self
+            .address_of(name)
+            .ok_or("ERR This server is at none of the addresses of its group directive")?;
+        let stamps = self.peers.present().filter_map(|s| s.ballot.stamp.as_ref());
+        let ours = stamps
+            .filter(|other| other.group == stamp.group)
+            .chain([stamp]);
+        seats.generation = ours.map(|stamp| stamp.lineage().1).max().unwrap_or(0) + 1;
+        super::seating::reset(&mut seats, &self.settings.addresses, (name, address));
+        let charter = founding::charter(stamp.group, Vec::from([name]), seats);
+        let terms = self.peers.present().map(|status| status.ballot.term);
+        let seen = terms.max().unwrap_or_default();
+        self.voter.unbind();
+        self.recovers = self.voter.stand(seen, Some(charter));
+        Ok(())
+    }
+
+    /// `GROUP JOIN`: becomes a new server, whose data any group may replace.
+    pub fn give_up_data(&mut self) {
+        let fresh = Id(self.random.word());
+        self.voter = Voter::start(None, None, self.voter.is_witness(), fresh);
+        (self.yields, self.followed, self.recovers) = (true, None, false);
+    }
+}

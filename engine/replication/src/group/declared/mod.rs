@@ -1,0 +1,335 @@
+//! Declared groups: servers that were given each other's addresses by `group`, and elect their leader themselves.
+//!
+//! Terms, marks and rosters are those of [any group](super). But the members are named, not inferred from who connects,
+//! and nobody is promoted from outside: a server is a primary exactly while it leads, and else a replica, if need be of nobody.
+//!
+//! | file | what it decides |
+//! |---|---|
+//! | `voter.rs` | what is safe. It has no clock and no initiative, so that a model can check it |
+//! | `member.rs`, `founding.rs` | whom to follow or to support, and when to stand |
+//! | `leadership.rs`, `seating.rs` | when to change the members, to hand over or to step down |
+//! | `connect.rs` | what all that means for replication |
+//!
+//! The engine calls each of [`Declared::addresses`] with [`Declared::next_status`], at each heartbeat and when there is news.
+
+mod connect;
+mod founding;
+mod leadership;
+mod lease;
+mod member;
+mod orders;
+mod peers;
+mod record;
+mod seating;
+mod status;
+mod view;
+mod voter;
+
+pub use orders::{GroupOrder, NOT_LEADER};
+pub use view::{GroupView, MemberView};
+
+use super::stamp::{Id, Mark, Position, Stamp, parse};
+use super::state_file::StateFile;
+use alloc::collections::VecDeque;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use member::Member;
+use orders::Pending;
+use record::Record;
+use reprise_base::config::{Config, Endpoint};
+use reprise_base::{FileId, Now};
+use status::Status;
+
+const FILE: FileId = FileId(0x3_0001);
+
+/// A member's file, in its `dir`.
+const PATH: &str = "group.conf";
+
+/// Longer statuses are refused. One with two stamps of the most members at the longest addresses is shorter.
+const MAX_STATUS_BYTES: usize = 16 << 10;
+
+/// The directives of a declared group.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GroupSettings {
+    addresses: Vec<Endpoint>,
+    digest: Id,
+    timeout_us: u64,
+    command_timeout_us: u64,
+    is_witness: bool,
+    may_lead: bool,
+}
+
+/// What the engine knows, and a member has to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Facts {
+    /// There are no keys and no functions.
+    pub is_blank: bool,
+    /// Writes to the disk do not fail.
+    pub disk_works: bool,
+    /// No script, transaction or long write is half done.
+    pub is_quiet: bool,
+    /// The server is to exit, and another should lead.
+    pub is_retiring: bool,
+    /// It is completing its files for that.
+    pub is_stopping: bool,
+}
+
+/// What the engine must do for a declared group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum GroupEvent {
+    /// The replies that wait for the journal up to this offset may leave. Nobody can tell what becomes of the later ones.
+    Unconfirmed {
+        /// That offset.
+        committed: u64,
+    },
+    /// Answer the [order](crate::Replication::order_group) of the client with this ID.
+    Outcome(u64, Result<(), String>),
+}
+
+/// This server in a declared group, if it has one.
+#[derive(Debug)]
+pub struct Declared {
+    settings: GroupSettings,
+    seed: [u8; 32],
+    /// The group decides this server's role. One that is given the directive while it runs keeps its own until it is taken in.
+    is_active: bool,
+    /// The stamp of a declared group's data, while there is no `member` to have it.
+    stamp: Option<Stamp>,
+    /// From when the file has been read.
+    member: Option<Member>,
+    file: StateFile,
+    /// What the file had; and what is being written to it, and since when, in monotonic microseconds.
+    read: Option<Option<Record>>,
+    saving: Option<(Record, u64)>,
+    /// The position that our files have reached; and one that they will have with an offset, and since when that waits.
+    synced: Position,
+    syncing: Option<(Position, u64, u64)>,
+    /// Something has happened that the member has not acted on.
+    is_stirred: bool,
+    /// The status of which the others were last told at once, and how often that has happened.
+    announced: Option<Status>,
+    news: u64,
+    addresses: Vec<Endpoint>,
+    orders: VecDeque<Pending>,
+    events: VecDeque<GroupEvent>,
+    /// Commits have stalled, and waiting clients were told so.
+    has_stalled: bool,
+    /// The last obstacle, and when it is to be logged.
+    obstacle: Option<(String, Option<u64>)>,
+}
+
+impl GroupSettings {
+    /// Those of a configuration.
+    pub fn of(config: &Config) -> GroupSettings {
+        let addresses = config.group.endpoints();
+        GroupSettings {
+            addresses: addresses.into(),
+            digest: founding::digest(addresses),
+            timeout_us: u64::from(config.group_timeout) * 1000,
+            command_timeout_us: u64::from(config.group_command_timeout) * 1000,
+            is_witness: config.group_witness,
+            may_lead: config.replica_priority != 0 && !config.group_witness,
+        }
+    }
+
+    fn lease_us(&self) -> u64 {
+        self.timeout_us.min(lease::LONGEST_US)
+    }
+
+    /// The time between two statuses, in microseconds.
+    pub fn heartbeat_us(&self) -> u64 {
+        self.lease_us() / 6
+    }
+
+    /// After so many microseconds of silence a member is taken for absent.
+    pub fn timeout_us(&self) -> u64 {
+        self.timeout_us
+    }
+}
+
+impl Declared {
+    pub(super) fn new(seed: [u8; 32]) -> Declared {
+        Declared {
+            settings: GroupSettings::default(),
+            seed,
+            is_active: false,
+            stamp: None,
+            member: None,
+            file: StateFile::new(FILE),
+            read: None,
+            saving: None,
+            synced: Position::default(),
+            syncing: None,
+            is_stirred: false,
+            announced: None,
+            news: 0,
+            addresses: Vec::new(),
+            orders: VecDeque::new(),
+            events: VecDeque::new(),
+            has_stalled: false,
+            obstacle: None,
+        }
+    }
+
+    /// Applies changed directives. A server does not leave its group while it runs.
+    pub fn configure(&mut self, settings: GroupSettings) {
+        if let Some(member) = &mut self.member {
+            member.settings = settings.clone();
+        }
+        (self.settings, self.is_stirred) = (settings, true);
+    }
+
+    /// Its directives.
+    pub fn settings(&self) -> &GroupSettings {
+        &self.settings
+    }
+
+    /// Whether [`crate::Replication::update_declared_group`] has to be called.
+    #[inline]
+    pub fn has_work(&self) -> bool {
+        !self.settings.addresses.is_empty() || self.stamp.is_some()
+    }
+
+    /// Whether the group decides this server's role.
+    #[inline]
+    pub fn is_active(&self) -> bool {
+        self.is_active
+    }
+
+    /// Whether `group.conf` has been read.
+    pub fn has_started(&self) -> bool {
+        self.member.is_some()
+    }
+
+    /// Whether this server leads. That alone does not let it [serve](Declared::serves_for_us).
+    pub fn leads(&self) -> bool {
+        (self.member.as_ref()).is_some_and(|member| member.leadership.is_some())
+    }
+
+    /// Whether it is about to stop leading, and must not change the data any more.
+    pub fn is_handing_over(&self) -> bool {
+        let office = self.member.as_ref().and_then(|m| m.leadership.as_ref());
+        office.is_some_and(|office| office.is_handing_over())
+    }
+
+    /// For how many microseconds this server may execute commands that it has received, on either clock; mostly 0.
+    pub fn serves_for_us(&self, now: Now) -> u64 {
+        (self.member.as_ref()).map_or(0, |member| member.serves_for_us(now))
+    }
+
+    /// Where the leader is, which may be this server, and its term.
+    pub fn leader(&self) -> Option<(&Endpoint, u64)> {
+        let member = self.member.as_ref()?;
+        let term = match member
+            .other_leader()
+            .filter(|_| member.leadership.is_none())
+        {
+            Some(status) => status.ballot.term,
+            None => member.voter.term(),
+        };
+        Some((member.address_of(member.leader()?)?, term.number))
+    }
+
+    /// Why there is no leader, unless an election is only a matter of time.
+    pub fn obstacle(&self) -> Option<&str> {
+        self.member.as_ref()?.obstacle.as_deref()
+    }
+
+    /// The group as this server sees it.
+    pub fn view(&self, now: Now) -> GroupView {
+        let starting = || GroupView {
+            state: "waiting",
+            ..GroupView::default()
+        };
+        (self.member.as_ref()).map_or_else(starting, |member| member.view(now))
+    }
+
+    /// Whether the journal is to be synced without delay, whatever `appendfsync` says.
+    pub fn syncs_first(&self) -> bool {
+        (self.member.as_ref()).is_none_or(|member| member.voter.syncs_first())
+    }
+
+    /// Whether an exit would forget nothing that a disk can still take.
+    pub fn is_saved(&self) -> bool {
+        let is_saved = |member: &Member| member.local.facts.is_stopping && member.voter.is_saved();
+        self.file.is_failing() || self.member.as_ref().is_none_or(is_saved)
+    }
+
+    /// The next event. Take them before the actions of replication.
+    #[must_use]
+    pub fn poll_event(&mut self) -> Option<GroupEvent> {
+        self.events.pop_front()
+    }
+
+    // ── Statuses ────────────────────────────────────────────────────────────────────────────────
+
+    /// The addresses to call, in ascending order.
+    pub fn addresses(&self) -> &[Endpoint] {
+        &self.addresses
+    }
+
+    /// Increases when the others should get our status without waiting for the next heartbeat.
+    pub fn news(&self) -> u64 {
+        self.news
+    }
+
+    /// Our status, for a call or an answer; `None` while we start.
+    pub fn next_status(&mut self, now: Now) -> Option<String> {
+        Some(self.member.as_mut()?.next_status(now)?.to_string())
+    }
+
+    /// A status has come: as the answer from an address, or in a call.
+    ///
+    /// # Errors
+    /// It is not valid.
+    pub fn hear(
+        &mut self,
+        now: Now,
+        from: Option<&Endpoint>,
+        text: &[u8],
+    ) -> Result<(), &'static str> {
+        let status = (text.len() <= MAX_STATUS_BYTES).then(|| parse(text).ok());
+        let status = status.flatten().ok_or("ERR Invalid status of a member")?;
+        self.is_stirred = true;
+        (self.member.as_mut()).map_or(Ok(()), |member| member.hear(now, from, status))
+    }
+
+    /// Nobody answers at this address.
+    pub fn on_unreachable(&mut self, address: &Endpoint) {
+        if let Some(member) = &mut self.member {
+            member.peers.note_answer(address, None);
+        }
+    }
+
+    // ── The stamp ───────────────────────────────────────────────────────────────────────────────
+
+    pub(super) fn stamp(&self) -> Option<&Stamp> {
+        match &self.member {
+            Some(member) if !member.voter.is_witness() => member.voter.stamp(),
+            _ => self.stamp.as_ref(),
+        }
+    }
+
+    /// The data has reached a mark. Returns what that means for a group that is not declared.
+    pub(super) fn apply(&mut self, mark: Mark) -> Mark {
+        let voter = self.member.as_mut().map(|member| &mut member.voter);
+        let (stamp, other) = match mark {
+            Mark::Index(index) => {
+                match (voter, &mut self.stamp) {
+                    (Some(voter), _) => voter.on_index(index),
+                    (None, Some(stamp)) => stamp.position.index = index,
+                    (None, None) => {}
+                }
+                return mark;
+            }
+            Mark::Whole(stamp) if stamp.seats.is_some() => (Some(stamp), Mark::End),
+            other => (None, other),
+        };
+        match voter {
+            Some(voter) => voter.on_stamp(stamp),
+            None => self.stamp = stamp,
+        }
+        self.is_stirred = true;
+        other
+    }
+}

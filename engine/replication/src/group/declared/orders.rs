@@ -1,0 +1,170 @@
+//! What operators order with `GROUP`, and when each order is done.
+
+use super::super::stamp::Stamp;
+use super::member::Member;
+use super::voter::Standing;
+use crate::Context;
+use crate::primary::Serving;
+use alloc::format;
+use alloc::string::String;
+use reprise_base::config::Endpoint;
+
+/// The error for what only a leader can do. Nothing was done.
+pub const NOT_LEADER: &str = "TRYAGAIN This server does not lead its group now";
+
+/// An operator's order to a declared group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum GroupOrder {
+    /// Give a seat to the server at this address.
+    Add(Endpoint),
+    /// Take it away.
+    Remove(Endpoint),
+    /// Let another member lead.
+    HandOver(Option<Endpoint>),
+    /// Go on without the majority; unless `force`, only say what that may lose.
+    Recover {
+        /// The operator has accepted the loss.
+        force: bool,
+    },
+    /// Let the group replace this server's data.
+    Join,
+}
+
+/// An order that has no outcome yet.
+#[derive(Debug)]
+pub struct Pending {
+    pub order: GroupOrder,
+    /// The ID of the client.
+    pub client: u64,
+    pub has_begun: bool,
+    /// In monotonic microseconds.
+    pub until_us: u64,
+}
+
+type Outcome = Result<(), String>;
+
+impl Pending {
+    pub fn advance(
+        &mut self,
+        member: &mut Member,
+        cx: &mut Context<'_>,
+        serving: &Serving,
+    ) -> Option<Outcome> {
+        let is_late = cx.now.mono_us >= self.until_us;
+        if !self.has_begun {
+            match self.begin(member, cx, serving) {
+                Ok(has_begun) => self.has_begun = has_begun,
+                Err(error) => return Some(Err(error)),
+            }
+        }
+        let leads = member.voter.standing() == Standing::Leader;
+        let is_done = match &self.order {
+            _ if !self.has_begun => {
+                let busy = "TRYAGAIN The members of the group are changing";
+                return is_late.then(|| Err(busy.into()));
+            }
+            GroupOrder::Add(_) | GroupOrder::Remove(_) => member.voter.is_settled(),
+            GroupOrder::HandOver(_) if member.serves_for_us(cx.now) > 0 => {
+                return Some(Err("ERR The successor has not taken over".into()));
+            }
+            GroupOrder::HandOver(_) => !leads && member.other_leader().is_some(),
+            GroupOrder::Recover { .. } => member.voter.is_established(),
+            GroupOrder::Join => member.voter.is_saved(),
+        };
+        let is_lost = !leads && matches!(self.order, GroupOrder::Add(_) | GroupOrder::Remove(_));
+        let unknown = "IOERR The order may or may not take effect: see GROUP STATUS";
+        match is_done {
+            true => Some(Ok(())),
+            false => (is_late || is_lost).then(|| Err(unknown.into())),
+        }
+    }
+
+    /// False if it has to wait.
+    fn begin(
+        &self,
+        member: &mut Member,
+        cx: &mut Context<'_>,
+        serving: &Serving,
+    ) -> Result<bool, String> {
+        match &self.order {
+            GroupOrder::Recover { force } => recover(member, *force, cx)?,
+            GroupOrder::Join => join(member, cx)?,
+            _ if member.leadership.is_none() => return Err(NOT_LEADER.into()),
+            _ if member.has_duties() => return Ok(false),
+            GroupOrder::Add(address) => member.change_seats(cx, serving, (address, false))?,
+            GroupOrder::Remove(address) => member.change_seats(cx, serving, (address, true))?,
+            GroupOrder::HandOver(wanted) => {
+                let successor =
+                    member
+                        .successor(wanted.as_ref(), serving)
+                        .ok_or_else(|| match wanted {
+                            Some(address) => format!(
+                                "ERR {address} is no follower that has caught up and may lead"
+                            ),
+                            None => "ERR No follower has caught up and may lead".into(),
+                        })?;
+                member.begin_handover(cx, successor);
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
+    if member.leadership.is_some() || member.other_leader().is_some() {
+        return Err("ERR The group has a leader".into());
+    }
+    let voter = &member.voter;
+    let others =
+        (member.peers.present()).filter(|s| voter.is_kin(&s.ballot) && !s.ballot.is_witness);
+    let newest = others.max_by_key(|status| status.ballot.position());
+    if let Some(status) =
+        newest.filter(|s| voter.is_witness() || s.ballot.position() > voter.position())
+    {
+        let place = member.address_of(status.member());
+        let place = place.map_or(format!("{}", status.member()), |address| {
+            format!("{address}")
+        });
+        return Err(format!(
+            "ERR {place} has newer data: send GROUP RECOVER there"
+        ));
+    }
+    if voter.is_witness() || voter.stamp().is_none() {
+        return Err("ERR This server has no data of a group".into());
+    }
+    let position = voter.position();
+    let loss = format!(
+        "This server's data ends with mark {} of term {}. Later writes may have been acknowledged by {}",
+        position.index,
+        position.term.number,
+        match member.absent_members() {
+            absent if absent.is_empty() => "nobody".into(),
+            absent => absent.join(", "),
+        }
+    );
+    if !force {
+        return Err(format!(
+            "ERR {loss}. GROUP RECOVER FORCE gives them up for good: make sure first that those servers do not run"
+        ));
+    }
+    member.recover()?;
+    cx.out.warning(format!(
+        "GROUP RECOVER: going on without a majority. {loss}"
+    ));
+    Ok(())
+}
+
+fn join(member: &mut Member, cx: &mut Context<'_>) -> Outcome {
+    let is_foreign = |stamp: &Stamp| !member.voter.may_take(stamp);
+    let is_wanted_elsewhere = (member.peers.present())
+        .any(|status| status.leads() && status.ballot.stamp.as_ref().is_some_and(is_foreign));
+    let is_served = member.leadership.is_some() || member.other_leader().is_some();
+    if member.voter.stamp().is_some() && (is_served || !is_wanted_elsewhere) {
+        return Err("ERR This server has the data of its group".into());
+    }
+    cx.out
+        .warning("GROUP JOIN: the group may replace this server's data");
+    member.give_up_data();
+    Ok(())
+}

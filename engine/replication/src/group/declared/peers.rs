@@ -1,0 +1,93 @@
+//! What a member has heard of other servers, and who has answered at which address.
+
+use super::super::stamp::Id;
+use super::status::Status;
+use alloc::collections::BTreeMap;
+use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+
+/// Beyond so many servers, the one that has been silent for the longest is forgotten.
+const MAX_PEERS: usize = 4 * MAX_GROUP_MEMBERS;
+
+#[derive(Debug)]
+pub struct Peer {
+    /// The latest.
+    pub status: Status,
+    /// When it came, in monotonic microseconds.
+    pub heard_us: u64,
+    /// It came within the timeout.
+    pub is_present: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Peers {
+    by_name: BTreeMap<Id, Peer>,
+    /// For each address, the last to answer there, which may be ourselves; `None` once that connection has ended.
+    answers: BTreeMap<Endpoint, Option<Id>>,
+}
+
+impl Peers {
+    /// Keeps a status, unless a later one of its process is here.
+    pub fn hear(&mut self, now_us: u64, status: Status) {
+        let known = self.by_name.get(&status.member()).map(|peer| &peer.status);
+        if known.is_some_and(|k| k.process == status.process && k.serial >= status.serial) {
+            return;
+        }
+        // A process may have taken another name.
+        (self.by_name).retain(|_, peer| peer.status.process != status.process);
+        if self.by_name.len() >= MAX_PEERS
+            && let Some((&oldest, _)) = self.by_name.iter().min_by_key(|(_, peer)| peer.heard_us)
+        {
+            self.by_name.remove(&oldest);
+        }
+        let peer = Peer {
+            status,
+            heard_us: now_us,
+            is_present: true,
+        };
+        self.by_name.insert(peer.status.member(), peer);
+    }
+
+    pub fn note_answer(&mut self, address: &Endpoint, member: Option<Id>) {
+        self.answers.insert(address.clone(), member);
+    }
+
+    pub fn forget_addresses_except(&mut self, called: &[Endpoint]) {
+        self.answers.retain(|address, _| called.contains(address));
+    }
+
+    /// Takes those for absent who have been silent for so long. Returns when the next one will be.
+    pub fn expire(&mut self, now_us: u64, timeout_us: u64) -> Option<u64> {
+        for peer in self.by_name.values_mut() {
+            peer.is_present &= now_us < peer.heard_us + timeout_us;
+        }
+        let present = self.by_name.values().filter(|peer| peer.is_present);
+        present.map(|peer| peer.heard_us + timeout_us).min()
+    }
+
+    pub fn known(&self, member: Id) -> Option<&Peer> {
+        self.by_name.get(&member)
+    }
+
+    /// The status of a server that is present.
+    pub fn get(&self, member: Id) -> Option<&Status> {
+        let peer = self.known(member).filter(|peer| peer.is_present);
+        peer.map(|peer| &peer.status)
+    }
+
+    pub fn present(&self) -> impl Iterator<Item = &Status> {
+        let present = self.by_name.values().filter(|peer| peer.is_present);
+        present.map(|peer| &peer.status)
+    }
+
+    /// Who answers at an address.
+    pub fn at(&self, address: &Endpoint) -> Option<Id> {
+        self.answers.get(address).copied().flatten()
+    }
+
+    /// Where a server answers: at `preferred`, if it does so there.
+    pub fn address_of(&self, member: Id, preferred: Option<&Endpoint>) -> Option<&Endpoint> {
+        let theirs = self.answers.iter().filter(|(_, at)| **at == Some(member));
+        let addresses = theirs.map(|(address, _)| address);
+        addresses.max_by_key(|address| Some(*address) == preferred)
+    }
+}

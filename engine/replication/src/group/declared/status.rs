@@ -1,0 +1,190 @@
+//! What members tell each other in `GROUP HELLO`: the caller's status is its argument, and the other's is its reply.
+//!
+//! A status is `name=value` fields between semicolons. Unknown ones are ignored, and an empty one is left out.
+
+use super::super::stamp::{Id, Malformed, Stamp, number};
+use super::voter::{Ballot, Standing};
+use crate::ReplId;
+use core::fmt;
+use core::str::FromStr;
+use reprise_base::config::Endpoint;
+
+/// Only the ballot and the lease matter for safety. The rest decides who tries to lead.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Status {
+    /// Names the sender's process, and counts its statuses: they come over two connections.
+    pub process: Id,
+    pub serial: u64,
+    /// The sender's [clock](super::lease::Clock).
+    pub sent_us: u64,
+    pub ballot: Ballot,
+    /// The leader of the ballot's term has the sender's lease until this time of its own clock.
+    pub lease_us: u64,
+    /// Where the sender has reached itself.
+    pub address: Option<Endpoint>,
+    /// Whom it follows, or would vote for. That is its trial vote.
+    pub supports: Option<Id>,
+    /// It sees no leader, but a quorum without newer data.
+    pub can_win: bool,
+    /// It has a working disk, and is not about to exit.
+    pub is_willing: bool,
+    /// The end of its journal.
+    pub offset: u64,
+    /// From a leader: what its witnesses are to keep.
+    pub for_witness: Option<Stamp>,
+    /// From a server without the data of a declared group.
+    pub applicant: Option<Applicant>,
+}
+
+/// What counts when a group is founded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Applicant {
+    /// A digest of the addresses in its `group` directive.
+    pub list: Id,
+    /// The replication ID of its data.
+    pub history: ReplId,
+    pub has_data: bool,
+    /// It still serves as a primary outside the group.
+    pub is_primary: bool,
+}
+
+impl Status {
+    pub fn member(&self) -> Id {
+        self.ballot.member
+    }
+
+    pub fn leads(&self) -> bool {
+        self.ballot.standing == Standing::Leader
+    }
+
+    /// Whether the others should hear of this at once, given that they know `earlier`.
+    pub fn is_news_after(&self, earlier: &Status) -> bool {
+        let gist = |s: &Status| {
+            let witnessed = s.ballot.is_witness.then(|| s.ballot.position());
+            let offered = s.for_witness.as_ref().map(|stamp| stamp.position);
+            let (ballot, wishes) = (&s.ballot, (s.supports, s.can_win, s.is_willing));
+            let part = (
+                ballot.member,
+                ballot.term,
+                ballot.standing,
+                ballot.is_intact,
+            );
+            (part, wishes, witnessed, offered, s.lease_us > 0)
+        };
+        gist(self) != gist(earlier)
+    }
+}
+
+struct Fields<'a>(&'a str);
+
+impl<'a> Fields<'a> {
+    fn text(&self, name: &str) -> Option<&'a str> {
+        let mut pairs = self.0.split(';').filter_map(|field| field.split_once('='));
+        pairs.find_map(|(key, value)| (key == name).then_some(value))
+    }
+
+    fn optional<T: FromStr>(&self, name: &str) -> Result<Option<T>, Malformed> {
+        let value = self.text(name).map(str::parse).transpose();
+        value.map_err(|_| Malformed)
+    }
+
+    fn needed<T: FromStr>(&self, name: &str) -> Result<T, Malformed> {
+        self.optional(name)?.ok_or(Malformed)
+    }
+
+    fn number(&self, name: &str) -> Result<u64, Malformed> {
+        number(self.text(name).ok_or(Malformed)?)
+    }
+
+    /// A stamp, which has to be a declared group's.
+    fn stamp(&self, name: &str) -> Result<Option<Stamp>, Malformed> {
+        match self.optional::<Stamp>(name)? {
+            Some(stamp) if stamp.seats.is_none() => Err(Malformed),
+            stamp => Ok(stamp),
+        }
+    }
+
+    fn is(&self, flag: &str) -> bool {
+        (self.text("is")).is_some_and(|flags| flags.split(',').any(|word| word == flag))
+    }
+}
+
+impl FromStr for Status {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Status, Malformed> {
+        let fields = Fields(text);
+        let ballot = Ballot {
+            member: fields.needed("name")?,
+            term: fields.needed("term")?,
+            standing: match (fields.is("leader"), fields.is("candidate")) {
+                (true, _) => Standing::Leader,
+                (_, true) => Standing::Candidate,
+                _ => Standing::Follower,
+            },
+            stamp: fields.stamp("stamp")?,
+            is_intact: fields.is("intact"),
+            is_witness: fields.is("witness"),
+        };
+        let applicant = |list| {
+            let history = fields.text("history").unwrap_or_default();
+            Ok(Applicant {
+                list,
+                history: ReplId::parse(history.as_bytes()).ok_or(Malformed)?,
+                has_data: fields.is("filled"),
+                is_primary: fields.is("primary"),
+            })
+        };
+        Ok(Status {
+            process: fields.needed("process")?,
+            serial: fields.number("serial")?,
+            sent_us: fields.number("sent")?,
+            ballot,
+            lease_us: fields.number("lease")?,
+            address: fields.optional("address")?,
+            supports: fields.optional("supports")?,
+            can_win: fields.is("electable"),
+            is_willing: fields.is("willing"),
+            offset: fields.number("offset")?,
+            for_witness: fields.stamp("keep")?,
+            applicant: fields.optional("list")?.map(applicant).transpose()?,
+        })
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fn field(
+            f: &mut fmt::Formatter<'_>,
+            name: &str,
+            value: Option<impl fmt::Display>,
+        ) -> fmt::Result {
+            value.map_or(Ok(()), |value| write!(f, ";{name}={value}"))
+        }
+        let (ballot, applicant) = (&self.ballot, self.applicant);
+        write!(f, "process={};serial={}", self.process, self.serial)?;
+        write!(f, ";sent={};lease={}", self.sent_us, self.lease_us)?;
+        write!(f, ";name={};term={}", ballot.member, ballot.term)?;
+        write!(f, ";offset={};is=", self.offset)?;
+        for (flag, holds) in [
+            ("leader", ballot.standing == Standing::Leader),
+            ("candidate", ballot.standing == Standing::Candidate),
+            ("intact", ballot.is_intact),
+            ("witness", ballot.is_witness),
+            ("electable", self.can_win),
+            ("willing", self.is_willing),
+            ("filled", applicant.is_some_and(|a| a.has_data)),
+            ("primary", applicant.is_some_and(|a| a.is_primary)),
+        ] {
+            if holds {
+                write!(f, "{flag},")?;
+            }
+        }
+        field(f, "address", self.address.as_ref())?;
+        field(f, "supports", self.supports)?;
+        field(f, "stamp", ballot.stamp.as_ref())?;
+        field(f, "keep", self.for_witness.as_ref())?;
+        field(f, "list", applicant.map(|a| a.list))?;
+        field(f, "history", applicant.map(|a| a.history))
+    }
+}

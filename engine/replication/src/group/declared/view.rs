@@ -1,0 +1,130 @@
+//! A declared group as one of its servers sees it: for `GROUP STATUS`, INFO, and Sentinel's questions.
+
+use super::super::seats::Seat;
+use super::super::stamp::{Id, Roster, Stamp};
+use super::member::Member;
+use super::status::Status;
+use super::voter::Standing;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+use reprise_base::Now;
+use reprise_base::config::Endpoint;
+
+/// A declared group as one of its servers sees it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupView {
+    /// `leader`, `follower`, `witness`, `candidate`, or `waiting` for a leader.
+    pub state: &'static str,
+    /// This server's name; empty until it has one.
+    pub name: String,
+    /// The latest term that it has promised.
+    pub term: u64,
+    /// How often the group has gone on without its majority.
+    pub generation: u64,
+    /// Where its leader is.
+    pub leader: Option<Endpoint>,
+    /// Why it has none, unless an election is only a matter of time.
+    pub obstacle: Option<String>,
+    /// How many members a write or an election needs.
+    pub quorum: usize,
+    /// How many more of them may fail now.
+    pub spare: usize,
+    /// The seats; before the group is founded, the addresses of the directive.
+    pub members: Vec<MemberView>,
+}
+
+/// One seat of a [`GroupView`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct MemberView {
+    /// Where it listens.
+    pub address: Endpoint,
+    /// The name of its holder; empty without one.
+    pub name: String,
+    /// `leader`, `follower` or `witness`.
+    pub role: &'static str,
+    /// It is this server.
+    pub is_me: bool,
+    /// It counts for writes and elections. Otherwise it is new or out of step, and has yet to catch up.
+    pub votes: bool,
+    /// Its holder, or without one any server, has been heard within the timeout.
+    pub is_present: bool,
+    /// It has not restarted without `appendfsync always`, or has caught up since.
+    pub is_intact: bool,
+    /// How long ago it was last heard, in milliseconds.
+    pub silent_ms: Option<u64>,
+    /// Its replication offset at that time.
+    pub offset: u64,
+}
+
+impl Member {
+    /// The leader of our group, if we know of one now.
+    pub fn leader(&self) -> Option<Id> {
+        match self.voter.standing() {
+            Standing::Leader => Some(self.voter.name()),
+            _ => self.other_leader().map(Status::member),
+        }
+    }
+
+    pub fn view(&self, now: Now) -> GroupView {
+        let (leader, own) = (self.leader(), self.status(now));
+        // A follower's own stamp may be old.
+        let leaders = self.other_leader().filter(|_| self.leadership.is_none());
+        let stamp = leaders.map_or(self.voter.stamp(), |status| status.ballot.stamp.as_ref());
+        let seats = stamp.and_then(|stamp| stamp.seats.as_ref());
+        let listed = || self.settings.addresses.iter().cloned().map(Seat::vacant);
+        let seats = seats.map_or_else(|| listed().collect(), |seats| seats.all.clone());
+        let heard = |id: Id| match id == self.voter.name() {
+            true => own.as_ref().map(|status| (status, now.mono_us, true)),
+            false => {
+                (self.peers.known(id)).map(|peer| (&peer.status, peer.heard_us, peer.is_present))
+            }
+        };
+        let describe = |seat: Seat| {
+            let server = seat.holder.or(self.peers.at(&seat.address));
+            let last = server.and_then(heard);
+            let counts = |id| stamp.is_some_and(|stamp| stamp.rosters().all(|r| r.contains(id)));
+            MemberView {
+                name: seat.holder.as_ref().map(Id::to_string).unwrap_or_default(),
+                role: match () {
+                    () if seat.is_witness || last.is_some_and(|l| l.0.ballot.is_witness) => {
+                        "witness"
+                    }
+                    () if server.is_some() && server == leader => "leader",
+                    () => "follower",
+                },
+                is_me: server == Some(self.voter.name()),
+                votes: seat.holder.is_some_and(counts),
+                is_present: last.is_some_and(|(.., is_present)| is_present),
+                is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
+                silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
+                offset: last.map_or(0, |(status, ..)| status.offset),
+                address: seat.address,
+            }
+        };
+        let is_sound = |id: &&Id| {
+            heard(**id).is_some_and(|(s, _, is_present)| is_present && s.ballot.is_intact)
+        };
+        let spare =
+            |r: &Roster| (r.members().iter().filter(is_sound).count()).saturating_sub(r.quorum());
+        let rosters = || stamp.into_iter().flat_map(Stamp::rosters);
+        GroupView {
+            state: match self.voter.standing() {
+                Standing::Leader => "leader",
+                Standing::Candidate => "candidate",
+                Standing::Follower if leader.is_none() || self.obstacle.is_some() => "waiting",
+                Standing::Follower if self.voter.is_witness() => "witness",
+                Standing::Follower => "follower",
+            },
+            name: self.voter.name().to_string(),
+            term: self.voter.term().number,
+            generation: stamp.map_or(0, |stamp| stamp.lineage().1),
+            leader: leader.and_then(|id| self.address_of(id)).cloned(),
+            obstacle: self.obstacle.clone(),
+            quorum: rosters().map(Roster::quorum).max().unwrap_or(0),
+            spare: rosters().map(spare).min().unwrap_or(0),
+            members: seats.into_iter().map(describe).collect(),
+        }
+    }
+}

@@ -1,0 +1,489 @@
+//! The rules that make a declared group safe: promises, votes, commits, changes of members, and leases.
+//!
+//! A [`Voter`] has no clock, network or disk, and takes no initiative. Its methods may be called in any order, and with
+//! any [`Ballot`] that a member has ever shown, as long as the caller keeps to this:
+//!
+//! - It takes and acknowledges data only from the leader of [`Voter::durable_term`], and none once that has changed.
+//! - While [`Voter::syncs_first`], it acknowledges only what is on its disk. That holds for a leader's own copy, too.
+//! - It calls [`Voter::unbind`] only when the leases that it has granted have run out at their holder.
+
+use super::super::marks::{Log, Marks};
+use super::super::seats::Seats;
+use super::super::stamp::{Id, Position, Roster, Stamp, Term};
+use super::record::Record;
+use alloc::collections::BTreeMap;
+
+/// What a member shows of itself. If its term is a candidate's, it is a vote for that one.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Ballot {
+    pub member: Id,
+    /// Its promise, which is durable.
+    pub term: Term,
+    /// Its part in that term. A member that has stopped standing or leading never does so again in the same term.
+    pub standing: Standing,
+    pub stamp: Option<Stamp>,
+    /// Its position is at least that of all that it has acknowledged under this name.
+    pub is_intact: bool,
+    pub is_witness: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Standing {
+    Follower,
+    Candidate,
+    Leader,
+}
+
+/// When a member's disk gets what it acknowledges.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Policy {
+    /// Perhaps afterwards.
+    Lazy,
+    /// Before.
+    Always,
+    /// Before, since the server is about to exit.
+    Stopping,
+}
+
+/// See the module's documentation.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Voter {
+    /// As it is to be, and as it was last saved.
+    record: Record,
+    saved: Option<Record>,
+    /// A crash may bring back a record that calls our files complete.
+    may_seem_complete: bool,
+    stamp: Option<Stamp>,
+    policy: Policy,
+    /// The last mark with a term or members. It is never acknowledged before it is on the disk, so none is forgotten.
+    changed: Position,
+    synced: Position,
+    /// Our files are complete once they have come so far.
+    complete_from: Position,
+    memory: Memory,
+    /// The leader of our term may hold a lease of ours.
+    is_bound: bool,
+    role: Role,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Memory {
+    Intact,
+    /// We may have lost what we had acknowledged. A leader that has this position has all of it that counts.
+    Restarted(Option<Position>),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Role {
+    Follower,
+    Candidate {
+        /// Whether each voter is intact.
+        votes: BTreeMap<Id, bool>,
+        /// The first stamp of a group or a generation. All of its members have to vote.
+        charter: Option<Stamp>,
+    },
+    Leader {
+        marks: Marks,
+        /// The offset of the term's first mark.
+        first: u64,
+    },
+}
+
+impl Ballot {
+    pub fn position(&self) -> Position {
+        position_of(self.stamp.as_ref())
+    }
+}
+
+fn position_of(stamp: Option<&Stamp>) -> Position {
+    stamp.map(|stamp| stamp.position).unwrap_or_default()
+}
+
+impl Voter {
+    /// A server starts with this record and data of this stamp. If they do not fit, it is a new member named `fresh`.
+    pub fn start(
+        saved: Option<Record>,
+        stamp: Option<Stamp>,
+        is_witness: bool,
+        fresh: Id,
+    ) -> Voter {
+        let has_data = |record: &Record| record.floor <= position_of(stamp.as_ref());
+        let saved = saved.filter(|record| record.is_witness == is_witness && has_data(record));
+        let mut record = saved.clone().unwrap_or(Record::new(fresh, is_witness));
+        let stamp = match is_witness {
+            true => record.witnessed.clone(),
+            false => stamp,
+        };
+        let position = position_of(stamp.as_ref());
+        record.term = record.term.max(position.term);
+        Voter {
+            may_seem_complete: record.is_complete,
+            memory: match record.is_complete {
+                true => Memory::Intact,
+                false => Memory::Restarted(None),
+            },
+            is_bound: ![Id::default(), record.member].contains(&record.term.leader),
+            record,
+            saved,
+            stamp,
+            policy: Policy::Always,
+            changed: position,
+            synced: Position::default(),
+            complete_from: position,
+            role: Role::Follower,
+        }
+    }
+
+    // ── What it is ──────────────────────────────────────────────────────────────────────────────
+
+    pub fn name(&self) -> Id {
+        self.record.member
+    }
+
+    pub fn is_witness(&self) -> bool {
+        self.record.is_witness
+    }
+
+    pub fn is_intact(&self) -> bool {
+        self.memory == Memory::Intact
+    }
+
+    pub fn is_bound(&self) -> bool {
+        self.is_bound
+    }
+
+    pub fn stamp(&self) -> Option<&Stamp> {
+        self.stamp.as_ref()
+    }
+
+    pub fn position(&self) -> Position {
+        position_of(self.stamp())
+    }
+
+    /// The term that we have promised, or are about to.
+    pub fn term(&self) -> Term {
+        self.record.term
+    }
+
+    /// The same, once it is durable.
+    pub fn durable_term(&self) -> Option<Term> {
+        let saved = self.saved.as_ref()?;
+        (saved.term == self.record.term).then_some(saved.term)
+    }
+
+    pub fn standing(&self) -> Standing {
+        match self.role {
+            Role::Follower => Standing::Follower,
+            Role::Candidate { .. } => Standing::Candidate,
+            Role::Leader { .. } => Standing::Leader,
+        }
+    }
+
+    /// `None` until our name is durable.
+    pub fn ballot(&self) -> Option<Ballot> {
+        let saved = self.saved.as_ref()?;
+        Some(Ballot {
+            member: saved.member,
+            term: saved.term,
+            standing: (self.durable_term()).map_or(Standing::Follower, |_| self.standing()),
+            stamp: match saved.is_witness {
+                true => saved.witnessed.clone(),
+                false => self.stamp.clone(),
+            },
+            is_intact: self.is_intact(),
+            is_witness: saved.is_witness,
+        })
+    }
+
+    /// Whether a server's position can be compared with ours.
+    pub fn is_kin(&self, ballot: &Ballot) -> bool {
+        (self.stamp.as_ref().zip(ballot.stamp.as_ref()))
+            .is_none_or(|(ours, theirs)| ours.lineage() == theirs.lineage())
+    }
+
+    /// Whether data with this stamp may replace ours: it is of our group, and not of an earlier generation.
+    pub fn may_take(&self, theirs: &Stamp) -> bool {
+        (self.stamp.as_ref())
+            .is_none_or(|ours| ours.group == theirs.group && ours.lineage() <= theirs.lineage())
+    }
+
+    // ── Its disk ────────────────────────────────────────────────────────────────────────────────
+
+    /// What the file should have.
+    pub fn record(&self) -> &Record {
+        &self.record
+    }
+
+    pub fn is_saved(&self) -> bool {
+        self.saved.as_ref() == Some(&self.record)
+    }
+
+    /// This earlier result of [`Voter::record`] is durable, and no other save is under way.
+    pub fn on_saved(&mut self, saved: Record) {
+        if saved.member == self.record.member {
+            self.may_seem_complete = saved.is_complete || self.record.is_complete;
+            self.saved = Some(saved);
+        }
+    }
+
+    /// Our files have the data up to this position, and get the rest by this policy.
+    pub fn on_synced(&mut self, synced: Position, policy: Policy) {
+        if self.is_witness() {
+            return;
+        }
+        if [self.policy, policy].contains(&Policy::Lazy) {
+            self.complete_from = self.position();
+        }
+        (self.synced, self.policy) = (synced, policy);
+        if policy == Policy::Lazy {
+            self.record.is_complete &= self.stamp.is_none();
+        } else if self.is_intact() && synced >= self.complete_from {
+            (self.record.is_complete, self.may_seem_complete) = (true, true);
+        }
+        if policy == Policy::Stopping || self.record.floor < self.changed && self.changed <= synced
+        {
+            self.record.floor = self.record.floor.max(synced);
+        }
+    }
+
+    /// Whether we may acknowledge only what is on our disk.
+    pub fn syncs_first(&self) -> bool {
+        self.policy != Policy::Lazy || self.may_seem_complete || self.synced < self.changed
+    }
+
+    // ── Following ───────────────────────────────────────────────────────────────────────────────
+
+    /// Promises a candidate's term, unless we may not.
+    pub fn vote(&mut self, candidate: &Ballot) -> bool {
+        let may = candidate.standing == Standing::Candidate
+            && candidate.term > self.record.term
+            && !self.is_bound;
+        if may {
+            (self.record.term, self.role) = (candidate.term, Role::Follower);
+        }
+        may
+    }
+
+    /// Promises a leader's term and grants it a lease, unless we may not. Its election has ended all earlier leases.
+    pub fn follow(&mut self, leader: &Ballot) -> bool {
+        let may = leader.standing == Standing::Leader
+            && leader.term >= self.record.term
+            && leader.member != self.name()
+            && (leader.stamp.as_ref()).is_some_and(|stamp| self.may_take(stamp));
+        if may {
+            (self.record.term, self.role, self.is_bound) = (leader.term, Role::Follower, true);
+        }
+        may
+    }
+
+    /// Our leases have run out.
+    pub fn unbind(&mut self) {
+        self.is_bound = false;
+    }
+
+    /// Whether this ballot shows that the leader of our term has stopped leading, and so holds no lease.
+    pub fn shows_resignation(&self, ballot: &Ballot) -> bool {
+        let term = self.record.term;
+        ballot.member == term.leader
+            && (ballot.term > term || ballot.term == term && ballot.standing == Standing::Follower)
+    }
+
+    /// The leader of our term has told this process that it has this position.
+    pub fn on_admitted(&mut self, leaders: Position) {
+        if let Memory::Restarted(from) = &mut self.memory {
+            *from = Some(leaders);
+        }
+        self.recover_memory();
+    }
+
+    /// Our data has reached a mark with this stamp, or was replaced by a snapshot that has it.
+    pub fn on_stamp(&mut self, stamp: Option<Stamp>) {
+        self.stamp = stamp;
+        self.changed = self.position();
+        self.recover_memory();
+    }
+
+    /// Our data has reached a mark with this index.
+    pub fn on_index(&mut self, index: u64) {
+        if let Some(stamp) = &mut self.stamp {
+            stamp.position.index = index;
+        }
+        self.recover_memory();
+    }
+
+    fn recover_memory(&mut self) {
+        if matches!(self.memory, Memory::Restarted(Some(from)) if self.position() >= from) {
+            (self.memory, self.complete_from) = (Memory::Intact, self.position());
+        }
+    }
+
+    /// As a witness: keeps a stamp of our term's leader. We then count as a holder of all data up to it.
+    pub fn witness(&mut self, stamp: &Stamp) {
+        let is_next = stamp.position.term == self.record.term && stamp.position > self.position();
+        if self.is_witness() && is_next {
+            self.record.witnessed = Some(stamp.clone());
+            self.stamp = Some(stamp.clone());
+        }
+    }
+
+    // ── Standing ────────────────────────────────────────────────────────────────────────────────
+
+    /// Stands for a term after `seen` and our own, unless we may not. Only a charter lets us without the group's data.
+    pub fn stand(&mut self, seen: Term, charter: Option<Stamp>) -> bool {
+        let may =
+            !self.is_bound && !self.is_witness() && (self.stamp.is_some() || charter.is_some());
+        if may {
+            self.record.term = Term {
+                number: seen.max(self.record.term).number + 1,
+                leader: self.name(),
+            };
+            let votes = BTreeMap::new();
+            self.role = Role::Candidate { votes, charter };
+        }
+        may
+    }
+
+    /// Whether this would be a vote for us if it had our term: no voter may have newer data.
+    pub fn would_count(&self, ballot: &Ballot) -> bool {
+        self.is_kin(ballot) && ballot.position() <= self.position()
+    }
+
+    /// Counts a ballot, if it is a vote for us.
+    pub fn count(&mut self, ballot: &Ballot) {
+        let is_vote = ballot.term == self.record.term && self.would_count(ballot);
+        if let (Role::Candidate { votes, .. }, true) = (&mut self.role, is_vote) {
+            votes.insert(ballot.member, ballot.is_intact);
+        }
+    }
+
+    /// Whether we may [take office](Voter::take_office).
+    pub fn is_elected(&self) -> bool {
+        let Role::Candidate { votes, charter } = &self.role else {
+            return false;
+        };
+        let vote = |id: Id| match id == self.name() {
+            true => Some(self.is_intact()),
+            false => votes.get(&id).copied(),
+        };
+        self.durable_term().is_some()
+            && match (charter, &self.stamp) {
+                (Some(charter), _) => charter.roster.has_all(|id| vote(id).is_some()),
+                (None, Some(stamp)) => stamp.rosters().all(|roster| roster.elects(vote)),
+                (None, None) => false,
+            }
+    }
+
+    /// Begins to lead, if we are elected.
+    pub fn take_office(&mut self, log: &mut impl Log) {
+        let is_elected = self.is_elected();
+        let (Role::Candidate { charter, .. }, true) = (&mut self.role, is_elected) else {
+            return;
+        };
+        let mut stamp = (charter.take().or(self.stamp.take())).expect("it was elected with one");
+        stamp.position = Position {
+            term: self.record.term,
+            index: 0,
+        };
+        let marks = Marks::begin(&stamp, log);
+        // We have all that was committed.
+        self.memory = Memory::Restarted(Some(stamp.position));
+        self.on_stamp(Some(stamp));
+        self.role = Role::Leader {
+            first: marks.last,
+            marks,
+        };
+    }
+
+    /// Stops standing or leading.
+    pub fn resign(&mut self) {
+        self.role = Role::Follower;
+    }
+
+    // ── Leading ─────────────────────────────────────────────────────────────────────────────────
+
+    pub fn marks(&self) -> Option<&Marks> {
+        match &self.role {
+            Role::Leader { marks, .. } => Some(marks),
+            _ => None,
+        }
+    }
+
+    fn leading(&mut self) -> Option<(&mut Marks, &mut Stamp)> {
+        match &mut self.role {
+            Role::Leader { marks, .. } => Some((marks, self.stamp.as_mut()?)),
+            _ => None,
+        }
+    }
+
+    /// Whether we lead, and the data that we have inherited is committed.
+    pub fn is_established(&self) -> bool {
+        matches!(&self.role, Role::Leader { marks, first } if marks.committed >= *first)
+    }
+
+    /// Whether we lead and no other member can be elected, given who has granted us a lease in this term that still runs.
+    pub fn has_lease(&self, has_granted: impl Fn(Id) -> bool) -> bool {
+        let counts = |id| id == self.name() || has_granted(id);
+        let mut rosters = self.stamp.iter().flat_map(Stamp::rosters);
+        self.marks().is_some() && rosters.all(|roster| roster.has_quorum(counts))
+    }
+
+    /// Marks the writes since the last mark.
+    pub fn mark_writes(&mut self, log: &mut impl Log) {
+        if let Some((marks, stamp)) = self.leading() {
+            marks.mark_writes(stamp, log);
+        }
+    }
+
+    /// Commits what enough members have. `held`: up to which offset a member, or we, have acknowledged this term's journal.
+    pub fn commit(&mut self, held: impl Fn(Id) -> u64) {
+        if let Some((marks, stamp)) = self.leading() {
+            marks.commit(stamp, held);
+        }
+    }
+
+    /// The stamp of our last mark with a term or members, once it is on our disk.
+    pub fn synced_change(&self) -> Option<Stamp> {
+        let stamp = self.stamp.as_ref().filter(|_| self.marks().is_some())?;
+        (self.synced >= self.changed).then(|| Stamp {
+            position: self.changed,
+            ..stamp.clone()
+        })
+    }
+
+    /// Up to which offset a witness with this ballot counts as a holder.
+    pub fn held_by_witness(&self, ballot: &Ballot) -> u64 {
+        let has_change = ballot.is_witness && ballot.position() == self.changed;
+        (self.marks().filter(|_| has_change)).map_or(0, |marks| marks.changed)
+    }
+
+    /// Whether we lead, and no change of members is under way.
+    pub fn is_settled(&self) -> bool {
+        self.marks().is_some_and(Marks::allow_change)
+            && self.stamp.as_ref().is_some_and(|s| s.next.is_none())
+    }
+
+    /// Begins a change to these members, if we are [settled](Voter::is_settled). Until it ends, both rosters count.
+    pub fn begin_change(&mut self, roster: Roster, seats: Seats, log: &mut impl Log) {
+        let is_settled = self.is_settled();
+        if let Some((marks, stamp)) = self.leading().filter(|_| is_settled) {
+            stamp.next = Some(roster).filter(|next| *next != stamp.roster);
+            stamp.seats = Some(seats);
+            marks.mark_change(stamp, log);
+            self.changed = self.position();
+        }
+    }
+
+    /// Ends a change whose beginning is committed; false if there is none.
+    pub fn end_change(&mut self, log: &mut impl Log) -> bool {
+        let Some((marks, stamp)) = self.leading() else {
+            return false;
+        };
+        let Some(next) = stamp.next.take_if(|_| marks.allow_change()) else {
+            return false;
+        };
+        stamp.roster = next;
+        marks.mark_change(stamp, log);
+        self.changed = self.position();
+        true
+    }
+}

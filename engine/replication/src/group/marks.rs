@@ -1,0 +1,79 @@
+//! A leader's marks: which of them are committed, and when the members may change.
+
+use super::stamp::{Id, Mark, Roster, Stamp};
+use alloc::collections::VecDeque;
+
+/// Offsets are the journal's, and each is the end of a mark.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Marks {
+    /// The marks that too few members have yet.
+    pending: VecDeque<u64>,
+    /// The last mark.
+    pub last: u64,
+    /// The last mark with a term or a roster.
+    pub changed: u64,
+    /// The last mark that every later leader will have.
+    pub committed: u64,
+}
+
+/// Where marks go.
+pub trait Log {
+    /// Returns the offset after the mark.
+    fn append_mark(&mut self, mark: &Mark) -> u64;
+}
+
+impl Marks {
+    /// Appends the first mark of a term.
+    pub fn begin(stamp: &Stamp, log: &mut impl Log) -> Marks {
+        let first = log.append_mark(&Mark::Whole(stamp.clone()));
+        Marks {
+            pending: VecDeque::from([first]),
+            last: first,
+            changed: first,
+            committed: 0,
+        }
+    }
+
+    /// Appends a mark for the writes since the last one.
+    pub fn mark_writes(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
+        stamp.position.index += 1;
+        self.last = log.append_mark(&Mark::Index(stamp.position.index));
+        self.pending.push_back(self.last);
+    }
+
+    /// Appends a mark with the stamp's new members.
+    pub fn mark_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
+        stamp.position.index += 1;
+        self.last = log.append_mark(&Mark::Whole(stamp.clone()));
+        self.pending.push_back(self.last);
+        self.changed = self.last;
+    }
+
+    /// Commits the marks that enough members of each roster have. `held`: up to where a member has the journal.
+    pub fn commit(&mut self, stamp: &Stamp, held: impl Fn(Id) -> u64) {
+        if self.pending.is_empty() {
+            return;
+        }
+        let held_by = |roster: &Roster| {
+            let offsets = || roster.members().iter().map(|id| held(*id));
+            let holders = |at: u64| offsets().filter(|other| *other >= at).count();
+            let enough = offsets().filter(|at| holders(*at) >= stamp.copies(roster));
+            enough.max().unwrap_or(0)
+        };
+        let held = stamp.rosters().map(held_by).min().unwrap_or(0);
+        while let Some(mark) = self.pending.front().filter(|mark| **mark <= held) {
+            self.committed = *mark;
+            self.pending.pop_front();
+        }
+    }
+
+    /// The first mark that is not committed.
+    pub fn first_pending(&self) -> Option<u64> {
+        self.pending.front().copied()
+    }
+
+    /// One change at a time, and none before our own term is committed: every quorum then knows the last one.
+    pub fn allow_change(&self) -> bool {
+        self.committed >= self.changed
+    }
+}

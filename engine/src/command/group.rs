@@ -1,0 +1,167 @@
+//! GROUP, of Reprise: the state of a declared replication group, and an operator's orders to it.
+
+use alloc::boxed::Box;
+use alloc::format;
+use alloc::string::{String, ToString};
+
+use crate::client::{Blocked, alert};
+use crate::config::Endpoint;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::help::write_help;
+use crate::exec::parts::Server;
+use crate::replication::{GroupOrder, MemberView};
+use crate::resp::Output;
+
+const STARTING: CommandError = CommandError::fixed("LOADING This member of the group is starting");
+
+fn need_group(s: &Server<'_>) -> Outcome {
+    match s.parts.config.declares_group() {
+        true => Ok(()),
+        false => Err(CommandError::fixed(
+            "ERR This server is in no group: the directive group is not set",
+        )),
+    }
+}
+
+/// `GROUP HELLO status`, sent by members.
+pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    need_group(s)?;
+    let group = s.parts.replication.declared_group_mut();
+    (group.hear(s.now, None, args[2])).map_err(CommandError::fixed)?;
+    let status = group.next_status(s.now).ok_or(STARTING)?;
+    s.session.out.bulk(status.as_bytes());
+    Ok(())
+}
+
+/// `GROUP STATUS`.
+pub(crate) fn status(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    need_group(s)?;
+    let view = s.parts.replication.declared_group().view(s.now);
+    let out = &mut s.session.out;
+    out.map(9);
+    text_field(out, "state", Some(view.state));
+    text_field(
+        out,
+        "leader",
+        view.leader.map(|at| at.to_string()).as_deref(),
+    );
+    text_field(out, "problem", view.obstacle.as_deref());
+    text_field(out, "id", Some(&view.name));
+    number_field(out, "term", Some(view.term));
+    number_field(out, "generation", Some(view.generation));
+    number_field(out, "quorum", Some(view.quorum as u64));
+    number_field(out, "spare-members", Some(view.spare as u64));
+    out.bulk(b"members");
+    out.array(view.members.len());
+    for member in &view.members {
+        out.map(6);
+        text_field(out, "address", Some(&member.address.to_string()));
+        text_field(out, "role", Some(member.role));
+        text_field(out, "health", Some(health(member)));
+        text_field(
+            out,
+            "id",
+            Some(&member.name[..]).filter(|id| !id.is_empty()),
+        );
+        number_field(out, "offset", Some(member.offset));
+        number_field(out, "last-heard-ms", member.silent_ms);
+    }
+    Ok(())
+}
+
+fn health(member: &MemberView) -> &'static str {
+    match (member.is_present, member.votes && member.is_intact) {
+        (false, _) => "absent",
+        (true, false) => "catching-up",
+        (true, true) => "ok",
+    }
+}
+
+fn text_field(out: &mut Output, name: &str, value: Option<&str>) {
+    out.bulk(name.as_bytes());
+    match value {
+        Some(value) => out.bulk(value.as_bytes()),
+        None => out.null(),
+    }
+}
+
+fn number_field(out: &mut Output, name: &str, value: Option<u64>) {
+    out.bulk(name.as_bytes());
+    match value {
+        Some(value) => out.int(value as i64),
+        None => out.null(),
+    }
+}
+
+/// `GROUP ADD host:port`.
+pub(crate) fn add(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    order(s, GroupOrder::Add(endpoint(args[2])?))
+}
+
+/// `GROUP REMOVE host:port`.
+pub(crate) fn remove(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    order(s, GroupOrder::Remove(endpoint(args[2])?))
+}
+
+/// `GROUP HANDOVER [host:port]`.
+pub(crate) fn handover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    match args[2..] {
+        [] => order(s, GroupOrder::HandOver(None)),
+        [address] => order(s, GroupOrder::HandOver(Some(endpoint(address)?))),
+        _ => Err(CommandError::SYNTAX),
+    }
+}
+
+/// `GROUP RECOVER [FORCE]`.
+pub(crate) fn recover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let force = match args[2..] {
+        [] => false,
+        [word] if word.eq_ignore_ascii_case(b"force") => true,
+        _ => return Err(CommandError::SYNTAX),
+    };
+    order(s, GroupOrder::Recover { force })
+}
+
+/// `GROUP JOIN`.
+pub(crate) fn join(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    order(s, GroupOrder::Join)
+}
+
+fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
+    let parsed = String::from_utf8_lossy(word).parse();
+    parsed.map_err(|why| CommandError::text(format!("ERR Invalid address: {why}")))
+}
+
+/// Blocks the client until the order has an outcome.
+fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
+    need_group(s)?;
+    let replication = &mut s.parts.replication;
+    if !replication.declared_group().has_started() || s.session.is(alert::TRUSTED) {
+        return Err(STARTING);
+    }
+    replication.order_group(s.now, s.session.id, order);
+    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    Ok(())
+}
+
+/// `GROUP HELP`.
+pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
+    write_help(&mut s.session.out, "GROUP", HELP);
+    Ok(())
+}
+
+const HELP: &[&str] = &[
+    "STATUS",
+    "    Show the group as this server sees it, and why it has no leader.",
+    "ADD <host:port>",
+    "    Make the server at this address a member, once it has caught up.",
+    "REMOVE <host:port>",
+    "    Take the member at this address out of the group.",
+    "HANDOVER [<host:port>]",
+    "    Let another member lead, without losing a write.",
+    "RECOVER [FORCE]",
+    "    Go on from this server's data, because a majority is gone for good.",
+    "    Without FORCE, only say what may be lost.",
+    "JOIN",
+    "    Let the group replace the data that this server has of its own.",
+];

@@ -1,0 +1,180 @@
+//! Connects a declared group to the rest of the engine: what its member has to know, and what follows for clients.
+
+use super::shutdown::Asker;
+use super::{DiskOwner, Engine};
+use crate::client::{Blocked, alert};
+use crate::exec::parts::Conditions;
+use crate::face::{ConnId, LogLevel, Now};
+use crate::memcached_commands;
+use crate::replication::{Facts, GroupEvent};
+use crate::state::caller::Caller;
+use crate::state::requests::ShutdownOptions;
+use alloc::vec::Vec;
+
+/// In place of a reply that has waited for a majority in vain.
+const UNCONFIRMED: &str = "IOERR No majority of the group has confirmed the command: \
+                           it may or may not have been executed, and so may those that were sent after it";
+
+/// The end of a lease that a server without a group does not need.
+pub(super) const NEVER: Now = Now {
+    mono_us: u64::MAX,
+    unix_us: u64::MAX,
+};
+
+/// A shutdown that waits until another member leads.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Retirement {
+    options: ShutdownOptions,
+    asker: Asker,
+    /// In monotonic microseconds.
+    until_us: u64,
+}
+
+impl Engine {
+    pub(super) fn update_declared_group(&mut self, now: Now) {
+        let parts = &mut self.parts;
+        let databases = parts.keyspace.store.databases();
+        let facts = Facts {
+            is_blank: parts.scripts.libraries.all().is_empty()
+                && databases.iter().all(|database| database.is_empty()),
+            disk_works: !parts.conditions.contains(Conditions::DISK_ERROR),
+            is_quiet: !parts.suspended.owns_data() && !parts.long.is_preparing(),
+            is_retiring: self.retirement.is_some() || self.shutdown.is_some(),
+            is_stopping: self.shutdown.is_some(),
+        };
+        let (replication, journal) = (&mut parts.replication, &mut parts.keyspace.journal);
+        let was_handing_over = replication.declared_group().is_handing_over();
+        replication.set_synced(parts.persistence.synced_offset());
+        replication.update_declared_group(now, journal, facts);
+        let group = replication.declared_group();
+        if group.is_active() {
+            (parts.persistence).hurry_to(if group.syncs_first() {
+                journal.data_end()
+            } else {
+                0
+            });
+            let (serves_for_us, is_handing_over) =
+                (group.serves_for_us(now), group.is_handing_over());
+            self.serves_until = Now {
+                mono_us: now.mono_us.saturating_add(serves_for_us),
+                unix_us: now.unix_us.saturating_add(serves_for_us),
+            };
+            parts.set(Conditions::NOT_SERVING, serves_for_us == 0);
+            if is_handing_over != was_handing_over {
+                parts.update_pause();
+            }
+        }
+        while let Some(event) = self.parts.replication.declared_group_mut().poll_event() {
+            match event {
+                GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(committed),
+                GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
+            }
+        }
+        if let Some(request) = self.parts.replication.poll_group_disk() {
+            self.disk(DiskOwner::Group, request);
+        }
+    }
+
+    /// Requests that were received by `now` need a lease that still runs then.
+    #[inline]
+    pub(super) fn check_lease(&mut self, now: Now) {
+        if now.mono_us >= self.serves_until.mono_us || now.unix_us >= self.serves_until.unix_us {
+            let is_member = self.parts.replication.declared_group().is_active();
+            self.parts.set(Conditions::NOT_SERVING, is_member);
+        }
+    }
+
+    /// Sends the replies that a majority has confirmed. Clients with others get an error, and are closed: what they have
+    /// sent since is lost with those replies.
+    fn fail_unconfirmed(&mut self, committed: u64) {
+        let clients = &mut self.parts.sessions.clients;
+        clients.release(committed);
+        // A long command may show what it has found before.
+        let in_steps = clients
+            .iter()
+            .filter(|s| s.blocked.as_deref() == Some(&Blocked::Steps));
+        for conn in in_steps
+            .map(|session| session.conn)
+            .collect::<Vec<ConnId>>()
+        {
+            clients.doom(conn);
+        }
+        for conn in clients.take_waiting() {
+            let Some(session) = clients
+                .get_mut(conn)
+                .filter(|s| s.out.waits_for().is_some())
+            else {
+                continue;
+            };
+            if session.blocked.is_some() {
+                clients.doom(conn);
+                continue;
+            }
+            session.out.drop_held();
+            match session.is(alert::MEMCACHED) {
+                true => memcached_commands::refuse_connection(&mut session.out, UNCONFIRMED),
+                false => session.out.error(UNCONFIRMED),
+            }
+            session.set(alert::CLOSING, true);
+            self.parts.stats.error(UNCONFIRMED.as_bytes());
+            clients.queue_output(conn);
+        }
+    }
+
+    fn answer_order(&mut self, id: u64, outcome: Result<(), alloc::string::String>) {
+        let parts = &mut self.parts;
+        let Some(conn) = parts.sessions.clients.by_id(id) else {
+            return;
+        };
+        let session = parts.sessions.clients.get_mut(conn);
+        match (session.filter(|s| Caller { conn, id }.waits_in(s)), outcome) {
+            (None, _) => {}
+            (Some(session), Ok(())) => {
+                session.out.ok();
+                parts.unblock(conn);
+            }
+            (Some(_), Err(error)) => parts.fail(conn, error),
+        }
+    }
+
+    /// Has a shutdown wait for a handover; false if there is nobody to hand over to.
+    pub(super) fn begin_retirement(
+        &mut self,
+        now: Now,
+        options: ShutdownOptions,
+        asker: Asker,
+    ) -> bool {
+        let group = self.parts.replication.declared_group();
+        let has_heir =
+            || (group.view(now).members.iter()).any(|m| m.role == "follower" && m.is_present);
+        if self.retirement.take().is_some() || options.now || !group.leads() || !has_heir() {
+            return false;
+        }
+        self.retirement = Some(Retirement {
+            options,
+            asker,
+            until_us: now.mono_us + 3 * group.settings().timeout_us(),
+        });
+        let text = "The shutdown waits until another member leads the group.";
+        self.parts.log(LogLevel::Notice, text);
+        true
+    }
+
+    /// Goes on with that shutdown when another member leads, and has answered what was forwarded to it.
+    pub(super) fn advance_retirement(&mut self, now: Now) {
+        let Some(retirement) = self.retirement else {
+            return;
+        };
+        let group = self.parts.replication.declared_group();
+        let is_replaced = !group.leads() && group.leader().is_some();
+        let awaits_replies = self
+            .parts
+            .forwarding
+            .requests
+            .values()
+            .any(|request| !request.blocks);
+        if is_replaced && !awaits_replies || now.mono_us >= retirement.until_us {
+            self.shut_down(now, retirement.options, retirement.asker);
+        }
+    }
+}
