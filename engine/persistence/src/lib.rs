@@ -421,6 +421,14 @@ impl Persistence {
         }
     }
 
+    /// Has the load of a snapshot that has just begun read this file.
+    #[doc(hidden)]
+    pub fn load_from(&mut self, file: &str) {
+        if let Some(load) = &mut self.load {
+            load.backup = Some(file.into());
+        }
+    }
+
     /// Has the load that has just begun read only so many pieces ahead.
     #[doc(hidden)]
     pub fn limit_read_ahead(&mut self, pieces: usize) {

@@ -118,6 +118,8 @@ pub(super) struct Load {
     pub locked: bool,
     /// The strings of the piece that the disk's next answer brings.
     pub offered: Decompressed,
+    /// The snapshot to load, instead of `dbfilename`.
+    pub backup: Option<String>,
     /// Most pieces that are asked for or wait.
     pub read_ahead: usize,
     stage: Stage,
@@ -250,6 +252,7 @@ impl Load {
             dir_locked: false,
             locked: false,
             offered: Decompressed::default(),
+            backup: None,
             read_ahead: READ_AHEAD,
             stage: Stage::LockDir,
             started: now,

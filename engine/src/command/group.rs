@@ -127,6 +127,18 @@ pub(crate) fn join(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     order(s, GroupOrder::Join)
 }
 
+/// `GROUP RESTORE file`.
+pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    need_group(s)?;
+    let is_name = |name: &&str| !name.is_empty() && !name.contains(['/', '\\', '\0']);
+    let file = (core::str::from_utf8(args[2]).ok().filter(is_name)).ok_or(CommandError::fixed(
+        "ERR The backup has to be named without a path: it is a file in the leader's dir",
+    ))?;
+    s.parts.restores.push_back((s.session.conn, file.into()));
+    s.session.blocked = Some(Box::new(Blocked::Cluster));
+    Ok(())
+}
+
 fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
     let parsed = String::from_utf8_lossy(word).parse();
     parsed.map_err(|why| CommandError::text(format!("ERR Invalid address: {why}")))
@@ -162,6 +174,8 @@ const HELP: &[&str] = &[
     "RECOVER [FORCE]",
     "    Go on from this server's data, because a majority is gone for good.",
     "    Without FORCE, only say what may be lost.",
+    "RESTORE <file>",
+    "    On the leader: replace the data of all members by a snapshot in its dir.",
     "JOIN",
     "    Let the group replace the data that this server has of its own.",
 ];

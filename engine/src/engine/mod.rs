@@ -204,6 +204,7 @@ impl Engine {
             moves: Moves::new(seed),
             forwarding: Default::default(),
             key_imports: Vec::new(),
+            restores: VecDeque::new(),
             memcached: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
@@ -436,6 +437,9 @@ impl Engine {
         }
         if let Some((filter, diskless)) = self.snapshot_wanted.take() {
             self.snapshot_for_replicas(now, filter, diskless);
+        }
+        while let Some((conn, file)) = self.parts.restores.pop_front() {
+            self.begin_restore(now, conn, file);
         }
         self.reload_step(now);
         let mut may_copy = self.step_due;

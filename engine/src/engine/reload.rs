@@ -1,4 +1,4 @@
-//! DEBUG RELOAD and DEBUG LOADAOF: load the data again from its file, while all clients wait.
+//! DEBUG RELOAD, DEBUG LOADAOF and GROUP RESTORE: load the data from a file, while all clients wait.
 //!
 //! ```text
 //! wait until no snapshot and no rewrite is in progress ─┬─ save ──┬─▶ load ─▶ clients continue
@@ -8,10 +8,13 @@
 //! From the save on, neither commands nor the replication stream are executed: changes between the save and the load
 //! would be lost. The old data is kept until the file is loaded, so nothing is lost if loading fails.
 
+use alloc::format;
+use alloc::string::String;
 use core::mem;
 
 use super::Engine;
 use super::snapshot::Reader;
+use crate::client::Blocked;
 use crate::exec::parts::Conditions;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::persistence::{FlushState, Source};
@@ -27,6 +30,8 @@ pub(crate) struct Reload {
     /// The old data, if it is to be replaced rather than merged.
     old: Option<Store>,
     keeps_expired: bool,
+    /// For GROUP RESTORE: the ID of its client, and the file.
+    backup: Option<(u64, String)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +68,47 @@ impl Engine {
             stage: Stage::Wait,
             old: None,
             keeps_expired: self.parts.keyspace.effects.wanted || is_replica,
+            backup: None,
         });
+    }
+
+    /// Begins GROUP RESTORE for a blocked client. It does not wait for anything, since the group would go on meanwhile.
+    pub(super) fn begin_restore(&mut self, now: Now, conn: ConnId, file: String) {
+        self.run_persistence_actions(now);
+        let is_idle = self.may_begin_snapshot(Reader::File)
+            && self.shutdown.is_none()
+            && self.reload.is_none();
+        let parts = &mut self.parts;
+        let session = parts.sessions.clients.get(conn);
+        let Some(client) = session
+            .filter(|s| s.blocked.as_deref() == Some(&Blocked::Cluster))
+            .map(|s| s.id)
+        else {
+            return;
+        };
+        if !parts.replication.declared_group().leads() {
+            return parts.fail(
+                conn,
+                "ERR Only the leader restores a backup, from its own directory",
+            );
+        }
+        if !is_idle
+            || parts.persistence.saving()
+            || parts.persistence.rewriting()
+            || !parts.replication.may_restore(now)
+        {
+            return parts.fail(
+                conn,
+                "TRYAGAIN A snapshot, a script or a change of the group is under way",
+            );
+        }
+        parts.debug.reloading = true;
+        let (save, flush, merge) = (false, true, false);
+        self.begin_reload(conn, ReloadSource::Snapshot { save, flush, merge });
+        if let Some(reload) = &mut self.reload {
+            (reload.backup, reload.keeps_expired) = (Some((client, file)), true);
+        }
+        self.reload_step(now);
     }
 
     /// Whether a reload is using the files, which must not change now.
@@ -73,7 +118,7 @@ impl Engine {
 
     /// Advances the reload, if there is one.
     pub(super) fn reload_step(&mut self, now: Now) {
-        let Some(Reload { source, stage, .. }) = self.reload else {
+        let Some(&Reload { source, stage, .. }) = self.reload.as_ref() else {
             return;
         };
         if stage == Stage::Wait {
@@ -148,6 +193,9 @@ impl Engine {
             }));
         }
         self.parts.persistence.begin_load(now, from);
+        if let Some((_, file)) = &reload.backup {
+            self.parts.persistence.load_from(file);
+        }
     }
 
     /// The data was loaded.
@@ -199,15 +247,32 @@ impl Engine {
         }
         self.apply_append_only();
         let parts = &mut self.parts;
-        match error {
-            None => parts.log(
+        match (error, reload.backup) {
+            (None, Some((client, file))) => {
+                parts.log(
+                    LogLevel::Warning,
+                    format!("GROUP RESTORE: {file} has replaced the data"),
+                );
+                let journal = &mut parts.keyspace.journal;
+                parts
+                    .replication
+                    .on_restored(self.now, journal, client, file);
+                parts.persistence.rebase(journal.end());
+            }
+            (Some(_), Some((_, file))) => {
+                let error = format!(
+                    "ERR {file} could not be loaded, and the data is unchanged. The log says why"
+                );
+                parts.fail(reload.conn, error);
+            }
+            (None, None) => parts.log(
                 LogLevel::Warning,
                 match reload.source {
                     ReloadSource::AppendOnly => "Append Only File loaded by DEBUG LOADAOF",
                     ReloadSource::Snapshot { .. } => "DB reloaded by DEBUG RELOAD",
                 },
             ),
-            Some(error) => {
+            (Some(error), None) => {
                 parts.stats.error(error);
                 if let Some(session) = parts.sessions.clients.get_mut(reload.conn) {
                     session.out.error(error);

@@ -260,7 +260,7 @@ impl Engine {
                     // The cluster state has changed since nodes.conf was saved last.
                     self.with_cluster(now, |cluster| cluster.flush(now));
                 }
-                if self.parts.replication.declared_group().is_active() {
+                if self.parts.replication.declared_group().is_active() && !self.starting() {
                     // Its file is to say that the others are complete.
                     self.update_declared_group(now);
                 }

@@ -81,6 +81,8 @@ pub struct Parts {
     pub(crate) key_imports: Vec<KeyImport>,
     /// The connections of these three to other servers.
     pub calls: Calls,
+    /// The clients of `GROUP RESTORE` with their files, until the end of the turn.
+    pub(crate) restores: VecDeque<(ConnId, String)>,
     /// What is kept for memcached's clients.
     pub(crate) memcached: crate::state::memcached::State,
     /// The state of a sentinel; `None` for a data server.

@@ -141,16 +141,16 @@ impl Load {
     }
 
     fn find_snapshot(&mut self, settings: &Settings, outbox: &mut Outbox) {
-        let name = settings.db_filename.clone();
+        let name = self.backup.take().unwrap_or(settings.db_filename.clone());
         self.files = vec![File {
             path: name.clone(),
-            name,
+            name: name.clone(),
             len: 0,
             full_len: None,
             kind: Kind::Base,
         }];
         self.stage = Stage::Size(0);
-        self.open(&settings.db_filename, outbox);
+        self.open(&name, outbox);
     }
 
     /// There is no append-only file from before Redis 7, or it cannot be read. The latter is refused: starting

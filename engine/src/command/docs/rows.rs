@@ -181,6 +181,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("GROUP JOIN", "0.1.0", "server", "O(N) with N members.", "Lets the group replace this server's own data.", ""),
     doc("GROUP RECOVER", "0.1.0", "server", "O(N) with N members.", "Goes on from this server's data, without a majority that is gone for good.", "[FORCE]"),
     doc("GROUP REMOVE", "0.1.0", "server", "O(N) with N members.", "Takes a member out of the group.", "address"),
+    doc("GROUP RESTORE", "0.1.0", "server", "O(N) with N keys.", "Replaces the data of all members by that of a snapshot file.", "file"),
     doc("GROUP STATUS", "0.1.0", "server", "O(N) with N members.", "Shows the group as this server sees it.", ""),
     doc("HDEL", "2.0.0", "hash", "O(N) with N fields to remove.", "Removes fields from a hash, and the hash with its last field.", "key field [field ...]"),
     doc("HELLO", "6.0.0", "connection", "O(1)", "Agrees on a protocol version, and introduces the client.", "[arguments: protover [auth: AUTH username password] [SETNAME clientname]]"),

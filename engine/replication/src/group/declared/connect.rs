@@ -176,6 +176,34 @@ impl Replication {
         });
     }
 
+    /// Whether this server leads, and could have a backup replace the data now.
+    #[doc(hidden)]
+    pub fn may_restore(&self, now: Now) -> bool {
+        let declared = &self.group.declared;
+        let is_free = |member: &Member| member.serves_for_us(now) > 0 && !member.has_duties();
+        declared.orders.is_empty() && declared.member.as_ref().is_some_and(is_free)
+    }
+
+    /// A backup has replaced the data, for the client with this ID, and the group has stood still since [`Self::may_restore`].
+    /// That counts as one write, which members get only by a full synchronisation. Its mark must not get into the old files.
+    #[doc(hidden)]
+    pub fn on_restored(&mut self, now: Now, journal: &mut Journal, client: u64, file: String) {
+        let (serving, _, mut cx) = self.split(now, journal);
+        serving.disconnect_all(&mut cx);
+        serving.drop_backlog();
+        let declared = &mut cx.group.declared;
+        let member = declared.member.as_mut().expect("it leads");
+        let stamp = member.voter.stamp().cloned().expect("it leads");
+        (member.voter).begin_change(stamp.roster, stamp.seats.expect("it leads"), cx.journal);
+        declared.orders.push_front(Pending {
+            order: GroupOrder::Restore(file),
+            client,
+            has_begun: true,
+            until_us: u64::MAX,
+        });
+        serving.create_first_backlog(&mut cx);
+    }
+
     /// The next request for the disk, about `group.conf`. There is no other one until it has been answered.
     #[doc(hidden)]
     #[must_use]
@@ -285,8 +313,10 @@ impl Replication {
             (false, false) => Policy::Lazy,
         };
         member.voter.on_synced(declared.synced, policy);
+        let restores =
+            (declared.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
         local.is_healthy = local.facts.disk_works
-            && self.synced.is_some()
+            && (self.synced.is_some() || restores)
             && !is_slow
             && !declared.file.is_failing();
         let gist = |l: &Local| (l.is_healthy, l.facts.is_retiring, l.facts.is_stopping);

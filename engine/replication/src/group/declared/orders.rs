@@ -29,6 +29,8 @@ pub enum GroupOrder {
     },
     /// Let the group replace this server's data.
     Join,
+    /// Replace the data on all members by that of this snapshot file.
+    Restore(String),
 }
 
 /// An order that has no outcome yet.
@@ -65,6 +67,7 @@ impl Pending {
                 return is_late.then(|| Err(busy.into()));
             }
             GroupOrder::Add(_) | GroupOrder::Remove(_) => member.voter.is_settled(),
+            GroupOrder::Restore(_) => member.voter.is_settled(),
             GroupOrder::HandOver(_) if member.serves_for_us(cx.now) > 0 => {
                 return Some(Err("ERR The successor has not taken over".into()));
             }
@@ -72,7 +75,11 @@ impl Pending {
             GroupOrder::Recover { .. } => member.voter.is_established(),
             GroupOrder::Join => member.voter.is_saved(),
         };
-        let is_lost = !leads && matches!(self.order, GroupOrder::Add(_) | GroupOrder::Remove(_));
+        let is_lost = !leads
+            && !matches!(
+                self.order,
+                GroupOrder::HandOver(_) | GroupOrder::Recover { .. } | GroupOrder::Join
+            );
         let unknown = "IOERR The order may or may not take effect: see GROUP STATUS";
         match is_done {
             true => Some(Ok(())),
@@ -92,6 +99,7 @@ impl Pending {
             GroupOrder::Join => join(member, cx)?,
             _ if member.leadership.is_none() => return Err(NOT_LEADER.into()),
             _ if member.has_duties() => return Ok(false),
+            GroupOrder::Restore(_) => unreachable!("it has begun when its file is loaded"),
             GroupOrder::Add(address) => member.change_seats(cx, serving, (address, false))?,
             GroupOrder::Remove(address) => member.change_seats(cx, serving, (address, true))?,
             GroupOrder::HandOver(wanted) => {
