@@ -9,6 +9,7 @@ mod cluster_cli;
 mod compare;
 mod config_files;
 mod configure;
+mod declared_group;
 mod exchange;
 mod forward;
 mod full_sync;
