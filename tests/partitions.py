@@ -5,7 +5,10 @@ Each program that is named gets a network namespace with a server, a sentinel an
 beside it for the primary, so it goes on writing to a deposed one, and appends numbered elements to a list of its own.
 At the end every acknowledged element is looked up on every server.
 
-Exit code 1: the servers do not come to agree, an element is doubled, or, with --ack, one is lost.
+With --group the servers are a declared group, without sentinels, and each client uses the member beside it. It also reads
+how long the others' lists are. --history writes down reads and writes of shared keys, for a checker of linearizability.
+
+Exit code 1: the servers do not come to agree, an element is doubled, or, with --ack or --group, one is lost or a read is stale.
 """
 
 import argparse
@@ -64,9 +67,9 @@ class Process:
         assert self.child
         self.child.send_signal(number)
 
-    def kill(self) -> None:
+    def kill(self, number: int = signal.SIGKILL) -> None:
         if self.child:
-            self.child.kill()
+            self.child.send_signal(number)
             self.child.wait()
 
 
@@ -76,7 +79,15 @@ class Host:
         self.namespace, self.dir = f"{SWITCH}-{number}", f"{root}/{number}"
         self.port = f"port{number}"
         self.acknowledged: list[int] = []
+        self.stale_reads = 0
+        self.history: list[str] = []
+        self.is_member: bool = options.group
         os.mkdir(self.dir)
+        if options.group:
+            members = " ".join(f"10.77.0.{n + 1}:{SERVER_PORT}" for n in range(len(options.programs)))
+            witness = ["group-witness yes"] if options.witness and number == len(options.programs) else []
+            self.processes = [Process(self, "server", [f"group {members}", *witness])]
+            return
         server = ['save ""', "appendonly yes", "appendfsync always", "repl-diskless-sync-delay 0"]
         if number > 1:
             server.append(f"replicaof 10.77.0.1 {SERVER_PORT}")
@@ -89,8 +100,7 @@ class Host:
             f"sentinel down-after-milliseconds {GROUP} 2000",
             f"sentinel failover-timeout {GROUP} 5000",
         ]
-        self.server = Process(self, "server", server)
-        self.sentinel = Process(self, "sentinel", sentinel, "--sentinel")
+        self.processes = [Process(self, "server", server), Process(self, "sentinel", sentinel, "--sentinel")]
 
     def start(self) -> None:
         subprocess.run(["ip", "netns", "add", self.namespace], check=True)
@@ -98,18 +108,42 @@ class Host:
         ip(SWITCH, f"link set {self.port} master bridge0 up")
         for command in [f"addr add {self.address}/24 dev eth0", "link set eth0 up", "link set lo up"]:
             ip(self.namespace, command)
-        self.server.start()
-        self.sentinel.start()
+        for process in self.processes:
+            process.start()
 
     def named_primary(self) -> str:
         return str(connect(self.address, SENTINEL_PORT).sentinel_get_master_addr_by_name(GROUP, True)[0])
+
+    def use_shared_key(self, server: Any, value: str | None) -> None:
+        """Writes or reads a key. A line of the history has the key, the operation, its value, its start and its end."""
+        key, start, end = f"shared{int(time.monotonic() / 5)}", time.monotonic_ns(), "never"
+        try:
+            result = server.set(key, value) if value else server.get(key)
+            end = str(time.monotonic_ns())
+            if not value:
+                self.history.append(f"{key} read {result} {start} {end}")
+        finally:
+            if value:
+                self.history.append(f"{key} write {value} {start} {end}")
+
+    def read(self, done: threading.Event, hosts: list["Host"]) -> None:
+        enter(self.namespace)
+        server, rng = connect(self.address, SERVER_PORT), random.Random(self.address)
+        while not done.wait(0.02):
+            other = rng.choice(hosts)
+            at_least = len(other.acknowledged)
+            try:
+                self.stale_reads += server.llen(other.address) < at_least
+                self.use_shared_key(server, f"{self.address}/{len(self.history)}" if rng.random() < 0.3 else None)
+            except redis.RedisError:
+                time.sleep(0.1)
 
     def write(self, done: threading.Event) -> None:
         enter(self.namespace)
         element = 0
         while not done.is_set():
             try:
-                primary = connect(self.named_primary(), SERVER_PORT)
+                primary = connect(self.address if self.is_member else self.named_primary(), SERVER_PORT)
                 for _ in range(50):
                     element += 1
                     primary.rpush(self.address, element)
@@ -125,9 +159,16 @@ def cause_fault(hosts: list[Host], rng: random.Random) -> tuple[str, list[Callab
     if rng.random() < 0.6:
         host = next((h for h in hosts if role(h) == "master"), host)
     others = [other for other in hosts if other is not host]
-    kind = rng.choice(["kill", "stop", "isolate", "cut", "mute"])
+    kind = rng.choice(["kill", "stop", "isolate", "cut", "mute", *(["restart", "blackout"] if host.is_member else [])])
+    if kind == "restart":
+        host.processes[0].kill(signal.SIGTERM)
+        return f"restart of {host.address}", [host.processes[0].start]
+    if kind == "blackout":
+        for other in hosts:
+            other.processes[0].kill()
+        return "kill everywhere", [other.processes[0].start for other in hosts]
     if kind in ("kill", "stop"):
-        victims = rng.choice([[host.server], [host.server, host.sentinel], [host.sentinel]])
+        victims = rng.choice([host.processes[:1], host.processes, host.processes[-1:]])
         if kind == "kill":
             for victim in victims:
                 victim.kill()
@@ -156,9 +197,13 @@ def agreed_lists(hosts: list[Host]) -> list[list[str]] | None:
     """The clients' lists, if all sentinels name the only primary, and all servers know it and have its data."""
     try:
         primaries = [host.address for host in hosts if role(host) == "master"]
-        if len(primaries) != 1 or any(host.named_primary() != primaries[0] for host in hosts):
+        if len(primaries) != 1 or any(not h.is_member and h.named_primary() != primaries[0] for h in hosts):
             return None
         servers = [connect(host.address, SERVER_PORT) for host in hosts]
+        servers = [server for server in servers if server.info("replication").get("group_state") != "witness"]
+        if hosts[0].is_member:
+            for server in servers:
+                server.readonly()
         if sum(s.info("replication").get("master_link_status") != "up" for s in servers) != 1:
             return None
         lists = [[server.lrange(host.address, 0, -1) for host in hosts] for server in servers]
@@ -179,9 +224,12 @@ def wait_for_agreement(hosts: list[Host]) -> list[list[str]]:
 def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     """Returns whether all is well."""
     wait_for_agreement(hosts)
-    time.sleep(12)  # sentinels learn of replicas every ten seconds
+    if not options.group:
+        time.sleep(12)  # sentinels learn of replicas every ten seconds
     done, rng, faults = threading.Event(), random.Random(options.seed), 0
     writers = [threading.Thread(target=host.write, args=[done], daemon=True) for host in hosts]
+    if options.group:
+        writers += [threading.Thread(target=host.read, args=[done, hosts], daemon=True) for host in hosts]
     for writer in writers:
         writer.start()
     deadline = time.monotonic() + options.seconds
@@ -200,15 +248,25 @@ def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     acknowledged = sum(len(host.acknowledged) for host in hosts)
     lost = sum(len(set(host.acknowledged) - set(one)) for host, one in zip(hosts, lists, strict=False))
     doubled = sum(len(one) - len(set(one)) for one in lists)
-    epoch = connect(hosts[0].address, SENTINEL_PORT).sentinel_master(GROUP, True)["config-epoch"]
-    print(f"{faults} faults, epoch {epoch}: {acknowledged} writes acknowledged, {lost} lost, {doubled} doubled")
-    return acknowledged > 0 and not doubled and not (options.ack and lost)
+    stale = sum(host.stale_reads for host in hosts)
+    if options.group:
+        epoch = connect(hosts[0].address, SERVER_PORT).info("replication")["group_term"]
+    else:
+        epoch = connect(hosts[0].address, SENTINEL_PORT).sentinel_master(GROUP, True)["config-epoch"]
+    print(f"{faults} faults, epoch {epoch}: {acknowledged} writes acknowledged, {lost} lost, {doubled} doubled; {stale} stale reads")
+    if options.history:
+        with open(options.history, "w") as file:
+            file.writelines(f"{line}\n" for host in hosts for line in host.history)
+    return acknowledged > 0 and not doubled and not stale and not ((options.ack or options.group) and lost)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("programs", nargs="+", help="a server program for each host; the first is the primary")
     parser.add_argument("--ack", type=int, default=0, help="min-replicas-to-ack; Redis and Valkey are then never promoted")
+    parser.add_argument("--group", action="store_true", help="a declared group instead of sentinels")
+    parser.add_argument("--witness", action="store_true", help="its last member is a witness")
+    parser.add_argument("--history", metavar="FILE", help="where the group's reads and writes of shared keys are written")
     parser.add_argument("--seconds", type=int, default=300)
     parser.add_argument("--seed", type=int, default=1, help="decides the faults")
     options = parser.parse_args()
@@ -228,8 +286,8 @@ def main() -> None:
         is_well = run(hosts, options)
     finally:
         for host in hosts:
-            host.server.kill()
-            host.sentinel.kill()
+            for process in host.processes:
+                process.kill()
         for namespace in [host.namespace for host in hosts] + [SWITCH]:
             subprocess.run(["ip", "netns", "del", namespace])
     if not is_well:
