@@ -53,7 +53,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has syncs that take more than two seconds"}
       - alert: RepriseReplicaDisconnected
-        expr: redis_master_link_up{job!=""} == 0
+        expr: redis_master_link_up{job!=""} == 0 unless on (job, instance) redis_replication_group_has_leader{job!=""} == 0
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has no link to its primary {{ $labels.master_host }}"}
@@ -71,8 +71,24 @@ groups:
         expr: increase(redis_replica_resyncs_full{job!=""}[30m]) > 5
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} sends all its data again and again; see last_full_sync_reason in INFO"}
+      - alert: RepriseGroupHasNoLeader
+        expr: redis_replication_group_has_leader{job!=""} == 0 unless on (job, instance) redis_loading_dump_file{job!=""} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has no leader in its group: GROUP STATUS says why"}
+      - alert: RepriseGroupMemberAbsent
+        expr: redis_replication_group_absent_members{job!=""} > 0 and on (job, instance) redis_replication_group_is_leader{job!=""} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} leads a group in which a member is absent or has not caught up: see GROUP STATUS"}
+      # An update may hand over once for each member.
+      - alert: RepriseGroupElectionsRepeat
+        expr: changes(redis_replication_group_term{job!=""}[30m]) > 8
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has seen more than eight elections in half an hour"}
+      # Of a declared group only the leader reports it.
       - alert: RepriseGroupHasNoSpare
-        expr: redis_replication_group_spare_members{job!=""} == 0
+        expr: redis_replication_group_spare_members{job!=""} == 0 unless on (job, instance) redis_replication_group_is_leader{job!=""} == 0
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} is in a replication group that cannot lose another member"}

@@ -63,3 +63,45 @@ tests:
           - {labels: '{alertname="RepriseClusterPrimaryAlone",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseCertificateExpiring",instance="sick"}', value: 1}
           - {labels: '{alertname="RepriseCertificateExpired",instance="sick"}', value: 1}
+  - name: declared groups
+    interval: 1m
+    input_series:
+      # A member is gone. Only the leader reports that.
+      - {series: 'redis_replication_group_has_leader{job="r",instance="leader"}', values: "1x30"}
+      - {series: 'redis_replication_group_is_leader{job="r",instance="leader"}', values: "1x30"}
+      - {series: 'redis_replication_group_spare_members{job="r",instance="leader"}', values: "0x30"}
+      - {series: 'redis_replication_group_absent_members{job="r",instance="leader"}', values: "1x30"}
+      - {series: 'redis_replication_group_has_leader{job="r",instance="follower"}', values: "1x30"}
+      - {series: 'redis_replication_group_is_leader{job="r",instance="follower"}', values: "0x30"}
+      - {series: 'redis_replication_group_spare_members{job="r",instance="follower"}', values: "0x30"}
+      - {series: 'redis_replication_group_absent_members{job="r",instance="follower"}', values: "1x30"}
+      - {series: 'redis_master_link_up{job="r",instance="follower"}', values: "1x30"}
+      # The majority is gone, and with it the old leader.
+      - {series: 'redis_replication_group_has_leader{job="r",instance="alone"}', values: "0x30"}
+      - {series: 'redis_replication_group_is_leader{job="r",instance="alone"}', values: "0x30"}
+      - {series: 'redis_replication_group_spare_members{job="r",instance="alone"}', values: "0x30"}
+      - {series: 'redis_replication_group_absent_members{job="r",instance="alone"}', values: "2x30"}
+      - {series: 'redis_master_link_up{job="r",instance="alone"}', values: "0x30"}
+      # It hears its leader, but cannot replicate.
+      - {series: 'redis_replication_group_has_leader{job="r",instance="unlinked"}', values: "1x30"}
+      - {series: 'redis_master_link_up{job="r",instance="unlinked"}', values: "0x30"}
+      - {series: 'redis_replication_group_term{job="r",instance="restless"}', values: "1+1x30"}
+      # An update of five members, which has just had an election; and a member that starts.
+      - {series: 'redis_replication_group_term{job="r",instance="updated"}', values: "7x12 8 9 0 10 11 12x13"}
+      - {series: 'redis_replication_group_has_leader{job="r",instance="updated"}', values: "1x19 0 1x10"}
+      - {series: 'redis_replication_group_is_leader{job="r",instance="updated"}', values: "1x30"}
+      - {series: 'redis_replication_group_spare_members{job="r",instance="updated"}', values: "1x12 0x17"}
+      - {series: 'redis_replication_group_absent_members{job="r",instance="updated"}', values: "0x12 1x17"}
+      - {series: 'redis_replication_group_has_leader{job="r",instance="starting"}', values: "0x30"}
+      - {series: 'redis_loading_dump_file{job="r",instance="starting"}', values: "1x30"}
+      - {series: 'redis_replication_group_is_leader{job="r",instance="starting"}', values: "0x30"}
+      - {series: 'redis_replication_group_spare_members{job="r",instance="starting"}', values: "0x30"}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RepriseGroupHasNoSpare",instance="leader"}', value: 1}
+          - {labels: '{alertname="RepriseGroupMemberAbsent",instance="leader"}', value: 1}
+          - {labels: '{alertname="RepriseGroupHasNoLeader",instance="alone"}', value: 1}
+          - {labels: '{alertname="RepriseReplicaDisconnected",instance="unlinked"}', value: 1}
+          - {labels: '{alertname="RepriseGroupElectionsRepeat",instance="restless"}', value: 1}

@@ -37,10 +37,11 @@ class Monitoring(Case):
         replica = Container(Host("replica"), ["--replicaof primary 6379"]).healthy()
         tls = ["--tls-port 6380", "--tls-cert-file /tls/tls.crt", "--tls-key-file /tls/tls.key", "--tls-auth-clients no"]
         node = Container(Host("node"), ["--cluster-enabled yes", *tls], mounts={"/tls:ro": certificates()}).healthy()
+        member = Container(Host("member"), ["--group member:6379"]).healthy()
         eventually("a write", lambda: primary.client()("SET", "key", 1))
         primary.exec("reprise-cli", "NO-SUCH-COMMAND")
         exported: dict[str, set[str]] = {}
-        for name, labels in re.findall(r"^(redis_\w+)(\{.*\})? ", "".join(s.metrics() for s in [primary, replica, node]), re.M):
+        for name, labels in re.findall(r"^(redis_\w+)(\{.*\})? ", "".join(s.metrics() for s in [primary, replica, node, member]), re.M):
             exported.setdefault(name, {"job", "instance"}).update(re.findall(r'(\w+)="', labels))
         text = (MONITORING / "dashboard.json").read_text() + (MONITORING / "alerts.yaml").read_text()
         used = re.findall(r"\b(redis_(?!mode)\w+)(\{[^}]*\})?", text)

@@ -196,6 +196,9 @@ const FIELDS: &[(&str, &str, Kind)] = &[
     ("group_term", "replication_group_term", Gauge),
     ("group_spare_members", "replication_group_spare_members", Gauge),
     ("group_outsiders", "replication_group_outsiders", Gauge),
+    ("group_quorum", "replication_group_quorum", Gauge),
+    ("group_has_leader", "replication_group_has_leader", Gauge),
+    ("group_absent_members", "replication_group_absent_members", Gauge),
     // CPU.
     ("used_cpu_sys", "cpu_sys_seconds_total", Counter),
     ("used_cpu_user", "cpu_user_seconds_total", Counter),
@@ -451,6 +454,10 @@ impl Metrics {
                     value,
                 );
             }
+        } else if name == "group_state" && field("group_has_leader").is_some() {
+            let (help, leads) = ("whether it leads its declared group", value == "leader");
+            let leads = if leads { "1" } else { "0" };
+            self.add_plain("replication_group_is_leader", Gauge, help, leads);
         } else if is_numbered(name, "db") {
             self.database(name, value);
         } else if is_numbered(name, "slave") {
@@ -574,6 +581,10 @@ impl Metrics {
         let Some((_, metric)) = FIELDS.iter().find(|(field, _)| *field == name) else {
             return;
         };
+        // A witness, or a member that has yet to find its leader, has no link that could be down.
+        if name.starts_with("master_") && field("master_host") == Some("") {
+            return;
+        }
         let tail = labels(&[
             ("master_host", field("master_host").unwrap_or_default()),
             ("master_port", field("master_port").unwrap_or_default()),
