@@ -18,6 +18,7 @@ use crate::config::Config;
 use crate::data::context::Data;
 use crate::data::keyspace::Keyspace;
 use crate::data::stats::Stats;
+use crate::exec::execute::Gated;
 use crate::exec::gates::{self, Verdict};
 use crate::exec::parts::{Conditions, Parts, Process};
 use crate::exec::request::Request;
@@ -174,8 +175,8 @@ impl<Own> Executor<'_, Own> {
     }
 
     /// Executes, queues or refuses a command like a client's request.
-    pub fn process(&mut self, session: &mut Session, now: Now, request: Request<'_>) {
-        execute::process(self.0, session, now, request);
+    pub fn process(&mut self, session: &mut Session, now: Now, request: Request<'_>) -> Gated {
+        execute::process(self.0, session, now, request)
     }
 
     /// Executes a command without gates.

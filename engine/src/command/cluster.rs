@@ -499,9 +499,12 @@ pub(crate) fn import_from(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     key_import::begin(s, args)
 }
 
-/// `CLIENT FORWARD ON | OFF`, of Reprise: `cluster-forward` for this connection.
+/// `CLIENT FORWARD ON | OFF`, of Reprise: whether a cluster node or a member of a group forwards for this connection.
 pub(crate) fn client_forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
-    let (_, session) = cluster_and_session(s)?;
+    if !s.parts.config.declares_group() {
+        cluster_and_session(s)?;
+    }
+    let session = &mut *s.session;
     session.forwards = match args[2].to_ascii_lowercase().as_slice() {
         b"on" => Some(true),
         b"off" => Some(false),

@@ -494,23 +494,30 @@ pub(crate) fn peer(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             s.session.out.bulk(weights.as_bytes());
         }
         [word, user] if is(word, "user") => {
-            if s.session.is(alert::LIMITED) {
-                return Err(CommandError::fixed(
-                    "NOPERM Only a user with all rights can act for another one",
-                ));
-            }
-            let unknown = || {
-                CommandError::showing(&[
-                    b"NOPERM User ",
-                    user,
-                    b" is not enabled on the node that has the key",
-                ])
-            };
-            s.session.user = s.parts.acl.find_enabled(user).ok_or_else(unknown)?;
-            permission::update_session(&s.parts.acl, s.session);
+            act_for(s, user, "node that has the key")?;
             s.session.out.ok();
         }
         _ => return Err(CommandError::SYNTAX),
     }
+    Ok(())
+}
+
+/// Gives the connection of another server the rights of a user. `role` is what this server is to that one.
+pub(super) fn act_for(s: &mut Server<'_>, user: &[u8], role: &str) -> Outcome {
+    if s.session.is(alert::LIMITED) {
+        return Err(CommandError::fixed(
+            "NOPERM Only a user with all rights can act for another one",
+        ));
+    }
+    let unknown = || {
+        CommandError::showing(&[
+            b"NOPERM User ",
+            user,
+            b" is not enabled on the ",
+            role.as_bytes(),
+        ])
+    };
+    s.session.user = s.parts.acl.find_enabled(user).ok_or_else(unknown)?;
+    permission::update_session(&s.parts.acl, s.session);
     Ok(())
 }

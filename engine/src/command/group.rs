@@ -8,6 +8,7 @@ use crate::client::{Blocked, alert};
 use crate::config::Endpoint;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
+use crate::data::string::integer;
 use crate::exec::parts::Server;
 use crate::replication::{GroupOrder, MemberView};
 use crate::resp::Output;
@@ -30,6 +31,36 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     (group.hear(s.now, None, args[2])).map_err(CommandError::fixed)?;
     let status = group.next_status(s.now).ok_or(STARTING)?;
     s.session.out.bulk(status.as_bytes());
+    Ok(())
+}
+
+/// `GROUP FORWARD RESP2 | RESP3 | MEMCACHED db user [NO-TOUCH]`, sent by members: the commands that follow are those of
+/// such clients.
+pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    need_group(s)?;
+    let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
+    let (protocol, no_touch) = (args[2], args.len() == 6 && is(args[5], "no-touch"));
+    let is_known = ["resp2", "resp3", "memcached"]
+        .iter()
+        .any(|name| is(protocol, name));
+    if !is_known || args.len() > 5 && !no_touch {
+        return Err(CommandError::SYNTAX);
+    }
+    let databases = s.parts.keyspace.store.databases().len();
+    let db = usize::try_from(integer(args[3])?)
+        .ok()
+        .filter(|db| *db < databases);
+    let db = db.ok_or(CommandError::fixed("ERR DB index is out of range"))?;
+    if !s.parts.replication.declared_group().is_active() || s.session.is(alert::TRUSTED) {
+        return Err(STARTING);
+    }
+    super::cluster_moves::act_for(s, args[4], "leader")?;
+    let session = &mut *s.session;
+    (session.db, session.no_touch, session.forwards) = (db, no_touch, Some(false));
+    session.set(alert::FORWARDED, true);
+    session.set(alert::FORWARDED_MEMCACHED, is(protocol, "memcached"));
+    session.out.resp3 = is(protocol, "resp3");
+    session.out.ok();
     Ok(())
 }
 

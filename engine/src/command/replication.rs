@@ -311,7 +311,7 @@ pub(crate) fn wait(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let condition = WaitCondition {
-        offset: s.session.last_offset,
+        offset: awaited_offset(s),
         replicas: integer(args[1])?,
         on_disk: None,
     };
@@ -342,7 +342,7 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         ));
     }
     let condition = WaitCondition {
-        offset: s.session.last_offset,
+        offset: awaited_offset(s),
         replicas,
         on_disk: Some(local),
     };
@@ -350,6 +350,14 @@ pub(crate) fn waitaof(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         return Err(CommandError::fixed(error));
     }
     wait_for(s, condition, until_us)
+}
+
+/// Up to where the journal has the client's writes. In a group they may have come on other connections, or to other leaders.
+fn awaited_offset(s: &Server<'_>) -> u64 {
+    match s.parts.replication.declared_group().is_active() {
+        true => s.parts.keyspace.journal.data_end(),
+        false => s.session.last_offset,
+    }
 }
 
 fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>) -> Outcome {
@@ -366,6 +374,9 @@ fn wait_for(s: &mut Server<'_>, condition: WaitCondition, until_us: Option<u64>)
         return Ok(());
     }
     s.parts.replication.request_acks();
+    if s.session.is(alert::FORWARDED) {
+        crate::state::relays::Note::Blocked(b"").write(&mut s.session.out);
+    }
     s.session.blocked = Some(Box::new(Blocked::Wait {
         wish: condition,
         until_us,

@@ -135,19 +135,20 @@ static REPLICATION: &[Command] = &commands! {
     "psync" -3 [NO_ASYNC_LOADING ADMIN NO_MULTI NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [tip::CONTINUES_STREAM] Server(replication::psync);
     "sync" 1 [NO_ASYNC_LOADING ADMIN NO_MULTI NOSCRIPT] [ADMIN SLOW DANGEROUS] [] [] Server(replication::sync);
     "role" 1 [NOSCRIPT LOADING STALE FAST] [ADMIN FAST DANGEROUS] [] [tip::SHOWS] Server(replication::role);
-    "wait" 3 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min"] Server(replication::wait);
-    "waitaof" 4 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min"] Server(replication::waitaof);
+    "wait" 3 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min", tip::NEEDS_LEADER] Server(replication::wait);
+    "waitaof" 4 [BLOCKING] [SLOW BLOCKING CONNECTION] [] ["request_policy:all_shards", "response_policy:agg_min", tip::NEEDS_LEADER] Server(replication::waitaof);
     "group" -2 [] [SLOW] [] [] Container => GROUP;
 };
 
 static GROUP: &[Command] = &commands! {
-    "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::add);
-    "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::handover);
-    "group|hello" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [] Server(group::hello);
+    "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::add);
+    "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::forward);
+    "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::handover);
+    "group|hello" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
     "group|help" 2 [LOADING STALE] [SLOW] [] [] Server(group::help);
     "group|join" 2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::join);
     "group|recover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::recover);
-    "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::remove);
+    "group|remove" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::remove);
     "group|restore" 3 [ADMIN NOSCRIPT NO_MULTI STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::restore);
     "group|status" 2 [NOSCRIPT LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(group::status);
 };
@@ -605,12 +606,12 @@ static SCRIPTING: &[Command] = &commands! {
 
 static SCRIPT: &[Command] = &commands! {
     "script|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(eval::help);
-    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and", tip::SHOWS] Server(eval::exists);
+    "script|exists" -3 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:agg_logical_and", tip::SHOWS, tip::READS_SCRIPTS] Server(eval::exists);
     "script|debug" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(eval::debug);
-    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(eval::load);
-    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded"] Server(eval::flush);
-    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(eval::show);
-    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded"] Server(eval::kill);
+    "script|load" 3 [NOSCRIPT STALE] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded", tip::CHANGES_SCRIPTS, tip::LOADS_SCRIPT] Server(eval::load);
+    "script|flush" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["request_policy:all_nodes", "response_policy:all_succeeded", tip::CHANGES_SCRIPTS] Server(eval::flush);
+    "script|show" 3 [NOSCRIPT] [SLOW SCRIPTING] [] [tip::READS_SCRIPTS] Server(eval::show);
+    "script|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded", tip::NEEDS_LEADER] Server(eval::kill);
 };
 
 static FUNCTION: &[Command] = &commands! {
@@ -618,11 +619,11 @@ static FUNCTION: &[Command] = &commands! {
     "function|delete" 3 [WRITE NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::delete);
     "function|flush" -2 [WRITE NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::flush);
     "function|restore" -3 [WRITE DENYOOM NOSCRIPT] [WRITE SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(function::restore);
-    "function|dump" 2 [NOSCRIPT] [SLOW SCRIPTING] [] [] Server(function::dump);
+    "function|dump" 2 [NOSCRIPT] [SLOW SCRIPTING] [] [tip::READS_SCRIPTS] Server(function::dump);
     "function|help" 2 [LOADING STALE] [SLOW SCRIPTING] [] [] Server(function::help);
-    "function|list" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["nondeterministic_output_order", tip::SHOWS] Server(function::list);
-    "function|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded"] Server(function::kill);
-    "function|stats" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(function::stats);
+    "function|list" -2 [NOSCRIPT] [SLOW SCRIPTING] [] ["nondeterministic_output_order", tip::SHOWS, tip::READS_SCRIPTS] Server(function::list);
+    "function|kill" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["request_policy:all_shards", "response_policy:one_succeeded", tip::NEEDS_LEADER] Server(function::kill);
+    "function|stats" 2 [NOSCRIPT ALLOW_BUSY] [SLOW SCRIPTING] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::NEEDS_LEADER] Server(function::stats);
 };
 
 static COMMANDLOG: &[Command] = &commands! {

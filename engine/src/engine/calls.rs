@@ -4,7 +4,7 @@ use super::Engine;
 use super::links::LinkKind;
 use crate::face::Now;
 use crate::state::calls::Want;
-use crate::{forward, key_import, moves};
+use crate::{forward, key_import, moves, scripting};
 
 impl Engine {
     /// Lets them do all that they can now; with `may_copy`, also one step of each copy of slots. True if that has
@@ -18,6 +18,12 @@ impl Engine {
         let before = parts.keyspace.journal.end();
         let woken = parts.calls.take_woken();
         let has_heard = !is_node && self.hellos.advance(parts, now, &woken);
+        if parts.replication.declared_group().is_active() {
+            forward::leader::advance(parts, now, &woken);
+            for body in core::mem::take(&mut parts.forwarding.relays.scripts_to_keep) {
+                scripting::eval::keep(parts, &body);
+            }
+        }
         if is_node {
             moves::advance(parts, now, may_copy);
             key_import::advance(parts, now);

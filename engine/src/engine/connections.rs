@@ -5,6 +5,7 @@ use super::links::LinkKind;
 use crate::client::{Blocked, Session, alert, limits};
 use crate::face::{Address, ConnId, Effect, Listener, Now};
 use crate::memcached_commands;
+use crate::state::relays::BATCH_BYTES;
 use alloc::boxed::Box;
 use alloc::string::String;
 
@@ -128,9 +129,9 @@ impl Engine {
                     | Blocked::ConfigSet
                     | Blocked::Sentinel { .. },
                 ) => is_patient,
+                Some(Blocked::Forwarded) => is_patient && parts.forwarding.relays.works_for(conn),
                 Some(
                     Blocked::Cluster
-                    | Blocked::Forwarded
                     | Blocked::Keys(_)
                     | Blocked::Script
                     | Blocked::Shutdown
@@ -145,6 +146,13 @@ impl Engine {
         let clients = &self.parts.sessions.clients;
         (!self.parts.long.is_empty() || clients.resuming())
             && (clients.get(conn)).is_some_and(|session| session.is_held_up)
+    }
+
+    /// Whether a client has sent enough for the next time that its requests go to the leader of our group.
+    #[inline]
+    pub(super) fn has_relay_backlog(&self, conn: ConnId) -> bool {
+        self.parts.forwarding.relays.works_for(conn)
+            && (self.parts.sessions.clients.get(conn)).is_some_and(|s| s.query.len() >= BATCH_BYTES)
     }
 
     /// Whether a long command is going on in steps.

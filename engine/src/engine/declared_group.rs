@@ -5,10 +5,10 @@ use super::{DiskOwner, Engine};
 use crate::client::{Blocked, alert};
 use crate::exec::parts::Conditions;
 use crate::face::{ConnId, LogLevel, Now};
-use crate::memcached_commands;
 use crate::replication::{Facts, GroupEvent};
 use crate::state::caller::Caller;
 use crate::state::requests::ShutdownOptions;
+use crate::{forward, memcached_commands};
 use alloc::vec::Vec;
 
 /// In place of a reply that has waited for a majority in vain.
@@ -28,6 +28,8 @@ pub(super) struct Retirement {
     asker: Asker,
     /// In monotonic microseconds.
     until_us: u64,
+    /// Since when another member leads.
+    replaced_us: Option<u64>,
 }
 
 impl Engine {
@@ -44,6 +46,7 @@ impl Engine {
         };
         let (replication, journal) = (&mut parts.replication, &mut parts.keyspace.journal);
         let was_handing_over = replication.declared_group().is_handing_over();
+        let has_led = replication.declared_group().leads();
         replication.set_synced(parts.persistence.synced_offset());
         replication.update_declared_group(now, journal, facts);
         let group = replication.declared_group();
@@ -59,8 +62,9 @@ impl Engine {
                 mono_us: now.mono_us.saturating_add(serves_for_us),
                 unix_us: now.unix_us.saturating_add(serves_for_us),
             };
+            let serves_again = parts.is(Conditions::NOT_SERVING) && serves_for_us > 0;
             parts.set(Conditions::NOT_SERVING, serves_for_us == 0);
-            if is_handing_over != was_handing_over {
+            if is_handing_over != was_handing_over || serves_again {
                 parts.update_pause();
             }
         }
@@ -69,6 +73,9 @@ impl Engine {
                 GroupEvent::Unconfirmed { committed } => self.fail_unconfirmed(committed),
                 GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
             }
+        }
+        if has_led && !self.parts.replication.declared_group().leads() {
+            forward::repeat_blocked(&mut self.parts, now);
         }
         if let Some(request) = self.parts.replication.poll_group_disk() {
             self.disk(DiskOwner::Group, request);
@@ -106,11 +113,21 @@ impl Engine {
             else {
                 continue;
             };
-            if session.blocked.is_some() {
+            if !matches!(session.blocked.as_deref(), None | Some(Blocked::Forwarded)) {
                 clients.doom(conn);
                 continue;
             }
+            forward::forget(&mut self.parts.forwarding, &mut self.parts.calls, conn);
+            session.blocked = None;
             session.out.drop_held();
+            if session.is(alert::FORWARDED) {
+                // The other member knows which of the commands can be repeated.
+                session.set(alert::CLOSING, true);
+                if session.out.pending() == 0 {
+                    clients.doom(conn);
+                }
+                continue;
+            }
             match session.is(alert::MEMCACHED) {
                 true => memcached_commands::refuse_connection(&mut session.out, UNCONFIRMED),
                 false => session.out.error(UNCONFIRMED),
@@ -154,26 +171,30 @@ impl Engine {
             options,
             asker,
             until_us: now.mono_us + 3 * group.settings().timeout_us(),
+            replaced_us: None,
         });
         let text = "The shutdown waits until another member leads the group.";
         self.parts.log(LogLevel::Notice, text);
         true
     }
 
-    /// Goes on with that shutdown when another member leads, and has answered what was forwarded to it.
+    /// Goes on with that shutdown when another member leads, has answered the commands that have waited for it, and the
+    /// others no longer forward to this server.
     pub(super) fn advance_retirement(&mut self, now: Now) {
-        let Some(retirement) = self.retirement else {
+        let (Some(retirement), parts) = (&mut self.retirement, &self.parts) else {
             return;
         };
-        let group = self.parts.replication.declared_group();
-        let is_replaced = !group.leads() && group.leader().is_some();
-        let awaits_replies = self
-            .parts
-            .forwarding
-            .requests
-            .values()
-            .any(|request| !request.blocks);
-        if is_replaced && !awaits_replies || now.mono_us >= retirement.until_us {
+        let group = parts.replication.declared_group();
+        if !group.leads() && group.leader().is_some() {
+            retirement.replaced_us.get_or_insert(now.mono_us);
+        }
+        let is_done = retirement.replaced_us.is_some_and(|replaced_us| {
+            let mut relays = parts.forwarding.relays.by_client.values();
+            !relays.any(|relay| relay.since_us <= replaced_us && !relay.is_blocked)
+                && !(parts.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED))
+        });
+        let retirement = *retirement;
+        if is_done || now.mono_us >= retirement.until_us {
             self.shut_down(now, retirement.options, retirement.asker);
         }
     }

@@ -294,7 +294,7 @@ impl Engine {
                     || replication.stream_buffer_is_full()
                     || self.stream_has_piled_up()
             }
-            None if self.holds_up(conn) => return 0,
+            None if self.holds_up(conn) || self.has_relay_backlog(conn) => return 0,
             _ => return room,
         };
         if full { 0 } else { room.min(PRIMARY_READ_MAX) }

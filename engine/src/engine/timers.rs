@@ -52,7 +52,8 @@ impl Engine {
         let blocked = (sessions.blocked.iter())
             .filter_map(|&conn| sessions.clients.get(conn)?.blocked_until_us())
             .min();
-        let replication = [parts.replication.deadline(), self.hellos.deadline()];
+        let relays = (parts.forwarding.deadline()).filter(|_| parts.cluster.is_none());
+        let replication = [parts.replication.deadline(), self.hellos.deadline(), relays];
         let replication = replication.into_iter().flatten().min();
         let cluster = parts.cluster.as_ref().map(|cluster| {
             let at_once = crate::moves::can_continue(parts).then_some(0);

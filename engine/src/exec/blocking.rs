@@ -11,13 +11,14 @@ use alloc::vec::Vec;
 
 use super::gates::Verdict;
 use super::logs::{Ended, is_large};
-use super::parts::Parts;
+use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::Command;
 use super::{execute, gates, locks, replies, revocation};
 use crate::client::{Blocked, Session, WaitKind, Waiting, Waits, alert};
 use crate::data::waiting::{keep, write_timeout_reply};
 use crate::face::{ConnId, Now};
+use crate::state::relays::Note;
 use crate::store::{Object, Registered, ValueRef};
 
 /// Blocks the session of the command that just ran.
@@ -27,6 +28,9 @@ pub(crate) fn begin(parts: &mut Parts, session: &mut Session, number: usize, arg
         return;
     };
     waiting.number = number as u16;
+    if session.is(alert::FORWARDED) {
+        Note::Blocked(&waiting.request).write(&mut session.out);
+    }
     if waiting.args.is_empty() {
         (waiting.request, waiting.args) = keep(args);
     }
@@ -128,8 +132,11 @@ fn retry(parts: &mut Parts, now: Now, conn: ConnId) {
             parts.pauses.skipped_client = true;
             return parts.sessions.clients.put(session);
         }
-        // (See `redirect_moved`, which is about to run.)
-        Verdict::Forward => return parts.sessions.clients.put(session),
+        // (In a cluster, `redirect_moved` is about to run. A group's leader may serve again.)
+        Verdict::Forward => {
+            parts.pauses.skipped_client |= parts.is(Conditions::NOT_SERVING);
+            return parts.sessions.clients.put(session);
+        }
         Verdict::Redirect(error) | Verdict::Refuse(error) => {
             parts.stats.error(&error.0);
             parts.stats.commands[number].rejected += 1;

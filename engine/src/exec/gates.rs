@@ -9,7 +9,7 @@ use super::long::interleaving;
 use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, tip};
-use super::{compatibility, evict, locks, permission, tracking};
+use super::{compatibility, evict, leader_gate, locks, permission, tracking};
 use super::{redirect, request};
 use crate::acl::Context;
 use crate::client::{Session, alert};
@@ -25,7 +25,7 @@ pub enum Verdict {
     Later,
     /// Another cluster node serves the keys, or none does; EXEC discards its transaction.
     Redirect(CommandError),
-    /// Other cluster nodes have to execute it, and this one passes it on.
+    /// Other cluster nodes or the leader of a group have to execute it, and this one passes it on.
     Forward,
     /// The command fails with this error.
     Refuse(CommandError),
@@ -41,6 +41,7 @@ fn refuse(text: &'static str) -> Verdict {
 const CHANGES: u32 = flag::WRITE | flag::MAY_REPLICATE;
 
 pub(super) const LOADING: &str = "LOADING Redis is loading the dataset in memory";
+pub(super) const READ_ONLY: &str = "READONLY You can't write against a read only replica.";
 
 /// Checks whether the command may be executed (or queued, in MULTI).
 #[inline(always)]
@@ -78,8 +79,15 @@ pub fn check(
         }
     }
     if !session.is(alert::TRUSTED) {
-        if parts.is(Conditions::COMPATIBILITY) {
-            compatibility::sample(parts, session, command, request.args);
+        if parts.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING) {
+            if parts.is(Conditions::NOT_SERVING)
+                && let Some(verdict) = leader_gate::check(parts, session, command, request.args)
+            {
+                return verdict;
+            }
+            if parts.is(Conditions::COMPATIBILITY) {
+                compatibility::sample(parts, session, command, request.args);
+            }
         }
         if parts.is(Conditions::CLUSTER)
             && let Some(verdict) = redirect::check(parts, session, now, command, request)
@@ -171,12 +179,6 @@ fn check_server(
     };
     let writes = any(flag::WRITE);
     if !trusted {
-        if parts.is(Conditions::NOT_SERVING)
-            && !parts.is(Conditions::LOADING)
-            && (any(CHANGES) || any(flag::READONLY) && !session.is(alert::READONLY))
-        {
-            return refuse(crate::replication::NOT_LEADER);
-        }
         if parts.is(Conditions::DISK_ERROR)
             && (writes || command.has_tip(tip::REPORTS_DISK_ERROR))
             && let Some(gate) = parts.persistence.write_gate()
@@ -201,7 +203,7 @@ fn check_server(
             return Refuse(CommandError::text(alloc::format!("REDIRECT {host}:{port}")));
         }
         if writes && parts.is(Conditions::REPLICA) && parts.config.replica_read_only {
-            return refuse("READONLY You can't write against a read only replica.");
+            return refuse(READ_ONLY);
         }
         if parts.is(Conditions::STALE)
             && !parts.config.replica_serve_stale_data
@@ -232,7 +234,7 @@ fn check_server(
         return Refuse(busy);
     }
     if parts.is(Conditions::PAUSED) && !trusted && !session.is(alert::REPLICA) {
-        let all = parts.pauses.pause.is_some_and(|p| p.all);
+        let all = parts.pauses.pause.is_some_and(|p| p.all) && !command.has_tip(tip::FROM_MEMBER);
         let waits = |(command, flags)| is_paused(parts, command, flags);
         if all
             || writes
@@ -281,7 +283,7 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
 }
 
 /// The commands of a session's transaction, with their effective flags now: a function may have been replaced.
-fn queued_commands(
+pub(super) fn queued_commands(
     parts: &Parts,
     session: &Session,
 ) -> impl Iterator<Item = (&'static Command, u32)> {

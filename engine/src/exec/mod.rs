@@ -27,6 +27,7 @@ pub(crate) mod invariants;
 mod key_tests;
 #[cfg(test)]
 mod known_tests;
+pub(crate) mod leader_gate;
 mod locks;
 pub(crate) mod login;
 pub mod logs;

@@ -5,7 +5,7 @@ use alloc::format;
 
 use super::parts::{Conditions, Parts};
 use super::table::{flag, tip};
-use super::{forwardable, pubsub, tracking};
+use super::{forwardable, leader_gate, pubsub, tracking};
 use crate::client::{Blocked, ReplyMode, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
@@ -35,7 +35,7 @@ pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
 pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
-    match parts.is(Conditions::ACKNOWLEDGED) {
+    match parts.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
         true => finish_at_once(session, start),
         false => finish_reply(parts, session, start),
     }
@@ -73,7 +73,8 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 #[inline(never)]
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
-    if session.multi.is_some() && forwardable::is_on(parts, session) {
+    let is_member = parts.replication.declared_group().is_active();
+    if session.multi.is_some() && (is_member || forwardable::is_on(parts, session)) {
         return;
     }
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
@@ -105,7 +106,11 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     };
     let read_waits = || !(session.dirty_reads && durable());
     let changes = flag::WRITE | flag::MAY_REPLICATE;
+    let is_leader = parts.is(Conditions::ACKNOWLEDGED) && parts.config.declares_group();
     match command {
+        _ if is_leader && command.is(flag::EXEC) => true,
+        // Scripts and functions are a part of a group's data.
+        _ if is_leader && leader_gate::concerns_scripts(command) => true,
         _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
         _ if command.has_tip(tip::ASSIGNS_SLOT) => true,
         // An operator gives a slot away when it seems empty.

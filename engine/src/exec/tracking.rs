@@ -338,7 +338,7 @@ fn find_recipient(parts: &Parts, current: Option<&Session>, id: u64) -> Recipien
     let Some(conn) = parts.sessions.clients.by_id(id) else {
         return Recipient::Gone;
     };
-    match parts.is_replying(conn) {
+    match parts.is_replying(conn) || parts.forwarding.relays.holds_invalidations(conn) {
         true => Recipient::Busy(conn),
         false => Recipient::Other(conn),
     }

@@ -1,8 +1,9 @@
-//! Commands that are blocked on keys whose slots move to another node.
+//! Commands that are blocked on keys whose slots move to another node, or at a leader that has stepped down.
 
+use alloc::format;
 use alloc::vec::Vec;
 
-use crate::client::{Blocked, Waiting};
+use crate::client::{Blocked, Waiting, alert};
 use crate::exec::blocking::refuse;
 use crate::exec::gates::Verdict;
 use crate::exec::parts::Parts;
@@ -10,6 +11,7 @@ use crate::exec::redirect;
 use crate::exec::request::Request;
 use crate::face::{ConnId, Now};
 use crate::forward;
+use crate::resp::write_command;
 
 /// Redirects clients that are blocked on keys of slots that moved to another node.
 pub(crate) fn redirect_moved(parts: &mut Parts, now: Now) {
@@ -47,5 +49,42 @@ fn forward_blocked(parts: &mut Parts, conn: ConnId, now: Now, waiting: &Waiting)
     match begun {
         Ok(()) => parts.keyspace.watches.waits.remove(conn, waiting),
         Err(error) => refuse(parts, conn, now, &error.0),
+    }
+}
+
+/// This server no longer leads its group: has blocked commands pass the gates again, so that they wait at the next leader.
+/// The timeouts of those on keys begin anew.
+pub(crate) fn repeat_blocked(parts: &mut Parts, now: Now) {
+    for conn in [
+        parts.keyspace.watches.waits.conns(),
+        parts.sessions.blocked.clone(),
+    ]
+    .concat()
+    {
+        let session = parts.sessions.clients.get_mut(conn);
+        let Some(session) = session.filter(|session| !session.is(alert::CLOSING)) else {
+            continue;
+        };
+        let request = match session.blocked.as_deref() {
+            Some(Blocked::Keys(waiting)) => waiting.request.to_vec(),
+            Some(Blocked::Wait { wish, until_us }) => {
+                let left_ms = until_us.map_or(0, |us| us.saturating_sub(now.mono_us) / 1000 + 1);
+                let line = match wish.on_disk {
+                    Some(local) => {
+                        format!("WAITAOF {} {} {left_ms}", u8::from(local), wish.replicas)
+                    }
+                    None => format!("WAIT {} {left_ms}", wish.replicas),
+                };
+                let mut request = Vec::new();
+                write_command(
+                    &mut request,
+                    &Vec::from_iter(line.split(' ').map(str::as_bytes)),
+                );
+                request
+            }
+            _ => continue,
+        };
+        forward::leader::put_in_front(session, request);
+        parts.unblock(conn);
     }
 }

@@ -3,12 +3,16 @@
 //! A command becomes one or more parts (`plan`), each for a slot or a shard. They are sent in rounds (`request`): all
 //! parts for one node on one connection of a pool, and again in the next round if that node redirects or cannot serve
 //! yet. Parts for this node take the same way, so they pass the same gates. The client is blocked meanwhile.
+//!
+//! The members of a declared group send commands to their [`leader`], on connections of the same pool.
 
 mod blocked;
+pub(crate) mod leader;
 mod plan;
 mod request;
 
 use alloc::boxed::Box;
+use bytes::Bytes;
 
 use crate::client::{Blocked, Clients, Session};
 use crate::data::error::CommandError;
@@ -18,13 +22,13 @@ use crate::exec::{execute, replies};
 use crate::face::{ConnId, Now};
 use crate::state::calls::Calls;
 use crate::state::forwarding::{Forwarding, Request};
-pub(crate) use blocked::redirect_moved;
+pub(crate) use blocked::{redirect_moved, repeat_blocked};
 use request::Context;
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
 
-/// Takes over a request that the gates have not let pass, since its keys are elsewhere.
+/// Takes over a request that the gates have not let pass, since its keys are elsewhere, or it needs the leader.
 #[cold]
 pub(crate) fn process(
     parts: &mut Parts,
@@ -33,6 +37,9 @@ pub(crate) fn process(
     number: usize,
     args: &[&[u8]],
 ) {
+    if parts.cluster.is_none() {
+        return leader::begin(parts, session, now, number, args);
+    }
     let (command, start) = (parts.index.all()[number], session.out.position());
     if let Err(error) = begin(parts, session, now, command, args) {
         execute::reject(parts, session, start, Some((number, command)), error);
@@ -72,6 +79,10 @@ fn begin(
 pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnId) {
     if let Some(request) = forwarding.requests.remove(&conn) {
         request.abandon(forwarding, calls);
+    }
+    if let Some(lease) = (forwarding.relays.by_client.remove(&conn)).and_then(|r| r.lease) {
+        forwarding.owners.remove(&lease.call);
+        calls.close(lease.call);
     }
 }
 
@@ -113,18 +124,23 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
     }
 }
 
-fn answer(clients: &mut Clients, conn: ConnId, reply: &bytes::Bytes) {
+fn answer(clients: &mut Clients, conn: ConnId, reply: &Bytes) {
     let Some(mut session) = clients.take(conn) else {
         return;
     };
+    session.blocked = None;
+    write_reply(&mut session, reply);
+    clients.put(session);
+    clients.queue_output(conn);
+    clients.resume(conn);
+}
+
+/// Passes on a reply, which waits for nothing here.
+fn write_reply(session: &mut Session, reply: &Bytes) {
     let start = session.out.position();
     match reply.len() {
         ..4096 => session.out.raw(reply),
         _ => session.out.shared(reply.clone()),
     }
-    session.blocked = None;
-    replies::finish_at_once(&mut session, start);
-    clients.put(session);
-    clients.queue_output(conn);
-    clients.resume(conn);
+    replies::finish_at_once(session, start);
 }

@@ -154,19 +154,23 @@ fn divide(args: &[&[u8]], step: usize, mut merge: Merge) -> (Vec<Part>, Merge) {
 }
 
 /// An EVALSHA as EVAL, if this node has the script: the client has loaded it only here.
-fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
+pub(super) fn with_script(parts: &Parts, command: &Command, args: &[&[u8]]) -> Option<Vec<u8>> {
     if !command.has_tip(tip::SCRIPT_BY_DIGEST) {
         return None;
     }
-    let name: &[u8] = if command.is(flag::READONLY) {
-        b"EVAL_RO"
-    } else {
-        b"EVAL"
-    };
+    let name = name_with_script(command);
     let script = parts.scripts.cache.get(&script::sha_of(args[1])?)?;
     let mut bytes = Vec::new();
     write_command(&mut bytes, &[&[name, &script.body], &args[2..]].concat());
     Some(bytes)
+}
+
+/// The command that does the same as this one, but takes its script itself instead of the digest.
+pub(super) fn name_with_script(command: &Command) -> &'static [u8] {
+    match command.is(flag::READONLY) {
+        true => b"EVAL_RO",
+        false => b"EVAL",
+    }
 }
 
 /// A whole transaction, with its slot. `watched`: that of the keys which the client watches on another node.
@@ -216,6 +220,10 @@ fn transaction(
 /// The reply of a transaction whose watched keys have changed.
 pub(super) fn aborted(resp3: bool) -> Bytes {
     Bytes::from_static(if resp3 { b"_\r\n" } else { b"*-1\r\n" })
+}
+
+pub(super) fn error(text: &str) -> Bytes {
+    format!("-{}\r\n", crate::resp::one_line(text)).into()
 }
 
 fn array(elements: &[&[u8]]) -> Vec<u8> {

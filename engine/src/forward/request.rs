@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::plan::{self, Plan};
+use super::plan::{self, Plan, error};
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
@@ -53,10 +53,6 @@ pub(super) struct Context<'a> {
     pub cluster: &'a Cluster,
     pub config: &'a Config,
     pub random: &'a mut Random,
-}
-
-fn error(text: &str) -> Bytes {
-    format!("-{}\r\n", crate::resp::one_line(text)).into()
 }
 
 impl Request {

@@ -5,6 +5,7 @@ use alloc::format;
 use super::call::{Call, Executor, Stop};
 use crate::client::Session;
 use crate::data::item;
+use crate::exec::execute::Gated;
 use crate::exec::parts::Conditions;
 use crate::exec::request::Request as Command;
 use crate::face::Now;
@@ -86,7 +87,8 @@ impl Call<'_> {
     pub(super) fn as_redis(&mut self, words: &[&[u8]]) -> Result<(), Stop> {
         let start = self.session.out.position();
         let command = Command::new(words, self.executor.commands().find(words[0]));
-        self.executor.process(self.session, self.now, command);
+        let gated = self.executor.process(self.session, self.now, command);
+        self.needs_leader |= matches!(gated, Gated::Forward(_));
         match &self.session.out.take_back(start)[..] {
             [] => Err(Stop::Later),
             [b'-', error @ ..] => Err(self.translate_error(error.trim_ascii_end())),

@@ -22,12 +22,14 @@ pub(super) struct Call<'a> {
     pub now: Now,
     /// It has done a step, and is to be executed again in the next turn.
     pub goes_on: bool,
+    /// It has stopped because only the leader of our group can execute it.
+    pub needs_leader: bool,
 }
 
 /// Why a request was not executed. Its reply is written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stop {
-    /// The session is blocked.
+    /// The session is blocked, or is about to be for the leader.
     Later,
     /// There is no memory for a value.
     Full,
@@ -71,7 +73,14 @@ impl Call<'_> {
                 return Err(Stop::Later);
             }
             Verdict::Refuse(error) | Verdict::Redirect(error) => error,
-            Verdict::Forward => return self.refuse("SERVER_ERROR another node has the key"),
+            // Its items would be listed twice.
+            Verdict::Forward if self.session.memcached.cursor.is_some() => {
+                return self.refuse("SERVER_ERROR this server has ceased to serve its group");
+            }
+            Verdict::Forward => {
+                self.needs_leader = true;
+                return Err(Stop::Later);
+            }
         };
         Err(self.reject(found.0, &error.0))
     }

@@ -22,7 +22,8 @@ use crate::exec::parts::{Conditions, Parts};
 use crate::exec::replies;
 use crate::face::Now;
 use crate::memcached::{self, Dialect, Frame, MetaCommand, Mode, Packet, Request, Words};
-use crate::resp::Output;
+use crate::resp::{Output, Partial};
+use crate::state::relays::Note;
 use call::{Call, Executor, Stop, reply};
 
 /// For so long after the start requests wait for the files instead of failing, in microseconds: memcached's clients
@@ -38,16 +39,24 @@ pub(crate) fn housekeeping(parts: &mut Parts, now: Now) {
     admin::flush_if_due(executor, now);
 }
 
+/// What is left to do for a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Rest {
+    Nothing,
+    /// It has only done a step. Its session is blocked so that it is kept: unblock that.
+    Steps,
+    /// Nothing was done: only the leader of our group can execute it.
+    All,
+}
+
 /// Executes or refuses the request in `bytes`. Like [`Executor::process`], it may block the session instead.
-///
-/// Returns whether the request has only done a step. Then its session is blocked so that it is kept: unblock that.
 pub(crate) fn process(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
     (frame, bytes): (Frame, &[u8]),
     first_hash: Option<u64>,
-) -> bool {
+) -> Rest {
     session.active_ms = now.mono_ms();
     session.last_command = None;
     let start = session.out.position();
@@ -56,10 +65,15 @@ pub(crate) fn process(
         session,
         now,
         goes_on: false,
+        needs_leader: false,
     };
     if call.frame(frame, bytes, first_hash) == Err(Stop::Later) {
-        session.out.truncate(start);
-        return false;
+        call.session.out.truncate(start);
+        return if call.needs_leader {
+            Rest::All
+        } else {
+            Rest::Nothing
+        };
     }
     let Call {
         mut executor,
@@ -67,12 +81,55 @@ pub(crate) fn process(
         goes_on,
         ..
     } = call;
-    session.skip_bytes = frame.skip();
-    executor.after_command(session, now, start);
-    if goes_on {
-        replies::wait_for_pause(executor.sessions_mut(), session);
+    match session.is(alert::FORWARDED) {
+        true => wrap_reply(&mut session.out, start, goes_on),
+        false => session.skip_bytes = frame.skip(),
     }
-    goes_on
+    executor.after_command(session, now, start);
+    if !goes_on {
+        return Rest::Nothing;
+    }
+    replies::wait_for_pause(executor.sessions_mut(), session);
+    Rest::Steps
+}
+
+/// The same for a request that another member of our group has forwarded as the only word of a command.
+#[cold]
+pub(crate) fn process_forwarded(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    args: &[&[u8]],
+) -> Rest {
+    let limits = memcached::Limits {
+        block: Executor::of(parts).config().memcached_max_item_size as usize,
+        unauthenticated: false,
+    };
+    let framed = (args[0].first().filter(|_| args.len() == 1)).and_then(|first| {
+        memcached::frame(
+            Dialect::of(*first),
+            args[0],
+            &mut Partial::default(),
+            &limits,
+        )
+    });
+    let Some((len, frame)) = framed else {
+        session
+            .out
+            .error("ERR The forwarded request is not complete");
+        return Rest::Nothing;
+    };
+    process(parts, session, now, (frame, &args[0][..len]), None)
+}
+
+/// Makes a string of the reply that begins at `start`, which may be empty, or only the part of one step.
+#[cold]
+fn wrap_reply(out: &mut Output, start: u64, goes_on: bool) {
+    let reply = out.take_back(start);
+    match goes_on {
+        true => Note::Part(&reply).write(out),
+        false => out.bulk(&reply),
+    }
 }
 
 /// Tells a new client why it is not served; `error` is the one for Redis's clients.

@@ -9,7 +9,7 @@ use crate::client::alert;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::monitor;
-use crate::exec::parts::Server;
+use crate::exec::parts::{Conditions, Parts, Server};
 use crate::script::{self, Event, Job, Kind, Sha};
 use crate::scripting;
 use crate::state::script_cache::Script;
@@ -137,8 +137,25 @@ pub(crate) fn load(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         Some(_) => executor.own_mut().cache.keep(&sha),
         None => drop(compile(executor.own_mut(), &sha, args[2])?),
     }
+    share_with_group(executor, s.session.db, args);
     s.session.out.bulk(&sha);
     Ok(())
+}
+
+/// The leader of a declared group journals changes of the cache: its clients do not notice when another one leads.
+fn share_with_group(executor: &mut Executor<'_>, db: usize, args: &[&[u8]]) {
+    if executor.config().declares_group() && executor.is(Conditions::ACKNOWLEDGED) {
+        let words = [&[&b"SCRIPT"[..]], &args[1..]].concat();
+        executor.keyspace_mut().effects.also(db, &words);
+    }
+}
+
+/// Adds a script to the cache as EVAL would, if it can be compiled now.
+pub(crate) fn keep(parts: &mut Parts, body: &[u8]) {
+    let (executor, sha) = (&mut Executor::of(parts), script::sha1hex(body));
+    if executor.own().cache.get(&sha).is_none() && executor.suspended().script.is_none() {
+        drop(compile_for_eval(executor, &sha, body));
+    }
 }
 
 /// `SCRIPT EXISTS sha1 [sha1 …]`. <https://redis.io/commands/script-exists/>
@@ -175,7 +192,9 @@ pub(crate) fn flush(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
     }
-    Executor::of(s.parts).own_mut().flush();
+    let executor = &mut Executor::of(s.parts);
+    executor.own_mut().flush();
+    share_with_group(executor, s.session.db, args);
     s.session.out.ok();
     Ok(())
 }

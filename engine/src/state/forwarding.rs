@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::calls::Calls;
 use super::cursors::Cursors;
 use super::forwarding_pool::{Identity, Lease, Pool};
+use super::relays::Relays;
 use crate::cluster::node::NodeId;
 use crate::face::ConnId;
 
@@ -16,6 +17,8 @@ use crate::face::ConnId;
 pub struct Forwarding {
     /// By the client's connection.
     pub(crate) requests: BTreeMap<ConnId, Request>,
+    /// In a declared group, these instead.
+    pub(crate) relays: Relays,
     /// Clients whose requests have yet to be sent.
     pub(crate) new: Vec<ConnId>,
     /// The client for which each connection to a node works.
@@ -35,6 +38,7 @@ pub struct Forwarding {
 
 /// Keys that a client watches on another node.
 pub(crate) struct Watch {
+    /// Their slot; 0 in a declared group.
     pub slot: u16,
     /// The connection that watches them; `None` if it was lost, so that the transaction must fail.
     pub lease: Option<Lease>,
@@ -56,7 +60,7 @@ impl Forwarding {
         }
     }
 
-    /// When [`crate::forward::advance`] is due, if that is before the cluster's timer.
+    /// When [`crate::forward::advance`] is due, if that is before the timer of the cluster or group.
     pub(crate) fn deadline(&self) -> Option<u64> {
         self.has_retries.then_some(self.next_us)
     }
@@ -64,11 +68,10 @@ impl Forwarding {
     /// Checks that each connection that works for a client has a request that will release it.
     pub(crate) fn invariants(&self) {
         for (call, client) in &self.owners {
-            let mut calls = self
-                .requests
-                .get(client)
-                .into_iter()
-                .flat_map(Request::calls);
+            let relay = self.relays.by_client.get(client);
+            let mut calls = (self.requests.get(client).into_iter())
+                .flat_map(Request::calls)
+                .chain(relay.and_then(|relay| Some(relay.lease.as_ref()?.call)));
             assert!(
                 calls.any(|own| own == *call),
                 "a forwarded command has left a connection behind"

@@ -1,4 +1,4 @@
-//! The connections for forwarded commands. Each serves one request at a time, so none waits behind another's.
+//! The connections for forwarded commands. Each serves one client at a time, so none waits behind another's request.
 
 use alloc::boxed::Box;
 use alloc::string::ToString;
@@ -17,10 +17,14 @@ const IDLE_US: u64 = 30_000_000;
 /// What a connection has in common with the client that it works for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Identity {
-    /// The user, if that has not all rights.
+    /// The user; in a cluster, only if that has not all rights.
     user: Option<Box<[u8]>>,
     db: usize,
     pub resp3: bool,
+    /// The client speaks memcached's protocol.
+    is_memcached: bool,
+    /// CLIENT NO-TOUCH.
+    no_touch: bool,
 }
 
 impl Identity {
@@ -29,11 +33,42 @@ impl Identity {
             user: (session.is(alert::LIMITED)).then(|| acl.name(session.user).into()),
             db: session.db,
             resp3: session.out.resp3,
+            is_memcached: false,
+            no_touch: false,
+        }
+    }
+
+    /// That of a client of a member of a declared group.
+    pub fn in_group(acl: &Acl, session: &Session) -> Identity {
+        Identity {
+            user: Some(acl.name(session.user).into()),
+            db: session.db,
+            resp3: session.out.resp3,
+            is_memcached: session.is(alert::MEMCACHED),
+            no_touch: session.no_touch,
         }
     }
 
     fn greeting(&self, config: &Config) -> Greeting {
         let mut greeting = Greeting::of_node(config);
+        if config.declares_group() {
+            let protocol: &[u8] = match (self.is_memcached, self.resp3) {
+                (true, _) => b"MEMCACHED",
+                (false, true) => b"RESP3",
+                (false, false) => b"RESP2",
+            };
+            let (db, user) = (self.db.to_string(), self.user.as_deref().unwrap_or(b""));
+            let words: [&[u8]; 6] = [
+                b"GROUP",
+                b"FORWARD",
+                protocol,
+                db.as_bytes(),
+                user,
+                b"NO-TOUCH",
+            ];
+            greeting.demand(&words[..5 + usize::from(self.no_touch)]);
+            return greeting;
+        }
         greeting.propose(&[b"CLIENT", b"FORWARD", b"OFF"]);
         if self.resp3 {
             greeting.demand(&[b"HELLO", b"3"]);
@@ -57,6 +92,10 @@ pub(crate) struct Lease {
 }
 
 impl Lease {
+    pub fn peer(&self) -> &Peer {
+        &self.peer
+    }
+
     /// Whether it leads to this node, and has the user, the database and the protocol of this client.
     pub fn fits(&self, peer: &Peer, identity: &Identity) -> bool {
         self.peer == *peer && self.identity == *identity
@@ -111,6 +150,11 @@ impl Pool {
     /// Closes the connections that have been idle for long.
     pub fn drop_idle(&mut self, calls: &mut Calls, now: Now) {
         self.drop_where(calls, |idle| idle.until_us < now.mono_us);
+    }
+
+    /// Closes all idle connections.
+    pub fn drop_all(&mut self, calls: &mut Calls) {
+        self.drop_where(calls, |_| true);
     }
 
     fn drop_where(&mut self, calls: &mut Calls, is_meant: impl Fn(&Idle<()>) -> bool) {

@@ -20,6 +20,7 @@ pub mod move_reports;
 pub mod moves;
 pub mod nested;
 pub mod own_keys;
+pub mod relays;
 pub mod requests;
 pub mod script_cache;
 pub mod scripts;

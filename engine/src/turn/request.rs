@@ -13,6 +13,7 @@ use crate::exec::parts::{Conditions, Parts};
 use crate::exec::request::{Request, with_words};
 use crate::exec::{client_memory, replies};
 use crate::face::Now;
+use crate::memcached_commands::Rest;
 use crate::resp::{ProtocolError, split_words};
 use crate::scripting::debugging;
 use crate::{forward, memcached_commands};
@@ -238,7 +239,7 @@ fn execute_request(
         parts.keyspace.store.set_request_buffer(kept.clone());
     }
     let places = &batch.args[args.0 as usize..args.1 as usize];
-    with_words(
+    let unblocks = with_words(
         places,
         bytes,
         #[inline(always)]
@@ -249,28 +250,61 @@ fn execute_request(
                 command: command.map(|command| (usize::from(number), command)),
                 first_hash: (shape.key != 0).then_some(hash),
             };
-            dispatch_inlined(parts, session, now, request);
+            dispatch_inlined(parts, session, now, request)
         },
     );
     if lends {
         parts.keyspace.store.clear_request_buffer();
     }
-    false
+    unblocks
 }
 
 /// Gives a client's request to the executor, or to the feature above it whose business it is.
 #[inline(never)]
 pub(super) fn dispatch(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    dispatch_inlined(parts, session, now, request);
+    dispatch_other(parts, session, now, request);
 }
 
+#[inline(never)]
+fn dispatch_other(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> bool {
+    dispatch_inlined(parts, session, now, request)
+}
+
+/// True if the session is to be unblocked afterwards.
 #[inline(always)]
-fn dispatch_inlined(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) {
-    if session.is(alert::DEBUGGING) {
-        debugging::process(parts, session, now, request);
-    } else if let Gated::Forward(number) = execute::process_inlined(parts, session, now, request) {
+fn dispatch_inlined(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    request: Request<'_>,
+) -> bool {
+    if session.is(alert::DEBUGGING | alert::FORWARDED_MEMCACHED) {
+        return dispatch_rare(parts, session, now, request);
+    }
+    if let Gated::Forward(number) = execute::process_inlined(parts, session, now, request) {
         forward::process(parts, session, now, number, request.args);
     }
+    false
+}
+
+/// The same for a session whose requests are no commands.
+#[cold]
+#[inline(never)]
+fn dispatch_rare(parts: &mut Parts, session: &mut Session, now: Now, request: Request<'_>) -> bool {
+    if session.is(alert::DEBUGGING) {
+        debugging::process(parts, session, now, request);
+        return false;
+    }
+    let rest = memcached_commands::process_forwarded(parts, session, now, request.args);
+    if rest == Rest::All {
+        forward::leader::hold_memcached(parts, session, now, request.args);
+    }
+    rest == Rest::Steps
 }
 
 /// Executes a request that is no array of RESP. True if its session is to be unblocked afterwards.
@@ -291,13 +325,17 @@ fn execute_other(
                 let words: Vec<&[u8]> = words.iter().map(Vec::as_slice).collect();
                 let command = parts.index.find(words[0]);
                 let request = Request::new(&words, command);
-                dispatch(parts, session, now, request);
+                return dispatch_other(parts, session, now, request);
             }
             None => refuse_invalid(parts, session, now, ProtocolError::UnbalancedQuotes),
         },
         RequestKind::Broken(error) => refuse_invalid(parts, session, now, error),
         RequestKind::Memcached { frame, hash } => {
-            return memcached_commands::process(parts, session, now, (frame, bytes), hash);
+            match memcached_commands::process(parts, session, now, (frame, bytes), hash) {
+                Rest::Nothing => {}
+                Rest::Steps => return true,
+                Rest::All => forward::leader::begin_memcached(parts, session, now, (frame, bytes)),
+            }
         }
     }
     false

@@ -58,7 +58,7 @@ pub fn idle(session: &Session, config: &Config, now: Now) -> bool {
     let exempt = alert::REPLICA | alert::MONITORS | alert::TRUSTED | alert::CLOSING;
     let silent_ms = now.mono_ms().saturating_sub(session.active_ms);
     config.timeout > 0
-        && session.alerts & (exempt | alert::SUBSCRIBED) == 0
+        && session.alerts & (exempt | alert::SUBSCRIBED | alert::FORWARDED) == 0
         && session.blocked.is_none()
         && silent_ms / 1000 > u64::from(config.timeout)
 }

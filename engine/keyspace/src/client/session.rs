@@ -45,10 +45,16 @@ pub mod alert {
     pub const MONITORS: u32 = 1 << 12;
     /// It speaks memcached's protocol.
     pub const MEMCACHED: u32 = 1 << 13;
+    /// It is another member of our group, which forwards the commands of its clients.
+    #[doc(hidden)]
+    pub const FORWARDED: u32 = 1 << 14;
+    /// Each of those commands is one word: a request in memcached's protocol.
+    #[doc(hidden)]
+    pub const FORWARDED_MEMCACHED: u32 = 1 << 15;
     /// Its user is restricted by ACL rules.
     pub const LIMITED: u32 = 1 << 16;
     /// Those that concern only the gates.
-    pub const ORDINARY: u32 = LIMITED | READONLY;
+    pub const ORDINARY: u32 = LIMITED | READONLY | FORWARDED;
 }
 
 /// CLIENT REPLY.

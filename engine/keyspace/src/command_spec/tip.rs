@@ -64,6 +64,17 @@ private_tips! {
     SCRIPT_BY_DIGEST;
     /// It names a function.
     SCRIPT_BY_NAME;
+    /// It shows scripts or functions, without being a read.
+    READS_SCRIPTS;
+    /// It changes the cache of scripts.
+    CHANGES_SCRIPTS;
+    /// Its argument is a script for that cache.
+    LOADS_SCRIPT;
+
+    /// In a declared group it is for the leader, without being a read or a write.
+    NEEDS_LEADER;
+    /// A member of a declared group sends it to another.
+    FROM_MEMBER;
 
     /// It makes this server follow another primary, or none.
     CHANGES_PRIMARY;

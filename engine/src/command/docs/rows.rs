@@ -175,6 +175,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("GETSET", "1.0.0", "string", "O(1)", "Replaces a string and answers with the old one.", "key value").deprecated("6.2.0", "`SET` with the `!GET` argument"),
     doc("GROUP", "0.1.0", "server", "O(1) or O(N), by subcommand.", "Holds the commands about a declared replication group.", ""),
     doc("GROUP ADD", "0.1.0", "server", "O(N) with N members.", "Makes the server at an address a member of the group.", "address"),
+    doc("GROUP FORWARD", "0.1.0", "server", "O(1)", "Used between members, to prepare a connection for the commands of clients.", "protocol index=integer username [NO-TOUCH]").system(),
     doc("GROUP HANDOVER", "0.1.0", "server", "O(N) with N members.", "Lets another member lead the group.", "[address]"),
     doc("GROUP HELLO", "0.1.0", "server", "O(N) with N members.", "Used between members, to exchange their state.", "status").system(),
     doc("GROUP HELP", "0.1.0", "server", "O(N) with N members.", "Lists the subcommands of GROUP.", ""),

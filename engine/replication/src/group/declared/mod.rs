@@ -230,6 +230,18 @@ impl Declared {
         Some((member.address_of(member.leader()?)?, term.number))
     }
 
+    /// The same, if the leader answers our calls there.
+    pub fn reachable_leader(&self) -> Option<(&Endpoint, u64)> {
+        let member = self.member.as_ref()?;
+        (self.leader()).filter(|(address, _)| member.peers.at(address) == member.leader())
+    }
+
+    /// Whether this server has a copy of the group's data, however old.
+    pub fn has_data(&self) -> bool {
+        let voter = self.member.as_ref().map(|member| &member.voter);
+        voter.is_some_and(|voter| !voter.is_witness() && voter.stamp().is_some())
+    }
+
     /// Why there is no leader, unless an election is only a matter of time.
     pub fn obstacle(&self) -> Option<&str> {
         self.member.as_ref()?.obstacle.as_deref()
