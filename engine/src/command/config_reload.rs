@@ -27,10 +27,9 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let renewed = name.starts_with("tls-") && directive.is_volatile();
         let same = directive.is_same(&parts.config, &fresh);
         let fixed = match name {
+            "replicaof" if parts.config.declares_group() => continue,
             "replicaof" => Some("REPLICAOF changes it"),
-            "group" | "appendonly" if fresh.refusal_by_group(&parts.config).is_some() => {
-                Some("a server leaves its group by starting without it")
-            }
+            _ if let Some(why) = refusal_by_group(name, &parts.config, &fresh) => Some(why),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
             _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")
@@ -81,6 +80,22 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let before = Box::new(parts.config.clone());
         parts.config.restore(&fresh, &names);
         apply_changes(parts, None, names, Some(before));
+    }
+}
+
+/// Why a server that is a member of a group, or is to become one, keeps its value of a directive.
+fn refusal_by_group(name: &str, running: &Config, fresh: &Config) -> Option<&'static str> {
+    match name {
+        "group" => {
+            let mut wanted = running.clone();
+            wanted.group = fresh.group.clone();
+            wanted.refusal_by_group(running).map(|(_, why)| why)
+        }
+        // Without `group`, the file has other defaults for these.
+        "appendonly" | "appendfsync" if running.declares_group() && !fresh.declares_group() => {
+            Some("this server is in a group, which the file does not name")
+        }
+        _ => None,
     }
 }
 

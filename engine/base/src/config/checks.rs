@@ -52,6 +52,14 @@ pub(super) fn announced_node_ip(text: &[u8]) -> Result<(), Reason> {
     }
 }
 
+/// `group-name`: clients split Sentinel's messages at spaces.
+pub(super) fn group_name(text: &[u8]) -> Result<(), Reason> {
+    match !text.is_empty() && !text.contains(&b' ') {
+        true => Ok(()),
+        false => Err("argument must be one word".into()),
+    }
+}
+
 pub(super) fn ipv4(text: &[u8]) -> Result<(), Reason> {
     match parsed::<Ipv4Addr>(text) || text.is_empty() {
         true => Ok(()),

@@ -54,7 +54,7 @@ impl fmt::Display for Endpoint {
     }
 }
 
-/// The value of `group`: different addresses, in the order in which they were written.
+/// The value of `group`: different addresses, in the order in which they were written, between spaces or commas.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupAddresses(Vec<Endpoint>);
 
@@ -68,7 +68,8 @@ impl GroupAddresses {
 impl Setting for GroupAddresses {
     fn set(&mut self, args: &[&[u8]], _: &Rule, _: Origin) -> Result<(), Reason> {
         let mut endpoints = Vec::new();
-        for word in args.iter().filter(|word| !word.is_empty()) {
+        let words = args.iter().flat_map(|arg| arg.split(|&byte| byte == b','));
+        for word in words.filter(|word| !word.is_empty()) {
             let endpoint: Endpoint = String::from_utf8_lossy(word).parse()?;
             if endpoints.contains(&endpoint) {
                 return Err(alloc::format!("{endpoint} is named twice").into());

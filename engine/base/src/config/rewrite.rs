@@ -59,9 +59,10 @@ pub fn rewrite_with_state(
     let defaults = Config::default();
     for directive in DIRECTIVES {
         let rewritten = directive.rewritten(config, &directive.value(&defaults));
-        // In cluster mode, `nodes.conf` stores which primary a replica follows. A sentinel has no data to save.
+        // In cluster mode, `nodes.conf` stores which primary a replica follows, and a group elects its own. A sentinel has
+        // no data to save.
         let absent = match directive.name {
-            "replicaof" => config.cluster_enabled,
+            "replicaof" => config.cluster_enabled || config.declares_group(),
             "save" => config.sentinel_mode,
             _ => false,
         };
@@ -69,6 +70,10 @@ pub fn rewrite_with_state(
             Rewritten::Lines(lines) if !absent => lines,
             _ => Vec::new(),
         };
+        // Beside `group`, the lack of this line means `always`.
+        if directive.name == "appendfsync" && config.declares_group() {
+            lines.iter_mut().for_each(|line| line.forced = true);
+        }
         let included = config.included.as_ref().filter(|_| !absent);
         if let Some(included) = included.filter(|i| i.names.contains(&directive.name)) {
             if directive.is_same(config, &included.config) {

@@ -446,6 +446,8 @@ directives! {
     group_timeout: u32 = 600, "group-timeout" => Rule::range(60, 60_000), [UNLISTED];
     /// Milliseconds for which a command waits for a leader, or for a majority.
     group_command_timeout: u32 = 3000, "group-command-timeout" => Rule::range(100, INT_MAX), [UNLISTED];
+    /// The name under which members answer Sentinel's questions.
+    group_name: String = text("mymaster"), "group-name" => MAY_BE_EMPTY.with_check(checks::group_name), [UNLISTED];
     group_witness: bool = false, "group-witness", [IMMUTABLE | UNLISTED];
     propagation_error_behavior: PropagationErrorBehavior = PropagationErrorBehavior::Ignore,
         "propagation-error-behavior";

@@ -636,6 +636,53 @@ fn a_file_may_redeclare_users_of_included_files() {
     }
 }
 
+#[test]
+fn the_addresses_of_a_group_are_separated_by_arguments_spaces_or_commas() {
+    for words in [
+        &["a:1", "b:2", "[::1]:3"][..],
+        &["a:1 b:2 [::1]:3"],
+        &["a:1,b:2,[::1]:3"],
+        &["a:1, b:2, [::1]:3"],
+        &["a:1,b:2,", "[::1]:3"],
+    ] {
+        let args = [&["--group"], words, &["--port", "7001"]].concat();
+        let args: Vec<&[u8]> = args.iter().map(|arg| arg.as_bytes()).collect();
+        let options = String::from_utf8(CommandLine::parse(&args).options).unwrap();
+        let mut config = load(&options).unwrap();
+        assert_eq!(show(&config, "group"), "a:1 b:2 [::1]:3", "{words:?}");
+        assert_eq!(config.port, 7001);
+        assert_eq!(set(&mut config, "group", &words.join(" ")), Ok(Vec::new()));
+    }
+    for name in ["", "two words", "a\nb"] {
+        assert!(set(&mut Config::default(), "group-name", name).is_err());
+    }
+}
+
+#[test]
+fn a_rewrite_keeps_how_a_member_syncs_and_names_no_primary() {
+    for (main, included) in [
+        ("", "group a:1 b:1\n"),
+        ("group a:1 b:1\nreplicaof a 1\n", ""),
+        ("group a:1 b:1\n", "appendfsync no\n"),
+    ] {
+        let mut text = format!("{main}include part.conf\n");
+        let mut config = load_including(&text, included).unwrap();
+        config.replicaof = ReplicaOf(Some(("b".into(), 1)));
+        for policy in ["everysec", "always", "no", "everysec"] {
+            set(&mut config, "appendfsync", policy).unwrap();
+            text = String::from_utf8(rewrite(text.as_bytes(), &config, None, false)).unwrap();
+            let again = load_including(&text, included).unwrap();
+            assert_eq!(show(&again, "appendfsync"), policy, "{text}");
+            assert_eq!(
+                (again.group, again.replicaof.0),
+                (config.group.clone(), None)
+            );
+            // Whoever takes `group` out of the file still has the data.
+            assert!(text.contains("appendonly yes\n"), "{text}");
+        }
+    }
+}
+
 /// A random directive with a random value, which CONFIG SET may refuse.
 fn any_assignment() -> impl Strategy<Value = (String, String)> {
     let value = prop_oneof![
