@@ -13,7 +13,8 @@ use crate::exec::parts::Server;
 use crate::replication::{GroupOrder, MemberView};
 use crate::resp::Output;
 
-const STARTING: CommandError = CommandError::fixed("LOADING This member of the group is starting");
+pub(super) const STARTING: CommandError =
+    CommandError::fixed("LOADING This member of the group is starting");
 
 fn need_group(s: &Server<'_>) -> Outcome {
     match s.parts.config.declares_group() {
@@ -176,7 +177,7 @@ fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
 }
 
 /// Blocks the client until the order has an outcome.
-fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
+pub(super) fn order(s: &mut Server<'_>, order: GroupOrder) -> Outcome {
     need_group(s)?;
     let replication = &mut s.parts.replication;
     if !replication.declared_group().has_started() || s.session.is(alert::TRUSTED) {

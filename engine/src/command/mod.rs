@@ -20,6 +20,7 @@ mod connection;
 mod debug;
 pub mod docs;
 mod group;
+mod group_sentinel;
 mod hotkeys;
 mod info;
 mod introspection;
@@ -67,7 +68,8 @@ pub mod context {
 
 /// All commands, for parsing the configuration and ACL rules.
 pub fn catalogue() -> crate::acl::Catalogue {
-    table::Index::default().catalogue()
+    let common = table::Index::default().all().len();
+    table::Index::of_member(&[]).catalogue().hiding_from(common)
 }
 
 /// The same for a server in Sentinel mode.

@@ -2,6 +2,7 @@
 //!
 //! The facts are those of COMMAND INFO in Redis 7.0.
 
+mod member;
 mod sentinel;
 
 use alloc::vec::Vec;

@@ -49,7 +49,7 @@ fn ok_when_saved(s: &mut Server<'_>) -> Outcome {
     Ok(())
 }
 
-fn write_fields(out: &mut Output, fields: &[Field]) {
+pub(super) fn write_fields(out: &mut Output, fields: &[Field]) {
     out.map(fields.len());
     for (name, value) in fields {
         out.bulk(name.as_bytes());
@@ -57,7 +57,7 @@ fn write_fields(out: &mut Output, fields: &[Field]) {
     }
 }
 
-fn write_instances(out: &mut Output, instances: &[Vec<Field>]) {
+pub(super) fn write_instances(out: &mut Output, instances: &[Vec<Field>]) {
     out.array(instances.len());
     instances
         .iter()
@@ -150,10 +150,13 @@ pub(crate) fn ckquorum(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         let why = one_line(why);
         format!(". WARNING: this Sentinel cannot save its configuration: {why}")
     });
-    s.session.out.simple(&format!(
-        "OK {usable} usable Sentinels. Quorum and failover authorization can be reached{warning}"
-    ));
+    s.session.out.simple(&(enough_votes(usable) + &warning));
     Ok(())
+}
+
+/// The reply to CKQUORUM if all is well.
+pub(super) fn enough_votes(usable: usize) -> String {
+    format!("OK {usable} usable Sentinels. Quorum and failover authorization can be reached")
 }
 
 /// `SENTINEL RESET pattern`.
@@ -167,19 +170,22 @@ pub(crate) fn reset(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// `SENTINEL FAILOVER name [COORDINATED]`. COORDINATED is Valkey's.
 pub(crate) fn failover(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let now = s.now;
-    let coordinated = match args {
-        [_, _, _] => false,
-        [_, _, _, word] if word.eq_ignore_ascii_case(b"coordinated") => true,
-        [_, _, _, _] => return Err(CommandError::SYNTAX),
-        _ => {
-            return Err(CommandError::fixed(
-                "ERR wrong number of arguments for 'sentinel|failover' command",
-            ));
-        }
-    };
+    let coordinated = is_coordinated(args)?;
     sentinel(s)?.fail_over(now, args[2], coordinated)?;
     s.session.out.ok();
     Ok(())
+}
+
+/// Parses the option of `SENTINEL FAILOVER`.
+pub(super) fn is_coordinated(args: &[&[u8]]) -> Result<bool, CommandError> {
+    match args {
+        [_, _, _] => Ok(false),
+        [_, _, _, word] if word.eq_ignore_ascii_case(b"coordinated") => Ok(true),
+        [_, _, _, _] => Err(CommandError::SYNTAX),
+        _ => Err(CommandError::fixed(
+            "ERR wrong number of arguments for 'sentinel|failover' command",
+        )),
+    }
 }
 
 /// `SENTINEL MONITOR name ip port quorum`.

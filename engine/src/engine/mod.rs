@@ -9,6 +9,7 @@ mod defrag;
 mod disk;
 mod earlier_pace;
 mod flush_before_load;
+mod group_sentinel;
 mod hellos;
 mod housekeeping;
 mod incoming;
@@ -178,6 +179,7 @@ impl Engine {
         let run_id = Random::new(seed, "run id").hex40();
         let index = match config.sentinel_mode {
             true => Index::sentinel(&config.renamed_commands),
+            false if config.declares_group() => Index::of_member(&config.renamed_commands),
             false => Index::renamed(&config.renamed_commands),
         };
         let mut parts = Parts {
@@ -206,6 +208,7 @@ impl Engine {
             key_imports: Vec::new(),
             restores: VecDeque::new(),
             memcached: Default::default(),
+            announced: Default::default(),
             calls: Default::default(),
             sentinel: sentinel::new(&config, seed, now),
             sessions: Sessions::default(),
@@ -479,6 +482,9 @@ impl Engine {
                 break;
             }
         }
+        if self.parts.config.declares_group() {
+            self.announce_group(now);
+        }
         if !self.parts.sessions.blocked.is_empty() {
             self.answer_waits(now);
         }
@@ -539,6 +545,7 @@ impl Engine {
 
     /// Applies changed directives to all modules.
     fn reconfigure(&mut self, now: Now) {
+        self.add_commands_of_members();
         let config = &self.parts.config;
         let cluster = clustering::settings(config);
         self.parts

@@ -319,7 +319,11 @@ impl Engine {
 
 /// The users of a new engine.
 pub(super) fn new(config: &crate::config::Config, index: &crate::exec::table::Index) -> Acl {
-    Acl::new(index.catalogue(), all_channels(config))
+    let catalogue = match config.sentinel_mode || config.declares_group() {
+        true => index.catalogue(),
+        false => crate::command::catalogue(),
+    };
+    Acl::new(catalogue, all_channels(config))
 }
 
 fn temporary(path: &str) -> String {

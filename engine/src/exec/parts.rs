@@ -83,6 +83,8 @@ pub struct Parts {
     pub calls: Calls,
     /// The clients of `GROUP RESTORE` with their files, until the end of the turn.
     pub(crate) restores: VecDeque<(ConnId, String)>,
+    /// What a member of a group has told Sentinel's clients.
+    pub(crate) announced: crate::state::announced::Announced,
     /// What is kept for memcached's clients.
     pub(crate) memcached: crate::state::memcached::State,
     /// The state of a sentinel; `None` for a data server.

@@ -77,6 +77,8 @@ pub struct Row {
 pub struct Catalogue {
     rows: Vec<Row>,
     categories: Vec<Category>,
+    /// So many rows at the end can be neither named nor listed.
+    hidden: usize,
 }
 
 impl Catalogue {
@@ -117,6 +119,23 @@ impl Catalogue {
         all
     }
 
+    /// Hides the commands from this number on, which a server may get later. Categories include them all along, so
+    /// that users then have the rights that their rules say.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn hiding_from(mut self, number: usize) -> Catalogue {
+        self.hidden = self.rows.len().saturating_sub(number);
+        self
+    }
+
+    pub(crate) fn hides_any(&self) -> bool {
+        self.hidden > 0
+    }
+
+    pub(crate) fn reveal(&mut self) {
+        self.hidden = 0;
+    }
+
     /// Finds a command by name in any case, or a subcommand as `container|subcommand`.
     pub fn find(&self, name: &[u8]) -> Option<u16> {
         if name.len() > NAME_MAX {
@@ -144,7 +163,7 @@ impl Catalogue {
 
     /// All commands by number.
     pub fn rows(&self) -> impl Iterator<Item = (u16, &Row)> {
-        (0..).zip(&self.rows)
+        (0..).zip(&self.rows[..self.rows.len() - self.hidden])
     }
 
     /// Finds a category by name, in any case.

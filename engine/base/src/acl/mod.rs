@@ -104,6 +104,12 @@ impl Acl {
         &self.catalogue
     }
 
+    /// Lets rules name the commands that the catalogue has hidden.
+    #[doc(hidden)]
+    pub fn reveal_commands(&mut self) {
+        self.catalogue.reveal();
+    }
+
     /// A user; `None` if it was deleted.
     pub fn user(&self, id: UserId) -> Option<&User> {
         self.users.get(&id).map(|account| &account.user)

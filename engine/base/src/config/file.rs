@@ -122,6 +122,8 @@ pub struct Loader {
     named: Vec<&'static str>,
     /// The command table; without it, command names in lines are not checked.
     commands: Option<Catalogue>,
+    /// The first line that renames a command which only members of a group have. `group` may yet follow.
+    needs_group: Option<FileError>,
 }
 
 /// Refuses text in UTF-16 or UTF-32, naming the encoding.
@@ -180,10 +182,24 @@ impl Loader {
     /// Parses and applies one line.
     pub fn line(&mut self, number: usize, line: &[u8]) -> Result<Step, FileError> {
         let line = trimmed(line);
-        self.directive(number, line).map_err(|reason| FileError {
+        let error = |reason| FileError {
             line: Some((number, String::from_utf8_lossy(line).into_owned())),
             reason,
-        })
+        };
+        let refusal = match self.directive(number, line) {
+            Ok(step) => return Ok(step),
+            Err(reason) => error(reason),
+        };
+        let Some(hidden) = self.commands.clone().filter(Catalogue::hides_any) else {
+            return Err(refusal);
+        };
+        self.commands.iter_mut().for_each(Catalogue::reveal);
+        let outcome = self.directive(number, line).map_err(error);
+        match outcome {
+            Ok(_) => self.needs_group = Some(refusal),
+            Err(_) => self.commands = Some(hidden),
+        }
+        outcome
     }
 
     /// The configuration, after the last line.
@@ -197,6 +213,9 @@ impl Loader {
         if self.config.cluster_enabled && self.config.replicaof.0.is_some() {
             let reason = "replicaof directive not allowed in cluster mode".into();
             return Err(FileError { line: None, reason });
+        }
+        if let Some(error) = self.needs_group.filter(|_| !self.config.declares_group()) {
+            return Err(error);
         }
         self.config.apply_group_defaults(&self.named);
         if let Some(reason) = self.config.group_conflict() {

@@ -52,6 +52,8 @@ pub struct MemberView {
     pub is_present: bool,
     /// It has not restarted without `appendfsync always`, or has caught up since.
     pub is_intact: bool,
+    /// It would lead: it has a working disk and a priority, and is not about to exit.
+    pub is_willing: bool,
     /// How long ago it was last heard, in milliseconds.
     pub silent_ms: Option<u64>,
     /// Its replication offset at that time.
@@ -98,6 +100,7 @@ impl Member {
                 votes: seat.holder.is_some_and(counts),
                 is_present: last.is_some_and(|(.., is_present)| is_present),
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
+                is_willing: last.is_some_and(|(status, ..)| status.is_willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),
                 address: seat.address,
