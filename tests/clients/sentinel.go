@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"log"
+	"math/rand"
 	"os"
 	"regexp"
 	"time"
@@ -17,7 +18,10 @@ func main() {
 	for _, port := range os.Args[1:] {
 		sentinels = append(sentinels, "127.0.0.1:"+port)
 	}
-	client := redis.NewFailoverClient(&redis.FailoverOptions{MasterName: "mymaster", SentinelAddrs: sentinels})
+	// A connection that is in use when the client hears of a new primary stays open. So all expire, if they pause.
+	client := redis.NewFailoverClient(&redis.FailoverOptions{
+		MasterName: "mymaster", SentinelAddrs: sentinels, IdleTimeout: 100 * time.Millisecond,
+	})
 	port := func() string { return regexp.MustCompile(`tcp_port:\d+`).FindString(client.Info("server").Val()) }
 	first := port()
 	if err := client.Set("ready:go", 1, 0).Err(); err != nil {
@@ -29,7 +33,7 @@ func main() {
 			log.Fatal("the primary is still the same")
 		}
 		client.RPush("go", 1)
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(time.Duration(rand.Intn(120)) * time.Millisecond)
 	}
 	if err := client.Set("followed:go", 1, 0).Err(); err != nil {
 		log.Fatal(err)

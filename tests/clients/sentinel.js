@@ -7,6 +7,9 @@ const deadline = Date.now() + 60000;
 const client = new Redis({
   sentinels,
   name: 'mymaster',
+  password: process.env.REPRISE_PASSWORD,
+  sentinelPassword: process.env.REPRISE_PASSWORD,
+  failoverDetector: true,
   retryStrategy: () => 50,
   sentinelRetryStrategy: () => 50,
   maxRetriesPerRequest: null,
@@ -17,6 +20,7 @@ client.on('error', () => {});
 const port = async () => (await client.info('server')).match(/tcp_port:(\d+)/)[1];
 
 async function follow() {
+  await new Promise((resolve) => client.once('failoverSubscribed', resolve));
   const first = await port();
   await client.set('ready:ioredis', 1);
   while ((await port()) === first) {

@@ -1,18 +1,22 @@
 """Follows a failover with redis-py: writes through the Sentinels on the given ports until the primary is another one."""
 
+import os
 import sys
 import time
 
 import redis
 from redis.sentinel import Sentinel
 
-sentinels = Sentinel([("127.0.0.1", int(port)) for port in sys.argv[1:]], socket_timeout=1)
-primary = sentinels.master_for("mymaster", socket_timeout=1)
-replica = sentinels.slave_for("mymaster", socket_timeout=1)
+password = os.environ.get("REPRISE_PASSWORD")
+addresses = [("127.0.0.1", int(port)) for port in sys.argv[1:]]
+sentinels = Sentinel(addresses, min_other_sentinels=2, sentinel_kwargs={"socket_timeout": 1, "password": password})
+primary = sentinels.master_for("mymaster", socket_timeout=1, password=password)
+replica = sentinels.slave_for("mymaster", socket_timeout=1, password=password)
 first = sentinels.discover_master("mymaster")
 assert len(sentinels.discover_slaves("mymaster")) > 0
-primary.set("ready:python", "1")
 assert replica.info("replication")["role"] == "slave"
+assert replica.get("nothing") is None
+primary.set("ready:python", "1")
 
 deadline = time.monotonic() + 60
 while True:

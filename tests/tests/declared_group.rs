@@ -1,5 +1,8 @@
 //! Declared groups: what an operator does with them, and what happens to them on an ordinary day.
 
+mod directives;
+mod sentinel_clients;
+
 use reprise_tests::files::copy;
 use reprise_tests::server::{Launch, subject_is_oracle};
 use reprise_tests::wait::{SOON, eventually, until};
