@@ -10,17 +10,17 @@ use reprise_tests::{Server, Value, subject};
 use std::fs;
 use std::io::Write;
 
-fn addresses(servers: &[Server]) -> String {
+pub(crate) fn addresses(servers: &[Server]) -> String {
     let addresses: Vec<String> = servers.iter().map(address).collect();
     addresses.join(" ")
 }
 
-fn address(server: &Server) -> String {
+pub(crate) fn address(server: &Server) -> String {
     format!("127.0.0.1:{}", server.port())
 }
 
 /// Stops a server, and gives it these further directives.
-fn configure(server: &mut Server, lines: &str) {
+pub(crate) fn configure(server: &mut Server, lines: &str) {
     if server.pid().is_some() {
         server.terminate();
     }
@@ -32,7 +32,7 @@ fn configure(server: &mut Server, lines: &str) {
 }
 
 /// Servers that are in no group yet; `None` if the server under test is a Redis.
-fn plain<const N: usize>(launch: impl Fn() -> Launch) -> Option<[Server; N]> {
+pub(crate) fn plain<const N: usize>(launch: impl Fn() -> Launch) -> Option<[Server; N]> {
     (!subject_is_oracle()).then(|| [(); N].map(|()| launch().start()))
 }
 
@@ -42,20 +42,20 @@ fn declare(servers: &mut [Server]) {
     servers.iter_mut().for_each(Server::restart);
 }
 
-fn group_of(launch: impl Fn() -> Launch) -> Option<[Server; 3]> {
+pub(crate) fn group_of(launch: impl Fn() -> Launch) -> Option<[Server; 3]> {
     let mut servers = plain(launch)?;
     declare(&mut servers);
     is_whole(&servers);
     Some(servers)
 }
 
-fn info(server: &Server, field: &str) -> String {
+pub(crate) fn info(server: &Server, field: &str) -> String {
     server.conn().info("replication", field)
 }
 
 /// The index of the leader, once it takes writes.
 #[track_caller]
-fn leader(servers: &[Server]) -> usize {
+pub(crate) fn leader(servers: &[Server]) -> usize {
     eventually(SOON * 3, "a leader takes writes", || {
         let leads = |s: &Server| s.pid().is_some() && info(s, "group_state") == "leader";
         let index = servers.iter().position(leads)?;
@@ -65,7 +65,7 @@ fn leader(servers: &[Server]) -> usize {
 
 /// Waits until all are members that have caught up, and returns the leader's index.
 #[track_caller]
-fn is_whole(servers: &[Server]) -> usize {
+pub(crate) fn is_whole(servers: &[Server]) -> usize {
     let index = leader(servers);
     until(SOON * 3, "all are members, and have the data", || {
         let has_data = |s: &Server| {

@@ -14,6 +14,7 @@ mod exchange;
 mod forward;
 mod full_sync;
 mod group;
+mod group_forward;
 mod limited_user;
 mod limits;
 mod memcached;
