@@ -18,6 +18,7 @@ use crate::client::alert;
 use crate::engine::Engine;
 use crate::exec::long::steps;
 use crate::exec::parts::Conditions;
+use crate::exec::rest;
 use crate::face::{ConnId, Now};
 use crate::scripting;
 use batch::Origin;
@@ -64,6 +65,8 @@ pub struct Turn<'a> {
     stalled: bool,
     /// The number of commands executed before this turn.
     processed: u64,
+    /// In a declared group: from when on scripts and transactions [`rest`], in monotonic microseconds.
+    rest_us: Option<u64>,
 }
 
 impl<'a> Turn<'a> {
@@ -73,6 +76,9 @@ impl<'a> Turn<'a> {
         scratch.sources.clear();
         let processed = engine.parts.stats.processed;
         let resumes_exec = engine.parts.suspended.transaction.is_some();
+        if resumes_exec {
+            rest::end_for_transaction(&mut engine.parts);
+        }
         let mut turn = Turn {
             engine,
             reads,
@@ -87,6 +93,7 @@ impl<'a> Turn<'a> {
             long_part: None,
             stalled: false,
             processed,
+            rest_us: None,
         };
         turn.open_sources();
         turn
@@ -125,7 +132,7 @@ impl<'a> Turn<'a> {
             {
                 return self.serve_only_links(now);
             }
-            if !scripting::advance(&mut self.engine.parts, now) {
+            if !scripting::advance(&mut self.engine.parts, now) && !self.script_rests(now) {
                 self.engine.begin(now);
                 return true;
             }
@@ -148,6 +155,24 @@ impl<'a> Turn<'a> {
                 return begun.is_none_or(|now| self.step_on(now, None));
             }
         }
+    }
+
+    /// Whether scripts and transactions have kept this turn for long enough.
+    #[inline]
+    fn is_time_to_rest(&mut self, now: Now) -> bool {
+        let parts = &self.engine.parts;
+        parts.replication.declared_group().is_active()
+            && now.mono_us
+                >= *(self.rest_us).get_or_insert_with(|| now.mono_us + rest::period_us(parts))
+    }
+
+    /// Whether the turn goes on with other requests, and then ends, although a script has not.
+    fn script_rests(&mut self, now: Now) -> bool {
+        let rests = self.is_time_to_rest(now) && self.engine.parts.suspended.script.is_some();
+        if rests {
+            self.engine.parts.set(Conditions::RESTING, true);
+        }
+        rests
     }
 
     /// The last step of a turn in which clients wait. The links' bytes, handled at its end, need its time.

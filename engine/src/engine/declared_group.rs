@@ -4,6 +4,7 @@ use super::shutdown::Asker;
 use super::{DiskOwner, Engine};
 use crate::client::{Blocked, alert};
 use crate::exec::parts::Conditions;
+use crate::exec::rest;
 use crate::face::{ConnId, LogLevel, Now};
 use crate::replication::{Facts, GroupEvent};
 use crate::state::caller::Caller;
@@ -35,6 +36,7 @@ pub(super) struct Retirement {
 impl Engine {
     pub(super) fn update_declared_group(&mut self, now: Now) {
         let parts = &mut self.parts;
+        rest::release_waiting(parts);
         let databases = parts.keyspace.store.databases();
         let facts = Facts {
             is_blank: parts.scripts.libraries.all().is_empty()

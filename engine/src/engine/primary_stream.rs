@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::Engine;
 use crate::client::{Session, alert};
 use crate::command::slots_to_trim;
+use crate::config::PropagationErrorBehavior;
 use crate::data::long::Allowed;
 use crate::exec::long::{self, inner};
 use crate::exec::parts::Parts;
@@ -15,15 +16,19 @@ use crate::exec::request::Request;
 use crate::exec::selection::MissingDb;
 use crate::exec::slot_keys;
 use crate::exec::table::{Handler, flag, tip};
-use crate::exec::{execute, replies};
+use crate::exec::{execute, replies, rest, transaction};
 use crate::face::{Address, ConnId, Effect, Listener, LogLevel, Now};
 use crate::resp::{Arg, Decoded, Limits, Partial, decode};
+use crate::value::number::parse_i64;
 
 /// While the stream is held back (a pause, or the final flush of a shutdown), at most so many bytes are buffered.
 const HELD_BYTES: usize = 16 << 20;
 
 /// If long writes have kept the stream waiting for so many microseconds, the next run at once until it has caught up.
 const BEHIND_US: u64 = 5_000_000;
+
+/// In a declared group, a transaction that has more commands is applied with [rests](rest).
+const LONG_TRANSACTION: usize = 1000;
 
 /// The connection to our primary while it sends the replication stream.
 #[derive(Debug)]
@@ -218,6 +223,10 @@ impl Engine {
                     db,
                 );
                 link.unreported = 0;
+                link.held = self.parts.suspended.transaction_rests;
+                if link.held {
+                    break false;
+                }
             }
         };
         link.applied = done;
@@ -261,6 +270,14 @@ fn process(
     request: Request<'_>,
     may_prepare: bool,
 ) -> bool {
+    if session.multi.is_some()
+        && let Some((exec, _)) = request
+            .command
+            .filter(|(_, command)| command.is(flag::EXEC))
+        && apply_with_rests(parts, session, now, exec)
+    {
+        return true;
+    }
     let (number, writes) = request.command.map_or((0, false), |(number, command)| {
         let is_on_data = matches!(command.handler, Handler::Data(_));
         (
@@ -279,4 +296,32 @@ fn process(
     };
     inner::prepare_for_primary(parts, session.conn, *write);
     false
+}
+
+/// In a declared group: an EXEC has come. If its transaction is long, takes that over and returns true: the stream may
+/// count it as applied, since it is completed whatever becomes of the link or of this server's role.
+#[cold]
+fn apply_with_rests(parts: &mut Parts, stream: &mut Session, now: Now, exec: usize) -> bool {
+    // (Otherwise a command that fails must end the process before it is in the journal.)
+    let may = parts.config.propagation_error_behavior == PropagationErrorBehavior::Ignore
+        && parts.replication.declared_group().is_active();
+    let Some(multi) = (stream.multi).take_if(|multi| may && multi.queue.len() > LONG_TRANSACTION)
+    else {
+        return false;
+    };
+    let mut session = Session::trusted(now);
+    session.db = stream.db;
+    let selects =
+        (multi.queue.iter()).filter(|q| parts.index.all()[usize::from(q.number)].is(flag::SELECT));
+    let dbs = selects.filter_map(|q| usize::try_from(parse_i64(q.args[1].of(&q.request))?).ok());
+    let databases = parts.keyspace.store.databases().len();
+    stream.db = dbs.rev().find(|db| *db < databases).unwrap_or(stream.db);
+    stream.set(alert::MULTI, false);
+    session.multi = Some(multi);
+    session.set(alert::MULTI, true);
+    transaction::begin(parts, &mut session, now, (exec, b"EXEC"), 0);
+    rest::begin_for_transaction(parts, &mut session);
+    let transaction = parts.suspended.transaction.as_mut();
+    transaction.expect("it watches no keys").gone = Some(session);
+    true
 }

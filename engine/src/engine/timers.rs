@@ -107,6 +107,7 @@ impl Engine {
             || crate::exec::long::steps::can_step(&self.parts)
             || (scripts && !suspended.transfers.suspends_server())
             || suspended.transfers.nested_has_ended()
+            || suspended.transaction_rests
     }
 
     fn next_periodic_work_us(&self) -> u64 {

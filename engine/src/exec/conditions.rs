@@ -53,6 +53,8 @@ bitflags::bitflags! {
         const APPEND_ONLY = 1 << 19;
         /// We are in a declared group, and not its leader with a lease.
         const NOT_SERVING = 1 << 20;
+        /// In a declared group: a script or transaction has let a turn end before it has, so commands may have to wait.
+        const RESTING = 1 << 21;
         /// Writes to some keys wait.
         const LOCKS = Self::MIGRATING.bits() | Self::PREPARING.bits();
     }

@@ -9,7 +9,7 @@ use super::long::interleaving;
 use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, tip};
-use super::{compatibility, evict, leader_gate, locks, permission, tracking};
+use super::{compatibility, evict, leader_gate, locks, permission, rest, tracking};
 use super::{redirect, request};
 use crate::acl::Context;
 use crate::client::{Session, alert};
@@ -79,10 +79,8 @@ pub fn check(
         }
     }
     if !session.is(alert::TRUSTED) {
-        if parts.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING) {
-            if parts.is(Conditions::NOT_SERVING)
-                && let Some(verdict) = leader_gate::check(parts, session, command, request.args)
-            {
+        if parts.is(Conditions::COMPATIBILITY | Conditions::NOT_SERVING | Conditions::RESTING) {
+            if let Some(verdict) = check_group(parts, session, command, request) {
                 return verdict;
             }
             if parts.is(Conditions::COMPATIBILITY) {
@@ -138,6 +136,22 @@ fn check_session(
     }
     (session.is(alert::MULTI) && command.is(flag::NO_MULTI))
         .then(|| refuse("ERR Command not allowed inside a transaction"))
+}
+
+/// The checks of a member of a declared group.
+#[cold]
+fn check_group(
+    parts: &Parts,
+    session: &Session,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Verdict> {
+    (parts.is(Conditions::NOT_SERVING))
+        .then(|| leader_gate::check(parts, session, command, request.args))
+        .flatten()
+        .or_else(|| {
+            (parts.is(Conditions::RESTING) && rest::must_wait(parts, command)).then_some(Later)
+        })
 }
 
 /// Whether a command is refused if no room can be made.
@@ -279,7 +293,8 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
         parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
     let opens_slot = command.has_tip(tip::ASSIGNS_SLOT)
         && (!is_by_client || parts.config.min_replicas_to_ack > 0);
-    opens_slot || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
+    let is_journalled = command.has_tip(tip::CHANGES_SCRIPTS) && parts.config.declares_group();
+    opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }
 
 /// The commands of a session's transaction, with their effective flags now: a function may have been replaced.

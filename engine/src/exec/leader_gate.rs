@@ -40,11 +40,6 @@ pub(crate) fn needs_leader(command: &Command) -> bool {
     need(command, command.flags) != Need::Nothing
 }
 
-/// Whether it shows or changes which scripts and functions there are, without being a read or a write.
-pub(crate) fn concerns_scripts(command: &Command) -> bool {
-    command.has_tip(tip::READS_SCRIPTS) || command.has_tip(tip::CHANGES_SCRIPTS)
-}
-
 /// Whether a session's commands are sent to the leader.
 pub(crate) fn forwards(session: &Session) -> bool {
     session.forwards.unwrap_or(!session.goes_elsewhere)

@@ -45,6 +45,7 @@ pub mod redact;
 pub(crate) mod redirect;
 pub(crate) mod replies;
 pub(crate) mod request;
+pub(crate) mod rest;
 pub(crate) mod revocation;
 #[cfg(test)]
 mod revocation_tests;

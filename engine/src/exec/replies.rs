@@ -5,7 +5,7 @@ use alloc::format;
 
 use super::parts::{Conditions, Parts};
 use super::table::{flag, tip};
-use super::{forwardable, leader_gate, pubsub, tracking};
+use super::{forwardable, pubsub, tracking};
 use crate::client::{Blocked, ReplyMode, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
@@ -110,7 +110,11 @@ fn shows_unacknowledged(parts: &Parts, session: &Session) -> bool {
     match command {
         _ if is_leader && command.is(flag::EXEC) => true,
         // Scripts and functions are a part of a group's data.
-        _ if is_leader && leader_gate::concerns_scripts(command) => true,
+        _ if is_leader
+            && (command.has_tip(tip::READS_SCRIPTS) || command.has_tip(tip::CHANGES_SCRIPTS)) =>
+        {
+            true
+        }
         _ if command.is(flag::EXEC) => session.transaction_flags & (flag::READONLY | changes) != 0,
         _ if command.has_tip(tip::ASSIGNS_SLOT) => true,
         // An operator gives a slot away when it seems empty.

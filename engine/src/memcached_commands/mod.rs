@@ -57,11 +57,28 @@ pub(crate) fn process(
     (frame, bytes): (Frame, &[u8]),
     first_hash: Option<u64>,
 ) -> Rest {
+    process_frame(
+        Executor::of(parts),
+        session,
+        now,
+        (frame, bytes),
+        first_hash,
+    )
+}
+
+#[inline]
+fn process_frame(
+    executor: Executor<'_>,
+    session: &mut Session,
+    now: Now,
+    (frame, bytes): (Frame, &[u8]),
+    first_hash: Option<u64>,
+) -> Rest {
     session.active_ms = now.mono_ms();
     session.last_command = None;
     let start = session.out.position();
     let mut call = Call {
-        executor: Executor::of(parts),
+        executor,
         session,
         now,
         goes_on: false,
@@ -101,8 +118,9 @@ pub(crate) fn process_forwarded(
     now: Now,
     args: &[&[u8]],
 ) -> Rest {
+    let executor = Executor::of(parts);
     let limits = memcached::Limits {
-        block: Executor::of(parts).config().memcached_max_item_size as usize,
+        block: executor.config().memcached_max_item_size as usize,
         unauthenticated: false,
     };
     let framed = (args[0].first().filter(|_| args.len() == 1)).and_then(|first| {
@@ -119,7 +137,7 @@ pub(crate) fn process_forwarded(
             .error("ERR The forwarded request is not complete");
         return Rest::Nothing;
     };
-    process(parts, session, now, (frame, &args[0][..len]), None)
+    process_frame(executor, session, now, (frame, &args[0][..len]), None)
 }
 
 /// Makes a string of the reply that begins at `start`, which may be empty, or only the part of one step.

@@ -19,6 +19,8 @@ pub struct Suspended {
     pub script: Option<Box<Running>>,
     /// The transaction; each step of a turn executes one of its commands.
     pub transaction: Option<Box<Transaction>>,
+    /// It waits for the next turn.
+    pub(crate) transaction_rests: bool,
     /// Keys that are being migrated to other servers.
     pub transfers: Transfers,
     /// Set while a long write of the script or transaction is prepared.
@@ -49,9 +51,12 @@ impl Suspended {
         of_script.or(self.transaction.as_ref().map(|running| running.conn))
     }
 
-    /// Whether the transaction must wait for one of its scripts, a MIGRATE or a long write.
+    /// Whether the transaction must wait for one of its scripts, a MIGRATE, a long write or the next turn.
     pub fn delays_transaction(&self) -> bool {
-        self.script.is_some() || self.transfers.suspends_server() || self.interleaving.is_some()
+        self.script.is_some()
+            || self.transfers.suspends_server()
+            || self.interleaving.is_some()
+            || self.transaction_rests
     }
 
     /// Whether the script can continue at once.

@@ -2,9 +2,9 @@
 
 use super::Turn;
 use super::timing::Running;
-use crate::client::limits;
+use crate::client::{alert, limits};
 use crate::exec::logs::is_large;
-use crate::exec::{client_memory, execute, long, transaction};
+use crate::exec::{client_memory, execute, long, rest, transaction};
 use crate::face::Now;
 use crate::migrate;
 
@@ -19,6 +19,7 @@ impl Turn<'_> {
     /// Executes the next command of the current transaction, or ends it.
     #[inline(never)]
     pub(super) fn step_exec(&mut self, now: Now) {
+        let may_rest = self.is_time_to_rest(now);
         let parts = &mut self.engine.parts;
         let taken = (parts.suspended.transaction.take()).and_then(|mut transaction| {
             let gone = transaction.gone.take();
@@ -32,16 +33,26 @@ impl Turn<'_> {
         };
         let reply_from = session.out.position();
         let processed = parts.stats.processed;
-        if transaction::step(
+        // One of a leader's stream is in the journal already, even if we lead by now.
+        let is_muted = is_gone
+            && session.is(alert::TRUSTED)
+            && core::mem::take(&mut parts.keyspace.effects.wanted);
+        let has_stepped = transaction::step(
             &mut transaction,
             parts,
             &mut session,
             now,
             migrate::begin_nested,
-        ) && !transaction.needs_preparation()
-        {
+        );
+        if is_muted {
+            parts.keyspace.effects.wanted = true;
+        }
+        if has_stepped && !transaction.needs_preparation() {
             let replied = session.out.position().saturating_sub(reply_from);
             let (conn, write) = (transaction.conn, transaction.take_write());
+            if may_rest && write.is_none() && !parts.suspended.delays_transaction() {
+                rest::begin_for_transaction(parts, &mut session);
+            }
             if write.is_some() || parts.suspended.delays_transaction() {
                 // Its time is counted when it ends. Requests after EXEC have to wait.
                 transaction.interrupted = true;
