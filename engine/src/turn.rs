@@ -5,6 +5,7 @@
 //! This only affects speed, not results.
 
 mod batch;
+mod earlier_pace;
 mod request;
 #[cfg(test)]
 mod tests;

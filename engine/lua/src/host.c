@@ -58,3 +58,9 @@ LUA_API void lua_reserve (lua_State *L, int size) {
 LUA_API int lua_protect (lua_State *L, void (*f) (lua_State *L, void *ud), void *ud) {
   return luaD_pcall(L, f, ud, savestack(L, L->base), 0);
 }
+
+
+/* The count hook runs only after its whole count, whatever ran before. */
+LUA_API void lua_beginslice (lua_State *L) {
+  resethookcount(L);
+}

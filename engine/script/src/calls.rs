@@ -91,6 +91,7 @@ impl Runner {
         // SAFETY: the state lives as long as its `Lua`, which our owner holds. The stack is left unchanged. Pushing
         // an existing value needs no memory, and at the bottom of a stack there are free slots.
         unsafe {
+            stack::lua_beginslice(self.state);
             ffi::lua_rawgeti_(self.state, ffi::LUA_REGISTRYINDEX, self.entry);
             ffi::lua_pushlightuserdata(self.state, (&raw mut run).cast());
             if ffi::lua_pcall(self.state, 1, 0, 0) != ffi::LUA_OK {

@@ -483,6 +483,9 @@ impl Interpreter<'_> {
         io.ended.set(None);
         io.resp3.set(false);
         io.replicate.set(3);
+        // Each script has a whole slice. So a short one is never suspended, and the order of requests does not depend on how
+        // much work earlier ones were.
+        io.search_steps.set(SLICE);
         io.running.set(true);
         let finished = self.sandbox.runner.run(process, function, keys, resp3);
         io.running.set(false);

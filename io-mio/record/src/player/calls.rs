@@ -6,6 +6,7 @@
 //!
 //! For a file of another release, a [`StandIn`] comes between the calls and the engine.
 
+use super::sends::Sends;
 use super::stand_in::StandIn;
 use super::{End, EventId, Failure, Moment, Needs, Observer, Part, Seen, Stop, apply};
 use crate::calls::{Call, CallReader, Rare, add_output};
@@ -13,7 +14,7 @@ use crate::file::{self, Kind};
 use reprise_engine::changes::wire::{Malformed, Reader};
 use reprise_engine::changes::{Change, Decoder};
 use reprise_engine::config::Config;
-use reprise_engine::{ConnId, Engine, Input};
+use reprise_engine::{ConnId, Engine, Input, Turn};
 
 pub(super) fn play(
     part: &Part,
@@ -59,6 +60,8 @@ struct Run<'a> {
     reader: CallReader,
     decoder: Decoder,
     stand_in: Option<StandIn>,
+    /// Only for a release with the earlier pace.
+    sends: Option<Sends>,
     /// The calls that were made, and how many may be.
     made: u64,
     most: u64,
@@ -84,6 +87,7 @@ impl<'a> Run<'a> {
             reader: CallReader::default(),
             decoder: Decoder::default(),
             stand_in: (part.header.version != file::VERSION).then(StandIn::default),
+            sends: None,
             made: 0,
             most,
             whole_after: 0,
@@ -103,6 +107,7 @@ impl<'a> Run<'a> {
         engine.log_changes(true);
         if file::EARLIER_PACE.contains(&self.part.header.version.as_str()) {
             engine.keep_earlier_pace();
+            self.sends = Some(Sends::of(self.part)?);
         }
         self.is_over =
             !(self.observer)(Seen::Start(Some(&engine))) || self.stop == Stop::After(self.last);
@@ -167,7 +172,10 @@ impl<'a> Run<'a> {
                 }
                 (Call::PollEffect, None) => drop(engine.poll_effect()),
                 (Call::PollOutput, None) => drop(engine.poll_output()),
-                (Call::Sent(conn, _), Some(stand_in)) => stand_in.on_sent(engine, now, conn),
+                (Call::Sent(conn, _), Some(stand_in)) => {
+                    self.sends.iter_mut().for_each(|sends| sends.on_sent(conn));
+                    stand_in.on_sent(engine, now, conn);
+                }
                 (Call::Sent(conn, len), None) => {
                     let diverged =
                         || Failure::Diverged(self.last, self.part.header.version.clone());
@@ -200,15 +208,23 @@ impl<'a> Run<'a> {
         }
         let mut turn = engine.receive(reads);
         self.after_call(turn.engine(), self.log.len())?;
+        let mut was_suspended = false;
         while let Some(call) = self.next(block)? {
             match call {
-                Call::Step => drop(turn.step(self.reader.now())),
+                // The recorded engine needed this step to end that script.
+                Call::Step if was_suspended => was_suspended = false,
+                Call::Step => {
+                    turn.step(self.reader.now());
+                    was_suspended = self.postpones(&mut turn);
+                }
                 Call::Stall => drop(turn.stall()),
                 Call::EndTurn if self.stand_in.is_none() => return Ok(()),
                 // This engine may need more steps than the recorded one.
                 Call::EndTurn => {
                     let (now, from) = (self.reader.now(), self.log.len());
-                    while turn.step(now) {}
+                    while turn.step(now) {
+                        self.postpones(&mut turn);
+                    }
                     turn.drain_changes(&mut self.log);
                     return Ok(self.after_call(turn.engine(), from)?);
                 }
@@ -222,6 +238,12 @@ impl<'a> Run<'a> {
         }
         turn.abandon();
         Ok(())
+    }
+
+    /// Whether the recorded engine has suspended the script of the last step, so that its client has to wait.
+    fn postpones(&self, turn: &mut Turn<'_>) -> bool {
+        let sends = self.sends.as_ref();
+        sends.is_some_and(|s| turn.postpone_after_script(|conn, bytes| s.end_after(conn, bytes)))
     }
 
     fn play_rare(&mut self, engine: &mut Engine, call: Rare) {

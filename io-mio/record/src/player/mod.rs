@@ -2,6 +2,7 @@
 
 mod calls;
 mod changes;
+mod sends;
 mod stand_in;
 
 use crate::file::{self, Blocks, Content, Header, Kind, Note, ReadError};

@@ -481,3 +481,15 @@ fn a_write_that_an_earlier_release_refused_while_loading_is_refused_again() {
     let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
     assert_eq!(ask(&mut moment, "GET n"), "$1 5");
 }
+
+/// Version 0.1.0 has recorded this: two clients send pipelines of short scripts, each of which appends its client's letter.
+#[test]
+fn scripts_that_an_earlier_release_has_suspended_keep_their_order() {
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/src/tests/suspended-scripts.rec"
+    );
+    let mut moment = play(&Recording::open(path.as_ref()).unwrap(), Stop::End);
+    let order = "abababababbbbbbaabbbbbaaabaaaaaaaabbbaaaaaabbbbbbbaaaaaabbbaabbb";
+    assert_eq!(ask(&mut moment, "GET order"), format!("$64 {order}"));
+}
