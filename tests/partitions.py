@@ -67,10 +67,15 @@ class Process:
         assert self.child
         self.child.send_signal(number)
 
-    def kill(self, number: int = signal.SIGKILL) -> None:
+    def kill(self) -> None:
         if self.child:
-            self.child.send_signal(number)
+            self.child.kill()
             self.child.wait()
+
+    def terminate(self) -> None:
+        assert self.child
+        self.child.terminate()
+        self.child.wait()
 
 
 class Host:
@@ -161,7 +166,7 @@ def cause_fault(hosts: list[Host], rng: random.Random) -> tuple[str, list[Callab
     others = [other for other in hosts if other is not host]
     kind = rng.choice(["kill", "stop", "isolate", "cut", "mute", *(["restart", "blackout"] if host.is_member else [])])
     if kind == "restart":
-        host.processes[0].kill(signal.SIGTERM)
+        host.processes[0].terminate()
         return f"restart of {host.address}", [host.processes[0].start]
     if kind == "blackout":
         for other in hosts:
