@@ -76,6 +76,13 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} has no leader in its group: GROUP STATUS says why"}
+      - alert: RepriseGroupFailsCommands
+        expr: >-
+          rate(redis_errors_total{job!="",err=~"MASTERDOWN|IOERR"}[2m]) > 0
+          and on (job, instance) redis_replication_group_has_leader{job!=""} == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has a leader, but commands keep failing with {{ $labels.err }}"}
       - alert: RepriseGroupMemberAbsent
         expr: redis_replication_group_absent_members{job!=""} > 0 and on (job, instance) redis_replication_group_is_leader{job!=""} == 1
         for: 10m

@@ -82,6 +82,10 @@ tests:
       - {series: 'redis_replication_group_spare_members{job="r",instance="alone"}', values: "0x30"}
       - {series: 'redis_replication_group_absent_members{job="r",instance="alone"}', values: "2x30"}
       - {series: 'redis_master_link_up{job="r",instance="alone"}', values: "0x30"}
+      - {series: 'redis_errors_total{job="r",instance="alone",err="MASTERDOWN"}', values: "0+1x30"}
+      # No majority acknowledges its writes.
+      - {series: 'redis_replication_group_has_leader{job="r",instance="stalled"}', values: "1x30"}
+      - {series: 'redis_errors_total{job="r",instance="stalled",err="IOERR"}', values: "0+1x30"}
       # It hears its leader, but cannot replicate.
       - {series: 'redis_replication_group_has_leader{job="r",instance="unlinked"}', values: "1x30"}
       - {series: 'redis_master_link_up{job="r",instance="unlinked"}', values: "0x30"}
@@ -92,6 +96,7 @@ tests:
       - {series: 'redis_replication_group_is_leader{job="r",instance="updated"}', values: "1x30"}
       - {series: 'redis_replication_group_spare_members{job="r",instance="updated"}', values: "1x12 0x17"}
       - {series: 'redis_replication_group_absent_members{job="r",instance="updated"}', values: "0x12 1x17"}
+      - {series: 'redis_errors_total{job="r",instance="updated",err="IOERR"}', values: "0x18 5x11"}
       - {series: 'redis_replication_group_has_leader{job="r",instance="starting"}', values: "0x30"}
       - {series: 'redis_loading_dump_file{job="r",instance="starting"}', values: "1x30"}
       - {series: 'redis_replication_group_is_leader{job="r",instance="starting"}', values: "0x30"}
@@ -102,6 +107,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RepriseGroupHasNoSpare",instance="leader"}', value: 1}
           - {labels: '{alertname="RepriseGroupMemberAbsent",instance="leader"}', value: 1}
+          - {labels: '{alertname="RepriseGroupFailsCommands",instance="stalled"}', value: 1}
           - {labels: '{alertname="RepriseGroupHasNoLeader",instance="alone"}', value: 1}
           - {labels: '{alertname="RepriseReplicaDisconnected",instance="unlinked"}', value: 1}
           - {labels: '{alertname="RepriseGroupElectionsRepeat",instance="restless"}', value: 1}
