@@ -22,8 +22,8 @@ export class Servers {
   }
 
   /** `lines` go into its configuration file. */
-  async start(lines = [], { sentinel = false, password } = {}) {
-    const server = new Server(this.#program, await freePort(), await freePort(), password);
+  async start(lines = [], { sentinel = false, password, port } = {}) {
+    const server = new Server(this.#program, port ?? (await freePort()), await freePort(), password);
     this.#all.push(server);
     const own = sentinel ? [] : ['save ""'];
     writeFileSync(server.file, [`port ${server.port}`, "bind 127.0.0.1", ...own, ...lines, ""].join("\n"));

@@ -91,6 +91,7 @@ const FILES: &[(&str, &str)] = files![
     "style/base.css",
     "style/views.css",
     "topology/cluster.js",
+    "topology/group.js",
     "topology/incomplete.js",
     "topology/picture.js",
     "topology/replication.js",

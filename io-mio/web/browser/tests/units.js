@@ -5,6 +5,7 @@ import { escapeBytes, plainText, toBinary, toBytes, typedPattern, unescapeBytes 
 import { Decoder, STRING_BYTES_MAX, encode } from "../../page/client/resp.js";
 import { splitWords } from "../../page/client/words.js";
 import { replyLines } from "../../page/prompt/reply.js";
+import { shortened } from "../../page/topology/picture.js";
 
 function decode(text, pieceLength) {
   const [replies, bytes] = [[], toBytes(text)];
@@ -51,6 +52,13 @@ export default {
     const [cut, next] = decode(`$${length}\r\n${"x".repeat(length)}\r\n:1\r\n`, 65536);
     assert.deepEqual([cut.length, cut.fullLength, next], [STRING_BYTES_MAX, length, 1]);
     assert.throws(() => encode([["SET", "key", cut]]));
+  },
+
+  "short names of pods still differ"() {
+    const domain = "cache-reprise-headless.default.svc.cluster.local";
+    assert.equal(shortened(`cache-reprise-member-1.${domain}:6379`), "cache-reprise-…er-1…:6379");
+    assert.equal(shortened(`db-2.${domain}:6379`), "db-2…:6379");
+    assert.equal(shortened("db-2.example.com:6379"), "db-2.example.com:6379");
   },
 
   "lines are split as by redis-cli"() {

@@ -1,6 +1,7 @@
 // The panels that need only INFO: the server, requests, hits and memory.
 
 import { keyCounts } from "../client/info.js";
+import { isGroupMember } from "../topology/group.js";
 import { incompleteWarning } from "../topology/incomplete.js";
 import { facts, note } from "../ui/dom.js";
 import { count, duration, percent, size } from "../ui/format.js";
@@ -17,7 +18,7 @@ export function serverPanel(read) {
     const hasData = info.redis_mode !== "sentinel";
     const figures = facts([
       ["Version", `${info.reprise_version} (as Redis ${info.redis_version})`],
-      ["Role", ROLES[info.role] ?? "sentinel"],
+      ["Role", isGroupMember(info) ? info.group_state : (ROLES[info.role] ?? "sentinel")],
       ["Port", info.tcp_port],
       ["Up for", duration(1000 * info.uptime_in_seconds)],
       ["Clients", count(Number(info.connected_clients))],

@@ -7,6 +7,7 @@ import { toText } from "../client/bytes.js";
 import { keyCounts } from "../client/info.js";
 import { toPairs } from "../client/resp.js";
 import { TYPES, colorOf } from "../keys/types/all.js";
+import { isGroupMember } from "../topology/group.js";
 import { h, note } from "../ui/dom.js";
 import { count, counted, dateTime, percent, size } from "../ui/format.js";
 import { Panel } from "../ui/panel.js";
@@ -23,7 +24,7 @@ export function typesPanel(session, readInfo) {
     if (databases.length === 0) return note("There are no keys.");
     const total = databases.reduce((sum, [, keys]) => sum + keys, 0);
     const samples = await session.withConnection(0, async (connection) => {
-      if (session.mode === "cluster") await connection.attempt([["READONLY"]]);
+      if (session.mode === "cluster" || isGroupMember(info)) await connection.attempt([["READONLY"]]);
       return sampleDatabases(connection, databases.slice(0, DATABASES_MAX), total);
     });
     const sampled = samples.reduce((sum, sample) => sum + sample.keys, 0);

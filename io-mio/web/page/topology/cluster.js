@@ -5,8 +5,7 @@ import { parseFields } from "../client/info.js";
 import { toObject, toTextObject } from "../client/resp.js";
 import { facts, h, note, table, wide } from "../ui/dom.js";
 import { count, counted } from "../ui/format.js";
-import { picture } from "./picture.js";
-import { lag } from "./replication.js";
+import { lag, picture } from "./picture.js";
 import { RING_WIDTH, slotRing } from "./ring.js";
 
 const COLORS = 7;

@@ -4,6 +4,7 @@
 // that is `unlinked` has a broken line to the tier before it.
 
 import { svg } from "../ui/dom.js";
+import { size } from "../ui/format.js";
 
 const CARD = { width: 240, height: 74 };
 const GAP = { across: 70, down: 12 };
@@ -29,6 +30,19 @@ export function picture(allTiers, availableWidth) {
 }
 
 export const address = (host, port) => (host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`);
+
+/** A long address loses its domain first: the names of pods differ only in front of it. */
+export function shortened(title) {
+  if (title.length <= TITLE_LENGTH) return title;
+  const short = title.replace(/^([\w-]+)\.[\w.-]+(?=:\d+$)/, "$1…");
+  return short.length > TITLE_LENGTH ? `${short.slice(0, TITLE_LENGTH - 11)}…${short.slice(-10)}` : short;
+}
+
+/** How far a replica is behind, from the two offsets. */
+export function lag(primaryOffset, replicaOffset) {
+  const behind = BigInt(primaryOffset) - BigInt(replicaOffset);
+  return behind > 0 ? `${size(behind)} behind` : "up to date";
+}
 
 function spread(tiers) {
   const rows = Math.max(...tiers.map((tier) => tier.length));
@@ -69,11 +83,7 @@ function card({ x, y, title, role, detail, health = "good", isSelf, color }) {
     color !== undefined &&
       svg("rect", { class: `stripe color-${color}`, x: 5, y: 10, width: 4, height: CARD.height - 20, rx: 2 }),
     svg("circle", { class: "health", cx: CARD.width - 15, cy: 19, r: 5 }),
-    line(
-      24,
-      "address",
-      title.length > TITLE_LENGTH ? `${title.slice(0, TITLE_LENGTH - 11)}…${title.slice(-10)}` : title,
-    ),
+    line(24, "address", shortened(title)),
     line(43, "role", roleText),
     line(61, "detail", detail),
   );

@@ -3,11 +3,13 @@
 import { readInfo, rowsOf } from "../client/info.js";
 import { facts, note } from "../ui/dom.js";
 import { count, counted, duration, size } from "../ui/format.js";
+import { drawGroup, isGroupMember } from "./group.js";
 import { incompleteWarning } from "./incomplete.js";
-import { address, picture } from "./picture.js";
+import { address, lag, picture } from "./picture.js";
 
 export async function drawReplication(session, width) {
   const info = await readInfo(session, "server", "replication");
+  if (isGroupMember(info)) return drawGroup(session, info, width);
   const isReplica = info.role === "slave";
   const replicas = rowsOf(info, /^slave(\d+)$/).map(([, row]) => replica(row, info.master_repl_offset));
   const self = {
@@ -28,12 +30,6 @@ export async function drawReplication(session, width) {
     picture([isReplica ? [primary(info)] : [], [self], replicas], width),
     !isReplica && replicas.length === 0 && note("No replica is connected. Another server becomes one with REPLICAOF."),
   ];
-}
-
-/** How far a replica is behind, from the two offsets. */
-export function lag(primaryOffset, replicaOffset) {
-  const behind = BigInt(primaryOffset) - BigInt(replicaOffset);
-  return behind > 0 ? `${size(behind)} behind` : "up to date";
 }
 
 function primary(info) {

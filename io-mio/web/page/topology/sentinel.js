@@ -3,8 +3,7 @@
 import { toTextObject } from "../client/resp.js";
 import { facts, h, note } from "../ui/dom.js";
 import { duration } from "../ui/format.js";
-import { address, picture } from "./picture.js";
-import { lag } from "./replication.js";
+import { address, lag, picture } from "./picture.js";
 
 export async function drawSentinel(session, width) {
   const list = async (...command) => (await session.call("SENTINEL", ...command)).map(toTextObject);

@@ -1,0 +1,69 @@
+// The page at the members of a declared group.
+
+import assert from "node:assert/strict";
+import { freePort } from "../servers.js";
+import { until, untilEqual } from "../until.js";
+
+const node = (tab, port, kind) => tab.page.locator(`.node${kind}`).filter({ hasText: `127.0.0.1:${port}` });
+const stateOf = async (member) => (await member.call("GROUP", "STATUS"))[1];
+
+/** Two members with data, of which the first leads, and a witness. `beforeWitness` gets the first and all ports. */
+async function startGroup(servers, beforeWitness) {
+  const ports = [await freePort(), await freePort(), await freePort()];
+  // No member is taken for absent because the machine is slow.
+  const lines = [`group ${ports.map((port) => `127.0.0.1:${port}`).join(" ")}`, "group-timeout 3000"];
+  const leader = await servers.start(lines, { port: ports[0] });
+  const follower = await servers.start([...lines, "replica-priority 0"], { port: ports[1] });
+  await beforeWitness?.(leader, ports);
+  const witness = await servers.start([...lines, "group-witness yes"], { port: ports[2] });
+  await untilEqual(() => Promise.all([leader, follower, witness].map(stateOf)), ["leader", "follower", "witness"]);
+  return { leader, follower, witness };
+}
+
+export default {
+  async "a group is founded, and loses its majority"({ servers, tab }) {
+    const { leader, follower, witness } = await startGroup(servers, async (first, ports) => {
+      await tab.open(first, "topology");
+      await tab.sees(".problem", `founding needs all members, and 127.0.0.1:${ports[2]} does not answer`);
+      await tab.sees(node(tab, ports[1], ".doubtful"), "waits for a leader");
+      await tab.sees(node(tab, ports[2], ".failed"), "no answer");
+    });
+    await tab.sees(node(tab, leader.port, ".good.self"), "leader");
+    await tab.open(follower, "now");
+    await tab.sees(tab.panel("Server"), "Rolefollower");
+    await tab.goTo("Topology");
+    await tab.sees(node(tab, follower.port, ".good.self"), "up to date");
+    await tab.sees(node(tab, witness.port, ".good"), "witness");
+    await tab.sees(".facts:visible", new RegExp(`Leader${leader.address}Term\\d+Quorum2Spare members1`));
+    assert.equal(await tab.page.locator(".problem:visible").count(), 0);
+    await tab.look("group");
+    await Promise.all([leader.kill(), witness.kill()]);
+    await tab.sees(".problem:visible", "a majority of the members is away");
+    await tab.sees(node(tab, leader.port, ".failed"), "no answer for");
+    await tab.look("group-without-leader");
+  },
+
+  async "keys are read and edited at a group's follower and witness"({ servers, tab }) {
+    const { leader, follower, witness } = await startGroup(servers);
+    await until(() => leader.call("HSET", "user:ada", "name", "Ada"));
+    for (const member of [follower, witness]) {
+      await leader.call("SET", "greeting", "hello");
+      await tab.open(member, "keys");
+      await tab.key("greeting").click();
+      await untilEqual(() => tab.field("Value").inputValue(), "hello");
+      await tab.field("Value").fill(member.address);
+      await tab.button("Save").click();
+      await tab.sees(".value", "Saved.");
+      assert.equal(await leader.call("GET", "greeting"), member.address);
+      await tab.key("user:").click();
+      await tab.sees(tab.key("ada"), /hash\d+ B/);
+      await tab.key("ada").click();
+      await tab.sees(".value", "Ada");
+      await tab.act("Expiry", { "Time to live in seconds": String(member.port) });
+      assert.ok(member.port - (await leader.call("TTL", "user:ada")) < 100);
+      await leader.call("PERSIST", "user:ada");
+    }
+    await tab.open(follower, "now");
+    await tab.sees(tab.panel("Memory by type"), "all 2 keys");
+  },
+};
