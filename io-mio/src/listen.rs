@@ -99,6 +99,10 @@ pub fn open_all(config: &Config, log: &Logger) -> Result<Vec<(Listener, Open)>, 
     for kind in [Listener::Tcp, Listener::Tls, Listener::Memcached] {
         open.extend(open_clients(config, kind, log)?);
     }
+    let is_reachable = open.iter().any(|(_, open)| open.is_reachable());
+    for warning in crate::group_warnings::of(config, is_reachable) {
+        log.warning(&warning);
+    }
     if !config.unixsocket.is_empty() {
         open.push((Listener::Unix, unix(&config.unixsocket, config)?));
     }

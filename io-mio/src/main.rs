@@ -18,6 +18,7 @@ mod directives;
 mod disk;
 mod gateways;
 mod gather;
+mod group_warnings;
 mod image_config;
 mod limits;
 mod listen;

@@ -268,7 +268,8 @@ impl Engine {
             let text = format!("Ready to accept connections {kind}");
             self.parts.log(LogLevel::Notice, text);
         }
-        let replica = self.parts.replication.following();
+        // A member's role changes, and its supervisor is not told.
+        let replica = self.parts.replication.following() && !self.parts.config.declares_group();
         self.parts
             .pending
             .outbox
