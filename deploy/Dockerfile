@@ -22,7 +22,7 @@ WORKDIR /data
 VOLUME /data
 # Clients, cluster bus, sentinel, metrics.
 EXPOSE 6379 16379 26379 9121
-# SIGTERM waits for the replicas and saves a snapshot.
+# SIGTERM hands a group over, waits for the replicas and saves a snapshot.
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=5m CMD ["reprise-healthcheck"]
 # The server accepts connections from outside the container: set a password, or do not publish the port.

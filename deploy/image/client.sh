@@ -82,6 +82,12 @@ field() { printf '%s\n' "$2" | sed -n "s/^$1://p"; }
 # pair NAME TEXT: the values in a reply whose lines are names and values in turn.
 pair() { printf '%s\n' "$2" | awk -v name="$1" 'wanted { print } { wanted = !wanted && $0 == name }'; }
 
+# is_member INFO: whether that server is in a declared group.
+is_member() { [ -n "$(field group_has_leader "$1")" ]; }
+
+# has_vote INFO: whether that member counts for writes and elections.
+has_vote() { case ,$(field group_members "$1"), in *",$(field group_myid "$1"),"*) ;; *) false ;; esac; }
+
 # waiting REASON: logs the reason if it is new, and pauses.
 waiting() {
     if [ "$1" != "${last_reason-}" ]; then log "waiting: $1"; fi

@@ -61,7 +61,9 @@ server_port() {
 
 # Bitnami has an image for sentinels, so its users name no program.
 mode_from_environment() {
-    if ! get REPLICATION_MODE && { get MASTER_SET || get SENTINEL_QUORUM || get SENTINEL_DOWN_AFTER_MILLISECONDS; }; then
+    if get GROUP_MEMBERS; then
+        echo server
+    elif ! get REPLICATION_MODE && { get MASTER_SET || get SENTINEL_QUORUM || get SENTINEL_DOWN_AFTER_MILLISECONDS; }; then
         echo sentinel
     else
         echo server
@@ -95,6 +97,7 @@ server_environment() {
     from IO_THREADS_DO_READS flag io-threads-do-reads
     if checked flag ALLOW_REMOTE_CONNECTIONS && [ "$value" = no ]; then echo 'bind 127.0.0.1 -::1'; fi
     persistence_environment
+    if get GROUP_MEMBERS; then group_environment; fi
     replication_environment
     if get NODES; then cluster_environment; fi
     shared_environment '' 6379
@@ -128,6 +131,20 @@ replication_environment() {
     elif ! get SENTINEL_HOST; then
         fail "a replica needs REPRISE_MASTER_HOST or REPRISE_SENTINEL_HOST"
     fi
+}
+
+group_environment() {
+    for name in REPLICATION_MODE MASTER_HOST SENTINEL_HOST NODES; do
+        if get $name; then fail "$variable cannot be set beside REPRISE_GROUP_MEMBERS: the members elect their leader"; fi
+    done
+    port=$(server_port)
+    members=$(hosts GROUP_MEMBERS "$port")
+    [ -n "$members" ] || fail 'REPRISE_GROUP_MEMBERS names no host'
+    echo "group $(echo "$members" | tr '\n' ' ')"
+    if get GROUP_NAME || get MASTER_SET || get SENTINEL_MASTER_NAME; then echo "group-name $(quote "$value")"; fi
+    from GROUP_WITNESS flag group-witness
+    from GROUP_TIMEOUT number group-timeout
+    from GROUP_COMMAND_TIMEOUT number group-command-timeout
 }
 
 cluster_environment() {

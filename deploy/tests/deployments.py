@@ -8,7 +8,7 @@ import shutil
 import signal
 import subprocess
 import unittest
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -57,6 +57,22 @@ class Member(abc.ABC):
         return self.main.client(PASSWORD, port, tls="REPRISE_TLS_ENABLED" in self.main.env)
 
 
+M = TypeVar("M", bound=Member)
+
+
+def ready(members: list[M]) -> list[M]:
+    for member in members:
+        member.ready()
+    return members
+
+
+def recreate(members: Sequence[Member], how: signal.Signals = signal.SIGKILL) -> None:
+    for member in members:
+        member.remove(how)
+    for member in members:
+        member.start()
+
+
 class Service(Member):
     def __init__(self, name: str, spec: Spec, variables: dict[str, str]) -> None:
         self.name, self.spec, self.variables = name, spec, variables
@@ -88,6 +104,8 @@ class Pod(Member):
         self.probes = [container["readinessProbe"]["exec"]["command"] for container in self.spec["containers"]]
         headless = objects["Service", spec["serviceName"]]["spec"]
         assert headless["clusterIP"] == "None" and self.is_selected(headless)
+        # A host has its name from the start, and all pods start at once.
+        assert spec["replicas"] == 1 or (headless["publishNotReadyAddresses"] and spec["podManagementPolicy"] == "Parallel")
         assert self.spec["securityContext"]["runAsUser"] == 999
         self.start()
 
@@ -121,6 +139,11 @@ class Pod(Member):
                 return base64.b64decode(self.objects["Secret", name]["data"][key]).decode()
         raise AssertionError(variable)
 
+    def delete(self) -> None:
+        hook = self.pre_stop()
+        assert hook.returncode == 0, hook.stderr
+        self.remove(signal.SIGTERM)
+
     def pre_stop(self) -> subprocess.CompletedProcess[str]:
         return self.main.exec(*self.spec["containers"][0]["lifecycle"]["preStop"]["exec"]["command"])
 
@@ -143,5 +166,24 @@ def apply(objects: Objects, skip: int = 0) -> list[Pod]:
     return [Pod(item, index, objects) for item in sets for index in range(skip, item["spec"]["replicas"])]
 
 
+def release(values: Spec) -> Objects:
+    return parse(template({"auth": {"password": PASSWORD}} | values)) | secret("mine", "key")
+
+
 def install(skip: int = 0, **values: Any) -> list[Pod]:
-    return apply(parse(template({"auth": {"password": PASSWORD}} | values)) | secret("mine", "key"), skip)
+    return apply(release(values), skip)
+
+
+def upgrade(pods: list[Pod], **values: Any) -> list[Pod]:
+    """As Kubernetes does it for one set: pods come or go, and then the old ones are replaced, from the last to the first."""
+    objects = release(values)
+    [spec] = [item["spec"] for (kind, _), item in objects.items() if kind == "StatefulSet"]
+    for pod in pods[spec["replicas"] :]:
+        pod.delete()
+    kept, added = pods[: spec["replicas"]], ready(apply(objects, len(pods)))
+    for pod in reversed(kept):
+        pod.delete()
+        pod.spec, pod.objects = spec["template"]["spec"], objects
+        pod.start()
+        pod.ready()
+    return kept + added

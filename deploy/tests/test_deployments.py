@@ -6,7 +6,7 @@ from typing import TypeVar
 
 import resp
 from containers import Case, eventually
-from deployments import Member, Spec, apply, compose, install, needs, parse, secret
+from deployments import Member, Spec, apply, compose, install, needs, parse, ready, recreate, secret
 from image import DEPLOY
 
 TLS = {"enabled": True, "existingSecret": "certificates"}
@@ -14,19 +14,6 @@ SENTINEL = {"enabled": True, "downAfterMilliseconds": 2000, "failoverTimeout": 4
 KEYS = [f"key{n}" for n in range(20)]
 Layout = dict[str, tuple[str, list[str]]]
 M = TypeVar("M", bound=Member)
-
-
-def ready(members: list[M]) -> list[M]:
-    for member in members:
-        member.ready()
-    return members
-
-
-def recreate(members: Sequence[Member], how: signal.Signals = signal.SIGKILL) -> None:
-    for member in members:
-        member.remove(how)
-    for member in members:
-        member.start()
 
 
 def settled(servers: Sequence[M]) -> M:

@@ -204,6 +204,13 @@ class Environment(Case):
             ({"REDIS_SENTINEL_QUORUM": "two"}, "REDIS_SENTINEL_QUORUM must be a number"),
             ({"REDIS_SENTINEL_HOST": "a|b"}, "REDIS_SENTINEL_HOST must be a list of hosts"),
             ({"REDIS_NODES": "a b c", "REDIS_CLUSTER_CREATOR": "yes"}, "need 6 hosts"),
+            ({"REPRISE_GROUP_MEMBERS": "a|b"}, "REPRISE_GROUP_MEMBERS must be a list of hosts"),
+            ({"REPRISE_GROUP_MEMBERS": " , "}, "REPRISE_GROUP_MEMBERS names no host"),
+            ({"REPRISE_GROUP_MEMBERS": "a b a"}, "a:6379 is named twice"),
+            ({"REPRISE_GROUP_MEMBERS": "a", "REPRISE_GROUP_WITNESS": "maybe"}, "REPRISE_GROUP_WITNESS must be yes or no"),
+            ({"REPRISE_GROUP_MEMBERS": "a", "REDIS_AOF_ENABLED": "no"}, "needs its append-only file"),
+            ({"REPRISE_GROUP_MEMBERS": "a", "REDIS_REPLICATION_MODE": "master"}, "REDIS_REPLICATION_MODE cannot be set beside"),
+            ({"REPRISE_GROUP_MEMBERS": "a", "REDIS_SENTINEL_HOST": "b"}, "REDIS_SENTINEL_HOST cannot be set beside"),
         ]:
             with self.subTest(env):
                 container = Container(host, env=env, mounts=mounts)

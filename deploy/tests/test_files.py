@@ -16,6 +16,8 @@ MONITORING = DEPLOY / "monitoring"
 METRICS = {"enabled": True, "serviceMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}}
 ARCHITECTURES: list[Spec] = [
     {},
+    {"architecture": "group"},
+    {"architecture": "group", "group": {"members": 2}, "witness": {"enabled": True}, "metrics": METRICS},
     {"architecture": "replication"},
     {"architecture": "replication", "sentinel": {"enabled": True}, "metrics": METRICS},
     {"architecture": "cluster", "tls": {"enabled": True, "existingSecret": "tls"}},
@@ -131,6 +133,10 @@ class Chart(Case):
             ({"master": {"persistance": {}}}, "persistance"),
             ({"sentinel": {"enabled": True}}, "needs architecture=replication"),
             ({"architecture": "cluster", "cluster": {"nodes": 5}}, "cluster.nodes must be"),
+            ({"architecture": "group", "group": {"members": 2}}, "at least 3, or 2 with witness"),
+            ({"architecture": "group", "group": {"members": 16}}, "members"),
+            ({"architecture": "group", "witness": {"enabled": True}}, "an even number"),
+            ({"witness": {"enabled": True}}, "needs architecture=group"),
             ({"tls": {"enabled": True}}, "needs tls.existingSecret"),
         ]:
             self.assertRaisesRegex(AssertionError, f"(?s)Error.*{message}", template, values)
@@ -147,6 +153,11 @@ class Chart(Case):
         self.assertEqual({key: pod[key] for key in scheduling}, scheduling)
         self.assertEqual(pod["containers"][0]["resources"], replica["resources"])
         self.assertEqual(pod["containers"][0]["image"], "example.com/reprise:1")
+
+    def test_values_of_a_release_from_before_groups_suffice(self) -> None:
+        """`helm upgrade --reuse-values` does not add the new defaults."""
+        values = {"auth": {"password": "a"}}
+        self.assertEqual(template(values | {"group": None, "witness": None}), template(values))
 
     def test_generated_password_is_kept(self) -> None:
         def password(values: Spec, *options: str) -> bytes:

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: reprise
-description: Reprise, a Redis-compatible server. Alone, with replicas, with sentinels, or as a cluster.
+description: Reprise, a Redis-compatible server. As a group that elects its leader, alone, with replicas, with sentinels, or as a cluster.
 type: application
 version: 0.1.0
 appVersion: 0.1.0

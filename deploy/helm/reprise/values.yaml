@@ -1,3 +1,4 @@
+# group: members that elect their leader, and lose no acknowledged write. Choose it unless you need one of the others.
 # standalone: one server. replication: a primary with replicas, and sentinels if enabled below. cluster: shards.
 architecture: standalone
 
@@ -21,7 +22,7 @@ auth:
   existingSecretPasswordKey: redis-password
 
 tls:
-  # TLS for clients, replication, sentinels and the cluster bus. There is then no port without it.
+  # TLS for clients, replication, members, sentinels and the cluster bus. There is then no port without it.
   enabled: false
   # Whether clients need a certificate.
   authClients: true
@@ -34,14 +35,14 @@ tls:
 commonConfiguration: |-
   appendonly yes
 
-# The values from here to `podSecurityContext` apply to all servers. `master` and `replica` may have each of them, too,
-# for their own pods. With sentinels all pods are those of `replica`.
+# The values from here to `podSecurityContext` apply to all servers. `master`, `replica` and `witness` may have each of
+# them, too, for their own pods. With sentinels all pods are those of `replica`.
 
 # More lines of redis.conf.
 configuration: ""
 # Options of the server, such as ["--maxmemory 1gb"].
 extraFlags: []
-# Sentinels need CONFIG, INFO, REPLICAOF and SLAVEOF; a cluster needs CLIENT and CLUSTER.
+# A group needs GROUP. Sentinels need CONFIG, INFO, REPLICAOF and SLAVEOF; a cluster needs CLIENT and CLUSTER.
 disableCommands: []
 extraEnvVars: []
 extraVolumes: []
@@ -64,7 +65,7 @@ topologySpreadConstraints: []
 priorityClassName: ""
 podAnnotations: {}
 podLabels: {}
-# A maximum: a pod ends as soon as its replicas have caught up and its last snapshot is written.
+# A maximum: a pod ends as soon as it has handed over, its replicas have caught up and its last snapshot is written.
 terminationGracePeriodSeconds: 3600
 containerSecurityContext:
   allowPrivilegeEscalation: false
@@ -77,6 +78,18 @@ podSecurityContext:
   fsGroup: 999
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+
+group:
+  # Pods with data: at least 3, or 2 with a witness. To change it later, see docs/containers.md.
+  members: 3
+  # For clients that ask the members as they would ask sentinels.
+  name: mymaster
+
+witness:
+  # For `architecture: group` with an even number of members: one more pod, which votes and has no data.
+  enabled: false
+  persistence: {size: 1Gi}
+  resources: {requests: {memory: 64Mi}}
 
 master: {}
 

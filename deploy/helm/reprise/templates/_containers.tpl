@@ -22,6 +22,11 @@ env:
   {{- else }}
   - {name: REPRISE_REPLICA_IP, value: $(POD_HOST)}
   {{- end }}
+  {{- if eq .values.architecture "group" }}
+  - {name: REPRISE_GROUP_MEMBERS, value: {{ include "reprise.allHosts" .root | quote }}}
+  - {name: REPRISE_GROUP_NAME, value: {{ quote .values.group.name }}}
+  - {name: REPRISE_GROUP_WITNESS, value: "{{ eq .component "witness" }}"}
+  {{- end }}
   {{- if eq .component "replica" }}
   - {name: REPRISE_REPLICATION_MODE, value: replica}
   - {name: REPRISE_MASTER_HOST, value: {{ include "reprise.fullname" .root }}-master-0.{{ include "reprise.domain" .root }}}
@@ -37,7 +42,7 @@ ports:
   - {name: metrics, containerPort: 9121}
   {{- end }}
 resources: {{ toJson .values.resources }}
-{{- if or .values.sentinel.enabled (eq .component "cluster") }}
+{{- if or .values.sentinel.enabled (eq .values.architecture "cluster" "group") }}
 lifecycle:
   preStop: {exec: {command: [reprise-hand-over]}}
 {{- end }}

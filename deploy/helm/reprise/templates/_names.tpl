@@ -38,11 +38,16 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{ include "reprise.fullname" . }}-headless.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
 {{- end -}}
 
-{{/* The groups of equal pods, each a StatefulSet with a Service. `overrides` is the key of its own values. */}}
+{{/* The groups of equal pods, each a StatefulSet, with a Service if it has clients. `overrides` is the key of its own values. */}}
 {{- define "reprise.groups" -}}
 {{- $name := include "reprise.fullname" . -}}
 groups:
-{{- if eq .Values.architecture "cluster" }}
+{{- if eq .Values.architecture "group" }}
+  - {component: member, name: "{{ $name }}-member", service: "{{ $name }}", count: {{ .Values.group.members }}, overrides: none}
+{{- if .Values.witness.enabled }}
+  - {component: witness, name: "{{ $name }}-witness", count: 1, overrides: witness}
+{{- end }}
+{{- else if eq .Values.architecture "cluster" }}
   - {component: cluster, name: "{{ $name }}", service: "{{ $name }}", count: {{ .Values.cluster.nodes }}, overrides: none}
 {{- else if .Values.sentinel.enabled }}
   - {component: node, name: "{{ $name }}-node", service: "{{ $name }}", count: {{ .Values.replica.replicaCount }}, overrides: replica}
@@ -54,6 +59,13 @@ groups:
 {{- end }}
 {{- end -}}
 
+{{/* The host names of all pods. */}}
+{{- define "reprise.allHosts" -}}
+{{- range $index, $pods := (include "reprise.groups" . | fromYaml).groups -}}
+{{ if $index }} {{ end }}{{ include "reprise.hosts" (set $pods "root" $) }}
+{{- end -}}
+{{- end -}}
+
 {{/* The templates below take a group, with the chart's context as `root`. */}}
 
 {{- define "reprise.hosts" -}}
@@ -62,7 +74,7 @@ groups:
 {{- end -}}
 {{- end -}}
 
-{{/* The chart's values, with those of `master` or `replica` over them. */}}
+{{/* The chart's values, with those of `master`, `replica` or `witness` over them. */}}
 {{- define "reprise.groupValues" -}}
 {{ mergeOverwrite (deepCopy .root.Values) (get .root.Values .overrides | default dict | deepCopy) | toYaml }}
 {{- end -}}

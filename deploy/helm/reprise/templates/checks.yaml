@@ -7,6 +7,12 @@
     {{- fail "sentinel.quorum must be less than replica.replicaCount: the primary's sentinel fails with its pod" }}
   {{- end }}
 {{- end }}
+{{- if (.witness).enabled }}
+  {{- if ne .architecture "group" }}{{ fail "witness.enabled needs architecture=group" }}{{ end }}
+  {{- if mod (int .group.members) 2 }}{{ fail "a witness needs an even number of group.members" }}{{ end }}
+{{- else if eq .architecture "group" }}
+  {{- if lt (int .group.members) 3 }}{{ fail "group.members must be at least 3, or 2 with witness.enabled" }}{{ end }}
+{{- end }}
 {{- if and (eq .architecture "cluster") (lt (int .cluster.nodes) (int (mul 3 (add1 .cluster.replicas)))) }}
   {{- fail "cluster.nodes must be at least 3 × (1 + cluster.replicas)" }}
 {{- end }}

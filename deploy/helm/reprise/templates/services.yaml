@@ -17,6 +17,7 @@ spec:
     - {name: tcp-bus, port: 16379}
     {{- end }}
 {{- range (include "reprise.groups" . | fromYaml).groups }}
+{{- if .service }}
 ---
 apiVersion: v1
 kind: Service
@@ -34,4 +35,5 @@ spec:
     {{- if $.Values.sentinel.enabled }}
     - {name: tcp-sentinel, port: 26379}
     {{- end }}
+{{- end }}
 {{- end }}
