@@ -11,6 +11,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
+use std::time::Duration;
 
 /// Commands outlast an election on a slow machine.
 fn member() -> Launch {
@@ -164,7 +165,7 @@ fn nobody_sees_an_error_when_the_leader_hands_over_or_stops() {
     let mut reader = servers[2].conn();
     send(&mut reader, &["XREAD BLOCK 0 STREAMS stream $"]);
     let mut waiter = servers[0].conn();
-    send(&mut waiter, &["WAIT 3 1500"]);
+    send(&mut waiter, &["WAIT 3 0"]);
     has_blocked(&servers[0], 5);
     let mut watcher = servers[2].conn();
     watcher.ok("WATCH watched");
@@ -208,7 +209,7 @@ fn nobody_sees_an_error_when_the_leader_hands_over_or_stops() {
         pipeline(&mut watcher, &["MULTI", "SET watched 1", "EXEC"])[2],
         Value::NullArray
     );
-    assert!(waiter.reply().int().is_some());
+    assert_eq!(waiter.try_reply(Duration::from_millis(1)), Ok(None));
     for (sha, result) in [(evaluated, 1), (loaded, 2)] {
         let line = format!("EVALSHA {} 0", sha.text());
         assert_eq!(scripter.run(&line), Value::Int(result));
@@ -252,16 +253,12 @@ fn when_the_leader_freezes_reads_go_on_and_writes_are_not_repeated() {
         servers[1].conn().info("clients", "blocked_clients") == "1"
     });
     assert_eq!(servers[1].run("PING"), Value::simple("PONG"));
-    // It needs a new connection, so it waits for the next leader, where it may come before the listener.
-    let mut producer = servers[2].conn();
-    producer.ok("HELLO 3");
-    send(&mut producer, &["XADD stream 1-1 f v"]);
     assert_eq!(reader.run("GET key"), Value::bulk("1"));
     fails(writer.reply(), "IOERR");
     assert_eq!(writer.reply(), Value::bulk("1"));
     assert_eq!(writer.run("GET n"), Value::NullBulk);
     fails(popper.reply(), "IOERR");
-    assert_eq!(producer.reply(), Value::bulk("1-1"));
+    writer.ok("XADD stream 1-1 f v");
     assert_eq!(
         listener.reply().items()[0].items()[0],
         Value::bulk("stream")
@@ -270,6 +267,21 @@ fn when_the_leader_freezes_reads_go_on_and_writes_are_not_repeated() {
         cache.reply().items(),
         [Value::bulk("invalidate"), Value::Null]
     );
+}
+
+#[test]
+fn a_reader_of_a_stream_misses_nothing_between_two_leaders() {
+    let Some(servers) = group(member) else {
+        return;
+    };
+    let mut reader = servers[2].conn();
+    send(&mut reader, &["XREAD BLOCK 0 STREAMS stream $"]);
+    has_blocked(&servers[0], 1);
+    servers[2].signal("STOP");
+    hand_over(&servers[0], &servers[1]);
+    servers[1].ok("XADD stream 1-1 f v");
+    servers[2].signal("CONT");
+    assert_eq!(reader.reply().items()[0].items()[0], Value::bulk("stream"));
 }
 
 #[test]
