@@ -284,6 +284,22 @@ fn a_reader_of_a_stream_misses_nothing_between_two_leaders() {
     assert_eq!(reader.reply().items()[0].items()[0], Value::bulk("stream"));
 }
 
+/// A request for each of these commands that has keys, reads or writes, and is no subscription.
+fn requests_on_data(commands: &Value) -> Vec<Vec<String>> {
+    let mut requests = Vec::new();
+    for facts in commands.items().iter().map(Value::items) {
+        let (name, arity) = (facts[0].text(), facts[1].int().unwrap().unsigned_abs());
+        let is_in = |category: &Value| ["@read", "@write"].contains(&&category.text()[..]);
+        let uses_data = facts[6].items().iter().any(is_in) || !facts[8].items().is_empty();
+        if uses_data && !name.ends_with("subscribe") {
+            let words = name.split('|').chain(std::iter::repeat("0"));
+            requests.push(words.take(arity as usize).map(String::from).collect());
+        }
+        requests.extend(requests_on_data(&facts[9]));
+    }
+    requests
+}
+
 #[test]
 fn without_a_leader_nothing_is_shown_unless_the_client_asks_for_it() {
     let Some(mut servers) = group(member) else {
@@ -300,6 +316,16 @@ fn without_a_leader_nothing_is_shown_unless_the_client_asks_for_it() {
     direct.ok("CLIENT FORWARD OFF");
     fails(direct.run("SET key 2"), "READONLY");
     fails(direct.run("GET key"), "MASTERDOWN");
+    let requests = requests_on_data(&direct.run("COMMAND"));
+    assert!(requests.len() > 200);
+    for request in requests {
+        let reply = direct.cmd(&request);
+        let is_refused = |code| reply.is_error() && reply.text().starts_with(code);
+        assert!(
+            is_refused("READONLY") || is_refused("MASTERDOWN"),
+            "{request:?}: {reply:?}"
+        );
+    }
 
     servers[1].ok("CONFIG SET group-command-timeout 100");
     servers[0].kill();
