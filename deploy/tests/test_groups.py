@@ -111,7 +111,7 @@ class ComposeGroup(Case):
 @needs("helm")
 class ChartGroup(Case):
     def test_update_with_tls(self) -> None:
-        values = CHART | {"tls": {"enabled": True, "existingSecret": "certificates"}, "group": {"name": "cache"}}
+        values: Spec = CHART | {"tls": {"enabled": True, "existingSecret": "certificates"}, "group": {"name": "cache"}}
         pods = ready(install(**values))
         old = whole(pods)
         write(pods, "key")
