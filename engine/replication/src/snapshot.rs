@@ -104,6 +104,8 @@ impl Serving {
             .snapshot
             .as_ref()
             .filter(|snapshot| snapshot.phase == Phase::Running)
+            // A member may have acknowledged writes since the snapshot began.
+            .filter(|_| !cx.group.declared.is_active())
             .filter(|snapshot| snapshot.filter == new.replconf.filter)
             .filter(|snapshot| snapshot.valkey_format == new.replconf.wants_valkey_format)
             .filter(|_| {

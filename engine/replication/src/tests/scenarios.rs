@@ -346,6 +346,28 @@ fn replicas_share_one_snapshot() {
     assert_eq!(world.nodes[0].snapshots, 2);
 }
 
+/// A member may have acknowledged writes that such a snapshot lacks, and would vote without them.
+#[test]
+fn nobody_joins_a_running_snapshot_in_a_declared_group() {
+    let disk = Settings {
+        diskless_sync: false,
+        ..settings()
+    };
+    let mut world = World::new(3, disk);
+    world.nodes[0].repl.start_in_group(world.now);
+    world.promote(0);
+    world.nodes[0].hold_snapshots = true;
+    world.follow(1, 0);
+    world.settle(usize::MAX);
+    world.write(0, 0, "meanwhile");
+    world.follow(2, 0);
+    world.settle(usize::MAX);
+    world.nodes[0].hold_snapshots = false;
+    world.run(3, usize::MAX);
+    world.assert_same(&[0, 1, 2]);
+    assert_eq!(world.nodes[0].snapshots, 2);
+}
+
 #[test]
 fn replicas_cannot_join_a_streamed_snapshot() {
     let mut world = World::new(3, settings());
