@@ -18,7 +18,7 @@ use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
 pub struct Seats {
     /// How often an operator has made the group go on without its majority. Later generations replace earlier ones.
     pub generation: u64,
-    /// At least one, and with different addresses.
+    /// At least one, and with different addresses and holders.
     pub all: Vec<Seat>,
 }
 
@@ -77,10 +77,15 @@ impl FromStr for Seats {
     fn from_str(text: &str) -> Result<Seats, Malformed> {
         let (generation, seats) = text.split_once(' ').ok_or(Malformed)?;
         let all = seats.splitn(MAX_GROUP_MEMBERS, ',').map(str::parse);
-        Ok(Seats {
-            generation: number(generation)?,
-            all: all.collect::<Result<_, _>>()?,
-        })
+        let (generation, all): (_, Vec<Seat>) =
+            (number(generation)?, all.collect::<Result<_, _>>()?);
+        let overlap = |a: &Seat, b: &Seat| {
+            a.address == b.address || a.holder.is_some() && a.holder == b.holder
+        };
+        let repeats = (0..all.len()).any(|i| all[..i].iter().any(|seat| overlap(seat, &all[i])));
+        (!repeats)
+            .then_some(Seats { generation, all })
+            .ok_or(Malformed)
     }
 }
 

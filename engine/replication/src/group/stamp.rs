@@ -22,7 +22,7 @@ use core::str::FromStr;
 const MARK: [&[u8]; 4] = [b"REPLCONF", b"GETACK", b"*", b"MARK"];
 
 /// Larger numbers from peers and files are refused, because counting on could overflow.
-const MAX_NUMBER: u64 = 1 << 62;
+pub const MAX_NUMBER: u64 = 1 << 62;
 
 /// A text is not what it should be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -253,13 +253,16 @@ impl FromStr for Stamp {
             [group, position, roster, next] => (group, position, roster, Some(next)),
             _ => return Err(Malformed),
         };
-        Ok(Stamp {
+        let stamp = Stamp {
             group: group.parse()?,
             position: position.parse()?,
             roster: roster.parse()?,
             next: next.map(str::parse).transpose()?,
             seats,
-        })
+        };
+        let is_majority = |roster: &Roster| 2 * roster.quorum > roster.members.len();
+        let valid = stamp.seats.is_none() || stamp.rosters().all(is_majority);
+        valid.then_some(stamp).ok_or(Malformed)
     }
 }
 
@@ -356,6 +359,14 @@ mod tests {
             (" 1/", " 1/0000000000000001 1/"),
         ] {
             let text = whole.replacen(good, bad, 1);
+            assert_eq!(text.parse::<Mark>(), Err(Malformed), "{text}");
+        }
+        for (good, bad) in [
+            ("2/", "1/"),
+            ("10.0.0.3:6379", "a:1"),
+            ("-@", "0000000000000001@"),
+        ] {
+            let text = declared.replacen(good, bad, 1);
             assert_eq!(text.parse::<Mark>(), Err(Malformed), "{text}");
         }
     }
