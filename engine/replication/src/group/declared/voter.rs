@@ -4,12 +4,16 @@
 //! any [`Ballot`] that a member has ever shown, as long as the caller keeps to this:
 //!
 //! - It takes and acknowledges data only from the leader of [`Voter::durable_term`], and none once that has changed.
+//! - It takes only data that [`Voter::may_take`] allows, and no snapshot from before that leader's position at the handshake.
 //! - While [`Voter::syncs_first`], it acknowledges only what is on its disk. That holds for a leader's own copy, too.
 //! - It calls [`Voter::unbind`] only when the leases that it has granted have run out at their holder.
 
+#[cfg(test)]
+mod tests;
+
 use super::super::marks::{Log, Marks};
 use super::super::seats::Seats;
-use super::super::stamp::{Id, Position, Roster, Stamp, Term};
+use super::super::stamp::{Id, MAX_NUMBER, Position, Roster, Stamp, Term};
 use super::record::Record;
 use alloc::collections::BTreeMap;
 
@@ -115,10 +119,12 @@ impl Voter {
             false => stamp,
         };
         let position = position_of(stamp.as_ref());
+        // It acknowledges its first data before its floor is saved, so that data may have been lost.
+        let may_lack_data = !is_witness && stamp.is_none() && record.term != Term::default();
         record.term = record.term.max(position.term);
         Voter {
             may_seem_complete: record.is_complete,
-            memory: match record.is_complete {
+            memory: match record.is_complete && !may_lack_data {
                 true => Memory::Intact,
                 false => Memory::Restarted(None),
             },
@@ -231,7 +237,7 @@ impl Voter {
         if self.is_witness() {
             return;
         }
-        if [self.policy, policy].contains(&Policy::Lazy) {
+        if self.policy == Policy::Lazy {
             self.complete_from = self.position();
         }
         (self.synced, self.policy) = (synced, policy);
@@ -330,13 +336,13 @@ impl Voter {
 
     /// Stands for a term after `seen` and our own, unless we may not. Only a charter lets us without the group's data.
     pub fn stand(&mut self, seen: Term, charter: Option<Stamp>) -> bool {
-        let may =
-            !self.is_bound && !self.is_witness() && (self.stamp.is_some() || charter.is_some());
+        let (number, leader) = (seen.max(self.record.term).number + 1, self.name());
+        let may = !self.is_bound
+            && !self.is_witness()
+            && (self.stamp.is_some() || charter.is_some())
+            && number <= MAX_NUMBER;
         if may {
-            self.record.term = Term {
-                number: seen.max(self.record.term).number + 1,
-                leader: self.name(),
-            };
+            self.record.term = Term { number, leader };
             let votes = BTreeMap::new();
             self.role = Role::Candidate { votes, charter };
         }
@@ -421,10 +427,10 @@ impl Voter {
     }
 
     /// Whether we lead and no other member can be elected, given who has granted us a lease in this term that still runs.
+    /// The next roster need not agree: once our term is committed, it elects nobody alone before we have ended the change.
     pub fn has_lease(&self, has_granted: impl Fn(Id) -> bool) -> bool {
         let counts = |id| id == self.name() || has_granted(id);
-        let mut rosters = self.stamp.iter().flat_map(Stamp::rosters);
-        self.marks().is_some() && rosters.all(|roster| roster.has_quorum(counts))
+        self.is_established() && (self.stamp()).is_some_and(|stamp| stamp.roster.has_quorum(counts))
     }
 
     /// Marks the writes since the last mark.
