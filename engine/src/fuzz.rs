@@ -470,7 +470,9 @@ mod tests {
         ("config", include_bytes!("../../fuzz/seeds/config/text")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/brackets")),
         ("glob", include_bytes!("../../fuzz/seeds/glob/stars")),
+        ("group", include_bytes!("../../fuzz/seeds/group/leader")),
         ("group", include_bytes!("../../fuzz/seeds/group/texts")),
+        ("group", include_bytes!("../../fuzz/seeds/group/witness")),
         ("keys", include_bytes!("../../fuzz/seeds/keys/options")),
         (
             "libraries",

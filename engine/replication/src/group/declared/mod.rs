@@ -14,6 +14,8 @@
 
 mod connect;
 mod founding;
+#[cfg(any(test, feature = "verify"))]
+pub(super) mod fuzz;
 mod leadership;
 mod lease;
 mod member;
