@@ -19,6 +19,8 @@ pub(super) mod fuzz;
 mod leadership;
 mod lease;
 mod member;
+#[cfg(test)]
+mod model;
 mod orders;
 mod peers;
 mod record;
