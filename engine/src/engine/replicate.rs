@@ -24,8 +24,8 @@ pub(crate) fn settings(config: &Config) -> Settings {
         backlog_bytes: config.repl_backlog_size,
         backlog_ttl_s: config.repl_backlog_ttl,
         diskless_load: true,
-        diskless_sync: config.repl_diskless_sync,
-        // A group may be unable to commit until the replica has its data.
+        // A group may be unable to commit until the replica has its data, so that waits neither for a disk nor for others.
+        diskless_sync: config.repl_diskless_sync || config.declares_group(),
         diskless_sync_delay_s: match config.declares_group() {
             true => 0,
             false => u64::from(config.repl_diskless_sync_delay),
