@@ -109,10 +109,13 @@ impl Declared {
         synced: Option<u64>,
         journal: &Journal,
     ) -> bool {
+        let timeout_us = self.settings.command_timeout_us;
+        let is_late = |since_us: u64| now_us >= since_us + timeout_us;
+        let saves_late = self.saving.as_ref().is_some_and(|save| is_late(save.1));
         // Without a complete file, offsets may be those of another history.
         let Some(synced) = synced else {
             self.syncing = None;
-            return false;
+            return saves_late;
         };
         if let Some((position, ..)) = self.syncing.take_if(|(_, offset, _)| *offset <= synced) {
             self.synced = position;
@@ -124,9 +127,7 @@ impl Declared {
                 (self.syncing).unwrap_or((voter.position(), journal.data_end(), 0));
             self.syncing = Some((position, offset, now_us));
         }
-        let since = self.syncing.map(|(.., since_us)| since_us);
-        let mut waits = since.into_iter().chain(self.saving.as_ref().map(|s| s.1));
-        waits.any(|since_us| now_us >= since_us + self.settings.command_timeout_us)
+        saves_late || self.syncing.is_some_and(|sync| is_late(sync.2))
     }
 
     fn advance_file(&mut self, now: Now) {
@@ -245,6 +246,7 @@ impl Replication {
         }
         let local = Local {
             facts,
+            is_stuck: false,
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
             is_primary: !self.following(),
@@ -315,11 +317,17 @@ impl Replication {
         member.voter.on_synced(declared.synced, policy);
         let restores =
             (declared.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
-        local.is_healthy = local.facts.disk_works
-            && (self.synced.is_some() || restores)
-            && !is_slow
-            && !declared.file.is_failing();
-        let gist = |l: &Local| (l.is_healthy, l.facts.is_retiring, l.facts.is_stopping);
+        let (has_log, disk_works) = (self.synced.is_some() || restores, local.facts.disk_works);
+        local.is_stuck = is_slow || declared.file.is_failing() || !has_log && !disk_works;
+        local.is_healthy = has_log && disk_works && !local.is_stuck;
+        let gist = |l: &Local| {
+            (
+                l.is_stuck,
+                l.is_healthy,
+                l.facts.is_retiring,
+                l.facts.is_stopping,
+            )
+        };
         // Most turns only move data.
         let decides = core::mem::take(&mut declared.is_stirred)
             || now.mono_us >= member.next_us
@@ -443,7 +451,8 @@ impl Replication {
             }
         }
         let has_stalled = member.stalled_us(now_us) >= member.settings.command_timeout_us;
-        if has_stalled > core::mem::replace(&mut declared.has_stalled, has_stalled) {
+        let had_stalled = core::mem::replace(&mut declared.has_stalled, has_stalled);
+        if has_stalled && !had_stalled {
             let text = "No majority of the group acknowledges writes: commands fail until one has caught up";
             self.out.warning(text);
             let committed = member.voter.marks().map_or(0, |marks| marks.committed);

@@ -5,7 +5,7 @@ use super::super::seats::{Seat, Seats};
 use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
 use super::seating::Attendance;
-use super::status::Status;
+use super::status::{Fitness, Status};
 use crate::Context;
 use crate::primary::Serving;
 use alloc::format;
@@ -185,13 +185,17 @@ impl Member {
         // Those with a later term are about to elect us again.
         let is_with_us =
             |id| id == name || self.peers.get(id).is_some_and(|s| s.supports == Some(name));
+        let has_stalled = self.stalled_us(now_us) >= self.settings.command_timeout_us;
+        let helps = |id| is_with_us(id) && !self.is_stuck(id);
         if self.other_leader().is_some_and(is_later) {
             Some("it has a later leader".into())
         } else if !self.all_rosters(|roster| roster.has_quorum(is_with_us)) {
             Some("a majority of the members does not follow this server".into())
+        } else if has_stalled && !self.all_rosters(|roster| roster.has_quorum(helps)) {
+            Some("too few of the members that follow this server have a working disk".into())
         } else if !self.local.is_healthy
-            && self.stalled_us(now_us) >= self.settings.command_timeout_us
-            && self.peers.present().any(|status| status.is_willing)
+            && has_stalled
+            && self.peers.present().any(|s| s.fitness > Fitness::Unfit)
         {
             Some("this server's disk does not work".into())
         } else {
@@ -201,18 +205,23 @@ impl Member {
 
     // ── Handing over ────────────────────────────────────────────────────────────────────────────
 
-    /// The member that could take over best, or this one if it could.
-    pub fn successor(&self, wanted: Option<&Endpoint>, serving: &Serving) -> Option<Id> {
+    /// The member that could take over best, or this one if it could. It has to be fitter than `worse`.
+    pub fn successor(
+        &self,
+        wanted: Option<&Endpoint>,
+        worse: Fitness,
+        serving: &Serving,
+    ) -> Option<Id> {
         let seats = self.seats()?.all.iter();
         let seats = seats.filter(|seat| wanted.is_none_or(|address| seat.address == *address));
         let can = |id: &Id| {
-            self.follower(*id)
-                .is_some_and(|s| s.is_willing && !s.ballot.is_witness)
+            self.follower(*id).is_some_and(|s| s.fitness > worse)
                 && self.is_ready(*id, serving)
                 && self.all_rosters(|roster| roster.contains(*id))
         };
         let holders = seats.filter_map(|seat| seat.holder).filter(can);
-        holders.max_by_key(|id| acknowledged_by(*id, serving))
+        let fitness = |id| self.follower(id).map(|status| status.fitness);
+        holders.max_by_key(|id| (fitness(*id), acknowledged_by(*id, serving)))
     }
 
     pub fn begin_handover(&mut self, cx: &mut Context<'_>, successor: Id) {
@@ -234,10 +243,7 @@ impl Member {
         if office.handover.is_none() && now_us >= office.next_handover_us {
             // A server that has promised a later term can follow us only in a term after that.
             let is_ahead = |s: &Status| s.supports == Some(name) && s.ballot.term > term;
-            let successor = match self.is_willing() {
-                true => None,
-                false => self.successor(None, serving),
-            };
+            let successor = self.successor(None, self.fitness().max(Fitness::Unfit), serving);
             let successor = successor.or(self.peers.present().any(is_ahead).then_some(name))?;
             self.begin_handover(cx, successor);
         }

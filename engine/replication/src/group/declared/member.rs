@@ -9,7 +9,7 @@ use super::founding::{self, Founding};
 use super::leadership::Leadership;
 use super::lease::{self, Clock};
 use super::peers::Peers;
-use super::status::{Applicant, Status};
+use super::status::{Applicant, Fitness, Status};
 use super::voter::{Standing, Voter};
 use super::{Facts, GroupSettings};
 use crate::ReplId;
@@ -25,7 +25,9 @@ use reprise_base::random::Random;
 #[derive(Clone, Copy, Debug)]
 pub struct Local {
     pub facts: Facts,
-    /// Its disk works, and keeps up.
+    /// Its disk fails, or does not keep up.
+    pub is_stuck: bool,
+    /// Nor is anything else wrong with its files.
     pub is_healthy: bool,
     /// Its data lacks commands of its leader.
     pub is_incomplete: bool,
@@ -116,8 +118,9 @@ impl Member {
             ballot,
             address: self.address_of(self.voter.name()).cloned(),
             supports: self.supports,
+            successor: self.successor.map(|(successor, _)| successor),
             can_win: self.can_win,
-            is_willing: self.is_willing(),
+            fitness: self.fitness(),
             offset: self.local.offset,
             for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
             applicant,
@@ -192,12 +195,26 @@ impl Member {
         (self.voter.stamp()).is_some_and(|stamp| stamp.rosters().all(holds))
     }
 
-    pub fn is_willing(&self) -> bool {
+    pub fn fitness(&self) -> Fitness {
         let (local, name) = (&self.local, self.voter.name());
-        local.is_healthy
+        let is_fit = local.is_healthy
             && !local.facts.is_retiring
-            && self.settings.may_lead
-            && (self.voter.stamp()).is_some_and(|stamp| stamp.roster.contains(name))
+            && (self.leadership.is_some() || self.is_electable(|s| self.voter.is_kin(&s.ballot)))
+            && (self.voter.stamp()).is_some_and(|stamp| stamp.roster.contains(name));
+        match (is_fit, self.settings.may_lead) {
+            _ if local.is_stuck => Fitness::Stuck,
+            (false, _) => Fitness::Unfit,
+            (true, false) => Fitness::Reluctant,
+            (true, true) => Fitness::Willing,
+        }
+    }
+
+    /// Whether a server that is present, or this one, has a disk on which nobody can count.
+    pub fn is_stuck(&self, member: Id) -> bool {
+        match member == self.voter.name() {
+            true => self.local.is_stuck,
+            false => (self.peers.get(member)).is_some_and(|s| s.fitness == Fitness::Stuck),
+        }
     }
 
     fn has_own_data(&self) -> bool {
@@ -347,10 +364,15 @@ impl Member {
     /// Whether we would be elected by those who are present and fulfil this.
     fn is_electable(&self, votes: impl Fn(&Status) -> bool) -> bool {
         let vote = |id| match id == self.voter.name() {
+            _ if self.is_stuck(id) => None,
             true => Some(self.voter.is_intact()),
             false => (self.peers.get(id).filter(|s| votes(s))).map(|s| s.ballot.is_intact),
         };
-        !(self.voter.is_witness() || self.local.is_incomplete || self.local.facts.is_stopping)
+        let local = &self.local;
+        !(self.voter.is_witness()
+            || local.is_incomplete
+            || local.is_stuck
+            || local.facts.is_stopping)
             && self.all_rosters(|roster| roster.elects(vote))
     }
 
@@ -364,6 +386,8 @@ impl Member {
             format!(
                 "a majority of the members is away or has lost its data ({absent}). If that is for good, see GROUP RECOVER"
             )
+        } else if !self.all_rosters(|roster| roster.has_all(|id| !self.is_stuck(id))) {
+            "the disk of a member fails, or is too slow".into()
         } else if absent.is_empty() {
             "another member has newer data".into()
         } else {
@@ -396,15 +420,16 @@ impl Member {
         if let Some((successor, _)) = self.successor {
             return Some(successor);
         }
+        // Not all see the last leader, so its choice counts only for a moment.
         let last_leader = self.peers.get(self.voter.term().leader);
-        let heir = last_leader.and_then(|status| status.supports);
-        let rank = |id: Id, is_willing: bool, position: Position, offset: u64| {
-            (Some(id) == heir, is_willing, position, offset, id)
+        let heir = last_leader.and_then(|status| status.successor);
+        let rank = |id: Id, fitness: Fitness, position: Position, offset: u64| {
+            (Some(id) == heir, fitness, position, offset, id)
         };
         let (name, position) = (self.voter.name(), self.voter.position());
-        let own = can_win.then(|| rank(name, self.is_willing(), position, self.local.offset));
+        let own = can_win.then(|| rank(name, self.fitness(), position, self.local.offset));
         let others = (others.iter().filter(|status| status.can_win))
-            .map(|s| rank(s.member(), s.is_willing, s.ballot.position(), s.offset));
+            .map(|s| rank(s.member(), s.fitness, s.ballot.position(), s.offset));
         others.chain(own).max().map(|(.., id)| id)
     }
 

@@ -2,6 +2,7 @@
 
 use super::super::stamp::Stamp;
 use super::member::Member;
+use super::status::Fitness;
 use super::voter::Standing;
 use crate::Context;
 use crate::primary::Serving;
@@ -103,15 +104,14 @@ impl Pending {
             GroupOrder::Add(address) => member.change_seats(cx, serving, (address, false))?,
             GroupOrder::Remove(address) => member.change_seats(cx, serving, (address, true))?,
             GroupOrder::HandOver(wanted) => {
-                let successor =
-                    member
-                        .successor(wanted.as_ref(), serving)
-                        .ok_or_else(|| match wanted {
-                            Some(address) => format!(
-                                "ERR {address} is no follower that has caught up and may lead"
-                            ),
-                            None => "ERR No follower has caught up and may lead".into(),
-                        })?;
+                let successor = member
+                    .successor(wanted.as_ref(), Fitness::Reluctant, serving)
+                    .ok_or_else(|| match wanted {
+                        Some(address) => {
+                            format!("ERR {address} is no follower that has caught up and may lead")
+                        }
+                        None => "ERR No follower has caught up and may lead".into(),
+                    })?;
                 member.begin_handover(cx, successor);
             }
         }

@@ -24,16 +24,29 @@ pub struct Status {
     pub address: Option<Endpoint>,
     /// Whom it follows, or would vote for. That is its trial vote.
     pub supports: Option<Id>,
+    /// It has just handed over to this member.
+    pub successor: Option<Id>,
     /// It sees no leader, but a quorum without newer data.
     pub can_win: bool,
-    /// It has a working disk, and is not about to exit.
-    pub is_willing: bool,
+    pub fitness: Fitness,
     /// The end of its journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
     pub for_witness: Option<Stamp>,
     /// From a server without the data of a declared group.
     pub applicant: Option<Applicant>,
+}
+
+/// How well a server would do as the leader. A leader hands over to any member that would do better.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fitness {
+    /// Its disk fails or does not keep up, so nobody can count on its votes and acknowledgements either.
+    Stuck,
+    /// It is no member with data, it sees too few others to be elected, its files are not complete yet, or it is about to exit.
+    Unfit,
+    /// It has `replica-priority 0`.
+    Reluctant,
+    Willing,
 }
 
 /// What counts when a group is founded.
@@ -62,7 +75,7 @@ impl Status {
         let gist = |s: &Status| {
             let witnessed = s.ballot.is_witness.then(|| s.ballot.position());
             let offered = s.for_witness.as_ref().map(|stamp| stamp.position);
-            let (ballot, wishes) = (&s.ballot, (s.supports, s.can_win, s.is_willing));
+            let (ballot, wishes) = (&s.ballot, (s.supports, s.successor, s.can_win, s.fitness));
             let part = (
                 ballot.member,
                 ballot.term,
@@ -143,8 +156,14 @@ impl FromStr for Status {
             lease_us: fields.number("lease")?,
             address: fields.optional("address")?,
             supports: fields.optional("supports")?,
+            successor: fields.optional("successor")?,
             can_win: fields.is("electable"),
-            is_willing: fields.is("willing"),
+            fitness: match () {
+                () if fields.is("willing") => Fitness::Willing,
+                () if fields.is("reluctant") => Fitness::Reluctant,
+                () if fields.is("stuck") => Fitness::Stuck,
+                () => Fitness::Unfit,
+            },
             offset: fields.number("offset")?,
             for_witness: fields.stamp("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
@@ -172,7 +191,9 @@ impl fmt::Display for Status {
             ("intact", ballot.is_intact),
             ("witness", ballot.is_witness),
             ("electable", self.can_win),
-            ("willing", self.is_willing),
+            ("willing", self.fitness == Fitness::Willing),
+            ("reluctant", self.fitness == Fitness::Reluctant),
+            ("stuck", self.fitness == Fitness::Stuck),
             ("filled", applicant.is_some_and(|a| a.has_data)),
             ("primary", applicant.is_some_and(|a| a.is_primary)),
         ] {
@@ -182,6 +203,7 @@ impl fmt::Display for Status {
         }
         field(f, "address", self.address.as_ref())?;
         field(f, "supports", self.supports)?;
+        field(f, "successor", self.successor)?;
         field(f, "stamp", ballot.stamp.as_ref())?;
         field(f, "keep", self.for_witness.as_ref())?;
         field(f, "list", applicant.map(|a| a.list))?;

@@ -3,7 +3,7 @@
 use super::super::seats::Seat;
 use super::super::stamp::{Id, Roster, Stamp};
 use super::member::Member;
-use super::status::Status;
+use super::status::{Fitness, Status};
 use super::voter::Standing;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -100,7 +100,7 @@ impl Member {
                 votes: seat.holder.is_some_and(counts),
                 is_present: last.is_some_and(|(.., is_present)| is_present),
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
-                is_willing: last.is_some_and(|(status, ..)| status.is_willing),
+                is_willing: last.is_some_and(|(status, ..)| status.fitness == Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),
                 address: seat.address,
