@@ -12,6 +12,8 @@ use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Now};
 use crate::store::{ItemMeta, Object, Registered, ValueRef};
 
+pub use crate::replication::{GroupProbe, GroupView};
+
 /// A node's role and replication state. Cheap to get.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Standing {
@@ -185,6 +187,16 @@ impl Engine {
     /// Whether it is a primary that serves no data, because too few members of its replication group follow it.
     pub fn lacks_quorum(&self) -> bool {
         !self.parts.replication.following() && !crate::exec::slot_ledger::leads(&self.parts)
+    }
+
+    /// Its part in a declared group.
+    pub fn group_probe(&self, now: Now) -> Option<GroupProbe> {
+        self.parts.replication.declared_group().probe(now)
+    }
+
+    /// Its declared group, as `GROUP STATUS` shows it.
+    pub fn group_view(&self, now: Now) -> GroupView {
+        self.parts.replication.declared_group().view(now)
     }
 
     /// Whether the append-only file is on, has its base, and has had no failed sync in an older increment.

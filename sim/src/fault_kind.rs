@@ -2,7 +2,7 @@
 //! out of a plan. Some are events ([`Fault`]); others are properties of the network, the disks or the clients.
 
 use crate::apps::Job;
-use crate::faults::Fault;
+use crate::faults::{Fault, Order};
 use crate::network::Chop;
 use crate::node::Program;
 use crate::plan::Plan;
@@ -149,15 +149,15 @@ impl FaultKind {
             Fault::Crash { power: false, .. } => Self::Crash,
             Fault::Crash { power: true, .. } => Self::PowerFailure,
             Fault::CrashAll { .. } => Self::Blackout,
-            Fault::Wipe { .. } => Self::LostDisk,
+            Fault::Wipe { .. } | Fault::LoseData { .. } => Self::LostDisk,
             Fault::Backup { .. } | Fault::Restore { .. } | Fault::RollBack { .. } => {
                 Self::OldBackup
             }
             Fault::Shutdown { .. } => Self::Sigterm,
             Fault::Upgrade { .. } => Self::MixedVersions,
-            Fault::Pause { .. } => Self::Pause,
+            Fault::Pause { .. } | Fault::Suspend { .. } => Self::Pause,
             Fault::Slow { .. } => Self::SlowCpu,
-            Fault::Split { .. } => Self::Partition,
+            Fault::Split { .. } | Fault::Isolate { .. } => Self::Partition,
             Fault::Clog { .. } => Self::Clog,
             Fault::Throttle { .. } => Self::SlowLink,
             Fault::Refuse { .. } => Self::Refusal,
@@ -178,7 +178,12 @@ impl FaultKind {
             Fault::Forget { .. } | Fault::Dismiss { .. } | Fault::Replicate { .. } => {
                 Self::Membership
             }
-            Fault::Reload { .. } => Self::Administration,
+            Fault::Reload { .. } | Fault::Declare { .. } => Self::Administration,
+            Fault::Aimed { blow, .. } => Self::of(blow.on(0, 0)),
+            Fault::Order { order, .. } => match order {
+                Order::Add | Order::Remove => Self::Membership,
+                Order::HandOver => Self::Failover,
+            },
             Fault::Promote { .. } => Self::ReplicaOf,
             Fault::Command { line, .. } => {
                 let line = line.trim_start_matches("SENTINEL ");

@@ -3,6 +3,7 @@
 //! Swarm testing: each seed allows a random subset of the kinds of faults, so that some worlds see one fault many times
 //! and others see rare combinations.
 
+use crate::aim::{Blow, Moment};
 use crate::bus_damage::Damage;
 use crate::rng::Rng;
 use crate::time::{MS, Micros, SEC};
@@ -291,6 +292,80 @@ pub enum Fault {
         /// Which node.
         node: u16,
     },
+    /// NET-4, NET-5: a node is cut off from the other servers, but not from clients.
+    Isolate {
+        /// Which node.
+        node: u16,
+        /// Nothing passes to it.
+        inbound: bool,
+        /// Nothing passes from it.
+        outbound: bool,
+        /// How long.
+        for_us: u64,
+    },
+    /// NODE-2: a machine is suspended, and its monotonic clock with it.
+    Suspend {
+        /// Which node.
+        node: u16,
+        /// How long.
+        for_us: u64,
+    },
+    /// NODE-4: a member of a declared group dies, and restarts with no file but `group.conf`.
+    LoseData {
+        /// Which node.
+        node: u16,
+        /// How long it stays down.
+        for_us: u64,
+    },
+    /// Another fault waits for the next such moment at any member of a declared group.
+    Aimed {
+        /// The moment.
+        moment: Moment,
+        /// It strikes the node that comes so many after that member.
+        victim: u16,
+        /// The fault.
+        blow: Blow,
+        /// How long after the moment it begins.
+        delay_us: u64,
+        /// How long it lasts.
+        for_us: u64,
+    },
+    /// OP-1, OP-3: the operator gives the leader of a declared group an order about a node.
+    Order {
+        /// The order.
+        order: Order,
+        /// Which node.
+        node: u16,
+    },
+    /// OP-4: a node that has started without its `group` directive gets it.
+    Declare {
+        /// Which node.
+        node: u16,
+        /// By a restart, and not by `CONFIG SET`.
+        restarts: bool,
+    },
+}
+
+/// A subcommand of `GROUP` that takes an address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Order {
+    /// `ADD`.
+    Add,
+    /// `REMOVE`.
+    Remove,
+    /// `HANDOVER`.
+    HandOver,
+}
+
+impl Order {
+    /// As it is sent.
+    pub fn name(self) -> &'static str {
+        match self {
+            Order::Add => "ADD",
+            Order::Remove => "REMOVE",
+            Order::HandOver => "HANDOVER",
+        }
+    }
 }
 
 /// Which faults may be drawn, and how often.
@@ -476,6 +551,11 @@ impl Fault {
             | Fault::Reload { node }
             | Fault::Command { node, .. }
             | Fault::Dismiss { node, .. }
+            | Fault::Isolate { node, .. }
+            | Fault::Suspend { node, .. }
+            | Fault::LoseData { node, .. }
+            | Fault::Order { node, .. }
+            | Fault::Declare { node, .. }
             | Fault::Promote { node } => vec![node],
             Fault::Clog { from, to, .. } | Fault::Throttle { from, to, .. } => vec![from, to],
             Fault::Forget { node, other, .. } => vec![node, other],
@@ -486,6 +566,7 @@ impl Fault {
             Fault::CrashAll { .. }
             | Fault::Reset { .. }
             | Fault::Stall { .. }
+            | Fault::Aimed { .. }
             | Fault::Reshard { .. } => Vec::new(),
         }
     }
@@ -518,6 +599,9 @@ impl Fault {
             | Fault::DiskErrors { for_us, .. }
             | Fault::Rot { for_us, .. }
             | Fault::NoRoom { for_us, .. }
+            | Fault::Isolate { for_us, .. }
+            | Fault::Suspend { for_us, .. }
+            | Fault::LoseData { for_us, .. }
             | Fault::SlowSync { for_us, .. } => Some(for_us),
             Fault::Reset { .. }
             | Fault::Jump { .. }
@@ -526,6 +610,9 @@ impl Fault {
             | Fault::Reshard { .. }
             | Fault::Backup { .. }
             | Fault::Replicate { .. }
+            | Fault::Aimed { .. }
+            | Fault::Order { .. }
+            | Fault::Declare { .. }
             | Fault::Promote { .. } => None,
         }
     }

@@ -23,6 +23,7 @@
 //! | [`faults`], [`layout`], [`plan`], [`scenario`] | a whole world as plain data, drawn from a seed |
 //! | [`fault_kind`], [`switches`] | the faults and invariants that a run can leave out |
 //! | [`resharding`], [`varied`] | kinds of worlds that build on those |
+//! | [`group`], [`aim`] | worlds with a declared group, and faults that wait for its elections and changes |
 //! | [`members`] | nodes of a cluster that are reset, or change their addresses |
 //! | [`more_clients`], [`tuning`] | further clients, settings and orders, for worlds of any kind |
 //! | [`blunders`] | any orders to any nodes |
@@ -36,6 +37,7 @@
 //! | [`toy`] | a small server with optional bugs, which tests the simulator itself |
 
 pub mod acl_client;
+pub mod aim;
 pub mod apps;
 pub mod blunders;
 pub mod bus;
@@ -48,6 +50,7 @@ pub mod faults;
 pub mod fleet;
 pub mod full_load;
 mod grammar;
+pub mod group;
 pub mod history;
 pub mod layout;
 pub mod marks;

@@ -54,7 +54,9 @@ fn add_random_commands(plan: &mut Plan) {
 
 fn add_messages(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Messages);
-    if rng.chance(100) && plan.servers() > 1 {
+    // (A witness gets no messages.)
+    let has_witness = (plan.programs.iter()).any(|one| one.directive("group-witness").is_some());
+    if rng.chance(100) && plan.servers() > 1 && !has_witness {
         let (job, pause_us) = (Job::Messages, rng.log_range(30 * MS, 500 * MS));
         plan.apps.push(AppPlan { job, pause_us });
     }

@@ -6,6 +6,7 @@ use crate::model::{Argv, is_flush};
 use crate::network::{EndRef, Host, Network, Notice};
 use crate::resp::{self, Reply};
 use crate::time::{MS, Micros};
+use std::collections::BTreeMap;
 
 /// How often a command is sent at most, half a second apart.
 const TRIES: u32 = 10;
@@ -19,6 +20,8 @@ pub struct Operator {
     next_tick: Option<Micros>,
     /// Each `FLUSHALL`, `FLUSHDB` and `SWAPDB` that it has sent.
     pub flushes: Vec<Op>,
+    /// When each command was last accepted.
+    accepted: BTreeMap<String, Micros>,
 }
 
 #[derive(Debug)]
@@ -38,11 +41,12 @@ impl Operator {
             jobs: Vec::new(),
             next_tick: None,
             flushes: Vec::new(),
+            accepted: BTreeMap::new(),
         }
     }
 
     /// Queues a command for the next tick. Several, separated by ` ; `, go as a pipeline, and the first reply counts.
-    /// The word `''` is empty.
+    /// The word `''` is empty, and a tab is a space within a word.
     pub fn add(&mut self, node: u16, line: String) {
         self.jobs.push(Job {
             node,
@@ -62,6 +66,11 @@ impl Operator {
     pub fn waits_for(&self, line: &str) -> impl Iterator<Item = u16> {
         let jobs = self.jobs.iter().filter(move |job| job.line == line);
         jobs.map(|job| job.node)
+    }
+
+    /// Whether any node has accepted this command after a time.
+    pub fn has_done(&self, line: &str, after: Micros) -> bool {
+        self.accepted.get(line).is_some_and(|at| *at > after)
     }
 
     /// Opens connections that are due; returns when to call again, unless it has asked for that time already.
@@ -92,7 +101,9 @@ impl Operator {
             Notice::Connected => {
                 let mut bytes = Vec::new();
                 for command in self.jobs[index].line.split(" ; ") {
-                    let words = command.split(' ').map(|word| word.trim_matches('\''));
+                    let words = command
+                        .split(' ')
+                        .map(|word| word.trim_matches('\'').replace('\t', " "));
                     resp::encode_request(&mut bytes, &Vec::from_iter(words));
                 }
                 net.send(now, end, &bytes, 0);
@@ -112,7 +123,7 @@ impl Operator {
                     net.close(now, end);
                     self.jobs[index].end = None;
                     if !matches!(reply, Reply::Error(_)) {
-                        self.jobs.remove(index);
+                        self.accepted.insert(self.jobs.remove(index).line, now);
                     }
                 }
             }

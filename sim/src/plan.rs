@@ -44,6 +44,8 @@ pub enum Kind {
     VariedReplicated,
     /// As `Cluster`, in many shapes and with more of what may happen: see [`varied`](crate::varied).
     VariedCluster,
+    /// A declared group: see [`group`](crate::group).
+    Group,
     /// One server at full load: see [`full_load`](crate::full_load).
     FullLoad,
     /// The toy server: a test of the simulator itself.
@@ -52,7 +54,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 14] = [
+    pub const ALL: [Kind; 15] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -65,6 +67,7 @@ impl Kind {
         Kind::KeyByKey,
         Kind::VariedReplicated,
         Kind::VariedCluster,
+        Kind::Group,
         Kind::FullLoad,
         Kind::Toy,
     ];
@@ -84,6 +87,7 @@ impl Kind {
             Kind::KeyByKey => "key-by-key",
             Kind::VariedReplicated => "varied-replicated",
             Kind::VariedCluster => "varied-cluster",
+            Kind::Group => "group",
             Kind::FullLoad => "full-load",
             Kind::Toy => "toy",
         }
@@ -248,7 +252,7 @@ impl Plan {
     }
 
     /// The values of a numeric directive: that with which a node starts, and those that any node is ordered to set.
-    fn range_of(&self, node: u16, name: &str, default: u64) -> RangeInclusive<u64> {
+    pub(crate) fn range_of(&self, node: u16, name: &str, default: u64) -> RangeInclusive<u64> {
         let configured = self.programs[usize::from(node)].directive(name);
         let first = (configured.and_then(|value| value.parse().ok())).unwrap_or(default);
         let ordered = self.faults.iter().filter_map(|(_, fault)| match fault {

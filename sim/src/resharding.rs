@@ -312,5 +312,5 @@ fn aimed_fault(node: u16, for_us: u64, rng: &mut Rng) -> Fault {
 
 /// Whether the nodes of a plan forward commands.
 pub fn forwards(plan: &Plan) -> bool {
-    plan.programs[0].directive("cluster-forward").is_some()
+    plan.kind == Kind::Group || plan.programs[0].directive("cluster-forward").is_some()
 }

@@ -84,6 +84,12 @@ pub enum Concern {
     Tuning(u16),
     /// One of the variations that other kinds have from the varied ones, by its number.
     LentVariation(u16),
+    /// One of the variations of worlds with a declared group, by its number.
+    GroupVariation(u16),
+    /// One of the things that operators tune in those, by its number.
+    GroupTuning(u16),
+    /// Which of its members stay away after the faults, and how.
+    Absence,
 }
 
 impl Concern {
@@ -124,6 +130,9 @@ impl Concern {
             Concern::SentinelOrders => (33, 0),
             Concern::Tuning(n) => (34, n),
             Concern::LentVariation(n) => (35, n),
+            Concern::GroupVariation(n) => (36, n),
+            Concern::GroupTuning(n) => (37, n),
+            Concern::Absence => (38, 0),
         };
         kind << 32 | u64::from(index)
     }

@@ -7,6 +7,7 @@ use crate::client::{ClientSettings, PRIMARY_NAME};
 use crate::disk::DiskSettings;
 use crate::faults::{Fault, Line, Menu};
 use crate::full_load;
+use crate::group;
 use crate::layout::Layout;
 use crate::members;
 use crate::more_clients;
@@ -45,6 +46,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     let plan = own_plan(seed, kind);
     match kind {
         Kind::FullLoad | Kind::Toy => plan,
+        Kind::Group => more_clients::add(plan),
         _ => tuning::add(more_clients::add(plan)),
     }
 }
@@ -53,6 +55,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
 pub fn own_plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => full_load::plan(seed),
+        Kind::Group => group::plan(seed),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
@@ -198,6 +201,7 @@ pub(crate) fn basic_plan(seed: u64, kind: Kind) -> Plan {
             timeout_us: rng.log_range(300 * MS, 5 * SEC),
             resp3: rng.chance(300),
             always_asks: false,
+            roams: false,
             exec_delay_us: 0,
             publishes: false,
             slow: (slow_clients && id == 1).then(|| {
@@ -499,6 +503,7 @@ pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rn
     match kind {
         Kind::Toy => return Program::Toy(None),
         Kind::FullLoad
+        | Kind::Group
         | Kind::Resharding
         | Kind::KeyByKey
         | Kind::VariedReplicated

@@ -89,12 +89,15 @@ impl<E> Queue<E> {
     }
 }
 
-/// A node's clocks (CLK-1 to CLK-4). The monotonic clock only drifts; the wall clock also jumps and stops.
+/// A node's clocks (CLK-1 to CLK-4). The monotonic clock drifts, and stops with its machine; the wall clock also jumps and stops.
 #[derive(Clone, Debug, Default)]
 pub struct NodeClock {
     drift_ppm: i64,
     wall_offset_us: i64,
     frozen_wall_us: Option<u64>,
+    /// When the machine was last suspended, and for how long before that.
+    suspension: (Micros, Micros),
+    suspended_us: u64,
 }
 
 impl NodeClock {
@@ -103,15 +106,17 @@ impl NodeClock {
         NodeClock {
             drift_ppm,
             wall_offset_us: skew_us,
-            frozen_wall_us: None,
+            ..NodeClock::default()
         }
     }
 
     /// What the node's clocks show at a world time.
     pub fn now(&self, world: Micros) -> Now {
-        let mono_us = self.mono(world);
+        let (from, until) = self.suspension;
+        let asleep_us = self.suspended_us + (world.clamp(from, until) - from);
+        let mono_us = self.mono(world.saturating_sub(asleep_us));
         let wall = WORLD_EPOCH_US
-            .wrapping_add(mono_us)
+            .wrapping_add(mono_us + asleep_us)
             .saturating_add_signed(self.wall_offset_us);
         Now {
             mono_us,
@@ -123,7 +128,14 @@ impl NodeClock {
     pub fn world_at(&self, mono_us: u64) -> Micros {
         let rate = (1_000_000 + self.drift_ppm) as u64;
         let rest = (mono_us % rate * SEC).div_ceil(rate);
-        (mono_us / rate).saturating_mul(SEC).saturating_add(rest)
+        let asleep_us = self.suspended_us + (self.suspension.1 - self.suspension.0);
+        ((mono_us / rate).saturating_mul(SEC)).saturating_add(rest + asleep_us)
+    }
+
+    /// Stops the monotonic clock for a time. The last such time must be over.
+    pub fn suspend(&mut self, world: Micros, for_us: u64) {
+        self.suspended_us += self.suspension.1 - self.suspension.0;
+        self.suspension = (world, world + for_us);
     }
 
     /// Whether the wall clock stands still.

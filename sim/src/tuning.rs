@@ -140,6 +140,21 @@ pub fn add(mut plan: Plan) -> Plan {
     plan
 }
 
+/// Adds some of those that concern a declared group.
+pub(crate) fn add_for_group(plan: &mut Plan, _: &mut Rng) {
+    let variations: [(u64, Variation); 8] = [
+        (150, add_settings),
+        (100, add_limits),
+        (150, add_interventions),
+        (100, add_recordings),
+        (100, add_monitoring),
+        (100, add_aborted_shutdowns),
+        (80, add_lack_of_room),
+        (80, add_slow_transactions),
+    ];
+    varied::draw(plan, Concern::GroupTuning, &variations);
+}
+
 fn add_settings(plan: &mut Plan, rng: &mut Rng) {
     give_each_some(plan, rng, SETTINGS);
 }

@@ -251,7 +251,7 @@ pub(crate) fn draw(plan: &mut Plan, stream: fn(u16) -> Concern, variations: &[(u
 }
 
 /// `maxmemory` with a policy that may evict any key.
-fn add_eviction(plan: &mut Plan, rng: &mut Rng) {
+pub(crate) fn add_eviction(plan: &mut Plan, rng: &mut Rng) {
     let limit = format!("{}kb", rng.log_range(100, 400));
     plan.configure("maxmemory", &limit);
     plan.configure("maxmemory-policy", rng.pick::<&str>(POLICIES));
@@ -351,7 +351,7 @@ fn add_long_scripts(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// `maxmemory` with a policy under which writes may be refused. The applications' keys have no deadline, and must stay.
-fn add_memory_limit(plan: &mut Plan, rng: &mut Rng) {
+pub(crate) fn add_memory_limit(plan: &mut Plan, rng: &mut Rng) {
     if !rng.chance(150) || plan.programs[0].directive("maxmemory").is_some() {
         return;
     }

@@ -1,11 +1,14 @@
 //! Seeded worlds of each kind, more than three thousand in all. A failure prints the command that replays it.
 
+use reprise_sim::aim::Blow;
+use reprise_sim::checkers::Invariant;
 use reprise_sim::faults::Fault;
-use reprise_sim::fleet;
 use reprise_sim::node::Program;
 use reprise_sim::plan::{Kind, Plan};
 use reprise_sim::scenario;
-use reprise_sim::time::SEC;
+use reprise_sim::time::{MS, SEC};
+use reprise_sim::workload::Act;
+use reprise_sim::{fleet, group};
 use std::ops::Range;
 
 /// As in the simulator's program.
@@ -157,6 +160,52 @@ fn sentinels_agree_on_a_primary_and_lose_nothing() {
         "sentinel.tilt",
     ];
     check_worlds(Kind::Sentinel, 200, &marks);
+}
+
+#[test]
+fn a_declared_group_is_like_one_server_and_needs_no_operator() {
+    let marks = [
+        "cluster.new-address",
+        "core.served",
+        "declared.changed",
+        "declared.handed-over",
+        "declared.recovered",
+        "declared.renamed",
+        "declared.stalled",
+        "declared.stepped-down",
+        "disk.wiped",
+    ];
+    check_worlds(Kind::Group, 200, &marks);
+}
+
+/// The first leader is cut off, and its clock is slower than the others'.
+#[test]
+fn leases_hold_until_clocks_differ_by_more_than_a_quarter() {
+    let first_broken = |worlds: u64, drift_ppm: i64, unchecked: &[Invariant]| {
+        let report = fleet::run_until(Kind::Group, FIRST..FIRST + worlds, 1, |plan| {
+            group::stage(
+                plan,
+                3,
+                "always",
+                &[(0, Blow::Isolation.after_leader(0, 2 * SEC))],
+            );
+            plan.clocks = vec![(0, -drift_ppm), (0, drift_ppm), (0, drift_ppm)];
+            plan.clock_slack_us = u64::MAX;
+            plan.switches.unchecked.extend(unchecked);
+            // After a write, the old leader's reads would wait for it.
+            let reads = plan.clients.iter_mut().flat_map(|client| &mut client.ops);
+            (reads.filter(|op| op.group != 0 || op.value % 2 == 0))
+                .for_each(|op| op.act = Act::Audit);
+            plan.clients
+                .iter_mut()
+                .for_each(|client| client.settings.timeout_us = 300 * MS);
+        });
+        report.failures.first().map(|failure| failure.invariant)
+    };
+    assert_eq!(first_broken(10, 110_000, &[]), None);
+    assert_eq!(first_broken(10, 250_000, &[]), Some(Invariant::OneLease));
+    let seen_by_clients = first_broken(60, 700_000, &[Invariant::OneLease]);
+    assert_eq!(seen_by_clients, Some(Invariant::Linearizability));
 }
 
 #[test]

@@ -58,6 +58,9 @@ pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 pub use group::GROUP_QUESTION;
+#[cfg(feature = "verify")]
+#[doc(hidden)]
+pub use group::declared::GroupProbe;
 #[doc(hidden)]
 pub use group::declared::{
     Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,

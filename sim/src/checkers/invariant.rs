@@ -69,6 +69,10 @@ invariants! {
     MinReplicas = "R9" "min-replicas" Safety,
     /// With `replica-serve-stale-data no`, a replica without a link serves no key.
     NoStaleData = "R10" "no-stale-data" Safety,
+    /// No two members of a declared group may serve at the same time.
+    OneLease = "G1" "one-lease" Safety,
+    /// A member has only data of terms that it has promised.
+    PromisedTerms = "G2" "promised-terms" Safety,
     /// A slot has at most one primary in an epoch.
     OneOwner = "C1" "one-owner" Safety,
     /// After convergence the primaries' epochs differ.

@@ -46,6 +46,9 @@ pub struct ClientSettings {
     /// It sends `ASKING` before each operation, though no node has told it to (CLI-5).
     #[serde(default)]
     pub always_asks: bool,
+    /// It sends operations to any node, as through a load balancer.
+    #[serde(default)]
+    pub roams: bool,
     /// It waits for up to so long before each `EXEC`: what held when the commands were queued may be over by then.
     #[serde(default)]
     pub exec_delay_us: u64,
@@ -389,6 +392,9 @@ impl Client {
             Act::Garbage | Act::Hangup(_) | Act::One(_) => Shape::Single,
         };
         let op = env.history.ops.len();
+        if self.settings.roams && self.rng.chance(150) {
+            self.try_next_node(planned.group, self.settings.nodes);
+        }
         let node = self.node_of_group(planned.group);
         env.history.ops.push(Op {
             client: self.id,
@@ -696,6 +702,10 @@ impl Client {
                 Some(target)
             }
             Some(b"READONLY" | b"CLUSTERDOWN" | b"MASTERDOWN" | b"LOADING") => {
+                self.try_next_node(group, node);
+                None
+            }
+            Some(b"TRYAGAIN") if self.settings.roams => {
                 self.try_next_node(group, node);
                 None
             }

@@ -3,7 +3,9 @@
 use super::process::Process;
 use super::{Node, number_of};
 use crate::network::{EndRef, Host, Network};
-use crate::probe::{Backlog, ClusterProbe, DumpedKey, MemberProbe, Standing};
+use crate::probe::{
+    Backlog, ClusterProbe, DumpedKey, GroupProbe, GroupView, MemberProbe, Standing,
+};
 use crate::time::Micros;
 use reprise_engine::Engine;
 use reprise_engine::config::AppendFsync;
@@ -108,6 +110,22 @@ impl Node {
         let is_strict = config.appendonly && config.appendfsync == AppendFsync::Always;
         // (Until a file that an operator has turned on has its base, writes are accepted.)
         is_strict && !self.log_is_switched && !engine.has_whole_log()
+    }
+
+    /// Its part in a declared group, at a time of the world.
+    pub fn group(&self, now: Micros) -> Option<GroupProbe> {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.group_probe(self.clock.now(now)),
+            Some(Process::Toy(_)) | None => None,
+        }
+    }
+
+    /// That group, as `GROUP STATUS` shows it.
+    pub fn group_view(&self, now: Micros) -> GroupView {
+        match &self.process {
+            Some(Process::Engine(engine)) => engine.group_view(self.clock.now(now)),
+            Some(Process::Toy(_)) | None => GroupView::default(),
+        }
     }
 
     /// How many other members of its replication group may fail.

@@ -247,6 +247,11 @@ impl Node {
         matches!(self.program, Program::Sentinel(_))
     }
 
+    /// Whether it is the witness of a declared group, which has no data either.
+    pub fn is_witness(&self) -> bool {
+        self.program.directive("group-witness").is_some()
+    }
+
     /// Whether a stranger runs in its place. That shows the checkers no data, role or view.
     pub fn is_stranger(&self) -> bool {
         self.own_disk.is_some()
@@ -402,6 +407,8 @@ impl Node {
                 };
                 let has_certificate = listener != Listener::Bus
                     && self.intruder != Some(peer)
+                    // (The servers of a group have their password.)
+                    && (peer >= self.sentinels.end || self.program.directive("group").is_none())
                     && self.program.directive("tls-auth-clients-user").is_some();
                 let (peer, local) = (address(net, peer, peer_port), address(net, self.id, port));
                 self.inbox.push(Input::Accepted {

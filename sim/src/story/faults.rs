@@ -135,6 +135,38 @@ impl Fault {
                 format!("the operator tells n{node} to replicate n{primary}")
             }
             Fault::Promote { node } => format!("the operator promotes n{node}"),
+            Fault::Isolate {
+                node,
+                inbound,
+                outbound,
+                ..
+            } => match (inbound, outbound) {
+                (true, true) => format!("n{node} is cut off from the other servers"),
+                (true, false) => format!("n{node} hears no other server"),
+                (false, _) => format!("no other server hears n{node}"),
+            },
+            Fault::Suspend { node, .. } => format!("the machine of n{node} is suspended"),
+            Fault::LoseData { node, .. } => {
+                format!("n{node} loses all files but group.conf and is down")
+            }
+            Fault::Aimed {
+                moment,
+                victim,
+                blow,
+                for_us,
+                ..
+            } => {
+                let whom = if victim == 0 { "that" } else { "another" };
+                let time = Span(for_us);
+                format!("at the next {moment:?}: {blow:?} of {whom} node for {time}")
+            }
+            Fault::Order { order, node } => {
+                format!("the operator orders GROUP {} for n{node}", order.name())
+            }
+            Fault::Declare { node, restarts } => {
+                let how = if restarts { "a restart" } else { "CONFIG SET" };
+                format!("n{node} gets its group directive by {how}")
+            }
         }
     }
 }

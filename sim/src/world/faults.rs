@@ -18,11 +18,12 @@ impl World<'_> {
     }
 
     fn start_fault_now(&mut self, index: u32) {
-        let (at, fault) = self.plan.faults[index as usize];
+        let (at, fault) = (self.now, self.schedule[index as usize]);
         if self.phase != Phase::Chaos
             || self.begins_second_group(fault)
             || self.strikes_stranger(fault)
             || self.wipes_needed_member(fault)
+            || self.spares_group(fault)
         {
             return;
         }
@@ -31,6 +32,7 @@ impl World<'_> {
         let connection = self.connection_of(fault);
         let nodes = self.nodes_of(fault, connection);
         self.cluster.suspicion.on_fault(fault, &nodes);
+        self.excuse_hangs(fault);
         self.tell(|| What::Fault {
             fault,
             nodes,
@@ -62,15 +64,24 @@ impl World<'_> {
                     }
                 }
             }
-            Fault::Wipe { node, .. } => {
-                // The process dies, and only `nodes.conf` remains.
-                self.kill(node, true, Fork::Everything);
-                let disk = &mut self.nodes[usize::from(node)].disk;
-                let mut image = disk.durable_image();
-                image.retain(|path, _| path == "nodes.conf");
-                disk.restore(&image);
-                disk.forget_corruption();
-                self.marks.hit("disk.wiped");
+            Fault::Wipe { node, .. } => self.wipe(node, "nodes.conf"),
+            Fault::LoseData { node, .. } => self.wipe(node, "group.conf"),
+            Fault::Aimed { .. } => self.aim(fault),
+            Fault::Order { order, node } => self.order_group(order, node),
+            Fault::Declare { node, restarts } => self.declare(node, restarts),
+            Fault::Isolate {
+                node,
+                inbound,
+                outbound,
+                ..
+            } => self.block_member(node, [inbound, outbound], true),
+            Fault::Suspend { node, for_us } => {
+                let found = &mut self.nodes[usize::from(node)];
+                if found.paused_until <= now {
+                    let from = found.ready_at(now);
+                    found.clock.suspend(from, for_us);
+                    found.paused_until = from + for_us;
+                }
             }
             Fault::Backup { node } => {
                 let disk = &self.nodes[usize::from(node)].disk;
@@ -208,7 +219,9 @@ impl World<'_> {
             let fork = self.fork_at_death(node);
             self.kill(node, power, fork);
         }
+        let old = self.endpoint(node);
         self.net.set_address(node, address);
+        self.correct_directives(&old, &self.endpoint(node));
         self.cluster.bans.on_new_address(node, address);
         self.marks.hit("cluster.new-address");
     }
@@ -295,7 +308,14 @@ impl World<'_> {
                 self.boot(node);
             }
             Fault::CrashAll { .. } => (0..self.nodes.len() as u16).for_each(|node| self.boot(node)),
+            Fault::Isolate {
+                node,
+                inbound,
+                outbound,
+                ..
+            } => self.block_member(node, [inbound, outbound], false),
             Fault::Wipe { node, .. }
+            | Fault::LoseData { node, .. }
             | Fault::Readdress { node, .. }
             | Fault::Restore { node, .. }
             | Fault::RollBack { node, .. }
@@ -343,6 +363,10 @@ impl World<'_> {
             | Fault::Reshard { .. }
             | Fault::Backup { .. }
             | Fault::Replicate { .. }
+            | Fault::Suspend { .. }
+            | Fault::Aimed { .. }
+            | Fault::Order { .. }
+            | Fault::Declare { .. }
             | Fault::Promote { .. } => {}
         }
     }

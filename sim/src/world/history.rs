@@ -36,6 +36,9 @@ impl World<'_> {
             }
             flushes => history.ops.extend(flushes),
         }
+        if self.has_group() {
+            return linear::check(&self.group_history(history), limits);
+        }
         if !plan.kind.moves_slots() {
             return linear::check(&history, limits);
         }

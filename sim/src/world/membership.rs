@@ -39,6 +39,7 @@ impl World<'_> {
     /// Whether a fault would take its disk from a member that its replication group cannot do without.
     pub(super) fn wipes_needed_member(&self, fault: Fault) -> bool {
         matches!(fault, Fault::Wipe { node, .. } if self.nodes[usize::from(node)].program.is_synchronous())
+            && !self.has_group()
             && !self.group_can_spare_one()
     }
 

@@ -45,6 +45,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 mod apps;
 mod cluster;
 mod faults;
+mod group;
+mod group_phases;
 mod history;
 mod membership;
 mod nodes;
@@ -207,6 +209,9 @@ struct World<'p> {
     shards: crate::resharding::Shards,
     /// For each node: the files of its last backup.
     backups: BTreeMap<u16, BTreeMap<String, Vec<u8>>>,
+    /// The faults of the plan, and then those that were aimed and have found their node.
+    schedule: Vec<Fault>,
+    group: group::DeclaredGroup,
     story: Recorder,
 }
 
@@ -401,11 +406,14 @@ impl<'p> World<'p> {
             dismissed: BTreeMap::new(),
             shards: Default::default(),
             backups: BTreeMap::new(),
+            schedule: plan.faults.iter().map(|(_, fault)| *fault).collect(),
+            group: Default::default(),
             story: Recorder::default(),
         }
     }
 
     fn run(&mut self) {
+        self.withhold_directives();
         while self.phase != Phase::Over && self.violations.is_empty() {
             self.deliver_notices();
             let Some((at, event)) = self.queue.pop() else {
@@ -554,7 +562,7 @@ impl<'p> World<'p> {
             }),
             Event::Boot { node } => self.boot(node),
             Event::Fault { index } => self.start_fault(index),
-            Event::EndFault { index } => self.end_fault(self.plan.faults[index as usize].1),
+            Event::EndFault { index } => self.end_fault(self.schedule[index as usize]),
             Event::Heal if self.promises_nothing => self.enter(Phase::Over),
             Event::Heal => self.heal(),
             Event::CheckPhase => self.check_phase(),
@@ -623,7 +631,12 @@ impl<'p> World<'p> {
                 violations.extend(self.cluster.ownership.judge(&self.history));
             }
         }
-        violations.extend(timeouts::judge(&self.history));
+        if self.has_group() {
+            violations.extend(self.check_hangs());
+        }
+        if (self.plan.clocks.iter()).all(|(_, drift_ppm)| *drift_ppm <= 500) {
+            violations.extend(timeouts::judge(&self.history));
+        }
         for (reason, mark) in [
             (Reason::Minority, "cluster.cut-off"),
             (Reason::StaleData, "link.stale-data"),

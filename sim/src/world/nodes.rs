@@ -206,6 +206,7 @@ impl World<'_> {
                 }
                 self.check_shutdown(id);
                 self.check_view(id);
+                self.observe_member(id);
                 self.update_refusals(id);
                 self.sample(id);
                 self.tell_state(id);
@@ -392,6 +393,11 @@ impl World<'_> {
 
     /// Kills a process; with `power`, the machine loses power.
     pub(super) fn kill(&mut self, id: u16, power: bool, fork: Fork) {
+        self.on_member_stopped(id, false);
+        self.end_process(id, power, fork);
+    }
+
+    fn end_process(&mut self, id: u16, power: bool, fork: Fork) {
         let now = self.now;
         let node = &mut self.nodes[usize::from(id)];
         // (What a stranger loses is not the node's.)
@@ -499,7 +505,8 @@ impl World<'_> {
         if !orderly && self.nodes[usize::from(id)].disk.faults().read_eio > 0 {
             self.marks.hit("disk.read-failed");
         }
-        self.kill(id, false, fork);
+        self.on_member_stopped(id, orderly);
+        self.end_process(id, false, fork);
         if let (true, Some(Some(dump))) =
             (orderly && persists && !standing.loading, shutdown_requested)
         {

@@ -39,7 +39,9 @@ impl World<'_> {
         for &id in &core {
             self.heal_node(id);
         }
-        if self.plan.kind.has_operator() {
+        if self.has_group() {
+            self.operator.forget();
+        } else if self.plan.kind.has_operator() {
             // Lost or reordered commands may have left servers that replicate from each other in a circle.
             self.operator.forget();
             if self.kept_away.contains(&self.intended_primary) {
@@ -98,6 +100,7 @@ impl World<'_> {
                 .into_iter()
                 .filter(|&id| id != self.intended_primary)
                 .collect(),
+            Kind::Group => self.choose_absent_members(),
             Kind::Synchronous if self.group_can_spare_one() => [self.intended_primary].into(),
             // A node with an older `nodes.conf` may need a particular replica to remind it.
             _ if self.marks.of("disk.rolled-back") > 0 => BTreeSet::new(),
@@ -229,6 +232,9 @@ impl World<'_> {
             };
             self.tell(|| What::Note(id, text.into()));
             self.cluster.suspicion.on_absence(id);
+            if away && self.impairs_member(id) {
+                continue;
+            }
             let kills = self.plan.seed.is_multiple_of(2);
             if away && kills && self.nodes[usize::from(id)].running() {
                 let fork = self.fork_at_death(id);
@@ -239,6 +245,17 @@ impl World<'_> {
                 self.net.block(now, other, id, away);
             }
         }
+    }
+
+    /// Brings back the nodes that have stayed away.
+    pub(super) fn end_core(&mut self) {
+        self.recovered_in = None;
+        self.isolate(false);
+        for id in std::mem::take(&mut self.kept_away) {
+            self.heal_node(id);
+        }
+        self.update_reachability_of_all();
+        self.enter(Phase::Audit);
     }
 
     /// Checks regularly whether the goal of the phase is reached, from the end of chaos on.
@@ -253,6 +270,9 @@ impl World<'_> {
             // A slow sync that began in chaos is still in progress: the time limit starts after it.
             self.phase_since = now;
         }
+        if self.has_group() {
+            self.tend_group();
+        }
         let reading = matches!(self.phase, Phase::Core | Phase::Audit);
         if reading && self.phase_since + 2 * SEC > now {
             // Clients finish their operations first.
@@ -266,19 +286,15 @@ impl World<'_> {
             };
             self.clients[0].audit(now, 0..self.plan.groups, timeout);
             self.queue.push(now, Event::Client { client: 0 });
+        } else if !self.group_has_written() {
+            // Reads alone show too little.
         } else if self.phase == Phase::Core
             && self.clients[0].audited()
             && self.clients.iter().all(Client::idle)
         {
             self.core_served_in = Some(now - self.phase_since);
             self.marks.hit("core.served");
-            self.recovered_in = None;
-            self.isolate(false);
-            for id in std::mem::take(&mut self.kept_away) {
-                self.heal_node(id);
-            }
-            self.update_reachability_of_all();
-            self.enter(Phase::Audit);
+            self.end_core();
         } else if self.phase == Phase::Audit
             && self.clients[0].audited()
             && self.clients.iter().all(Client::idle)
@@ -322,7 +338,8 @@ impl World<'_> {
             };
             let back = self.restarted.is_empty()
                 && self.shutting_down.is_empty()
-                && self.nodes.iter().all(up);
+                && self.nodes.iter().all(up)
+                && (!self.has_group() || self.group_is_complete());
             if back {
                 self.enter(Phase::Over);
             } else if (now - self.phase_since) % (5 * SEC) < 100 * MS {
@@ -378,9 +395,12 @@ impl World<'_> {
             .map(position)
             .collect();
         let replicas = standings.iter().filter(|standing| !standing.primary);
-        let followed = replicas
-            .clone()
-            .all(|one| one.link_up && primaries.contains(&position(one)));
+        let followed = match self.has_group() {
+            true => self.group_is_complete(),
+            false => {
+                (replicas.clone()).all(|one| one.link_up && primaries.contains(&position(one)))
+            }
+        };
         let views: Vec<_> = self.nodes.iter().filter_map(Node::cluster).collect();
         if !self.sentinels_agree() || !self.apps_are_served() {
             return false;

@@ -58,6 +58,7 @@ impl World<'_> {
                 line += ", without a quorum";
             }
             lines.push(line);
+            lines.extend(self.describe_member(node));
             lines.extend(
                 node.log
                     .iter()

@@ -1,5 +1,6 @@
 //! Each invariant has a world in which it alone finds a bug: with that one unchecked, the world passes.
 
+use crate::group_stages::*;
 use crate::stages::*;
 use crate::{broken, is_chosen, take_turn};
 use reprise_sim::checkers::Invariant;
@@ -31,6 +32,8 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         HonestWait => ("CountsLaggingReplicas", Kind::VariedReplicated, unchanged),
         MinReplicas => ("IgnoresLag", Kind::VariedReplicated, unchanged),
         NoStaleData => ("ServesStaleData", Kind::VariedReplicated, unchanged),
+        OneLease => ("IgnoresSuspension", Kind::Group, with_suspended_member),
+        PromisedTerms => ("AdmitsAnyTerm", Kind::Group, with_missed_election),
         OneOwner => ("CopiesRivalEpoch", Kind::Cluster, unchanged),
         DistinctEpochs => ("IgnoresCollisions", Kind::Cluster, with_takeovers),
         OneVote => ("VotesTwice", Kind::Cluster, unchanged),

@@ -7,9 +7,11 @@
 //! --runs N --all` says how many worlds find a bug.
 
 mod fault_kinds;
+mod group_stages;
 mod invariants;
 mod stages;
 
+use group_stages::*;
 use reprise_sim::checkers::Invariant;
 use reprise_sim::fault_kind::FaultKind;
 use reprise_sim::plan::{Kind, Plan};
@@ -84,17 +86,22 @@ const BUGS: &[(Bug, Kind, u64, Stage)] = &[
     ("ExpiresAtFixedRate", Kind::FullLoad, 50, unchanged),
     ("ExpiresInSilence", Kind::Replicated, 100, unchanged),
     ("FailsWithoutMajority", Kind::Cluster, 300, unchanged),
+    ("FollowsWithoutSync", Kind::Group, 30, with_leader_returning_last),
     ("ForgetsClusterSync", Kind::Cluster, 200, unchanged),
     ("ForgetsDeletions", Kind::Always, 40, unchanged),
     ("ForgetsDraftedEffect", Kind::VariedReplicated, 200, unchanged),
     ("ForgetsOpenSlots", Kind::KeyByKey, 400, unchanged),
+    ("ForgetsOrderlyStop", Kind::Group, 20, with_orderly_stop_of_all),
     ("ForgetsPromise", Kind::Synchronous, 700, unchanged),
     ("ForgetsSelectedDb", Kind::Replicated, 60, with_bank_elsewhere),
     ("ForgetsSync", Kind::Always, 60, unchanged),
     ("ForgetsSyncDir", Kind::Always, 100, unchanged),
     ("HandsOverEarly", Kind::Cluster, 30, with_lagging_replicas),
     ("HeedsChangeLog", Kind::VariedReplicated, 100, run_twice),
+    ("HeedsLastLeader", Kind::Group, 100, with_removed_leader),
     ("IgnoresLocks", Kind::VariedReplicated, 100, unchanged),
+    ("IgnoresSuspension", Kind::Group, 20, with_suspended_member),
+    ("KeepsBadDiskInOffice", Kind::Group, 100, with_reluctant_followers),
     ("KeepsBlockedAtDemotion", Kind::VariedReplicated, 300, unchanged),
     ("KeepsBlockedAtMove", Kind::Resharding, 400, unchanged),
     ("KeepsCachesAtExpiry", Kind::Always, 20, with_expiring_key),
@@ -105,6 +112,7 @@ const BUGS: &[(Bug, Kind, u64, Stage)] = &[
     ("KeepsRehearsals", Kind::Always, 30, with_script_debugger),
     ("KeepsShardChannels", Kind::Resharding, 30, with_messages_alone),
     ("KillsWritingScripts", Kind::VariedReplicated, 200, unchanged),
+    ("LeadsBadDisks", Kind::Group, 400, with_five_members),
     ("LeadsWithOldData", Kind::Synchronous, 150, unchanged),
     ("LeadsWithoutMajority", Kind::Sentinel, 600, unchanged),
     ("LeadsWithoutQuorum", Kind::Synchronous, 150, unchanged),
@@ -119,10 +127,12 @@ const BUGS: &[(Bug, Kind, u64, Stage)] = &[
     ("RejoinsAtOnce", Kind::Cluster, 60, unchanged),
     ("RepeatsScripts", Kind::Always, 150, unchanged),
     ("RepeatsTransactions", Kind::Always, 150, unchanged),
+    ("RepliesAtStepDown", Kind::Group, 20, with_isolated_leader),
     ("RunsScriptsInPause", Kind::Cluster, 250, unchanged),
     ("ScriptsInSilence", Kind::Cluster, 60, unchanged),
     ("ServesBeforeSync", Kind::Cluster, 20, unchanged),
     ("ServesOfferedSlots", Kind::Resharding, 60, unchanged),
+    ("ServesOnOldLease", Kind::Group, 60, with_paused_leader),
     ("SkipsLongWrites", Kind::Replicated, 40, unchanged),
     ("SpinsWhenIdle", Kind::Always, 5, unchanged),
     ("SplitsTransactions", Kind::Always, 400, unchanged),
@@ -131,8 +141,10 @@ const BUGS: &[(Bug, Kind, u64, Stage)] = &[
     ("TrustsGossipCount", Kind::VariedCluster, 150, unchanged),
     ("TrustsLoadedTail", Kind::Always, 600, killed_before_power_failure),
     ("TrustsRestartedMember", Kind::Synchronous, 1000, unchanged),
+    ("TrustsWholeLease", Kind::Group, 20, with_slow_clock),
     ("VotesBeforeSync", Kind::Cluster, 20, unchanged),
     ("VotesForOldClaim", Kind::Cluster, 500, unchanged),
+    ("VotesRightAfterStart", Kind::Group, 20, with_followers_restarting),
     ("VotesTwice", Kind::Cluster, 20, unchanged),
     ("VotesTwice", Kind::Sentinel, 300, unchanged),
     ("WatchesNothing", Kind::Always, 120, unchanged),

@@ -23,6 +23,8 @@ mod member;
 mod model;
 mod orders;
 mod peers;
+#[cfg(feature = "verify")]
+mod probe;
 mod record;
 mod seating;
 mod status;
@@ -30,6 +32,8 @@ mod view;
 mod voter;
 
 pub use orders::{GroupOrder, NOT_LEADER};
+#[cfg(feature = "verify")]
+pub use probe::GroupProbe;
 pub use view::{GroupView, MemberView};
 
 use super::stamp::{Id, Mark, Position, Stamp, parse};

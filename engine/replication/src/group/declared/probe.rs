@@ -1,0 +1,70 @@
+//! What the simulator's checkers read of a member.
+
+use super::super::stamp::Stamp;
+use super::Declared;
+use super::member::Member;
+use super::voter::Standing;
+use alloc::vec::Vec;
+use reprise_base::Now;
+
+/// A member of a declared group. Names are numbers here.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct GroupProbe {
+    /// Its name.
+    pub name: u64,
+    /// The group decides its role.
+    pub is_active: bool,
+    /// It has all that it has acknowledged.
+    pub is_intact: bool,
+    /// It has no data.
+    pub is_witness: bool,
+    /// It is about to exit.
+    pub is_retiring: bool,
+    /// It is a candidate.
+    pub stands: bool,
+    /// It is a leader.
+    pub leads: bool,
+    /// It leads, and may execute commands now.
+    pub serves: bool,
+    /// It leads, and no change of members is under way.
+    pub is_settled: bool,
+    /// It leads, and waits for a successor to catch up.
+    pub is_handing_over: bool,
+    /// The number and the leader of the term that it has promised.
+    pub term: [u64; 2],
+    /// The group of its data.
+    pub group: Option<u64>,
+    /// How new its data is: generation, number and leader of the term, index.
+    pub position: [u64; 4],
+    /// The members of each roster that counts for its data.
+    pub rosters: Vec<Vec<u64>>,
+}
+
+impl Declared {
+    /// `None` without a group, and until `group.conf` has been read.
+    pub fn probe(&self, now: Now) -> Option<GroupProbe> {
+        let Member { voter, local, .. } = self.member.as_ref()?;
+        let (lineage, at) = (voter.stamp().map(Stamp::lineage), voter.position());
+        let generation = lineage.map_or(0, |(_, generation)| generation);
+        let rosters = voter.stamp().into_iter().flat_map(Stamp::rosters);
+        Some(GroupProbe {
+            name: voter.name().0,
+            is_active: self.is_active,
+            is_intact: voter.is_intact(),
+            is_witness: voter.is_witness(),
+            is_retiring: local.facts.is_retiring,
+            stands: voter.standing() == Standing::Candidate,
+            leads: self.leads(),
+            serves: self.serves_for_us(now) > 0,
+            is_settled: voter.is_settled(),
+            is_handing_over: self.is_handing_over(),
+            term: [voter.term().number, voter.term().leader.0],
+            group: lineage.map(|(group, _)| group.0),
+            position: [generation, at.term.number, at.term.leader.0, at.index],
+            rosters: rosters
+                .map(|roster| roster.members().iter().map(|id| id.0).collect())
+                .collect(),
+        })
+    }
+}
