@@ -105,7 +105,7 @@ impl Serving {
             .as_ref()
             .filter(|snapshot| snapshot.phase == Phase::Running)
             // A member may have acknowledged writes since the snapshot began.
-            .filter(|_| !cx.group.declared.is_active())
+            .filter(|_| !cx.group.declared.is_active() && !cx.group.me.has_stamp())
             .filter(|snapshot| snapshot.filter == new.replconf.filter)
             .filter(|snapshot| snapshot.valkey_format == new.replconf.wants_valkey_format)
             .filter(|_| {
