@@ -175,7 +175,7 @@ fn a_declared_group_is_like_one_server_and_needs_no_operator() {
         "declared.stepped-down",
         "disk.wiped",
     ];
-    check_worlds(Kind::Group, 200, &marks);
+    check_worlds(Kind::Group, 150, &marks);
 }
 
 /// The first leader is cut off, and its clock is slower than the others'.

@@ -1,7 +1,8 @@
 //! Whether what a declared group has suffered is within its promise, and which of its members can go on.
 //!
 //! A member is *lost* if its data is gone, or if it has stopped abruptly without `appendfsync always` and has not caught
-//! up since. Every majority may be the one that has a write, so the promise holds while none consists of lost members.
+//! up since. So is one that has restarted before it got its first data: it cannot tell that it had none.
+//! Every majority may be the one that has a write, so the promise holds while none consists of lost members.
 
 use crate::probe::GroupProbe;
 use crate::time::Micros;
@@ -32,6 +33,10 @@ impl Losses {
     /// A member is like this after its turn.
     pub fn observe(&mut self, now: Micros, member: &GroupProbe) {
         (self.positions).insert(member.name, (member.is_witness, member.position));
+        let doubts_itself = member.group.is_none() && !member.is_intact;
+        if doubts_itself && !self.lost.contains_key(&member.name) {
+            self.add(now, member.name, false);
+        }
         if member.serves {
             for loss in self.lost.values_mut() {
                 loss.healed_at.get_or_insert(member.position);
