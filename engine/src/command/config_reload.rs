@@ -29,12 +29,11 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
         let fixed = match name {
             "replicaof" if parts.config.declares_group() => continue,
             "replicaof" => Some("REPLICAOF changes it"),
-            _ if let Some(why) = refusal_by_group(name, &parts.config, &fresh) => Some(why),
             _ if directive.is_immutable() => Some("the new value counts from the next start"),
             _ if directive.is_fixed_while_loading() && parts.is(Conditions::LOADING) => {
                 Some("data is being loaded: try again")
             }
-            _ => None,
+            _ => refusal_by_group(name, &parts.config, &fresh),
         };
         match fixed {
             _ if same && !renewed => {}
