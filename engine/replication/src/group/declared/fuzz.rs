@@ -126,6 +126,25 @@ mod tests {
     use proptest::sample::select;
     use proptest::test_runner::TestRunner;
 
+    /// A replica gets its primary's first mark by the old link, which may be quicker than that one's next status.
+    #[test]
+    fn a_member_that_has_the_first_mark_still_supports_the_founder() {
+        let [a, b, c] = [1, 2, 3].map(|name| format!("{name:016x}"));
+        let record = format!("name {a}\nterm 1.{b}\nfloor 0.{:016x}.0\ncomplete yes", 0);
+        let stamp = format!("{a} 1.{b}.0 2/{a},{b},{c} = 0 {a}@a:1,{b}@b:2,{c}@c:3");
+        let mut server = Server::start(record.parse().ok(), stamp.as_bytes());
+        server.turn();
+        server.now.mono_us += 10 * STEP_US;
+        let founder = format!(
+            "process={b};serial=1;sent=0;lease=0;name={b};term=1.{b};offset=0;is=candidate"
+        );
+        let declared = &mut server.replication.group.declared;
+        declared.hear(server.now, None, founder.as_bytes()).unwrap();
+        server.turn();
+        let status = server.replication.group.declared.next_status(server.now);
+        assert!(status.unwrap().contains(&format!("supports={b}")));
+    }
+
     fn name() -> impl Strategy<Value = String> {
         (1..5u64).prop_map(|name| format!("{name:016x}"))
     }

@@ -332,7 +332,8 @@ impl Member {
         let founder = founding.as_ref().map(|founding| founding.founder);
         let is_ours = |status: &&Status| match &status.ballot.stamp {
             Some(stamp) => self.voter.is_kin(&status.ballot) && stamp.names(name),
-            None => Some(status.member()) == founder,
+            // The first mark of the founder whom we have voted for can come before its status that has it.
+            None => [founder, Some(self.voter.term().leader)].contains(&Some(status.member())),
         };
         let ours: Vec<&Status> = self.peers.present().filter(is_ours).collect();
         let candidates = (ours.iter()).filter(|s| s.ballot.standing == Standing::Candidate);
