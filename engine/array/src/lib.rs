@@ -1,0 +1,2 @@
+//! Arrays.
+#![no_std]

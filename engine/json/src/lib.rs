@@ -1,0 +1,2 @@
+//! JSON documents.
+#![no_std]

@@ -1,0 +1,2 @@
+//! Time series.
+#![no_std]
