@@ -26,7 +26,7 @@ fn directives_have_an_effect_or_a_reason() {
     }
     let idle: Vec<&str> = Config::names()
         .filter(|name| {
-            let field = format!(".{}", name.replace('-', "_"));
+            let field = format!(".{}", name.replace(['-', '.'], "_"));
             !text.match_indices(&field).any(|(at, _)| {
                 let next = text[at + field.len()..].chars().next();
                 !next.is_some_and(|c| c.is_alphanumeric() || c == '_')

@@ -62,7 +62,13 @@ fn options(text: &[u8]) -> Result<Vec<String>> {
 fn variables(flat: &Flat) -> Vec<u8> {
     let assign = |name: &str, value: &[u8]| {
         let value = Vec::from_iter(value.split(|&byte| byte == b'\'')).join(&b"'\\''"[..]);
-        [name.replace('-', "_").as_bytes(), b"='", &value, b"'\n"].concat()
+        [
+            name.replace(['-', '.'], "_").as_bytes(),
+            b"='",
+            &value,
+            b"'\n",
+        ]
+        .concat()
     };
     let value = |name: &str| flat.loader.config().get(&[name.as_bytes()]).remove(0).1;
     let each = Config::names().flat_map(|name| assign(&format!("conf_{name}"), &value(name)));

@@ -87,6 +87,13 @@ choices! {
         /// The node goes on as if it had succeeded.
         BestEffort = "best-effort",
     }
+
+    /// What a new series does with a second sample of the same time.
+    DuplicatePolicy { Block = "block", First = "first", Last = "last", Min = "min", Max = "max", Sum = "sum", }
+
+    /// How Redis's time series ask the other shards.
+    LibmrProtocol { Gears = "GEARS", Internal = "INTERNAL", }
+
     /// The form of log lines.
     LogFormat { Legacy = "legacy", Logfmt = "logfmt", Json = "json", }
 
@@ -143,6 +150,9 @@ choices! {
 
     /// Whether RESTORE payloads and snapshots are fully checked.
     SanitizeDumpPayload { No = "no", Yes = "yes", Clients = "clients", }
+
+    /// How a new series keeps its samples.
+    SeriesEncoding { Compressed = "compressed", Uncompressed = "uncompressed", }
 
     /// Which init system is notified when the server is ready.
     Supervised { Upstart = "upstart", Systemd = "systemd", Auto = "auto", No = "no", }

@@ -217,6 +217,10 @@ impl Loader {
         if let Some(error) = self.needs_group.filter(|_| !self.config.declares_group()) {
             return Err(error);
         }
+        let mut named = (self.named.iter()).filter_map(|name| Directive::find(name.as_bytes()));
+        if let Some(reason) = named.find_map(|directive| directive.conflict(&self.config)) {
+            return Err(FileError { line: None, reason });
+        }
         self.config.apply_group_defaults(&self.named);
         if let Some(reason) = self.config.group_conflict() {
             let reason = reason.into();

@@ -7,6 +7,7 @@
 mod checks;
 mod choices;
 mod comments;
+mod data_types;
 pub mod file;
 mod group;
 mod included;
@@ -26,6 +27,7 @@ mod tests;
 mod without_effect;
 
 pub use choices::*;
+pub use data_types::{CompactionPolicy, CompactionRule, ErrorRate, ValueDifference};
 pub use file::SentinelLine;
 pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
 pub use included::Included;
@@ -176,7 +178,8 @@ impl Directive {
     }
 
     fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
-        (self.of_mut)(config).set(args, &self.rule, origin)?;
+        let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
+        outcome.map_err(|reason| self.reworded(config, args, reason))?;
         shutdown::set_handover(config, self.name, args);
         Ok(())
     }
@@ -234,6 +237,12 @@ impl Config {
                     name: directive.spelled(typed).into(),
                     reason,
                 })?;
+        }
+        for directive in &directives {
+            if let Some(reason) = directive.conflict_when_set(&wanted) {
+                let name = directive.name.into();
+                return Err(ConfigError::Refused { name, reason });
+            }
         }
         wanted.clamp();
         wanted.raise_to_minimum(&directives);

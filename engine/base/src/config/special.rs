@@ -278,11 +278,13 @@ impl NotifyEvents {
     pub const MODULE: NotifyEvents = NotifyEvents(1 << 12);
     /// `n`: a key was created.
     pub const NEW: NotifyEvents = NotifyEvents(1 << 13);
-    /// `A`: `g$lshzxetd`.
-    pub const ALL: NotifyEvents = NotifyEvents(0b1_0111_1111_1100);
+    /// `a`
+    pub const ARRAY: NotifyEvents = NotifyEvents(1 << 14);
+    /// `A`: `g$lshzxetda`.
+    pub const ALL: NotifyEvents = NotifyEvents(0b101_0111_1111_1100);
 
     /// In the order of CONFIG GET.
-    const LETTERS: [(u8, NotifyEvents); 14] = [
+    const LETTERS: [(u8, NotifyEvents); 15] = [
         (b'g', Self::GENERIC),
         (b'$', Self::STRING),
         (b'l', Self::LIST),
@@ -293,6 +295,7 @@ impl NotifyEvents {
         (b'e', Self::EVICTED),
         (b't', Self::STREAM),
         (b'd', Self::MODULE),
+        (b'a', Self::ARRAY),
         (b'n', Self::NEW),
         (b'K', Self::KEYSPACE),
         (b'E', Self::KEYEVENT),
@@ -317,7 +320,7 @@ impl Setting for NotifyEvents {
             flags |= match Self::LETTERS.iter().find(|(l, _)| l == letter) {
                 Some((_, flag)) => flag.0,
                 None if *letter == b'A' => Self::ALL.0,
-                None => return Err("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.".into()),
+                None => return Err("Invalid event class character. Use 'Ag$lshzxeKEtmdna'.".into()),
             };
         }
         self.0 = flags;
@@ -521,7 +524,7 @@ mod tests {
             String::from_utf8(events.value(&Rule::NONE)).unwrap()
         };
         assert_eq!(show(b"AKEmn"), "AKEm");
-        assert_eq!(show(b"g$lshzxedtKE"), "AKE");
+        assert_eq!(show(b"g$lshzxedtaKE"), "AKE");
         assert_eq!(show(b"nKx"), "xnK");
         assert_eq!(show(b""), "");
     }

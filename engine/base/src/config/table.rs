@@ -10,11 +10,12 @@
 use super::checks;
 use super::choices::{
     AclPubsubDefault, AppendFsync, ClusterConfigSaveBehavior, ClusterPreferredEndpointType,
-    ClusterRebalance, LogFormat, LogLevel, LogTimestampFormat, MaxmemoryPolicy, MemcachedProtocol,
-    OomScoreAdj, PropagationErrorBehavior, ProtectedAction, RdbCompatibility, ReplDisklessLoad,
-    SanitizeDumpPayload, Supervised, SyslogFacility, TlsAuthClients, TlsAuthClientsUser,
-    VersionCheck,
+    ClusterRebalance, DuplicatePolicy, LibmrProtocol, LogFormat, LogLevel, LogTimestampFormat,
+    MaxmemoryPolicy, MemcachedProtocol, OomScoreAdj, PropagationErrorBehavior, ProtectedAction,
+    RdbCompatibility, ReplDisklessLoad, SanitizeDumpPayload, SeriesEncoding, Supervised,
+    SyslogFacility, TlsAuthClients, TlsAuthClientsUser, VersionCheck,
 };
+use super::data_types::{CompactionPolicy, ErrorRate, ValueDifference, chunk_size};
 use super::file::SentinelLine;
 use super::group::GroupAddresses;
 use super::included::Included;
@@ -365,6 +366,40 @@ directives! {
     array_sparse_kmin: u32 = 5, "array-sparse-kmin" => Rule::range(0, 256), [UNLISTED];
     stream_idmp_duration: u64 = 100, "stream-idmp-duration" => Rule::range(1, 86_400), [UNLISTED];
     stream_idmp_maxsize: u64 = 100, "stream-idmp-maxsize" => Rule::range(1, 10_000), [UNLISTED];
+
+    // JSON. (Valkey.)
+    /// Bytes; 0: no limit.
+    json_max_document_size: u64 = 0, "json.max-document-size" => MEMORY, [UNLISTED];
+    /// Levels of nesting.
+    json_max_path_limit: u32 = 128, "json.max-path-limit" => COUNT, [UNLISTED];
+
+    // New Bloom and cuckoo filters.
+    bf_error_rate: ErrorRate = ErrorRate(0.01), "bf-error-rate", [UNLISTED];
+    bf_initial_size: u64 = 100, "bf-initial-size" => Rule::range(1, 1 << 30), [UNLISTED];
+    /// 0: the filter does not grow.
+    bf_expansion_factor: u32 = 2, "bf-expansion-factor" => Rule::range(0, 32768), [UNLISTED];
+    cf_bucket_size: u32 = 2, "cf-bucket-size" => Rule::range(1, 255), [UNLISTED];
+    /// At least two buckets.
+    cf_initial_size: u64 = 1024, "cf-initial-size" => Rule::range(2, 1 << 30), [UNLISTED];
+    cf_max_iterations: u32 = 20, "cf-max-iterations" => Rule::range(1, 65535), [UNLISTED];
+    /// 0: the filter does not grow.
+    cf_expansion_factor: u32 = 1, "cf-expansion-factor" => Rule::range(0, 32768), [UNLISTED];
+    cf_max_expansions: u32 = 32, "cf-max-expansions" => Rule::range(1, 65536), [UNLISTED];
+
+    // New time series.
+    ts_compaction_policy: CompactionPolicy = CompactionPolicy::default(), "ts-compaction-policy", [UNLISTED];
+    /// Milliseconds; 0: for ever.
+    ts_retention_policy: u64 = 0, "ts-retention-policy" => LONG, [UNLISTED];
+    ts_duplicate_policy: DuplicatePolicy = DuplicatePolicy::Block, "ts-duplicate-policy", [UNLISTED];
+    /// A multiple of 8.
+    ts_chunk_size_bytes: u32 = 4096, "ts-chunk-size-bytes"
+        => Rule::range(48, MEGABYTE).with_check(chunk_size), [UNLISTED];
+    ts_encoding: SeriesEncoding = SeriesEncoding::Compressed, "ts-encoding", [UNLISTED];
+    /// Milliseconds.
+    ts_ignore_max_time_diff: u64 = 0, "ts-ignore-max-time-diff" => LONG, [UNLISTED];
+    ts_ignore_max_val_diff: ValueDifference = ValueDifference(0.0), "ts-ignore-max-val-diff", [UNLISTED];
+    ts_num_threads: u32 = 3, "ts-num-threads" => Rule::range(1, 16), [UNLISTED];
+    ts_libmr_protocol: LibmrProtocol = LibmrProtocol::Internal, "ts-libmr-protocol", [IMMUTABLE | UNLISTED];
 
     // Snapshots.
     save: SavePoints = SavePoints::default(), "save", [MULTI];

@@ -8,6 +8,7 @@ const NO_FORK: &str = "there are no child processes";
 const NO_ARRAYS: &str = "the data type array is not supported";
 const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
+const ONE_THREAD: &str = "all commands run on one thread";
 const READ_AHEAD: &str = "up to 32 requests are read ahead, and their keys prefetched";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
@@ -74,10 +75,9 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "tls-dh-params-file",
         "no suite with finite-field Diffie-Hellman is supported",
     ),
-    (
-        "vset-force-single-threaded-execution",
-        "all commands run on one thread",
-    ),
+    ("ts-libmr-protocol", "shards are asked with plain commands"),
+    ("ts-num-threads", ONE_THREAD),
+    ("vset-force-single-threaded-execution", ONE_THREAD),
 ];
 
 impl Config {
