@@ -22,7 +22,7 @@ use crate::persistence::aof_reader::{CommandReader, Next};
 use crate::persistence::manifest::Manifest;
 use crate::rdb::dump::{DumpError, Part, Unpacking};
 use crate::rdb::{self, Decoder, Event};
-use crate::registry::TYPES;
+use crate::registry::{MODULES, TYPES};
 use crate::resp::{self, Decoded, Limits, Partial, RawReply, ReplyFramer};
 use crate::{Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine};
 use crate::{Input, Listener, Now, OpenMode};
@@ -53,9 +53,14 @@ const TARGETS: &[(&str, Target)] = &[
     ("value", value),
 ];
 
+/// The engine's own targets, and those of its modules.
+fn targets() -> impl Iterator<Item = &'static (&'static str, Target)> {
+    (TARGETS.iter()).chain(MODULES.iter().flat_map(|module| module.fuzz_targets))
+}
+
 /// The target with this name.
 pub fn target(name: &str) -> Option<Target> {
-    let found = TARGETS.iter().find(|(known, _)| *known == name);
+    let found = targets().find(|(known, _)| *known == name);
     found.map(|(_, target)| *target)
 }
 
@@ -454,77 +459,31 @@ fn answer(request: &DiskRequest) -> Result<DiskReply, DiskError> {
 
 #[cfg(test)]
 mod tests {
+    extern crate std;
+
     use super::*;
     use proptest::collection::vec;
     use proptest::prelude::*;
+    use std::path::{Path, PathBuf};
+    use std::sync::LazyLock;
 
-    const SEEDS: &[(&str, &[u8])] = &[
-        ("acl", include_bytes!("../../fuzz/seeds/acl/rules")),
-        ("aof", include_bytes!("../../fuzz/seeds/aof/commands")),
-        ("aof", include_bytes!("../../fuzz/seeds/aof/manifest")),
-        ("bus", include_bytes!("../../fuzz/seeds/bus/conf")),
-        ("bus", include_bytes!("../../fuzz/seeds/bus/ping")),
-        ("calls", include_bytes!("../../fuzz/seeds/calls/ledger")),
-        ("calls", include_bytes!("../../fuzz/seeds/calls/reply")),
-        ("changes", include_bytes!("../../fuzz/seeds/changes/log")),
-        ("config", include_bytes!("../../fuzz/seeds/config/text")),
-        ("glob", include_bytes!("../../fuzz/seeds/glob/brackets")),
-        ("glob", include_bytes!("../../fuzz/seeds/glob/stars")),
-        ("group", include_bytes!("../../fuzz/seeds/group/leader")),
-        ("group", include_bytes!("../../fuzz/seeds/group/texts")),
-        ("group", include_bytes!("../../fuzz/seeds/group/witness")),
-        ("keys", include_bytes!("../../fuzz/seeds/keys/options")),
-        (
-            "libraries",
-            include_bytes!("../../fuzz/seeds/libraries/json"),
-        ),
-        (
-            "libraries",
-            include_bytes!("../../fuzz/seeds/libraries/msgpack"),
-        ),
-        (
-            "libraries",
-            include_bytes!("../../fuzz/seeds/libraries/struct"),
-        ),
-        (
-            "libraries",
-            include_bytes!("../../fuzz/seeds/libraries/table-keys"),
-        ),
-        (
-            "patterns",
-            include_bytes!("../../fuzz/seeds/patterns/items"),
-        ),
-        ("patterns", include_bytes!("../../fuzz/seeds/patterns/slow")),
-        (
-            "memcached",
-            include_bytes!("../../fuzz/seeds/memcached/commands"),
-        ),
-        (
-            "memcached",
-            include_bytes!("../../fuzz/seeds/memcached/binary"),
-        ),
-        (
-            "memcached",
-            include_bytes!("../../fuzz/seeds/memcached/lists"),
-        ),
-        ("rdb", include_bytes!("../../fuzz/seeds/rdb/hashes")),
-        ("rdb", include_bytes!("../../fuzz/seeds/rdb/strings")),
-        ("resp", include_bytes!("../../fuzz/seeds/resp/inline")),
-        ("resp", include_bytes!("../../fuzz/seeds/resp/pipeline")),
-        (
-            "session",
-            include_bytes!("../../fuzz/seeds/session/commands"),
-        ),
-        (
-            "value",
-            include_bytes!("../../fuzz/seeds/value/hyperloglog"),
-        ),
-        ("value", include_bytes!("../../fuzz/seeds/value/intset")),
-        ("value", include_bytes!("../../fuzz/seeds/value/set")),
-        ("value", include_bytes!("../../fuzz/seeds/value/stream")),
-        ("value", include_bytes!("../../fuzz/seeds/value/times")),
-        ("value", include_bytes!("../../fuzz/seeds/value/vectors")),
-    ];
+    /// The files of `fuzz/seeds/`, each with the name of its folder.
+    static SEEDS: LazyLock<Vec<(String, Vec<u8>)>> = LazyLock::new(|| {
+        fn listed(folder: &Path) -> Vec<PathBuf> {
+            let entries = std::fs::read_dir(folder).unwrap();
+            let mut paths: Vec<_> = entries.map(|entry| entry.unwrap().path()).collect();
+            paths.sort();
+            paths
+        }
+        let mut seeds = Vec::new();
+        for folder in listed(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../fuzz/seeds")) {
+            let target = folder.file_name().unwrap().to_str().unwrap();
+            for file in listed(&folder) {
+                seeds.push((target.into(), std::fs::read(file).unwrap()));
+            }
+        }
+        seeds
+    });
 
     fn run(name: &str, data: &[u8]) {
         target(name).expect("a target")(data);
@@ -532,21 +491,21 @@ mod tests {
 
     #[test]
     fn each_target_has_seeds() {
-        for (name, _) in TARGETS {
+        for (name, _) in targets() {
             assert!(SEEDS.iter().any(|(seeded, _)| seeded == name), "{name}");
         }
     }
 
     #[test]
     fn seeds_pass_and_are_valid() {
-        for (target, data) in SEEDS {
+        for (target, data) in &*SEEDS {
             run(target, data);
         }
         fn of(name: &'static str) -> impl Iterator<Item = &'static [u8]> {
             SEEDS
                 .iter()
                 .filter(move |(target, _)| *target == name)
-                .map(|(_, data)| *data)
+                .map(|(_, data)| &data[..])
         }
         assert!(of("aof").any(|data| commands(data, 64).0.len() > 3));
         assert!(
@@ -577,7 +536,7 @@ mod tests {
 
         #[test]
         fn any_bytes(data in vec(any::<u8>(), 0..600)) {
-            for (_, target) in TARGETS {
+            for (_, target) in targets() {
                 target(&data);
             }
         }
@@ -585,7 +544,7 @@ mod tests {
         /// A seed with some bytes changed, deleted or duplicated.
         #[test]
         fn mutated_seeds(seed in 0..SEEDS.len(), edits in vec((any::<u16>(), any::<u8>(), 0..4u8), 1..6)) {
-            let (target, data) = SEEDS[seed];
+            let (target, data) = &SEEDS[seed];
             let mut data = data.to_vec();
             for (at, byte, kind) in edits {
                 if data.is_empty() {

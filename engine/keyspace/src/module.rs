@@ -25,10 +25,15 @@ pub struct Module {
     pub write_patterns: &'static [&'static str],
     /// The same for reads whose work is more than a lookup.
     pub read_patterns: &'static [&'static str],
+    /// Its parsers and decoders, for `fuzz/run`.
+    pub fuzz_targets: &'static [FuzzTarget],
     /// A JavaScript module whose default export lists how the web page shows each type. It is served in `keys/types/`,
     /// where `all.js` says what the list holds.
     pub web_view: &'static str,
 }
+
+/// A name, which is also that of a folder of seeds in `fuzz/seeds/`, and a function that panics if its input shows a fault.
+pub type FuzzTarget = (&'static str, fn(&[u8]));
 
 /// A type of values, and how tests make and use one.
 #[derive(Debug)]

@@ -55,6 +55,7 @@ pub const MODULE: Module = Module {
     upper_case_errors: false,
     write_patterns: &["TAGGED.APPEND @E $value", "NATIVE.APPEND @N $value"],
     read_patterns: &["(TAGGED.GET @E|NATIVE.GET @N)"],
+    fuzz_targets: &[],
     web_view: r#"export default [{ name: "example-T" }, { name: "example" }];"#,
 };
 

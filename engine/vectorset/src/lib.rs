@@ -30,6 +30,7 @@ pub const MODULE: Module = Module {
     upper_case_errors: true,
     write_patterns: WRITE_PATTERNS,
     read_patterns: &["VSIM @v VALUES 2 $float <1..9> (TRUTH|) (FILTER .n><0..9>|)"],
+    fuzz_targets: &[],
     web_view: include_str!("view.js"),
 };
 
