@@ -218,7 +218,9 @@ impl Object {
             Object::Set(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
             Object::ZSet(set) => set.as_pack().into_iter().for_each(Pack::prefetch),
             Object::List(list) => prefetch_lines(Rc::as_ptr(list), 0),
-            Object::Stream(_) | Registered(_) => {}
+            // The value's own block was allocated just before this one, and often is next to it.
+            Registered(value) => prefetch_lines(Rc::as_ptr(value).wrapping_byte_sub(48), 64),
+            Object::Stream(_) => {}
         }
     }
 
