@@ -171,6 +171,22 @@ fn commit_any(d: &mut Data<'_>, keys: &[&[u8]]) -> Option<Box<dyn Any>> {
 }
 
 impl Draft {
+    /// For a write that has [worked out](super::restart) what to do, and leaves the doing to its handler.
+    pub(super) fn of_plan(plan: impl Any, out: Output) -> Draft {
+        Draft {
+            values: Vec::new(),
+            out,
+            effects: Effects::default(),
+            result: Box::new(plan),
+        }
+    }
+
+    /// Undoes [`Draft::of_plan`].
+    pub(super) fn into_plan<R: Any>(self) -> (R, Output) {
+        let plan = self.result.downcast();
+        (*plan.expect("the same handler has begun it"), self.out)
+    }
+
     /// Its clones, if it is not to take effect.
     pub fn into_values(self) -> Vec<Object> {
         self.values

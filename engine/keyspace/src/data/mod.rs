@@ -38,6 +38,8 @@ pub mod lookups;
 pub mod object;
 #[doc(hidden)]
 pub mod pace;
+#[doc(hidden)]
+pub mod restart;
 pub mod scan;
 pub mod set;
 pub mod set_algebra;
@@ -45,7 +47,8 @@ pub mod sort;
 pub mod stats;
 pub mod stream;
 pub mod string;
-pub(crate) mod string_options;
+#[doc(hidden)]
+pub mod string_options;
 pub(crate) mod texts;
 pub mod waiting;
 mod writes;

@@ -10,7 +10,7 @@ use crate::store::Place;
 
 /// The unit and the origin of an expiry argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct TimeUnit {
+pub struct TimeUnit {
     /// Whether it is in seconds, else in milliseconds.
     pub seconds: bool,
     /// Whether it is a Unix time, else a time to live.
@@ -45,7 +45,7 @@ impl TimeUnit {
 }
 
 /// The deadline that an expiry argument means, in Unix milliseconds.
-pub(crate) fn parse_deadline(
+pub fn parse_deadline(
     d: &Data<'_>,
     arg: &[u8],
     unit: TimeUnit,

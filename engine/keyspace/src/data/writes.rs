@@ -28,7 +28,8 @@ impl Data<'_> {
     }
 
     /// Changes a key's expiry.
-    pub(crate) fn set_deadline(&mut self, key: Key<'_>, place: Place, deadline: Option<u64>) {
+    #[doc(hidden)]
+    pub fn set_deadline(&mut self, key: Key<'_>, place: Place, deadline: Option<u64>) {
         self.keyspace.effects.dirty += 1;
         (self.keyspace.store).set_deadline(self.db, key, place, deadline);
     }
