@@ -85,13 +85,13 @@ pub(crate) fn reload(parts: &mut Parts, mut fresh: Config, names: &[&'static str
 /// Why a server that is a member of a group, or is to become one, keeps its value of a directive.
 fn refusal_by_group(name: &str, running: &Config, fresh: &Config) -> Option<&'static str> {
     match name {
-        "group" => {
+        "group" | "group-shards" => {
             let mut wanted = running.clone();
-            wanted.group = fresh.group.clone();
+            (wanted.group, wanted.group_shards) = (fresh.group.clone(), fresh.group_shards);
             wanted.refusal_by_group(running).map(|(_, why)| why)
         }
         // Without `group`, the file has other defaults for these.
-        "appendonly" | "appendfsync" if running.declares_group() && !fresh.declares_group() => {
+        "appendonly" | "appendfsync" if running.is_group_member() && !fresh.is_group_member() => {
             Some("this server is in a group, which the file does not name")
         }
         _ => None,

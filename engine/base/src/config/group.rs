@@ -1,4 +1,4 @@
-//! `group`: the addresses of a replication group's members, and what that directive asks of the others.
+//! `group` and `group-shards`: the addresses of a group's members, and what these directives ask of the others.
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -14,21 +14,49 @@ pub const MAX_GROUP_MEMBERS: usize = 15;
 
 const MAX_HOST_BYTES: usize = 253;
 
+const WITNESS: &str = "witness-";
+
 /// Where a server listens for clients: `host:port`, or `[address]:port` for IPv6.
+///
+/// A cluster keeps track of addresses itself. There it is the name of a node, or `witness-` and that name for the witness
+/// that the node keeps for another shard.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub struct Endpoint {
     /// A name in lower case, or an address without brackets.
     pub host: String,
-    /// Never 0.
+    /// 0 only for a node of a cluster.
     pub port: u16,
 }
+
+impl Endpoint {
+    /// That of the node with this name, or of its witness.
+    pub fn of_node(name: &str, is_witness: bool) -> Endpoint {
+        let host = [if is_witness { WITNESS } else { "" }, name].concat();
+        Endpoint { host, port: 0 }
+    }
+
+    /// The name of the node, if it is one of a cluster.
+    pub fn node(&self) -> Option<&str> {
+        (self.port == 0).then(|| self.host.strip_prefix(WITNESS).unwrap_or(&self.host))
+    }
+
+    /// Whether it is that of a node's witness.
+    pub fn is_witness(&self) -> bool {
+        self.port == 0 && self.host.starts_with(WITNESS)
+    }
+}
+
+const INVALID: &str = "an address looks like 10.0.0.1:6379, db1:6379 or [fd00::1]:6379";
 
 impl FromStr for Endpoint {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Endpoint, &'static str> {
-        const INVALID: &str = "an address looks like 10.0.0.1:6379, db1:6379 or [fd00::1]:6379";
+        let name = text.strip_prefix(WITNESS).unwrap_or(text);
+        if name.len() == 40 && name.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+            return Ok(Endpoint::of_node(name, name != text));
+        }
         let (host, port) = text.rsplit_once(':').ok_or(INVALID)?;
         let port = port.parse().ok().filter(|port| *port != 0).ok_or(INVALID)?;
         let in_brackets = host.strip_prefix('[').and_then(|ip| ip.strip_suffix(']'));
@@ -48,6 +76,7 @@ impl FromStr for Endpoint {
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.host.contains(':') {
+            _ if self.port == 0 => f.write_str(&self.host),
             true => write!(f, "[{}]:{}", self.host, self.port),
             false => write!(f, "{}:{}", self.host, self.port),
         }
@@ -71,6 +100,9 @@ impl Setting for GroupAddresses {
         let words = args.iter().flat_map(|arg| arg.split(|&byte| byte == b','));
         for word in words.filter(|word| !word.is_empty()) {
             let endpoint: Endpoint = String::from_utf8_lossy(word).parse()?;
+            if endpoint.node().is_some() {
+                return Err(INVALID.into());
+            }
             if endpoints.contains(&endpoint) {
                 return Err(alloc::format!("{endpoint} is named twice").into());
             }
@@ -103,9 +135,14 @@ impl Config {
         !self.group.0.is_empty()
     }
 
+    /// Whether this server is to be a member of a group: by `group`, or by `group-shards`.
+    pub fn is_group_member(&self) -> bool {
+        self.declares_group() || self.group_shards
+    }
+
     /// The password with which this server logs in at others: `masterauth`, or in a group else its own.
     pub fn password_for_peers(&self) -> &[u8] {
-        match self.masterauth.is_empty() && self.declares_group() {
+        match self.masterauth.is_empty() && self.is_group_member() {
             true => &self.requirepass,
             false => &self.masterauth,
         }
@@ -113,7 +150,7 @@ impl Config {
 
     /// Gives a member of a group its own defaults for the directives that are not `named`.
     pub(super) fn apply_group_defaults(&mut self, named: &[&str]) {
-        if self.declares_group() {
+        if self.is_group_member() {
             self.appendonly |= !named.contains(&"appendonly");
             if !named.contains(&"appendfsync") {
                 self.appendfsync = AppendFsync::Always;
@@ -123,26 +160,31 @@ impl Config {
 
     /// The directive that keeps a running server from changing to this configuration, and why.
     pub fn refusal_by_group(&self, before: &Config) -> Option<(&'static str, &'static str)> {
-        if before.declares_group() && !self.declares_group() {
-            return Some((
-                "group",
-                "a server leaves its group by starting without this directive",
-            ));
+        const LEAVES: &str = "a server leaves its group by starting without this directive";
+        let has_changed = self.declares_group() != before.declares_group();
+        match (has_changed, self.group_shards != before.group_shards) {
+            (true, _) if before.declares_group() => Some(("group", LEAVES)),
+            (_, true) if before.group_shards => Some(("group-shards", LEAVES)),
+            (true, _) => Some(("group", self.group_conflict()?)),
+            (_, true) => Some(("group-shards", self.group_conflict()?)),
+            (false, false) => Some(("appendonly", self.group_conflict()?)),
         }
-        let name = if before.declares_group() {
-            "appendonly"
-        } else {
-            "group"
-        };
-        Some((name, self.group_conflict()?))
     }
 
     /// What keeps a server with this configuration from being a member of a group.
     pub(super) fn group_conflict(&self) -> Option<&'static str> {
-        if !self.declares_group() {
+        if !self.is_group_member() {
             None
-        } else if self.cluster_enabled || self.sentinel_mode {
-            Some("a member of a group can be neither a cluster node nor a sentinel")
+        } else if self.declares_group() && self.cluster_enabled {
+            Some("a node of a cluster takes 'group-shards yes' instead of 'group'")
+        } else if self.sentinel_mode {
+            Some("a sentinel cannot be a member of a group")
+        } else if self.group_shards && !self.cluster_enabled {
+            Some("'group-shards yes' needs 'cluster-enabled yes'")
+        } else if self.group_shards && self.group_witness {
+            Some(
+                "a cluster needs no 'group-witness': its primaries are the witnesses of its shards",
+            )
         } else if !self.appendonly {
             Some("a member of a group needs its append-only file: set 'appendonly yes'")
         } else {
@@ -166,7 +208,16 @@ mod tests {
 
     #[test]
     fn addresses_are_written_as_they_were_read() {
-        for text in ["10.0.0.1:6379", "db-1.example:1", "[fe80::1%eth0]:7000"] {
+        let node = "a".repeat(40);
+        let witness = Endpoint::of_node(&node, true).to_string();
+        assert!(load(&[&alloc::format!("group {node}")]).is_err());
+        for text in [
+            "10.0.0.1:6379",
+            "db-1.example:1",
+            "[fe80::1%eth0]:7000",
+            &node,
+            &witness,
+        ] {
             assert_eq!(text.parse::<Endpoint>().unwrap().to_string(), text);
         }
         for wrong in ["db1", ":1", "a:0", "a:70000", "::1:6379", "[a]:1", "a,b:1"] {
@@ -183,6 +234,12 @@ mod tests {
         assert!(config.appendonly && config.appendfsync == AppendFsync::EverySec);
         for line in ["appendonly no", "cluster-enabled yes"] {
             assert!(load(&["group a:1", line]).is_err(), "{line}");
+        }
+        let shards = ["cluster-enabled yes", "group-shards yes"];
+        let config = load(&shards).unwrap();
+        assert!(config.appendonly && config.appendfsync == AppendFsync::Always);
+        for line in ["appendonly no", "cluster-enabled no", "group-witness yes"] {
+            assert!(load(&[shards[0], shards[1], line]).is_err(), "{line}");
         }
     }
 }

@@ -70,8 +70,8 @@ pub fn rewrite_with_state(
             Rewritten::Lines(lines) if !absent => lines,
             _ => Vec::new(),
         };
-        // Beside `group`, the lack of this line means `always`.
-        if directive.name == "appendfsync" && config.declares_group() {
+        // In a group, the lack of this line means `always`.
+        if directive.name == "appendfsync" && config.is_group_member() {
             lines.iter_mut().for_each(|line| line.forced = true);
         }
         let included = config.included.as_ref().filter(|_| !absent);

@@ -484,6 +484,8 @@ directives! {
     /// The name under which members answer Sentinel's questions.
     group_name: String = text("mymaster"), "group-name" => MAY_BE_EMPTY.with_check(checks::group_name), [UNLISTED];
     group_witness: bool = false, "group-witness", [IMMUTABLE | UNLISTED];
+    /// In a cluster: this node's shard is a group.
+    group_shards: bool = false, "group-shards", [UNLISTED];
     propagation_error_behavior: PropagationErrorBehavior = PropagationErrorBehavior::Ignore,
         "propagation-error-behavior";
 
