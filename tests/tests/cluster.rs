@@ -288,6 +288,44 @@ fn manual_failover_loses_no_write() {
 }
 
 #[test]
+fn nodes_publish_a_failure_and_the_failover_to_those_who_ask() {
+    let (Some(a), Some(b)) = (oracle().filter(|_| !subject_is_oracle()), oracle()) else {
+        return;
+    };
+    let mut cluster = Cluster::create(vec![subject(), a, subject(), subject(), b, subject()], 1);
+    let heir = replica_of(&cluster, 1);
+    caught_up(&cluster, 1, heir);
+    let [old, new] = [1, heir].map(|node| id(&cluster.nodes[node]));
+    let address = format!("127.0.0.1:{}", cluster.nodes[1].port());
+    let listen = |node: usize, pattern: &str| {
+        let mut conn = cluster.nodes[node].conn();
+        conn.ok(&format!("PSUBSCRIBE {pattern}"));
+        conn
+    };
+    let listeners = [0, 2].map(|node| listen(node, "__cluster__:*"));
+    let mut bystander = listen(0, "*");
+    cluster.nodes[0].ok("ACL SETUSER narrow on nopass +@all resetchannels &news");
+    let mut narrow = cluster.nodes[0].conn();
+    narrow.ok("AUTH narrow any");
+    let refusal = narrow.run("SUBSCRIBE __cluster__:nodes").text();
+    assert!(refusal.starts_with("NOPERM"), "{refusal}");
+
+    cluster.nodes[1].kill();
+    for mut listener in listeners {
+        let mut next = || {
+            let message = listener.reply().items();
+            format!("{} {}", message[2].text(), message[3].text())
+        };
+        assert_eq!(next(), format!("__cluster__:nodes failed {old} {address}"));
+        assert!(next().starts_with(&format!("__cluster__:failover {old} {new} ")));
+        assert_eq!(next(), format!("__cluster__:slots {old} {new} 5461-10922"));
+        // Nothing came a second time, from another node.
+        assert_eq!(listener.run("PING").items()[0].text(), "pong");
+    }
+    assert_eq!(bystander.run("PING").items()[0].text(), "pong");
+}
+
+#[test]
 fn a_primary_hands_its_slots_over_before_it_shuts_down() {
     if oracle().is_none() || subject_is_oracle() {
         return;

@@ -19,6 +19,8 @@ pub(super) struct Published {
     nodes: BTreeMap<NodeId, bool>,
     /// The ranges of slots that had an owner, in order.
     ranges: Vec<(u16, u16, NodeId)>,
+    /// The slots without an owner, by their last one.
+    vacant: BTreeMap<NodeId, SlotSet>,
     /// How it differs from the one before, until that is taken.
     events: Vec<(&'static str, String)>,
 }
@@ -45,72 +47,95 @@ impl Cluster {
             version: Some(self.version()),
             nodes: members.map(|node| (node.id, node.failed())).collect(),
             ranges: self.nodes.ranges().into_iter().map(name).collect(),
-            events: Vec::new(),
+            ..Published::default()
         };
         let before = core::mem::replace(&mut self.published, now);
         if before.version.is_some() {
             let mut events = self.changes_of_nodes(&before);
-            events.extend(self.changes_of_slots(&before));
+            events.extend(self.changes_of_slots(before));
             self.published.events = events;
         }
     }
 
     fn changes_of_nodes(&self, before: &Published) -> Vec<(&'static str, String)> {
         let now = &self.published.nodes;
-        let changed = now.iter().filter_map(|(id, failed)| {
-            let what = match (before.nodes.get(id), failed) {
-                (None, _) => "joined",
-                (Some(false), true) => "failed",
-                (Some(true), false) => "recovered",
-                _ => return None,
+        let mut messages = Vec::new();
+        for (id, failed) in now {
+            let changes: &[&str] = match (before.nodes.get(id), failed) {
+                (None, false) => &["joined"],
+                (None, true) => &["joined", "failed"],
+                (Some(false), true) => &["failed"],
+                (Some(true), false) => &["recovered"],
+                _ => continue,
             };
-            let node = self.node_named(*id)?;
-            Some(format!("{what} {id} {}:{}", node.ip, node.port))
-        });
+            if let Some(node) = self.node_named(*id) {
+                let message = |what| format!("{what} {id} {}:{}", node.ip, node.port);
+                messages.extend(changes.iter().map(message));
+            }
+        }
         let gone = before.nodes.keys().filter(|id| !now.contains_key(id));
-        let all = changed.chain(gone.map(|id| format!("forgotten {id}")));
+        let all = (messages.into_iter()).chain(gone.map(|id| format!("forgotten {id}")));
         all.map(|message| ("__cluster__:nodes", message)).collect()
     }
 
-    fn changes_of_slots(&self, before: &Published) -> Vec<(&'static str, String)> {
-        let now = &self.published.ranges;
-        let ends = before
-            .ranges
-            .iter()
-            .chain(now)
-            .flat_map(|(first, last, _)| [*first, last + 1]);
-        let mut ends: Vec<u16> = ends.collect();
-        ends.sort_unstable();
-        ends.dedup();
-        let mut moved: BTreeMap<(Option<NodeId>, Option<NodeId>), SlotSet> = BTreeMap::new();
-        for pair in ends.windows(2) {
-            let (from, to) = (owner(&before.ranges, pair[0]), owner(now, pair[0]));
-            if from != to {
-                moved
-                    .entry((from, to))
-                    .or_default()
-                    .extend(pair[0]..pair[1]);
-            }
-        }
+    fn changes_of_slots(&mut self, mut before: Published) -> Vec<(&'static str, String)> {
         let shown = |id: Option<NodeId>| id.map_or("-".into(), |id| format!("{id}"));
         let mut events = Vec::new();
-        for ((from, to), slots) in moved {
-            let (old, new) = (
-                from.and_then(|id| self.nodes.find(&id)),
-                to.and_then(|id| self.node_named(id)),
-            );
+        for ((from, to), slots) in moved_slots(&before.ranges, &self.published.ranges) {
+            let last_owner = from.or_else(|| before.take_vacant(&slots));
             let was_empty = !before.ranges.iter().any(|(.., id)| Some(*id) == to);
-            let (from, to) = (shown(from), shown(to));
-            if let Some(new) =
-                new.filter(|new| was_empty && old.is_some() && new.former_primary == old)
-            {
-                events.push((
-                    "__cluster__:failover",
-                    format!("{from} {to} {}", new.config_epoch),
-                ));
+            match (last_owner, to) {
+                (Some(old), Some(new)) if was_empty => events.extend(self.failover_event(old, new)),
+                (Some(old), None) => before.vacant.entry(old).or_default().unite(&slots),
+                _ => {}
             }
-            events.push(("__cluster__:slots", format!("{from} {to} {}", slots.text())));
+            let message = format!("{} {} {}", shown(from), shown(to), slots.text());
+            events.push(("__cluster__:slots", message));
         }
+        before.vacant.retain(|_, slots| !slots.is_empty());
+        self.published.vacant = before.vacant;
         events
     }
+
+    /// The message about a node that has got its first slots from another, if it has replaced that one.
+    fn failover_event(&self, old: NodeId, new: NodeId) -> Option<(&'static str, String)> {
+        let (from, to) = (self.nodes.find(&old)?, self.nodes.find(&new)?);
+        let node = self.nodes.node(to);
+        // (A replica may take over before it has learned the name of its shard.)
+        let has_all = node.former_primary == Some(from) && self.nodes.node(from).slots.is_empty();
+        let message = format!("{old} {new} {}", node.config_epoch);
+        (from != to && (has_all || self.are_of_one_shard(from, to)))
+            .then_some(("__cluster__:failover", message))
+    }
+}
+
+impl Published {
+    /// These slots have an owner again: returns their last one, if they had any.
+    fn take_vacant(&mut self, slots: &SlotSet) -> Option<NodeId> {
+        let mut last_owner = None;
+        for (id, vacant) in self.vacant.iter_mut().filter(|(_, v)| v.overlaps(slots)) {
+            vacant.subtract(slots);
+            last_owner = Some(*id);
+        }
+        last_owner
+    }
+}
+
+/// The slots that have changed hands, by their old and new owners.
+fn moved_slots(
+    before: &[(u16, u16, NodeId)],
+    now: &[(u16, u16, NodeId)],
+) -> BTreeMap<(Option<NodeId>, Option<NodeId>), SlotSet> {
+    let ends = (before.iter().chain(now)).flat_map(|(first, last, _)| [*first, last + 1]);
+    let mut ends: Vec<u16> = ends.collect();
+    ends.sort_unstable();
+    ends.dedup();
+    let mut moved: BTreeMap<_, SlotSet> = BTreeMap::new();
+    for pair in ends.windows(2) {
+        let (from, to) = (owner(before, pair[0]), owner(now, pair[0]));
+        if from != to {
+            (moved.entry((from, to)).or_default()).insert_range(pair[0]..pair[1]);
+        }
+    }
+    moved
 }

@@ -3,7 +3,6 @@
 use alloc::boxed::Box;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
-use core::ops::Bound;
 
 use super::links::LinkKind;
 use super::{DiskOwner, Engine};
@@ -164,20 +163,12 @@ impl Engine {
         }
     }
 
-    /// Only if somebody asks for these channels by name: a subscriber to `*` does not expect them.
+    /// Only to those who ask for these channels by name: a subscriber to `*` does not expect them.
     fn publish_cluster_events(&mut self, now: Now) {
         let parts = &mut self.parts;
-        let events = parts.in_cluster_mut().take_events();
-        let asks = |scope| {
-            let names = parts.sessions.channels.all(scope);
-            let from = names.range::<[u8], _>((Bound::Included(EVENTS), Bound::Unbounded));
-            from.take(1).any(|(name, _)| name.starts_with(EVENTS))
-        };
-        if asks(Scope::Channel) || asks(Scope::Pattern) {
-            for (channel, message) in events {
-                let (channel, message) = (channel.as_bytes(), message.as_bytes());
-                pubsub::deliver(parts, None, now, Scope::Channel, channel, message);
-            }
+        for (channel, message) in parts.in_cluster_mut().take_events() {
+            let event = (channel.as_bytes(), message.as_bytes());
+            pubsub::deliver_by_prefix(parts, None, now, Scope::Channel, event, EVENTS);
         }
     }
 

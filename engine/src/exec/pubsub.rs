@@ -140,11 +140,24 @@ fn propagate_publish(s: &mut Server<'_>, args: &[&[u8]], sharded: bool) {
 /// is complete; others whose commands are running get the message after their replies.
 pub(crate) fn deliver(
     parts: &mut Parts,
-    mut current: Option<&mut Session>,
+    current: Option<&mut Session>,
     now: Now,
     scope: Scope,
     channel: &[u8],
     message: &[u8],
+) -> usize {
+    deliver_by_prefix(parts, current, now, scope, (channel, message), b"")
+}
+
+/// Like [`deliver`], but a pattern counts only if it begins with `prefix`.
+#[inline]
+pub(crate) fn deliver_by_prefix(
+    parts: &mut Parts,
+    mut current: Option<&mut Session>,
+    now: Now,
+    scope: Scope,
+    (channel, message): (&[u8], &[u8]),
+    prefix: &[u8],
 ) -> usize {
     let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, channel).collect();
     let mut receivers = conns.len();
@@ -163,7 +176,7 @@ pub(crate) fn deliver(
     }
     let mut matches: Vec<(Box<[u8]>, Vec<ConnId>)> = Vec::new();
     for (pattern, listeners) in parts.sessions.channels.all(Scope::Pattern) {
-        if glob_match(pattern, channel, false) {
+        if pattern.starts_with(prefix) && glob_match(pattern, channel, false) {
             matches.push((pattern.clone(), listeners.iter().copied().collect()));
         }
     }

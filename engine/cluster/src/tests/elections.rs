@@ -183,30 +183,6 @@ fn one_replica_of_two_is_no_majority() {
 }
 
 #[test]
-fn a_failover_is_published_with_its_causes() {
-    let mut world = World::new(6, 9);
-    world.create(3);
-    let [old, new] = [0, 3].map(|host| world.id(host));
-    let mut events = Vec::new();
-    world.run(200);
-    world.order(1, |c, _| drop(c.take_events()));
-    world.crash(0);
-    for _ in 0..2 * TIMEOUT / 50 {
-        world.run(50);
-        world.order(1, |c, _| events.extend(c.take_events()));
-    }
-    let events: Vec<String> = (events.iter())
-        .map(|(channel, message)| alloc::format!("{channel} {message}"))
-        .collect();
-    let expected = [
-        alloc::format!("__cluster__:nodes failed {old} 10.0.0.0:6379"),
-        alloc::format!("__cluster__:failover {old} {new} 7"),
-        alloc::format!("__cluster__:slots {old} {new} 0-5460"),
-    ];
-    assert_eq!(events, expected);
-}
-
-#[test]
 fn an_incomplete_replica_stands_only_when_no_complete_one_is_left() {
     let mut world = World::with_two_replicas(3);
     world.configure(3, |settings| settings.replica_validity_factor = 0);

@@ -2,6 +2,7 @@ mod collisions;
 mod disk;
 mod durability;
 mod elections;
+mod events;
 mod failover;
 mod faults;
 mod handovers;
