@@ -316,6 +316,14 @@ impl Aof {
             .map(String::as_str)
     }
 
+    /// See [`crate::Persistence::failed_append`].
+    pub fn failed_append(&self) -> Option<(u64, &str)> {
+        let is_promised = matches!(self.state, State::On | State::Closing);
+        let appender = self.appender.as_ref().filter(|_| is_promised)?;
+        let why = (appender.write_error.as_ref()).or(appender.sync_error.as_ref())?;
+        Some((appender.written, why))
+    }
+
     pub fn current_size(&self) -> u64 {
         self.settled_bytes + self.appender.as_ref().map_or(0, |appender| appender.len)
     }

@@ -616,6 +616,12 @@ impl Persistence {
         self.aof.error().map(|why| WriteGate::Aof(why.into()))
     }
 
+    /// While the append-only file takes nothing more: the journal offset up to which it is written, and the error.
+    pub fn failed_append(&self) -> Option<(u64, WriteGate)> {
+        let (written, why) = self.aof.failed_append()?;
+        Some((written, WriteGate::Aof(why.into())))
+    }
+
     // ---- the append-only file
 
     /// CONFIG SET appendonly. `sealed` is the journal's sealed end.

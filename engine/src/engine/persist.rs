@@ -9,6 +9,7 @@ use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::exec::parts::{Conditions, Parts};
+use crate::exec::unwritten;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
 use crate::rdb::Origin;
@@ -291,6 +292,9 @@ impl Engine {
             true => durable,
             false => u64::MAX,
         };
+        if unwritten::before_release(&mut self.parts, durable) {
+            self.close_marked_clients(self.now);
+        }
         let acknowledged = self.parts.replication.allowed_replies();
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
         (self.parts.sessions.clients).release(durable.min(acknowledged));

@@ -6,6 +6,7 @@ mod files;
 mod first_base;
 mod flush_before_load;
 mod forward;
+mod full_disk;
 mod group;
 mod half_closed;
 mod incomplete;

@@ -57,6 +57,7 @@ pub(crate) mod tracking;
 #[cfg(test)]
 mod tracking_tests;
 pub mod transaction;
+pub(crate) mod unwritten;
 pub(crate) mod used_keys;
 
 // Released paths of what has moved.

@@ -5,7 +5,7 @@ use alloc::format;
 
 use super::parts::{Conditions, Parts};
 use super::table::{flag, tip};
-use super::{forwardable, pubsub, tracking};
+use super::{forwardable, pubsub, tracking, unwritten};
 use crate::client::{Blocked, ReplyMode, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
@@ -89,6 +89,7 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
     if offset > 0 {
         session.out.hold(start, offset);
         parts.sessions.clients.hold(session.conn, offset);
+        unwritten::note(parts, session, start, offset);
     }
 }
 

@@ -1,7 +1,9 @@
 //! All client sessions, and how those that wait go on.
 
 use alloc::boxed::Box;
+use alloc::collections::VecDeque;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use crate::client::{Blocked, Channels, Clients, Session, Waits};
 use crate::data::stats::Stats;
@@ -23,6 +25,17 @@ pub struct Sessions {
     pub monitors: Vec<ConnId>,
     /// Subscriptions to channels and patterns.
     pub channels: Channels,
+    /// The replies of writes that wait for the append-only file, in the journal's order.
+    pub(crate) unwritten: VecDeque<UnwrittenReply>,
+}
+
+/// The reply of a write that waits for the append-only file.
+pub(crate) struct UnwrittenReply {
+    pub conn: ConnId,
+    /// Where it is in the connection's output.
+    pub place: Range<u64>,
+    /// The journal offset that it waits for.
+    pub offset: u64,
 }
 
 impl Sessions {

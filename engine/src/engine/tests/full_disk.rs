@@ -1,0 +1,70 @@
+//! The first writes that do not reach the append-only file.
+
+use alloc::format;
+
+use super::node::{Node, config};
+use reprise_test_disk::{Disk, Fault, Loss};
+
+const IOERR: &str = "-IOERR The command may have been executed, but a restart would undo it \
+                     (MISCONF Errors writing to the AOF file: No space left on device)";
+
+/// A server with `k`, whose disk has just become full.
+fn with_full_disk(policy: &str) -> Node {
+    let settings = format!("appendonly yes\nappendfsync {policy}");
+    let mut node = Node::start(config(&settings), Disk::default());
+    assert_eq!(node.run("SET k 1"), "+OK");
+    let next = node.disk.operations;
+    node.disk.faults = (next..next + 1000).map(|n| (n, Fault::Full)).collect();
+    node
+}
+
+#[test]
+fn the_first_write_is_not_acknowledged() {
+    for policy in ["everysec", "no"] {
+        for write in ["INCR k", "EVAL \"return redis.call('incr', 'k')\" 0"] {
+            let mut node = with_full_disk(policy);
+            assert_eq!(node.run(write), IOERR);
+            assert!(node.run("INCR k").starts_with("-MISCONF"));
+            assert_eq!(node.run("GET k"), "$1 2");
+            node.disk.faults.clear();
+            node.advance(2000);
+            assert_eq!(node.run("INCR k"), ":3");
+            assert_eq!(node.restart(Loss::Nothing, 0).run("GET k"), "$1 3");
+        }
+    }
+}
+
+#[test]
+fn only_the_replies_of_writes_are_replaced() {
+    let mut node = with_full_disk("everysec");
+    node.join(1);
+    node.join(2);
+    node.hold = true;
+    let pipeline = "ECHO a\r\nINCR k\r\nGET k\r\nMULTI\r\nINCR k\r\nEXEC\r\nECHO b\r\n";
+    node.feed(1, pipeline.as_bytes(), 0);
+    assert_eq!(node.send(2, "GET k"), "");
+    node.hold = false;
+    node.advance(10);
+    let expected = format!("$1 a {IOERR} $1 2 +OK +QUEUED {IOERR} $1 b");
+    assert_eq!(node.heard(1), expected);
+    assert_eq!(node.heard(2), "$1 3");
+}
+
+#[test]
+fn a_client_that_is_served_by_the_write_gets_the_error_too() {
+    let mut node = with_full_disk("everysec");
+    node.join(1);
+    assert_eq!(node.send(1, "BLPOP list 0"), "");
+    assert_eq!(node.run("RPUSH list a"), IOERR);
+    assert_eq!(node.heard(1), IOERR);
+}
+
+#[test]
+fn a_client_that_has_blocked_since_is_closed() {
+    let mut node = with_full_disk("everysec");
+    node.join(1);
+    node.feed(1, b"INCR k\r\nBLPOP list 0\r\n", 0);
+    node.advance(10);
+    assert_eq!(node.heard(1), "");
+    assert_eq!(node.info("connected_clients"), "1");
+}

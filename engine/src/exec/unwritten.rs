@@ -1,0 +1,105 @@
+//! With `appendfsync everysec` or `no`: a write that does not reach the append-only file is not acknowledged.
+//!
+//! Its reply is ready before the file is written. It cannot wait for the disk, which may be full for hours, and the command
+//! cannot be undone. So an error takes the reply's place, which unlike `MISCONF` says that the command may have had its effect.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::vec::Vec;
+use core::ops::Range;
+
+use super::leader_gate;
+use super::parts::{Conditions, Parts};
+use super::table::flag;
+use crate::client::{Session, alert};
+use crate::face::ConnId;
+use crate::state::sessions::UnwrittenReply;
+
+/// The reply that begins at `start` waits for the journal up to `offset`: remembers it if it is that of a write.
+#[inline]
+pub(super) fn note(parts: &mut Parts, session: &Session, start: u64, offset: u64) {
+    // With replicas that acknowledge, the write is safe there. With `always`, an error ends the process.
+    let is_exempt = Conditions::ACKNOWLEDGED | Conditions::STRICT | Conditions::DISK_ERROR;
+    let Some(number) = session.last_command.filter(|_| !parts.is(is_exempt)) else {
+        return;
+    };
+    let command = parts.index.all()[usize::from(number)];
+    let flags = match command.is(flag::EXEC) {
+        true => session.transaction_flags,
+        false => command.flags,
+    };
+    if leader_gate::changes(flags) && !command.publishes() {
+        parts.sessions.unwritten.push_back(UnwrittenReply {
+            conn: session.conn,
+            place: start..session.out.position(),
+            offset,
+        });
+    }
+}
+
+/// The replies that wait for the journal up to `offset` are about to be sent: replaces those of writes that the file lacks.
+/// True if that may have marked clients to be closed.
+#[inline]
+pub(crate) fn before_release(parts: &mut Parts, offset: u64) -> bool {
+    if parts.sessions.unwritten.is_empty() {
+        return false;
+    }
+    let has_failed = parts.is(Conditions::DISK_ERROR);
+    if has_failed {
+        fail(parts);
+    }
+    let replies = &mut parts.sessions.unwritten;
+    replies.drain(..replies.partition_point(|reply| reply.offset <= offset));
+    has_failed
+}
+
+#[cold]
+fn fail(parts: &mut Parts) {
+    let Some((written, gate)) = parts.persistence.failed_append() else {
+        return;
+    };
+    let error = format!(
+        "IOERR The command may have been executed, but a restart would undo it ({})",
+        gate.message()
+    );
+    let mut places: BTreeMap<ConnId, Vec<Range<u64>>> = BTreeMap::new();
+    for reply in core::mem::take(&mut parts.sessions.unwritten) {
+        if reply.offset > written {
+            places.entry(reply.conn).or_default().push(reply.place);
+        }
+    }
+    let clients = &mut parts.sessions.clients;
+    for (conn, mut places) in places {
+        let Some(session) = clients.get_mut(conn) else {
+            continue;
+        };
+        // Without a reply there is no acknowledgement. (Memcached's reply is made later.)
+        let first_held = session.out.sent() + session.out.sendable();
+        places.retain(|place| place.start >= first_held && !place.is_empty());
+        if session.is(alert::MEMCACHED) || !places.is_empty() && knows_positions(session) {
+            clients.doom(conn);
+        } else {
+            replace(session, &places, &error);
+            places.iter().for_each(|_| parts.stats.error(&error));
+        }
+    }
+}
+
+/// Whether a later command of the session may have noted a position in its output.
+fn knows_positions(session: &Session) -> bool {
+    session.blocked.is_some() || session.is(alert::MUTED | alert::MULTI)
+}
+
+fn replace(session: &mut Session, places: &[Range<u64>], error: &str) {
+    let Some(first) = places.first().map(|place| place.start) else {
+        return;
+    };
+    let old = session.out.take_back(first);
+    let mut kept = 0;
+    for place in places {
+        session.out.raw(&old[kept..(place.start - first) as usize]);
+        session.out.error(error);
+        kept = (place.end - first) as usize;
+    }
+    session.out.raw(&old[kept..]);
+}
