@@ -4,7 +4,7 @@
 //! node can also take one on its own: for an operator's command, or at the end of a slot's migration. Then two nodes
 //! may pick the same, and one of them must pick again.
 
-use super::bus::MessageFlags;
+use super::bus::{Kind, MessageFlags};
 use super::marks::Step;
 use super::node::{Flags, NodeKey};
 use super::slots::{Bitmap, SlotSet};
@@ -12,7 +12,7 @@ use super::{Cluster, Decision};
 use alloc::format;
 use alloc::vec::Vec;
 use core::ops::Range;
-use reprise_base::LogLevel;
+use reprise_base::{LogLevel, Now};
 
 /// A claim to slots, as received in a packet.
 pub(super) struct Claim<'a> {
@@ -40,6 +40,27 @@ impl Cluster {
         }
         self.take_unvoted_epoch();
         true
+    }
+
+    /// Whether we claim slots that a replica may have taken over without our knowing.
+    pub fn may_have_been_replaced(&self, now: Now) -> bool {
+        let me = self.nodes.me();
+        // (After a restart, our replicas may have told us that they have left, but not yet what has become of the slots.)
+        let had_replicas = !me.replicas.is_empty() || self.health.returning && self.nodes.len() > 1;
+        me.votes() && had_replicas && !self.is_settled(now)
+    }
+
+    /// Whether some of our replicas have answered no ping that was sent since then. Pings those that have none to answer.
+    pub fn ask_unheard_replicas(&mut self, now: Now, since: Now) -> bool {
+        let replicas = self.nodes.me().replicas.iter();
+        let unheard: Vec<_> = (replicas.map(|key| self.nodes.node(*key)))
+            .filter(|node| node.lease < Some(since.mono_ms()))
+            .map(|node| node.link.filter(|_| node.ping_sent.is_none()))
+            .collect();
+        for conn in unheard.iter().flatten() {
+            self.ping(now, *conn, Kind::Ping);
+        }
+        !unheard.is_empty()
     }
 
     /// Takes a new epoch without an election.

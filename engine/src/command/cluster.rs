@@ -297,8 +297,13 @@ pub(crate) fn setslot(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 
 /// `CLUSTER BUMPEPOCH`. <https://redis.io/commands/cluster-bumpepoch/>
 pub(crate) fn bumpepoch(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
-    let now = s.now;
-    match cluster(s)?.bump_config_epoch(now) {
+    let (now, caller) = (s.now, Caller::of(s.session));
+    cluster(s)?;
+    if may_wait(s) && moves::epoch_bumps::postpone(&mut Context::of(s.parts), now, caller) {
+        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        return Ok(());
+    }
+    match s.parts.in_cluster_mut().bump_config_epoch(now) {
         (true, epoch) => reply_when_durable(s, &format!("BUMPED {epoch}"), false),
         (false, epoch) => s.session.out.simple(&format!("STILL {epoch}")),
     }

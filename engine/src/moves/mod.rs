@@ -16,6 +16,7 @@
 
 mod by_keys;
 mod context;
+pub(crate) mod epoch_bumps;
 mod export;
 mod import;
 mod jobs;
@@ -59,6 +60,7 @@ pub(crate) fn can_continue(parts: &Parts) -> bool {
 /// Does all that can be done now. `may_copy`: also one step of each copy.
 pub(crate) fn advance(parts: &mut Parts, now: Now, may_copy: bool) {
     takeover::advance(&mut Context::of(parts), now);
+    epoch_bumps::advance(&mut Context::of(parts), now);
     slot_orders::advance(parts, now);
     if !parts.is_data_frozen() {
         advance_migrations(&mut Context::of(parts), now, may_copy);

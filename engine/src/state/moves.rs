@@ -15,7 +15,7 @@ use crate::cluster::Offer;
 use crate::cluster::node::NodeId;
 use crate::cluster::slots::SlotSet;
 use crate::config::ShutdownFlags;
-use crate::face::ConnId;
+use crate::face::{ConnId, Now};
 use crate::snapshot::slots::SlotCopy;
 
 /// The migrations in which this node has a part.
@@ -33,6 +33,7 @@ pub struct Moves {
     /// Other primaries of this shard, which are asked for their replication group.
     pub(crate) rivals: Vec<Rival>,
     pub(crate) takeovers: VecDeque<Takeover>,
+    pub(crate) epoch_bumps: VecDeque<EpochBump>,
     pub(crate) slot_orders: Vec<SlotOrder>,
     pub(crate) retirement: Option<Retirement>,
     pub(crate) reports: Reports,
@@ -59,6 +60,7 @@ impl Moves {
             offered: SlotSet::new(),
             rivals: Vec::new(),
             takeovers: VecDeque::new(),
+            epoch_bumps: VecDeque::new(),
             slot_orders: Vec::new(),
             retirement: None,
             reports: Reports::default(),
@@ -253,6 +255,13 @@ pub(crate) struct Rival {
 pub(crate) struct Takeover {
     pub caller: Caller,
     pub until_us: u64,
+}
+
+/// A `CLUSTER BUMPEPOCH` that waits. It is carried out even if its caller leaves.
+#[derive(Debug)]
+pub(crate) struct EpochBump {
+    pub caller: Caller,
+    pub since: Now,
 }
 
 /// A `CLUSTER SETSLOT … TIMEOUT` whose reply waits.

@@ -223,3 +223,44 @@ fn a_shutdown_with_a_failover_waits_until_the_replica_has_won_or_cannot() {
         assert_eq!(has_failed, matches!(outcome, "refuses" | "is slow"));
     }
 }
+
+/// A primary with a replica that has just restarted, and has been sent `CLUSTER BUMPEPOCH`.
+fn bumped_after_a_restart() -> Pair {
+    let mut pair = Pair::with_replica_of(ME, "");
+    pair.answer_for(500, &claim(OTHER, "8000-16383", 3, OTHER));
+    let mut node = pair.node.restart(Loss::Nothing, 0);
+    let link = node.connected();
+    assert_eq!(node.run("CLUSTER BUMPEPOCH"), "");
+    Pair { node, link }
+}
+
+#[test]
+fn a_replaced_primary_takes_no_epoch_for_its_old_slots() {
+    let mut pair = bumped_after_a_restart();
+    let shard = format!("{}", pair.node.engine.parts.in_cluster().my_shard());
+    pair.hear(&claim(REPLICA, "0-7999", 4, &shard));
+    let refusal = "-ERR This node has been replaced, and is a replica now";
+    assert_eq!(pair.node.heard(0), refusal);
+    assert!(pair.node.engine.parts.in_cluster().is_replica());
+}
+
+#[test]
+fn a_restarted_primary_takes_an_epoch_when_it_serves_again() {
+    let mut pair = bumped_after_a_restart();
+    pair.answer_for(1500, &claim(OTHER, "8000-16383", 5, OTHER));
+    assert_eq!(pair.node.heard(0), "");
+    pair.answer_for(1000, &claim(OTHER, "8000-16383", 5, OTHER));
+    assert_eq!(pair.node.heard(0), "+BUMPED 6");
+}
+
+#[test]
+fn a_primary_that_hears_nobody_takes_an_epoch_once_its_replica_is_forgotten() {
+    let mut pair = bumped_after_a_restart();
+    pair.node.advance(7100);
+    let reply = pair.node.heard(0);
+    assert!(reply.starts_with("-ERR This node may have been replaced"));
+    assert_eq!(pair.node.run(&format!("CLUSTER FORGET {REPLICA}")), "+OK");
+    assert_eq!(pair.node.run("CLUSTER BUMPEPOCH"), "");
+    pair.node.advance(1100);
+    assert_eq!(pair.node.heard(0), "+BUMPED 4");
+}
