@@ -366,17 +366,78 @@ fn without_a_leader_nothing_is_shown_unless_the_client_asks_for_it() {
     );
 }
 
-#[test]
-fn a_cache_hears_of_changes_at_a_follower_and_at_a_witness() {
-    let Some(mut servers) = plain::<3>(member) else {
-        return;
-    };
+/// A leader, a follower and a witness.
+fn with_witness() -> Option<[Server; 3]> {
+    let mut servers = plain::<3>(member)?;
     let line = format!("group {}", addresses(&servers));
     configure(&mut servers[2], "group-witness yes");
     servers.iter_mut().for_each(|s| configure(s, &line));
     servers.iter_mut().for_each(Server::restart);
     let first = is_whole(&servers);
     servers.swap(0, first);
+    Some(servers)
+}
+
+#[test]
+fn subscribers_at_a_witness_get_each_message_once() {
+    let Some(servers) = with_witness() else {
+        return;
+    };
+    let next = |conn: &mut Conn| Vec::from_iter(conn.reply().items().iter().map(Value::text));
+    let [mut plain, mut all, mut sharded] = [(); 3].map(|()| servers[2].conn());
+    // Once a subscription is confirmed, the leader has it.
+    plain.ok("SUBSCRIBE news");
+    assert_eq!(servers[0].run("PUBLISH news 1"), Value::Int(1));
+    assert_eq!(next(&mut plain), ["message", "news", "1"]);
+    all.ok("PSUBSCRIBE *");
+    sharded.ok("SSUBSCRIBE news");
+    servers[2].ok("SPUBLISH news 2");
+    servers[1].ok("PUBLISH news 3");
+    assert_eq!(next(&mut sharded), ["smessage", "news", "2"]);
+    assert_eq!(next(&mut plain), ["message", "news", "3"]);
+    assert_eq!(next(&mut all), ["pmessage", "*", "news", "3"]);
+
+    let has_subscribers = |server: &Server, count| {
+        until(SOON, "the witness has told the leader", || {
+            server.run("PUBSUB NUMSUB news").items()[1] == Value::Int(count)
+        });
+    };
+    hand_over(&servers[0], &servers[1]);
+    has_subscribers(&servers[1], 1);
+    has_subscribers(&servers[0], 0);
+    // What members publish for Sentinel's clients comes from the witness alone.
+    servers[1].ok("PUBLISH +switch-master foreign");
+    servers[1].ok("PUBLISH news 4");
+    assert_eq!(next(&mut plain), ["message", "news", "4"]);
+    let messages = std::iter::repeat_with(|| next(&mut all));
+    let before = messages.take_while(|message| message[2] != "news");
+    assert_eq!(before.filter(|m| m[2] == "+switch-master").count(), 1);
+
+    drop(plain);
+    has_subscribers(&servers[1], 0);
+}
+
+#[test]
+fn a_witness_without_a_leader_confirms_subscriptions() {
+    let Some(mut servers) = with_witness() else {
+        return;
+    };
+    servers[..2].iter_mut().for_each(Server::kill);
+    let mut conn = servers[2].conn();
+    assert_eq!(conn.run("SUBSCRIBE news").items()[0].text(), "subscribe");
+    servers[..2].iter_mut().for_each(Server::restart);
+    let first = is_whole(&servers);
+    until(SOON, "the witness has subscribed", || {
+        servers[first].run("PUBLISH news 1") == Value::Int(1)
+    });
+    assert_eq!(conn.reply().items()[2].text(), "1");
+}
+
+#[test]
+fn a_cache_hears_of_changes_at_a_follower_and_at_a_witness() {
+    let Some(servers) = with_witness() else {
+        return;
+    };
     servers[0].ok("SET key 1");
     let invalidation = Value::Push(vec![
         Value::bulk("invalidate"),

@@ -5,12 +5,13 @@ use alloc::vec::Vec;
 
 use super::parts::{Parts, Server};
 use super::{client_memory, tracking};
-use crate::client::{Publication, ReplyMode, Scope, Session, alert};
+use crate::client::{Blocked, Publication, ReplyMode, Scope, Session, alert};
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::face::{ConnId, Now};
 use crate::resp::{Output, Push};
+use crate::state::caller::Caller;
 use crate::state::sessions::Sessions;
 use crate::value::glob::glob_match;
 
@@ -27,13 +28,29 @@ fn announce(out: &mut Output, what: &str, name: Option<&[u8]>, count: usize) {
 
 fn subscribe_to(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
     let session = &mut *s.session;
+    let start = session.out.position();
     let mut mine = session.subscriptions.take().unwrap_or_default();
     for name in names {
         (s.parts.sessions.channels).subscribe(session.conn, &mut mine, scope, name);
         announce(&mut session.out, what, Some(name), mine.count(scope));
     }
     keep(session, mine);
+    if s.parts.config.group_witness && s.parts.replication.declared_group().is_active() {
+        subscribe_at_leader(s, names, scope, start);
+    }
     Ok(())
+}
+
+/// At a witness: holds back the confirmations from `start` on, until the leader has the subscriptions.
+#[cold]
+fn subscribe_at_leader(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, start: u64) {
+    let feed = &mut s.parts.forwarding.relays.feed;
+    (feed.new_names).extend(names.iter().map(|name| (scope, Box::from(*name))));
+    if !s.session.is(alert::MULTI | alert::MUTED | alert::TRUSTED) {
+        s.session.out.suspend(start);
+        s.session.blocked = Some(Box::new(Blocked::Cluster));
+        feed.new_clients.push(Caller::of(s.session));
+    }
 }
 
 fn unsubscribe_from(s: &mut Server<'_>, names: &[&[u8]], scope: Scope, what: &str) -> Outcome {
@@ -188,6 +205,15 @@ pub(crate) fn deliver_by_prefix(
         }
     }
     receivers
+}
+
+/// Sends the words of another server's message to the subscribers of the channel or pattern that it is for.
+pub(crate) fn deliver_as_it_is(parts: &mut Parts, now: Now, scope: Scope, words: &[&[u8]]) {
+    let conns: Vec<ConnId> = parts.sessions.channels.listeners(scope, words[1]).collect();
+    let message = Push::new(words);
+    for conn in conns {
+        send(parts, None, conn, now, &message);
+    }
 }
 
 fn send(parts: &mut Parts, current: Option<&mut Session>, conn: ConnId, now: Now, message: &Push) {

@@ -10,6 +10,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use crate::client::Scope;
 use crate::config::Endpoint;
 use crate::face::Now;
 use crate::replication::{Declared, MemberView};
@@ -39,6 +40,13 @@ pub(crate) struct Leader {
     /// Since when it counts as down: a `group-timeout` later. Most elections are over by then, and some clients would pause
     /// for a second.
     pub down_us: Option<u64>,
+}
+
+/// Whether each member publishes this channel for itself, to subscribers of this kind.
+pub(crate) fn is_own_channel(scope: Scope, channel: &[u8]) -> bool {
+    let is_state = matches!(channel, b"+sdown" | b"-sdown" | b"+odown" | b"-odown");
+    let is_news = matches!(channel, b"+switch-master" | b"+slave" | b"+sentinel");
+    scope != Scope::Shard && (is_state || is_news)
 }
 
 /// A member's name in the form of a sentinel's ID, which has 40 digits.

@@ -31,3 +31,4 @@ pub mod suspended;
 pub mod transaction;
 pub mod transfers;
 pub mod used_keys;
+pub(crate) mod witness_feed;

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use super::calls::Peer;
 use super::forwarding_pool::Lease;
 use super::long::KeptRequest;
+use super::witness_feed::WitnessFeed;
 use crate::face::ConnId;
 use crate::memcached::Frame;
 use crate::resp::{Output, RawReply};
@@ -28,6 +29,8 @@ pub(crate) struct Relays {
     pub sent_scripts: BTreeSet<Sha>,
     /// Scripts that clients have sent, for this server's own cache.
     pub scripts_to_keep: Vec<Bytes>,
+    /// At a witness: where its subscribers' messages come from.
+    pub feed: WitnessFeed,
 }
 
 /// Where commands on data are executed.

@@ -10,6 +10,7 @@ mod caches;
 mod exchange;
 mod memcached;
 mod pipeline;
+mod witness;
 
 use alloc::boxed::Box;
 use alloc::collections::VecDeque;
@@ -93,6 +94,9 @@ fn command_timeout_us(parts: &Parts) -> u64 {
 pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
     let has_moved = update_route(parts);
     caches::flush_if_cut_off(parts);
+    if parts.config.group_witness {
+        witness::advance(parts, now, has_moved);
+    }
     let forwarding = &mut parts.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
     clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
