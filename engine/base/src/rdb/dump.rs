@@ -8,6 +8,8 @@
 //! them from any client.
 
 use super::checksum::Checksum;
+#[doc(hidden)]
+pub use super::foreign::describe_inconvertible;
 use super::stream::kind_of;
 use super::{
     Decoder, Encoder, Event, Options, Origin, Value, ValueView, VectorPosition, checksum, kind,

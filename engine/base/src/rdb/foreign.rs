@@ -9,11 +9,15 @@ use alloc::string::String;
 /// Unknown bytes below this are taken for the types of newer servers, which a key follows. Opcodes count down from 255.
 pub(super) const TYPES_END: u8 = 64;
 
+/// Valkey's Bloom filters, and why they cannot be loaded.
+const VALKEY_BLOOM: &[u8; 9] = b"bloomfltr";
+const OTHER_HASHES: &str = "Valkey's Bloom filters use other hash functions and keep no items, so they cannot be converted";
+
 /// The module types that come with Redis 8 and Valkey, and what users call them.
 const MODULE_TYPES: [(&[u8; 9], &str); 8] = [
     (b"ReJSON-RL", "a JSON document"),
     (b"MBbloom--", "a Bloom filter"),
-    (b"bloomfltr", "a Bloom filter"),
+    (VALKEY_BLOOM, "a Bloom filter"),
     (b"MBbloomCF", "a cuckoo filter"),
     (b"CMSk-TYPE", "a count-min sketch"),
     (b"TopK-TYPE", "a top-k sketch"),
@@ -36,5 +40,18 @@ pub(super) fn foreign_type(number: u8) -> ReadError {
 pub(super) fn describe_module_type(name: &[u8; 9]) -> String {
     let known = MODULE_TYPES.iter().find(|(known, _)| *known == name);
     let what = known.map_or("a value", |(_, what)| what);
-    format!("{what} of the module type '{}'", name.escape_ascii())
+    let text = format!("{what} of the module type '{}'", name.escape_ascii());
+    match name {
+        VALKEY_BLOOM => format!("{text} ({OTHER_HASHES})"),
+        _ => text,
+    }
+}
+
+/// Says what the value of a DUMP payload is, if it has a type that cannot be converted.
+#[doc(hidden)]
+pub fn describe_inconvertible(payload: &[u8]) -> Option<String> {
+    const LENGTH_OF_64_BITS: u8 = 0x81;
+    let id = payload.strip_prefix(&[kind::MODULE_2, LENGTH_OF_64_BITS])?;
+    let name = super::module_name(u64::from_be_bytes(*id.first_chunk()?));
+    (name == *VALKEY_BLOOM).then(|| describe_module_type(&name))
 }

@@ -1,5 +1,7 @@
 //! RESTORE: a key's value from the serialized form that DUMP replies.
 
+use alloc::format;
+
 use super::dataset::{self, Building, Limits};
 use crate::config::NotifyEvents;
 use crate::data::context::Data;
@@ -8,7 +10,7 @@ use crate::data::pace::{LOOKUP, Pace};
 use crate::data::string::integer;
 use crate::data::{access, long};
 use crate::data_type::Types;
-use crate::rdb::dump::{DumpError, Part, Unpacking};
+use crate::rdb::dump::{DumpError, Part, Unpacking, describe_inconvertible};
 use crate::store::{Deadline, OwnedValue};
 use crate::value::number::ItoaBuffer;
 
@@ -119,7 +121,12 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         if let Some(unused) = building.take() {
             pace.free(unused).await;
         }
-        value.map_err(|error| CommandError::text(alloc::format!("ERR {error}")))
+        value.map_err(|error| {
+            CommandError::text(match describe_inconvertible(payload) {
+                Some(what) => format!("ERR {error}: {what}"),
+                None => format!("ERR {error}"),
+            })
+        })
     })?;
     let Some(value) = decoded else {
         return Ok(());
