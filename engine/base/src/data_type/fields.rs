@@ -162,6 +162,12 @@ impl FieldWriter<'_> {
         self.encoder.length(len as u64);
     }
 
+    /// The same for a string of `len` bytes that the saver compresses itself: `packed` bytes of LZF follow.
+    pub fn begin_compressed_string(&mut self, packed: usize, len: usize) {
+        self.tag(STRING);
+        self.encoder.compressed_head(packed as u64, len as u64);
+    }
+
     /// Writes bytes as they are.
     pub fn raw(&mut self, bytes: &[u8]) {
         self.encoder.raw(bytes);
@@ -300,6 +306,7 @@ impl FieldReader<'_, '_> {
         let (used, piece) = match &mut at.unpacking {
             None => (here.len(), here),
             Some(unpacking) => {
+                unpacking.forget_beginning();
                 let before = unpacking.plain().len();
                 let used = unpacking.step(here).ok_or(self.damaged())?;
                 (used, &unpacking.plain()[before..])

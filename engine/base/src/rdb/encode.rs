@@ -475,7 +475,7 @@ impl Encoder {
     }
 
     /// Writes the header of a compressed string: compressed and uncompressed length.
-    pub(super) fn compressed_head(&mut self, packed: u64, plain: u64) {
+    pub(crate) fn compressed_head(&mut self, packed: u64, plain: u64) {
         self.out.push(special::LZF);
         self.length(packed);
         self.length(plain);

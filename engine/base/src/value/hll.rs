@@ -168,7 +168,9 @@ pub fn forget_count(bytes: &mut [u8]) {
 }
 
 /// MurmurHash64A (Austin Appleby, public domain).
-fn murmur64a(bytes: &[u8], seed: u64) -> u64 {
+#[doc(hidden)]
+#[inline]
+pub fn murmur64a(bytes: &[u8], seed: u64) -> u64 {
     const M: u64 = 0xc6a4_a793_5bd1_e995;
     let mut hash = seed ^ (bytes.len() as u64).wrapping_mul(M);
     let (words, rest) = bytes.as_chunks::<8>();

@@ -249,6 +249,15 @@ impl Unpacking {
         &self.out
     }
 
+    /// Drops the beginning of the string, as far as no further item can refer to it.
+    pub(crate) fn forget_beginning(&mut self) {
+        if self.out.len() > 4 * MAX_DISTANCE {
+            let gone = self.out.len() - MAX_DISTANCE;
+            self.out.drain(..gone);
+            self.length -= gone;
+        }
+    }
+
     /// The string, if it is complete.
     pub fn into_plain(self) -> Option<Vec<u8>> {
         (self.out.len() == self.length).then_some(self.out)
