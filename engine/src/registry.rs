@@ -90,9 +90,14 @@ pub(crate) const fn category_bit(mut categories: &[(u32, &str)], name: &str) -> 
     0
 }
 
+/// A module's command by its name in lower case.
+pub(crate) fn find_command(name: &str) -> Option<(&'static Module, &'static ModuleCommand)> {
+    (COMMANDS.iter().copied()).find(|(_, command)| command.name == name)
+}
+
 /// A command's name as the error for a wrong number of arguments has it.
 pub(crate) fn name_in_errors(name: &'static str) -> &'static str {
-    match COMMANDS.iter().find(|(_, command)| command.name == name) {
+    match find_command(name) {
         Some((module, command)) if module.upper_case_errors => command.doc.name,
         _ => name,
     }

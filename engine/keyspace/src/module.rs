@@ -2,11 +2,15 @@
 //!
 //! A module is compiled in; the name is Redis's. `docs/adding-a-type.md` has the whole way.
 
+pub mod links;
+pub mod query;
+
 use alloc::string::String;
 
-use crate::command_spec::{KeyParser, KeySpec};
+use crate::command_spec::{KeyParser, KeySpec, tip};
 use crate::data::context::DataHandler;
 use crate::data_type::TypeInfo;
+use crate::store::NewIndex;
 
 /// Data types that belong together, with their commands.
 #[derive(Debug)]
@@ -17,6 +21,8 @@ pub struct Module {
     pub types: &'static [ModuleType],
     /// Its commands: see [`module_commands`](crate::module_commands).
     pub commands: &'static [ModuleCommand],
+    /// What it does beyond the keys that a command names.
+    pub across_keys: AcrossKeys,
     /// The group of its commands in COMMAND DOCS.
     pub group: &'static str,
     /// Whether the error for a wrong number of arguments has a command's name in upper case.
@@ -34,6 +40,26 @@ pub struct Module {
 
 /// A name, which is also that of a folder of seeds in `fuzz/seeds/`, and a function that panics if its input shows a fault.
 pub type FuzzTarget = (&'static str, fn(&[u8]));
+
+/// What a module does beyond the keys that a command names.
+#[derive(Debug)]
+pub struct AcrossKeys {
+    /// Each database has one of these.
+    pub index: Option<NewIndex>,
+    /// Needed if it has [queries](query).
+    pub merge: Option<query::Merge>,
+    /// Needed if its values name other keys.
+    pub links: Option<links::Links>,
+}
+
+impl AcrossKeys {
+    /// For a module whose keys stand alone.
+    pub const NONE: AcrossKeys = AcrossKeys {
+        index: None,
+        merge: None,
+        links: None,
+    };
+}
 
 /// A type of values, and how tests make and use one.
 #[derive(Debug)]
@@ -75,6 +101,20 @@ pub struct ModuleCommand {
     pub handler: DataHandler,
     /// What COMMAND DOCS says.
     pub doc: ModuleDoc,
+}
+
+impl ModuleCommand {
+    /// Whether it is a [query].
+    pub const fn is_query(&self) -> bool {
+        let mut tips = self.tips;
+        while let [first, rest @ ..] = tips {
+            if first.as_bytes().eq_ignore_ascii_case(tip::QUERY.as_bytes()) {
+                return true;
+            }
+            tips = rest;
+        }
+        false
+    }
 }
 
 /// The documentation of a command.

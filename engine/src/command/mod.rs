@@ -34,6 +34,7 @@ mod observation_tests;
 #[cfg(test)]
 mod operator_tests;
 mod persistence;
+mod query;
 mod replication;
 mod rows;
 mod sentinel;

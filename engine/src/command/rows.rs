@@ -93,7 +93,10 @@ const fn row_of(command: &ModuleCommand) -> Command {
         keys: command.keys,
         key_parser: command.key_parser,
         tips: command.tips,
-        handler: Data(command.handler),
+        handler: match command.is_query() {
+            true => Server(super::query::run),
+            false => Data(command.handler),
+        },
         subcommands: &[],
     }
 }

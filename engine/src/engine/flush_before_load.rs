@@ -5,7 +5,7 @@ use super::Engine;
 use crate::config::ReplDisklessLoad;
 use crate::face::{LogLevel, Now};
 use crate::scripting::libraries;
-use crate::store::{Signal, Store};
+use crate::store::Signal;
 
 /// Items that are freed in one turn.
 const FREED_IN_STEP: usize = 1024;
@@ -28,7 +28,7 @@ impl Engine {
             "MASTER <-> REPLICA sync: Flushing old data",
         );
         parts.keyspace.write(Signal::All, |store| {
-            store.replace(Store::new(store.databases().len(), *store.hasher()));
+            store.replace(store.blank());
         });
         parts.keyspace.effects.data_replaced();
         parts.own_keys.clear();

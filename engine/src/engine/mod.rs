@@ -57,7 +57,7 @@ use crate::face::{
 };
 use crate::persistence::Persistence;
 use crate::random::Random;
-use crate::registry::TYPES;
+use crate::registry::{MODULES, TYPES};
 use crate::replication::{Filter, GroupSettings, Replication};
 use crate::scripting;
 use crate::state::eviction::Pool;
@@ -184,7 +184,7 @@ impl Engine {
         };
         let mut parts = Parts {
             keyspace: Keyspace::new(
-                Store::new(databases, hasher),
+                Store::new(databases, hasher).with_modules(MODULES),
                 Random::new(seed, "commands"),
                 TYPES,
             ),

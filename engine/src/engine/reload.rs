@@ -188,9 +188,11 @@ impl Engine {
             ReloadSource::Snapshot { flush, .. } => (Source::Snapshot, flush),
         };
         if flush {
-            reload.old = Some(self.parts.keyspace.write(Signal::None, |store| {
-                store.exchange(Store::new(store.databases().len(), *store.hasher()))
-            }));
+            reload.old = Some(
+                self.parts
+                    .keyspace
+                    .write(Signal::None, |store| store.exchange(store.blank())),
+            );
         }
         self.parts.persistence.begin_load(now, from);
         if let Some((_, file)) = &reload.backup {

@@ -15,7 +15,6 @@ use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
 use crate::rdb::Origin;
 use crate::replication::Filter;
 use crate::snapshot::{digest, preview};
-use crate::store::Store;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -38,7 +37,7 @@ impl Engine {
         (engine.boot, engine.loader) = (None, None);
         let state = &mut engine.parts;
         let store = &mut state.keyspace.store;
-        let empty = Store::new(store.databases().len(), *store.hasher());
+        let empty = store.blank();
         store.replace(IncomingSnapshot::load(&state.config, now, empty, parts)?);
         state.set(Conditions::LOADING, false);
         crate::scripting::libraries::refresh(state);

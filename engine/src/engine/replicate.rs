@@ -12,7 +12,6 @@ use crate::exec::parts::Conditions;
 use crate::face::{ConnId, Effect, Now};
 use crate::rdb::Origin;
 use crate::replication::{Action, Filter, Settings};
-use crate::store::Store;
 
 /// The settings of replication, from the configuration.
 pub(crate) fn settings(config: &Config) -> Settings {
@@ -183,8 +182,7 @@ impl Engine {
             Action::PayloadBegin { size } => {
                 self.flush_before_load(now);
                 let parts = &self.parts;
-                let databases = parts.keyspace.store.databases().len();
-                let store = Store::new(databases, *parts.keyspace.store.hasher());
+                let store = parts.keyspace.store.blank();
                 self.incoming = Some(IncomingSnapshot::new(size, &parts.config, store));
             }
             Action::PayloadEnd { .. } => {

@@ -5,6 +5,8 @@
 //!
 //! REPLICAOF waits for a long write of the primary: what has arrived behind that would be lost.
 
+use reprise_keyspace::module::links::linked_keys;
+
 use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, key, tip};
@@ -84,12 +86,25 @@ fn writes_locked_key<'a>(
     if may_write_any_key && parts.is(Conditions::MIGRATING) {
         return true;
     }
+    let store = &parts.keyspace.store;
+    let link_dbs = match db {
+        _ if !parts.is(Conditions::MIGRATING) => 0..0,
+        Some(db) => db..db + 1,
+        None => 0..store.databases().len(),
+    };
+    let is_linked_to_locked = |key: &[u8]| {
+        link_dbs.clone().any(|db| {
+            let linked = linked_keys(store, &parts.config, db, key);
+            (linked.iter()).any(|key| parts.suspended.transfers.is_locked(Some(db), key))
+        })
+    };
     let db = db.filter(|_| !command.has_key(key::OTHER_DB));
     let mut found = false;
     // If the arguments are contradictory there are no keys: the command will fail.
     let _ = command.each_key(words, &word, |i, _| {
-        found |=
-            parts.suspended.transfers.is_locked(db, word(i)) || parts.long.is_locked(db, word(i))
+        found |= parts.suspended.transfers.is_locked(db, word(i))
+            || parts.long.is_locked(db, word(i))
+            || is_linked_to_locked(word(i))
     });
     found
 }

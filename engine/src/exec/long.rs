@@ -19,6 +19,8 @@ mod tests;
 
 use alloc::boxed::Box;
 
+use reprise_keyspace::module::query::Reply;
+
 use super::parts::Parts;
 use super::replies;
 use crate::client::{Blocked, Session};
@@ -56,6 +58,17 @@ pub(super) fn begin(
         enqueue(parts, call, work);
     }
     !is_write
+}
+
+/// Has a client that waits for its command get the reply from further steps.
+pub(crate) fn reply_in_steps(parts: &mut Parts, conn: ConnId, request: KeptRequest, reply: Reply) {
+    let Some(session) = parts.sessions.clients.get_mut(conn) else {
+        return;
+    };
+    block(session);
+    let work = Work::Reply(Views::new(session.db, &[], &[]), reply);
+    let call = Call::new(conn, request, &work, PartOf::Nothing);
+    enqueue(parts, call, work);
 }
 
 /// What the handler of this command has left to do.

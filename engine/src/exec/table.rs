@@ -107,6 +107,12 @@ impl Command {
         (self.keys.iter()).any(|spec| spec.begin == Begin::Unknown(None))
     }
 
+    /// Whether it is a command on data, which leaves its connection and the server alone.
+    #[inline]
+    pub(crate) fn is_on_data(&self) -> bool {
+        matches!(self.handler, Handler::Data(_)) || self.has_tip(tip::QUERY)
+    }
+
     /// Whether it may change keys itself. PFCOUNT does without being a write.
     pub(crate) fn changes_keys(&self) -> bool {
         self.is(flag::WRITE)

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use super::long::inner;
 use super::parts::{Parts, Server};
 use super::request::{Request, with_words};
-use super::table::{Command, Handler, flag};
+use super::table::{Command, flag};
 use super::{evict, execute, permission, replies, revocation};
 use crate::acl::Context;
 use crate::client::{Multi, Queued, Session, Watched, alert};
@@ -142,7 +142,7 @@ fn can_be_repeated(parts: &Parts, queued: &Queued) -> bool {
 
 /// Whether a command leaves the connection as it is, so that EXEC's reply can be completed later.
 fn leaves_connection_alone(command: &Command) -> bool {
-    matches!(command.handler, Handler::Data(_))
+    command.is_on_data()
         || inner::can_be_repeated(command)
         || command.is(flag::SCRIPT)
         || command.publishes()
@@ -313,9 +313,9 @@ fn execute_queued(
             if must_wait(parts, session, now, command, args) {
                 return Executed::NotYet;
             }
-            let own = match command.handler {
-                Handler::Data(_) => allowed,
-                _ => Allowed::default(),
+            let own = match command.is_on_data() {
+                true => allowed,
+                false => Allowed::default(),
             };
             inner::before(parts, session.db, args, own);
             execute::call(parts, session, now, number, command, &request);

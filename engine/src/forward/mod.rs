@@ -9,6 +9,7 @@
 mod blocked;
 pub(crate) mod leader;
 mod plan;
+pub(crate) mod query;
 mod request;
 
 use alloc::boxed::Box;
@@ -23,7 +24,7 @@ use crate::face::{ConnId, Now};
 use crate::state::calls::Calls;
 use crate::state::forwarding::{Forwarding, Request};
 pub(crate) use blocked::{redirect_moved, repeat_blocked};
-use request::Context;
+use request::{Answer, Context};
 
 /// How often at most requests are looked at that wait for time, in microseconds.
 const PERIOD_US: u64 = 10_000;
@@ -50,7 +51,7 @@ pub(crate) fn process(
 ///
 /// # Errors
 /// It cannot be forwarded.
-fn begin(
+pub(crate) fn begin(
     parts: &mut Parts,
     session: &mut Session,
     now: Now,
@@ -109,9 +110,13 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
             config: &parts.config,
             random: &mut parts.keyspace.random,
         };
-        if let Some(reply) = request.advance(cx, now, conn) {
+        if let Some(ended) = request.advance(cx, now, conn) {
+            let states = core::mem::take(&mut request.states);
             request.abandon(cx.forwarding, cx.calls);
-            answer(&mut parts.sessions.clients, conn, &reply);
+            match ended {
+                Answer::Reply(reply) => answer(&mut parts.sessions.clients, conn, &reply),
+                Answer::Parts(of_shards) => query::merge(parts, conn, &states[0].part, of_shards),
+            }
             continue;
         }
         let forwarding = &mut parts.forwarding;

@@ -6,8 +6,9 @@ use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use super::query;
 use crate::client::{Multi, Session};
-use crate::cluster::slot_of;
+use crate::cluster::{Cluster, slot_of};
 use crate::data::error::CommandError;
 use crate::exec::forwardable::{CROSS_SLOT, division, merge_by_tips, not_in_transaction};
 use crate::exec::parts::Parts;
@@ -99,18 +100,12 @@ pub(super) fn of(
                 .push(part(Target::Slot(slot_of(&cursor)), &words));
             plan.merge = Merge::Scan;
         }
+        _ if command.has_tip(tip::QUERY) => {
+            plan.parts = for_all_shards(parts.in_cluster(), &[args, &[query::PART]].concat())?;
+            plan.merge = Merge::Query;
+        }
         _ if command.is(flag::ALL_SHARDS) => {
-            let shards = parts
-                .in_cluster()
-                .nodes()
-                .by_name()
-                .filter(|node| node.votes());
-            plan.parts = shards
-                .map(|node| part(Target::Shard(node.id), args))
-                .collect();
-            if plan.parts.is_empty() {
-                return Err(CommandError::fixed("CLUSTERDOWN The cluster is down"));
-            }
+            plan.parts = for_all_shards(parts.in_cluster(), args)?;
             plan.merge = merge_by_tips(command).unwrap_or(Merge::Concatenate);
         }
         Some((step, merge)) => {
@@ -132,6 +127,19 @@ pub(super) fn of(
         }
     }
     Ok(plan)
+}
+
+/// The same command for each shard that there is now.
+pub(super) fn for_all_shards(
+    cluster: &Cluster,
+    words: &[&[u8]],
+) -> Result<Vec<Part>, CommandError> {
+    let shards = cluster.nodes().by_name().filter(|node| node.votes());
+    let parts = Vec::from_iter(shards.map(|node| part(Target::Shard(node.id), words)));
+    match parts.is_empty() {
+        true => Err(CommandError::fixed("CLUSTERDOWN The cluster is down")),
+        false => Ok(parts),
+    }
 }
 
 /// One command for each slot.
@@ -226,6 +234,10 @@ pub(super) fn error(text: &str) -> Bytes {
     format!("-{}\r\n", crate::resp::one_line(text)).into()
 }
 
+pub(super) fn invalid_reply() -> Bytes {
+    error("ERR A node's reply is not valid")
+}
+
 fn array(elements: &[&[u8]]) -> Vec<u8> {
     let mut reply = format!("*{}\r\n", elements.len()).into_bytes();
     elements
@@ -247,6 +259,7 @@ pub(super) fn merge(
     }
     Some(Bytes::from(match merge {
         Merge::Same | Merge::Watch | Merge::Abort => return replies.first().cloned(),
+        Merge::Query => unreachable!("its module merges it"),
         Merge::Sum => {
             let sum = raw().try_fold(0i64, |sum, reply| sum.checked_add(reply.integer()?))?;
             format!(":{sum}\r\n").into_bytes()

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::plan::{self, Plan, error};
+use super::query::{self, Gathered};
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
@@ -16,7 +17,7 @@ use crate::face::{ConnId, Now};
 use crate::random::Random;
 use crate::resp::RawReply;
 use crate::state::calls::{Calls, Ended, Peer};
-use crate::state::forwarding::{Forwarding, Leg, Merge, Request, State, Target, Watch};
+use crate::state::forwarding::{Forwarding, Leg, Merge, Part, Request, State, Target, Watch};
 use crate::state::forwarding_pool::{Identity, Lease};
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
@@ -55,6 +56,24 @@ pub(super) struct Context<'a> {
     pub random: &'a mut Random,
 }
 
+/// What a request ends with.
+pub(super) enum Answer {
+    /// The client's reply.
+    Reply(Bytes),
+    /// The parts of a [query], which are yet to be merged.
+    Parts(Vec<Bytes>),
+}
+
+/// The states of parts that have not been sent.
+fn unsent(parts: Vec<Part>) -> Vec<State> {
+    let state = |part| State {
+        part,
+        redirect: None,
+        reply: None,
+    };
+    parts.into_iter().map(state).collect()
+}
+
 impl Request {
     pub(super) fn new(
         parts: &Parts,
@@ -63,13 +82,8 @@ impl Request {
         plan: Plan,
         watch: Option<Watch>,
     ) -> Request {
-        let state = |part| State {
-            part,
-            redirect: None,
-            reply: None,
-        };
         Request {
-            states: plan.parts.into_iter().map(state).collect(),
+            states: unsent(plan.parts),
             merge: plan.merge,
             writes: plan.writes,
             blocks: plan.blocks,
@@ -109,16 +123,19 @@ impl Request {
         cx: &mut Context<'_>,
         now: Now,
         client: ConnId,
-    ) -> Option<Bytes> {
-        let reply = self.advance_parts(cx, now, client)?;
-        Some(match RawReply(&reply).error() {
+    ) -> Option<Answer> {
+        let reply = match self.advance_parts(cx, now, client)? {
+            Answer::Reply(reply) => reply,
+            parts => return Some(parts),
+        };
+        Some(Answer::Reply(match RawReply(&reply).error() {
             // On its own, a refusal would say that nothing has changed.
             Some(why) if self.may_have_written() => error(&format!(
                 "{} (other parts of the command may have been executed)",
                 String::from_utf8_lossy(why)
             )),
             _ => reply,
-        })
+        }))
     }
 
     /// Whether it is a write of which a part has succeeded, or is under way.
@@ -128,9 +145,9 @@ impl Request {
             && (!self.legs.is_empty() || replies.any(|reply| RawReply(reply).error().is_none()))
     }
 
-    fn advance_parts(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) -> Option<Bytes> {
+    fn advance_parts(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) -> Option<Answer> {
         if self.merge == Merge::Abort {
-            return Some(plan::aborted(self.identity.resp3));
+            return Some(Answer::Reply(plan::aborted(self.identity.resp3)));
         }
         let mut legs = core::mem::take(&mut self.legs).into_iter();
         while let Some(mut leg) = legs.next() {
@@ -147,7 +164,7 @@ impl Request {
                     if let Some(reply) = self.on_ended(&leg, ended) {
                         // For `abandon` to close.
                         self.legs.extend(legs);
-                        return Some(reply);
+                        return Some(Answer::Reply(reply));
                     }
                 }
             }
@@ -156,10 +173,34 @@ impl Request {
             return None;
         }
         let replies = self.states.iter().map(|state| state.reply.clone());
-        if let Some(replies) = replies.collect::<Option<Vec<Bytes>>>() {
-            let reply = plan::merge(&mut cx.forwarding.cursors, cx.random, &self.merge, &replies);
-            return Some(reply.unwrap_or_else(|| error("ERR A node's reply is not valid")));
+        if let Some(replies) = replies.collect::<Option<Vec<Bytes>>>()
+            && let Some(answer) = self.join(cx, replies)
+        {
+            return Some(answer);
         }
+        self.try_again(cx, now, client).map(Answer::Reply)
+    }
+
+    /// All parts have their replies. `None` if they have to be sent again.
+    fn join(&mut self, cx: &mut Context<'_>, replies: Vec<Bytes>) -> Option<Answer> {
+        if self.merge != Merge::Query {
+            let reply = plan::merge(&mut cx.forwarding.cursors, cx.random, &self.merge, &replies);
+            return Some(Answer::Reply(reply.unwrap_or_else(plan::invalid_reply)));
+        }
+        match query::gather(cx.cluster, replies) {
+            Gathered::Parts(parts) => Some(Answer::Parts(parts)),
+            Gathered::Error(reply) => Some(Answer::Reply(reply)),
+            Gathered::Incomplete => {
+                self.obstacle = "no shard answers for some slots".into();
+                self.quick_rounds = 0;
+                self.states.iter_mut().for_each(|state| state.reply = None);
+                None
+            }
+        }
+    }
+
+    /// Begins the next round when it is due. Returns the client's reply if there is none.
+    fn try_again(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) -> Option<Bytes> {
         if self.is_watched && self.rounds > 0 {
             return Some(self.lose_watch(cx, client));
         }
@@ -227,6 +268,14 @@ impl Request {
     }
 
     fn send_round(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) {
+        if self.merge == Merge::Query
+            && self.rounds > 0
+            && let Ok(parts) =
+                plan::for_all_shards(cx.cluster, &query::words_of(&self.states[0].part))
+        {
+            // Other shards may have the slots by now.
+            self.states = unsent(parts);
+        }
         cx.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;
         self.holds += u32::from(core::mem::take(&mut self.is_held));

@@ -219,6 +219,12 @@ impl Export {
             // (The key of XREADGROUP counts as read.)
             changed.clone_from(&keys);
         }
+        for at in 0..keys.len() {
+            for linked in cx.keyspace.used_links.of(self.db, keys[at]) {
+                keys.push(linked);
+                changed.push(linked);
+            }
+        }
         let databases = if command.has_key(key::OTHER_DB) && store.databases().len() > 1 {
             0..store.databases().len()
         } else if !command.reads_unnamed_keys() && self.copy.pass_on(store, self.db, bytes, &keys) {

@@ -63,6 +63,8 @@ pub(super) fn advance(cx: &mut Context<'_>, now: Now, may_copy: bool) {
             ended => end_job(cx, now, job, ended),
         }
     }
+    // The exports have read the journal.
+    (cx.keyspace.used_links).reset(cx.moves.exports().next().is_some());
 }
 
 fn advance_job(

@@ -17,7 +17,7 @@ use reprise_keyspace::command_spec::key::{ACCESS, INSERT, RO, RW};
 use reprise_keyspace::data::collection::{Reading, edit, find, read};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::Outcome;
-use reprise_keyspace::module::{Module, ModuleType};
+use reprise_keyspace::module::{AcrossKeys, Module, ModuleType};
 use reprise_keyspace::module_commands;
 use reprise_keyspace::store::RegisteredCollection;
 
@@ -51,6 +51,7 @@ pub const MODULE: Module = Module {
         "native.get" 2 [READONLY] [READ SLOW "example"] [at(1, RO | ACCESS)] [] get::<true>
             => "NATIVE.GET" "1.0.0" "O(N) with N bytes." "Reads a text." "key";
     },
+    across_keys: AcrossKeys::NONE,
     group: "example",
     upper_case_errors: false,
     write_patterns: &["TAGGED.APPEND @E $value", "NATIVE.APPEND @N $value"],

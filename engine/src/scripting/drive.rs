@@ -12,7 +12,7 @@ use crate::client::{Session, alert};
 use crate::data::long::Allowed;
 use crate::exec::long::inner;
 use crate::exec::nested;
-use crate::exec::table::{Command, Handler, key};
+use crate::exec::table::{Command, key};
 use crate::journal::Audience;
 use crate::migrate;
 use crate::resp::Output;
@@ -249,7 +249,7 @@ fn take_reply(out: &mut Output, reply: &mut Vec<u8>) {
 #[inline]
 fn allowed(running: &Running, command: &Command, through: bool) -> Allowed {
     let may_wait = running.is_plain
-        && matches!(command.handler, Handler::Data(_))
+        && command.is_on_data()
         && !(through || running.busy || running.debug.is_some());
     Allowed {
         reads: may_wait,

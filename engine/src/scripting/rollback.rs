@@ -10,6 +10,8 @@
 
 use alloc::vec::Vec;
 
+use reprise_keyspace::module::links::linked_keys;
+
 use super::handle::Executor;
 use super::permit::Refusal;
 use crate::client::Scope;
@@ -53,6 +55,12 @@ impl Rollback {
         let mut names = Vec::new();
         // (If the arguments are contradictory, the command fails and changes nothing.)
         let _ = command.each_key(args.len(), |i| args[i], |i, _| names.push(args[i]));
+        let (store, config) = (&executor.keyspace().store, executor.config());
+        let linked = names
+            .iter()
+            .flat_map(|name| linked_keys(store, config, db, name));
+        let linked: Vec<Vec<u8>> = linked.collect();
+        names.extend(linked.iter().map(Vec::as_slice));
         let mut dbs = alloc::vec![db];
         if command.has_key(key::OTHER_DB) {
             // COPY and MOVE also name another database: any number among the arguments may be it.

@@ -169,6 +169,8 @@ pub(crate) enum Merge {
     Gather(Vec<Vec<usize>>),
     /// It is CLUSTERSCAN's, for a SCAN.
     Scan,
+    /// They are the parts of a module's query.
+    Query,
     /// It is WATCH's: the connection is kept for the transaction.
     Watch,
     /// The transaction fails without being sent, since a watched key has moved.

@@ -12,7 +12,7 @@ mod write;
 use alloc::format;
 
 use reprise_base::data_type::VECTOR_SET;
-use reprise_keyspace::module::{Module, ModuleType};
+use reprise_keyspace::module::{AcrossKeys, Module, ModuleType};
 
 /// What the engine registers.
 pub const MODULE: Module = Module {
@@ -26,6 +26,7 @@ pub const MODULE: Module = Module {
         fuzz_commands: FUZZ_COMMANDS,
     }],
     commands: rows::COMMANDS,
+    across_keys: AcrossKeys::NONE,
     group: "vector_set",
     upper_case_errors: true,
     write_patterns: WRITE_PATTERNS,

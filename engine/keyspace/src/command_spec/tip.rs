@@ -53,6 +53,8 @@ private_tips! {
     /// It does not use up a `CLIENT CACHING`.
     KEEPS_CACHING;
 
+    /// It is a [query](crate::module::query): it finds its keys in an index, and in a cluster on all shards.
+    QUERY;
     /// It changes all keys of a database.
     WRITES_DATABASE;
     /// It uses the two databases that it names, and not its client's.

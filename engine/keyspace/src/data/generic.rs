@@ -7,7 +7,8 @@ use super::context::{Data, Overdue};
 use super::error::{CommandError, Outcome};
 use super::string::integer;
 use crate::config::NotifyEvents;
-use crate::store::{Deadline, Key, Parts, Place};
+use crate::module::links;
+use crate::store::{Deadline, Key, Parts, Place, Registered, ValueRef};
 use crate::value::slot::SLOTS;
 
 const SAME_OBJECT: CommandError =
@@ -147,7 +148,8 @@ fn move_entry(d: &mut Data<'_>, from: Key<'_>, db: usize, to: Key<'_>, events: [
 /// RENAME and RENAMENX; returns whether the key was renamed.
 fn rename_to(d: &mut Data<'_>, args: &[&[u8]], only_new: bool) -> Result<bool, CommandError> {
     let (from, to) = (d.first_key(args[1]), d.key(args[2]));
-    d.lookup_no_stats(from).ok_or(CommandError::NO_SUCH_KEY)?;
+    let place = d.lookup_no_stats(from).ok_or(CommandError::NO_SUCH_KEY)?;
+    let may_have_links = matches!(d.value(place), ValueRef::Object(Registered(_)));
     if from.bytes == to.bytes {
         return Ok(false);
     }
@@ -155,6 +157,9 @@ fn rename_to(d: &mut Data<'_>, args: &[&[u8]], only_new: bool) -> Result<bool, C
         return Ok(false);
     }
     move_entry(d, from, d.db, to, ["rename_from", "rename_to"]);
+    if may_have_links {
+        links::after_rename(d, from.bytes, to);
+    }
     Ok(true)
 }
 

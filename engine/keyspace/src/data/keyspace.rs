@@ -15,6 +15,8 @@ use crate::config::{Config, NotifyEvents};
 use crate::data_type::Types;
 use crate::face::Now;
 use crate::journal::Journal;
+use crate::module::links::UsedLinks;
+use crate::module::query::Scope;
 use crate::random::Random;
 use crate::store::{Key, Notice, Place, Signal, Store};
 
@@ -44,10 +46,16 @@ pub struct Keyspace {
     /// VSIM counts a comparison as the work that it was without vector instructions. Only for old recordings.
     #[doc(hidden)]
     pub has_old_vector_costs: bool,
+    /// Set for the handler of a query.
+    #[doc(hidden)]
+    pub scope: Option<Scope>,
+    /// For moves of slots.
+    #[doc(hidden)]
+    pub used_links: UsedLinks,
     readers: Vec<Box<dyn NoticeReader>>,
 }
 
-/// Something that is derived from the data, such as an index, and follows it by the store's notices.
+/// Something outside of the store that follows the data by its notices. A module has an [`Index`](crate::store::Index) instead.
 #[doc(hidden)]
 pub trait NoticeReader: Any {
     /// Called for each notice in order, when the command or step that left it has ended.
@@ -111,6 +119,8 @@ impl Keyspace {
             types,
             long: Handover::default(),
             has_old_vector_costs: false,
+            scope: None,
+            used_links: UsedLinks::default(),
             readers: Vec::new(),
         }
     }

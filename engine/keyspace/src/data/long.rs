@@ -27,6 +27,7 @@ use super::error::{CommandError, Outcome};
 use super::lookups::Lookups;
 use super::pace::{BYTES_PER_UNIT, LOOKUP, Pace, TO_FRESH_MEMORY, at_once, step};
 use super::waiting::keep;
+use crate::module::query::Finder;
 use crate::resp::{Arg, Output};
 use crate::store::{
     Collection, Key, ListingId, Object, OwnedValue, Place, Signal, Store, ValueRef,
@@ -120,6 +121,8 @@ pub struct Views {
     values: Vec<Option<Object>>,
     /// For a command that looks up other keys, too.
     pub lookups: Option<Rc<Lookups>>,
+    /// The same for a query.
+    pub finder: Option<Rc<Finder>>,
 }
 
 impl Views {
@@ -129,6 +132,7 @@ impl Views {
             keys: keys.iter().map(|&key| key.into()).collect(),
             values: values.iter().map(|value| value.cloned()).collect(),
             lookups: None,
+            finder: None,
         }
     }
 
@@ -169,6 +173,11 @@ impl Data<'_> {
     #[inline]
     pub(crate) fn pop_units(&self) -> usize {
         self.units(self.keyspace.long.allowed.any() || is_prepared(self))
+    }
+
+    /// Whether a long read does its first step itself. A transaction may have many, whose first steps would add up.
+    pub(crate) fn begins_read_now(&self) -> bool {
+        self.may_step || self.scripted || self.read_units() == usize::MAX
     }
 
     /// Whether anybody reads the reply; not so for a command of our primary or of a file.
@@ -256,7 +265,7 @@ pub fn reply(
 }
 
 /// Has `write` reply from views: does its first step, and leaves the others to the executor.
-pub(crate) fn begin_reply(
+pub fn begin_reply(
     d: &mut Data<'_>,
     views: Views,
     write: impl AsyncFnOnce(&Values<'_>, &mut Output, &mut Pace) -> Outcome + 'static,
@@ -267,9 +276,7 @@ pub(crate) fn begin_reply(
         write(&values, &mut out, &mut Pace::new(units)).await?;
         Ok(out)
     });
-    // (A transaction may have many reads, whose first steps would add up.)
-    let begins_now = d.may_step || d.scripted || units == usize::MAX;
-    let Some(out) = begins_now.then(|| step(task.as_mut())).flatten() else {
+    let Some(out) = d.begins_read_now().then(|| step(task.as_mut())).flatten() else {
         d.keyspace.long.begun = Some(Work::Reply(views, task));
         return Ok(());
     };

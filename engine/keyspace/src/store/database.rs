@@ -2,6 +2,7 @@
 
 use super::entry::{Collection, Entry, Object, ValueRef};
 use super::expiry::ExpiryIndex;
+use super::indexes::Indexes;
 use super::key::Hasher;
 use super::sizes::{Bin, Sizes};
 use super::slots::SlotSizes;
@@ -17,7 +18,8 @@ pub struct Database {
     pub(super) deadlines: ExpiryIndex,
     /// (earliest field expiry, hash) of every key whose hash has expiring fields.
     pub(super) field_times: ExpiryIndex,
-    /// Memory of the entries, their values, and the expiry indexes.
+    pub(super) indexes: Indexes,
+    /// Memory of the entries, their values, and all indexes.
     pub(super) bytes: usize,
     pub(super) sizes: Sizes,
     pub(super) slots: SlotSizes,
@@ -34,6 +36,7 @@ impl Database {
             table: Table::default(),
             deadlines: ExpiryIndex::default(),
             field_times: ExpiryIndex::default(),
+            indexes: Indexes::default(),
             bytes: 0,
             sizes: Sizes::default(),
             slots: SlotSizes::default(),
@@ -134,7 +137,7 @@ impl Database {
         let mut bytes = self.deadlines.len() * DEADLINE_BYTES;
         let (mut expiring, mut timed) = (0, 0);
         let (mut sizes, mut slots) = (Sizes::default(), SlotSizes::default());
-        bytes += self.field_times.len() * DEADLINE_BYTES;
+        bytes += self.field_times.len() * DEADLINE_BYTES + self.indexes.invariants(&self.table);
         let mut at = Some(0);
         while let Some(position) = at {
             at = self.table.walk(position, |_, entry| {

@@ -431,6 +431,16 @@ impl<'a> EntryRef<'a> {
         }
     }
 
+    /// The value, if it is an [`Object`].
+    #[doc(hidden)]
+    #[inline(always)]
+    pub fn object(self) -> Option<&'a Object> {
+        match self.value() {
+            ValueRef::Object(object) => Some(object),
+            ValueRef::Inline(_) | ValueRef::Int(_) => None,
+        }
+    }
+
     /// Copies the value and metadata; objects are shared.
     pub fn to_parts(self) -> Parts {
         Parts {

@@ -2,11 +2,13 @@
 
 #![warn(clippy::wildcard_enum_match_arm)]
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::vec::Vec;
 
 use super::entry::{Entry, Object, Registered, Spares, ValueRef};
 use super::expiry::ExpiryIndex;
+use super::indexes::{Index, Indexes};
 use super::table::Table;
 
 /// Values with more heap memory than this are freed in steps, others immediately.
@@ -14,6 +16,9 @@ const LARGE_VALUE: usize = 16 * 1024;
 
 /// Approximate memory freed per unit of budget: one leaf or node of a collection.
 const CHUNK_BYTES: usize = 4096;
+
+/// An index has at most one allocation for so many bytes.
+const SMALLEST_BLOCK_BYTES: usize = 16;
 
 /// Deleted data that is not freed yet. See the module's documentation.
 #[derive(Default)]
@@ -38,6 +43,8 @@ enum Contents {
     Table(Table),
     /// The expiry index of a removed table.
     Times(ExpiryIndex),
+    /// A module's index of a removed table.
+    Index(Box<dyn Index>),
     /// A large value.
     Value {
         object: Object,
@@ -97,6 +104,15 @@ impl Garbage {
         if times.len() > 0 {
             // Its memory is included in that of the entries.
             self.add(Contents::Times(times), 0);
+        }
+    }
+
+    /// The same for the indexes of modules.
+    pub(super) fn add_indexes(&mut self, indexes: Indexes) {
+        for index in indexes.into_vec() {
+            if index.memory() > 0 {
+                self.add(Contents::Index(index), 0);
+            }
         }
     }
 
@@ -161,6 +177,11 @@ impl Garbage {
             Contents::Times(mut times) => {
                 (!times.free_some(budget)).then_some((Contents::Times(times), bytes))
             }
+            Contents::Index(mut index) => {
+                let spent = (*budget).min(1 + index.memory() / SMALLEST_BLOCK_BYTES);
+                *budget -= spent;
+                (!index.free_step(spent)).then_some((Contents::Index(index), bytes))
+            }
             Contents::Value {
                 mut object,
                 partly_freed,
@@ -196,7 +217,7 @@ impl Garbage {
     pub fn len(&self) -> usize {
         let count = |piece: &Piece| match &piece.what {
             Contents::Table(table) => table.len(),
-            Contents::Times(_) => 0,
+            Contents::Times(_) | Contents::Index(_) => 0,
             Contents::Value { .. } => 1,
         };
         self.pieces.iter().map(count).sum()

@@ -13,6 +13,7 @@ use core::cell::RefCell;
 use super::Store;
 use super::entry::EntryRef;
 use super::key::{Hasher, Key};
+use super::old_objects::OldObjects;
 use super::old_values::OldValues;
 use super::slots::{SlotBits, has_slot};
 use super::table::{POSITION_ZEROS, Table};
@@ -31,6 +32,7 @@ pub(super) struct Listings {
     last_id: u64,
     /// They belong to their commands.
     old_values: Vec<Weak<RefCell<OldValues>>>,
+    old_objects: Vec<Weak<RefCell<OldObjects>>>,
 }
 
 /// What SCAN lists of a database.
@@ -132,27 +134,32 @@ impl Listing {
 /// The work of looking at a key, which waits for memory, in the units of a long command.
 const KEY_UNITS: usize = 6;
 
+/// Calls `tell` with those that are still wanted, and forgets the others.
+fn tell<T>(all: &mut Vec<Weak<RefCell<T>>>, mut tell: impl FnMut(&mut T)) {
+    all.retain(|old| {
+        old.upgrade()
+            .map(|old| tell(&mut old.borrow_mut()))
+            .is_some()
+    });
+}
+
 impl Listings {
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty() && self.old_values.is_empty()
-    }
-
-    /// Calls `tell` with the old values that are still wanted, and forgets the others.
-    fn tell_old_values(&mut self, mut tell: impl FnMut(&mut OldValues)) {
-        (self.old_values).retain(|old| {
-            old.upgrade()
-                .map(|old| tell(&mut old.borrow_mut()))
-                .is_some()
-        });
+        self.all.is_empty() && self.old_values.is_empty() && self.old_objects.is_empty()
     }
 
     /// To be called before a key is changed or removed, with its entry, and before one is created.
     #[cold]
     pub fn settle(&mut self, db: usize, key: Key<'_>, entry: Option<EntryRef<'_>>) {
-        self.tell_old_values(|old| {
+        tell(&mut self.old_values, |old| {
             if old.db == db {
                 old.settle(key.bytes, entry);
+            }
+        });
+        tell(&mut self.old_objects, |old| {
+            if let Some(entry) = entry.filter(|_| old.db == db) {
+                old.settle(entry);
             }
         });
         for listing in &mut self.all {
@@ -169,7 +176,12 @@ impl Listings {
 
     /// To be called before a database loses its table.
     pub fn complete(&mut self, db: usize, table: &Table, hasher: &Hasher) {
-        self.tell_old_values(|old| {
+        tell(&mut self.old_values, |old| {
+            if old.db == db {
+                old.complete(table);
+            }
+        });
+        tell(&mut self.old_objects, |old| {
             if old.db == db {
                 old.complete(table);
             }
@@ -191,7 +203,8 @@ impl Listings {
         self.all
             .iter_mut()
             .for_each(|listing| swap(&mut listing.db));
-        self.tell_old_values(|old| swap(&mut old.db));
+        tell(&mut self.old_values, |old| swap(&mut old.db));
+        tell(&mut self.old_objects, |old| swap(&mut old.db));
     }
 }
 
@@ -247,9 +260,15 @@ impl Store {
     /// Keeps these up to date until they are dropped.
     pub(crate) fn keep_old_values(&mut self, old: OldValues) -> Rc<RefCell<OldValues>> {
         let old = Rc::new(RefCell::new(old));
-        self.listings.tell_old_values(|_| {});
+        tell(&mut self.listings.old_values, |_| {});
         self.listings.old_values.push(Rc::downgrade(&old));
         old
+    }
+
+    /// The same for whole values.
+    pub(crate) fn keep_old_objects(&mut self, old: &Rc<RefCell<OldObjects>>) {
+        tell(&mut self.listings.old_objects, |_| {});
+        self.listings.old_objects.push(Rc::downgrade(old));
     }
 
     /// Gives up a listing.

@@ -7,10 +7,12 @@ mod due;
 mod entry;
 mod expiry;
 mod garbage;
+mod indexes;
 mod item;
 mod key;
 mod listing;
 mod notices;
+mod old_objects;
 mod old_values;
 mod operations;
 mod sizes;
@@ -25,10 +27,13 @@ pub use entry::{
 };
 #[doc(hidden)]
 pub use entry::{Registered, RegisteredCollection};
+#[doc(hidden)]
+pub use indexes::{Index, NewIndex};
 pub use item::ItemMeta;
 pub use key::{Hasher, Key};
 pub(crate) use listing::{ListingId, Page};
 pub use notices::{Notice, Signal};
+pub(crate) use old_objects::OldObjects;
 pub(crate) use old_values::{Found, KeyPattern, OldValues};
 pub use operations::{Deadline, Store};
 pub use sizes::Sizes;

@@ -17,6 +17,7 @@ use super::sizes::Bin;
 use super::slots::SlotBits;
 use super::snapshot::Walk;
 use super::table::{self, Place};
+use crate::module::Module;
 use crate::value::hash::Templates;
 use crate::value::long_text::LongText;
 
@@ -35,6 +36,8 @@ pub enum Deadline {
 pub struct Store {
     pub(super) databases: Databases,
     pub(super) hasher: Hasher,
+    /// For their indexes and links.
+    pub(super) modules: &'static [&'static Module],
     hints: table::Hints,
     pub(super) walk: Option<Walk>,
     pub(super) listings: Listings,
@@ -64,6 +67,7 @@ impl Store {
         Store {
             databases: Databases::new(count),
             hasher,
+            modules: &[],
             hints: table::Hints::default(),
             walk: None,
             listings: Listings::default(),
@@ -79,6 +83,22 @@ impl Store {
             #[cfg(feature = "verify")]
             looked_up: core::cell::RefCell::default(),
         }
+    }
+
+    /// Gives an empty store the modules whose indexes it keeps.
+    #[doc(hidden)]
+    pub fn with_modules(self, modules: &'static [&'static Module]) -> Store {
+        Store { modules, ..self }
+    }
+
+    /// An empty store that can take the place of this one.
+    #[doc(hidden)]
+    pub fn blank(&self) -> Store {
+        Store::new(self.databases.len(), self.hasher).with_modules(self.modules)
+    }
+
+    pub(crate) fn modules(&self) -> &'static [&'static Module] {
+        self.modules
     }
 
     /// Provides the buffer of the current request, so that a large argument can become a string value without copying.
@@ -246,10 +266,7 @@ impl Store {
     /// The value of a key if it is an [`Object`].
     #[inline]
     pub fn object(&self, db: usize, key: Key<'_>) -> Option<&Object> {
-        match self.find_entry(db, key)?.1.value() {
-            ValueRef::Object(object) => Some(object),
-            _ => None,
-        }
+        self.find_entry(db, key)?.1.object()
     }
 
     /// Sets the access clock of an entry.
@@ -370,10 +387,14 @@ impl Store {
         let (marked, old) = (entry.marked(), entry.deadline());
         let mut fresh = self.new_entry(key, value, new, access);
         fresh.view_mut().mark(marked);
+        let is_object = fresh.view().object().is_some();
         let database = &mut self.databases[db];
         let (memory, new_time) = (fresh.view().memory(), fresh.view().value().next_time());
         let gone = database.table.replace(place, fresh);
         database.resize(key.hash, gone.view().memory(), memory);
+        if is_object || gone.view().object().is_some() {
+            self.tell_indexes(db, Some(gone.view()), Some(place));
+        }
         let old_time = gone.view().value().next_time();
         self.garbage.add_entry(gone);
         self.databases[db].move_deadline(key.hash, old, new);
@@ -433,11 +454,15 @@ impl Store {
         }
         database.sizes.add(Bin::of(entry.view().value()));
         let time = entry.view().value().next_time();
+        let is_object = entry.view().object().is_some();
         let place = database
             .table
             .insert(key.hash, entry, |key| hasher.hash(key));
         self.databases[db].move_deadline(key.hash, None, deadline);
         self.databases[db].move_field_time(key.hash, None, time);
+        if is_object {
+            self.tell_indexes(db, None, Some(place));
+        }
         place
     }
 
@@ -543,6 +568,10 @@ impl Store {
         let mut entry = database.table.entry_mut(place);
         let object = entry.object_mut()?;
         let before = measure(object);
+        let is_followed = database.indexes.follow(object);
+        if is_followed {
+            database.indexes.before_change(key.bytes, object);
+        }
         let result = change(object);
         if let Object::Hash(hash) = object
             && hash.len() != before.len
@@ -550,6 +579,9 @@ impl Store {
             hash.share_names(&mut self.templates);
         }
         let after = measure(object);
+        if is_followed {
+            (database.indexes).after_change(key.bytes, Some(object), &mut database.bytes);
+        }
         database.sizes.change(before.bin, after.bin);
         database.resize(key.hash, before.memory, after.memory);
         if before.next_time != after.next_time {
@@ -596,6 +628,9 @@ impl Store {
         database.sizes.remove(Bin::of(entry.view().value()));
         self.databases[db].move_deadline(hash, entry.view().deadline(), None);
         self.databases[db].move_field_time(hash, entry.view().value().next_time(), None);
+        if entry.view().object().is_some() {
+            self.tell_indexes(db, Some(entry.view()), None);
+        }
         entry
     }
 
@@ -622,6 +657,7 @@ impl Store {
         }
         self.garbage.add_times(database.deadlines);
         self.garbage.add_times(database.field_times);
+        self.garbage.add_indexes(database.indexes);
     }
 
     /// Swaps two databases.
@@ -672,6 +708,7 @@ impl Store {
             self.garbage.add_table(database.table, database.bytes);
             self.garbage.add_times(database.deadlines);
             self.garbage.add_times(database.field_times);
+            self.garbage.add_indexes(database.indexes);
         }
     }
 

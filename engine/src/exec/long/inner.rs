@@ -17,7 +17,7 @@ use crate::data::error::CommandError;
 use crate::data::keyspace::Keyspace;
 use crate::data::long::{Allowed, Handover, Product, Views, Work};
 use crate::exec::parts::Parts;
-use crate::exec::table::{Command, Handler, flag};
+use crate::exec::table::{Command, flag};
 use crate::face::ConnId;
 use crate::state::long::{Begun, Call, KeptRequest, PartOf, Prepared, abandon};
 
@@ -29,12 +29,10 @@ pub(crate) fn is_plain(session: &Session) -> bool {
 /// Whether a command changes nothing that anybody could see, apart from the selected database.
 #[inline]
 pub(crate) fn can_be_repeated(command: &Command) -> bool {
-    match command.handler {
+    match command.is_on_data() {
         // (`PFCOUNT` stores its result.)
-        Handler::Data(_) => {
-            command.flags & (flag::READONLY | flag::MAY_REPLICATE) == flag::READONLY
-        }
-        _ => command.is(flag::NO_STATE),
+        true => command.flags & (flag::READONLY | flag::MAY_REPLICATE) == flag::READONLY,
+        false => command.is(flag::NO_STATE),
     }
 }
 

@@ -10,6 +10,8 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use reprise_keyspace::module::links::linked_keys;
+
 use crate::client::{Blocked, Session, alert};
 use crate::exec::evict;
 use crate::exec::parts::{Conditions, Parts};
@@ -153,6 +155,13 @@ fn is_free(
     (db, key): (usize, Key<'_>),
     how: Use,
 ) -> bool {
+    // A command on it may use keys that it does not name, and so may the suspended request.
+    let store = &parts.keyspace.store;
+    if store.object(db, key).is_some()
+        && !linked_keys(store, &parts.config, db, key.bytes).is_empty()
+    {
+        return false;
+    }
     match (interleaving.locked.use_of(key.hash), how) {
         (None, Use::Read) => true,
         // (Blocked clients are not served now: others would take their elements.)

@@ -5,6 +5,7 @@ use core::mem;
 
 use super::{block, enqueue, inner, interleaving, release, unlock};
 use crate::client::{Blocked, Session, alert, limits};
+use crate::data::context::Data;
 use crate::data::error::CommandError;
 use crate::data::long::{Product, Views, Work};
 use crate::data::pace;
@@ -51,16 +52,21 @@ pub(crate) fn step(parts: &mut Parts, now: Now, dispatch: Dispatch) {
     let at_once = (parts.config.long_command_step.wrapping_sub(1) as usize).saturating_add(1);
     let units = pace::step_units(at_once);
     if let Work::Reply(views, _) | Work::Build(views, _) = &work
-        && let Some(lookups) = &views.lookups
+        && (views.lookups.is_some() || views.finder.is_some())
     {
+        let answer = |mut d: Data<'_>| {
+            if let Some(lookups) = &views.lookups {
+                lookups.answer(&mut d, units);
+            }
+            if let Some(finder) = &views.finder {
+                finder.answer(&mut d);
+            }
+        };
         if let Some(mut session) = parts.sessions.clients.take(call.conn) {
-            lookups.answer(&mut parts.data(&mut session, now, None), units);
+            answer(parts.data(&mut session, now, None));
             parts.sessions.clients.put(session);
         } else {
-            lookups.answer(
-                &mut parts.data(&mut Session::trusted(now), now, None),
-                units,
-            );
+            answer(parts.data(&mut Session::trusted(now), now, None));
         }
     }
     let store = &mut parts.keyspace.store;

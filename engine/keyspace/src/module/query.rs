@@ -1,0 +1,169 @@
+//! Queries: reads that find their keys in an [index](crate::store::Index) instead of naming them.
+//!
+//! The handler of a command with the tip [`QUERY`](crate::command_spec::tip::QUERY) takes its [`Scope`], clones its index,
+//! and [replies](reply) in steps from the values as they were when it began.
+//!
+//! In a cluster each shard gets the command and replies a *part*, in a form that is up to the module. The node that the
+//! client has asked checks that the parts cover all slots, and has the module [`Merge`] them.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::cell::{Cell, RefCell};
+use core::future::{Future, poll_fn};
+use core::pin::Pin;
+use core::task::Poll;
+
+use bytes::Bytes;
+use smallvec::SmallVec;
+
+use crate::acl::User;
+use crate::data::context::Data;
+use crate::data::error::{CommandError, Outcome};
+use crate::data::long::{Views, Work};
+use crate::data::pace::{LOOKUP, Pace, step};
+use crate::resp::Output;
+use crate::store::{Key, Object, OldObjects};
+use crate::value::slot::slot_of;
+use crate::value::slot_set::SlotSet;
+
+/// So many keys are prefetched together.
+const PREFETCHED: usize = 16;
+
+/// Makes the client's reply in `out` from the words of a query and the shards' parts, none of which is an error. A key
+/// that is being migrated may be in two parts.
+pub type Merge = fn(args: &[&[u8]], parts: Vec<Bytes>, out: Output, pace: Pace) -> Reply;
+
+/// A reply that is written in steps.
+pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
+
+/// Which keys a query may show, and to whom.
+#[derive(Debug, Default)]
+pub struct Scope {
+    /// The client's user, if that may not read all keys.
+    pub user: Option<Box<User>>,
+    /// In a cluster, the slots whose keys count here.
+    pub slots: Option<Box<SlotSet>>,
+    /// The reply is a part for [`Merge`].
+    pub is_part: bool,
+}
+
+impl Scope {
+    /// That of the running query.
+    pub fn take(d: &mut Data<'_>) -> Scope {
+        let scope = d.keyspace.scope.take();
+        scope.expect("the command has the tip of a query")
+    }
+
+    /// Whether this server answers for a key. If not, the key does not exist for the query.
+    pub fn includes(&self, key: &[u8]) -> bool {
+        (self.slots.as_ref()).is_none_or(|slots| slots.contains(slot_of(key)))
+    }
+
+    /// Whether the user may read a key.
+    pub fn permits(&self, key: &[u8]) -> bool {
+        self.user.as_ref().is_none_or(|user| user.may_read(key))
+    }
+}
+
+/// Looks up keys for a query, which has no access to the store: it asks for a batch, and the executor answers.
+pub struct Finder {
+    old: Rc<RefCell<OldObjects>>,
+    asked: Cell<Vec<Rc<[u8]>>>,
+    answers: Cell<Option<Vec<Option<Object>>>>,
+}
+
+impl Finder {
+    /// How many keys make a batch.
+    pub fn batch(pace: &Pace) -> usize {
+        (pace.step() / (2 * LOOKUP)).clamp(1, 256)
+    }
+
+    /// The values that keys had when the query began; `None` for those that had expired or are of another type. A key
+    /// that had no such value then may show a later one.
+    pub async fn values(&self, keys: &[Rc<[u8]>], pace: &mut Pace) -> Vec<Option<Object>> {
+        if keys.is_empty() {
+            return Vec::new();
+        }
+        self.asked.set(keys.to_vec());
+        let values = poll_fn(|_| self.answers.take().map_or(Poll::Pending, Poll::Ready)).await;
+        pace.spend(keys.len() * LOOKUP).await;
+        values
+    }
+
+    /// Answers what was asked, and counts the uses of these keys. False if nothing was.
+    pub fn answer(&self, d: &mut Data<'_>) -> bool {
+        let (asked, old) = (self.asked.take(), self.old.borrow());
+        if asked.is_empty() {
+            return false;
+        }
+        d.db = old.db;
+        let mut values = Vec::with_capacity(asked.len());
+        for names in asked.chunks(PREFETCHED) {
+            let keys: SmallVec<[_; PREFETCHED]> = names.iter().map(|name| d.key(name)).collect();
+            d.prefetch(&keys);
+            let find = |key: Key<'_>| old.settled(key.bytes).unwrap_or_else(|| find(d, &old, key));
+            values.extend(keys.into_iter().map(find));
+        }
+        d.stats.hits += values.iter().flatten().count() as u64;
+        self.answers.set(Some(values));
+        true
+    }
+
+    /// Frees what was remembered.
+    async fn end(&self, pace: &mut Pace) {
+        loop {
+            let Some(value) = self.old.borrow_mut().take() else {
+                return;
+            };
+            if let Some(value) = value {
+                pace.free(value).await;
+            }
+            pace.spend(LOOKUP).await;
+        }
+    }
+}
+
+fn find(d: &mut Data<'_>, old: &OldObjects, key: Key<'_>) -> Option<Object> {
+    let (place, entry) = d.keyspace.store.find_entry(d.db, key)?;
+    let value = old.shown(entry)?;
+    d.used(place);
+    Some(value)
+}
+
+/// Has `write` reply from the values for which `is_wanted` holds, in steps if that takes long.
+///
+/// # Errors
+/// Those of `write`, if it fails in its first step.
+pub fn reply(
+    d: &mut Data<'_>,
+    is_wanted: fn(&Object) -> bool,
+    write: impl AsyncFnOnce(&Finder, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
+    let old = OldObjects::new(d.db, d.due_before(), is_wanted);
+    let finder = Rc::new(Finder {
+        old: Rc::new(RefCell::new(old)),
+        asked: Cell::default(),
+        answers: Cell::default(),
+    });
+    let (own, units, mut out) = (Rc::clone(&finder), d.read_units(), d.out.blank());
+    let mut task: Reply = Box::pin(async move {
+        let mut pace = Pace::new(units);
+        let outcome = write(&own, &mut out, &mut pace).await;
+        own.end(&mut pace).await;
+        outcome.map(|()| out)
+    });
+    let mut goes_on = d.begins_read_now();
+    while goes_on {
+        if let Some(out) = step(task.as_mut()) {
+            d.out.append(out?);
+            return Ok(());
+        }
+        goes_on = finder.answer(d) || units == usize::MAX;
+    }
+    d.keyspace.store.keep_old_objects(&finder.old);
+    let mut views = Views::new(d.db, &[], &[]);
+    views.finder = Some(finder);
+    d.keyspace.long.begun = Some(Work::Reply(views, task));
+    Ok(())
+}

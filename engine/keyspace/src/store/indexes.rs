@@ -1,0 +1,147 @@
+//! Indexes: what modules derive from the values of a database.
+//!
+//! An index hears of the same changes as the readers of [notices](super::notices), but at once and with the value. It is
+//! a part of its database: it is loaded, swapped, flushed and accounted with it, and never has to be built anew.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::any::Any;
+use core::panic::UnwindSafe;
+
+use super::Store;
+use super::entry::{EntryRef, Object, Registered};
+use super::key::Hasher;
+use super::table::{Place, Table};
+use crate::module::Module;
+
+/// What a module derives from the values of one database. It includes keys that have expired but are still there.
+pub trait Index: Any {
+    /// Whether it hears of hashes, lists and the like, too. Otherwise only of registered types; never of short strings.
+    fn follows_core_types(&self) -> bool;
+
+    /// A key's value is about to be changed, replaced or removed. The next call is [`Index::after_change`] for this key.
+    fn before_change(&mut self, key: &[u8], value: &Object);
+
+    /// A key was created or written, or with `None`, has lost its value. The value may be the same as before.
+    fn after_change(&mut self, key: &[u8], value: Option<&Object>);
+
+    /// The heap memory that it owns, in constant time; 0 when it is new. Eviction depends on it.
+    fn memory(&self) -> usize;
+
+    /// Frees about `budget` allocations of a flushed index; returns whether the rest can be dropped at once.
+    fn free_step(&mut self, budget: usize) -> bool;
+
+    /// Panics if it does not agree with the keys of its database.
+    fn invariants(&self, table: &Table);
+}
+
+/// Makes an empty index, with the store's secret for hashing.
+pub type NewIndex = fn(&Hasher) -> Box<dyn Index>;
+
+/// The indexes of one database. They are made for its first value of a registered type.
+#[derive(Default)]
+pub(super) struct Indexes {
+    all: Vec<Box<dyn Index>>,
+    follow_core_types: bool,
+    /// Their memory, as it is included in the database's.
+    bytes: usize,
+}
+
+// As `Database` was released.
+impl UnwindSafe for Indexes {}
+
+impl Indexes {
+    /// Whether changes of this value have to be told.
+    #[inline(always)]
+    pub fn follow(&self, value: &Object) -> bool {
+        matches!(value, Registered(_)) || self.follow_core_types
+    }
+
+    /// Makes them, unless they exist.
+    fn prepare(&mut self, modules: &[&Module], hasher: &Hasher) {
+        if self.all.is_empty() {
+            let makers = modules.iter().filter_map(|it| it.across_keys.index);
+            self.all.extend(makers.map(|new| new(hasher)));
+        }
+    }
+
+    #[inline(never)]
+    pub fn before_change(&mut self, key: &[u8], value: &Object) {
+        (self.all.iter_mut()).for_each(|index| index.before_change(key, value));
+    }
+
+    /// `accounted` is the database's memory.
+    #[inline(never)]
+    pub fn after_change(&mut self, key: &[u8], value: Option<&Object>, accounted: &mut usize) {
+        (self.all.iter_mut()).for_each(|index| index.after_change(key, value));
+        self.account(accounted);
+    }
+
+    fn account(&mut self, accounted: &mut usize) {
+        let bytes = self.all.iter().map(|index| index.memory()).sum();
+        *accounted = *accounted + bytes - core::mem::replace(&mut self.bytes, bytes);
+    }
+
+    pub fn into_vec(self) -> Vec<Box<dyn Index>> {
+        self.all
+    }
+
+    /// Checks them, and returns their memory.
+    pub fn invariants(&self, table: &Table) -> usize {
+        self.all.iter().for_each(|index| index.invariants(table));
+        self.all.iter().map(|index| index.memory()).sum()
+    }
+}
+
+#[doc(hidden)]
+impl Store {
+    /// A database's index of this type; `None` stands for an empty one.
+    pub fn index<I: Index>(&self, db: usize) -> Option<&I> {
+        let mut all = self.databases[db].indexes.all.iter();
+        all.find_map(|index| (&**index as &dyn Any).downcast_ref())
+    }
+
+    /// Changes a database's index of this type, such as by a new definition; `None` if no module has one.
+    pub fn edit_index<I: Index, R>(
+        &mut self,
+        db: usize,
+        change: impl FnOnce(&mut I, &Table) -> R,
+    ) -> Option<R> {
+        let database = &mut self.databases[db];
+        let indexes = &mut database.indexes;
+        indexes.prepare(self.modules, &self.hasher);
+        let mut all = indexes.all.iter_mut();
+        let index = all.find_map(|index| (&mut **index as &mut dyn Any).downcast_mut())?;
+        let result = change(index, &database.table);
+        indexes.follow_core_types = indexes.all.iter().any(|it| it.follows_core_types());
+        indexes.account(&mut database.bytes);
+        Some(result)
+    }
+
+    /// Tells the indexes that a key has lost its `old` entry, or has got the one at `new`, or both.
+    #[inline(never)]
+    pub(super) fn tell_indexes(
+        &mut self,
+        db: usize,
+        old: Option<EntryRef<'_>>,
+        new: Option<Place>,
+    ) {
+        let database = &mut self.databases[db];
+        let (indexes, new) = (
+            &mut database.indexes,
+            new.map(|at| database.table.entry(at)),
+        );
+        let [old, new] = [old, new].map(|entry| {
+            let value = entry?.object().filter(|value| indexes.follow(value));
+            Some((entry?.key(), value?))
+        });
+        let Some((key, _)) = old.or(new) else {
+            return;
+        };
+        indexes.prepare(self.modules, &self.hasher);
+        if let Some((_, value)) = old {
+            indexes.before_change(key, value);
+        }
+        indexes.after_change(key, new.map(|(_, value)| value), &mut database.bytes);
+    }
+}

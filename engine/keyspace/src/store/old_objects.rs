@@ -1,0 +1,71 @@
+//! Remembers the values of some type as they were when a [query](crate::module::query) began, which looks them up over
+//! many steps.
+//!
+//! A value that is changed or removed is *settled* at that moment: a clone is kept, which shares its memory. If the table
+//! is flushed or replaced, all are settled at once.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+
+use super::entry::{EntryRef, Object};
+use super::table::Table;
+
+/// See the module's documentation.
+pub(crate) struct OldObjects {
+    pub db: usize,
+    /// Keys that expire before this time, in Unix milliseconds, do not exist.
+    due_before: u64,
+    is_wanted: fn(&Object) -> bool,
+    /// `None` for a key that had expired.
+    settled: BTreeMap<Box<[u8]>, Option<Object>>,
+    /// The table is gone: keys that are not settled did not exist.
+    is_complete: bool,
+}
+
+impl OldObjects {
+    pub fn new(db: usize, due_before: u64, is_wanted: fn(&Object) -> bool) -> OldObjects {
+        OldObjects {
+            db,
+            due_before,
+            is_wanted,
+            settled: BTreeMap::new(),
+            is_complete: false,
+        }
+    }
+
+    /// A clone of an entry's value, if that is wanted and had not expired at the beginning.
+    pub fn shown(&self, entry: EntryRef<'_>) -> Option<Object> {
+        let is_live = entry.deadline().is_none_or(|at| at >= self.due_before);
+        (entry.object())
+            .filter(|value| is_live && (self.is_wanted)(value))
+            .cloned()
+    }
+
+    /// A key's old value, or `Some(None)` if it had none. `None` if the table still has it as it was.
+    pub fn settled(&self, key: &[u8]) -> Option<Option<Object>> {
+        (self.settled.get(key).cloned()).or(self.is_complete.then_some(None))
+    }
+
+    /// To be called before an entry is changed or removed.
+    pub(super) fn settle(&mut self, entry: EntryRef<'_>) {
+        let is_wanted = entry.object().is_some_and(self.is_wanted);
+        if is_wanted && !self.is_complete && !self.settled.contains_key(entry.key()) {
+            self.settled.insert(entry.key().into(), self.shown(entry));
+        }
+    }
+
+    /// To be called before the database loses its table.
+    pub(super) fn complete(&mut self, table: &Table) {
+        let mut position = Some(0).filter(|_| !self.is_complete);
+        while let Some(at) = position {
+            position = table.walk(at, |_, entry| self.settle(entry));
+        }
+        self.is_complete = true;
+    }
+
+    /// Takes out one of the settled values, to be freed. No further ones are kept.
+    pub fn take(&mut self) -> Option<Option<Object>> {
+        self.is_complete = true;
+        Some(self.settled.pop_first()?.1)
+    }
+}
