@@ -55,8 +55,8 @@ impl Marks {
             return;
         }
         let held_by = |roster: &Roster| {
-            let offsets = || roster.members().iter().map(|id| held(*id));
-            let holders = |at: u64| offsets().filter(|other| *other >= at).count();
+            let offsets = || roster.voters().map(&held);
+            let holders = |at: u64| roster.votes_of(|id| held(id) >= at);
             let enough = offsets().filter(|at| holders(*at) >= stamp.copies(roster));
             enough.max().unwrap_or(0)
         };

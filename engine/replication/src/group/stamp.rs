@@ -5,7 +5,7 @@
 //! stamp     group position roster [roster] [= seats]     the second roster is the next one, while the members change
 //! position  term.index                                   the last mark that the data contains
 //! term      number.leader
-//! roster    quorum/member,member,…
+//! roster    quorum/member,member,…[+member,member,…]     after the plus is the panel, which only a shard may have
 //! ```
 //!
 //! Only a declared group has [seats](super::seats).
@@ -52,6 +52,8 @@ pub struct Position {
 pub struct Roster {
     /// In ascending order, and at least one.
     members: Vec<Id>,
+    /// In ascending order. If there are any, a majority of them counts as one more member.
+    panel: Vec<Id>,
     quorum: usize,
 }
 
@@ -86,14 +88,36 @@ impl Roster {
         let all = members.len();
         let quorum = all.saturating_sub(replicas_to_ack);
         let quorum = quorum.max(replicas_to_ack.saturating_add(1)).min(all);
-        Roster { members, quorum }
+        let panel = Vec::new();
+        Roster {
+            members,
+            panel,
+            quorum,
+        }
     }
 
     /// The roster in which more than half of the members make a leader.
     pub fn majority(members: Vec<Id>) -> Roster {
+        Roster::with_panel(members, Vec::new())
+    }
+
+    /// The same with a panel, which may have some of the members in it.
+    pub fn with_panel(members: Vec<Id>, panel: Vec<Id>) -> Roster {
         let mut roster = Roster::new(members, 0);
-        roster.quorum = roster.members.len() / 2 + 1;
+        roster.panel = Roster::new(panel, 0).members;
+        roster.quorum = roster.votes() / 2 + 1;
         roster
+    }
+
+    /// How many votes there are.
+    fn votes(&self) -> usize {
+        self.members.len() + usize::from(!self.panel.is_empty())
+    }
+
+    /// How many of them these servers have.
+    pub fn votes_of(&self, counts: impl Fn(Id) -> bool) -> usize {
+        let among = |ids: &[Id]| ids.iter().filter(|id| counts(**id)).count();
+        among(&self.members) + usize::from(2 * among(&self.panel) > self.panel.len())
     }
 
     /// Whether enough intact members have voted, or else all members: then no better data can turn up.
@@ -103,15 +127,20 @@ impl Roster {
     }
 
     pub fn has_quorum(&self, counts: impl Fn(Id) -> bool) -> bool {
-        self.members.iter().filter(|id| counts(**id)).count() >= self.quorum
+        self.votes_of(counts) >= self.quorum
     }
 
     pub fn has_all(&self, counts: impl Fn(Id) -> bool) -> bool {
-        self.members.iter().all(|id| counts(*id))
+        self.votes_of(counts) == self.votes()
     }
 
     pub fn contains(&self, member: Id) -> bool {
-        self.members.contains(&member)
+        self.voters().any(|id| id == member)
+    }
+
+    /// The members, and then the panel.
+    pub fn voters(&self) -> impl Iterator<Item = Id> + Clone {
+        self.members.iter().chain(&self.panel).copied()
     }
 
     pub fn members(&self) -> &[Id] {
@@ -215,13 +244,22 @@ impl FromStr for Roster {
 
     fn from_str(text: &str) -> Result<Roster, Malformed> {
         let (quorum, members) = text.split_once('/').ok_or(Malformed)?;
-        let members: Vec<Id> = members
-            .split(',')
-            .map(str::parse)
-            .collect::<Result<_, _>>()?;
+        let names = |text: &str| {
+            let names: Vec<Id> = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
+            (names.is_sorted_by(|a, b| a < b).then_some(names)).ok_or(Malformed)
+        };
+        let (members, panel) = match members.split_once('+') {
+            Some((members, panel)) => (names(members)?, names(panel)?),
+            None => (names(members)?, Vec::new()),
+        };
         let quorum = quorum.parse().map_err(|_| Malformed)?;
-        let valid = (1..=members.len()).contains(&quorum) && members.is_sorted_by(|a, b| a < b);
-        valid.then_some(Roster { members, quorum }).ok_or(Malformed)
+        let roster = Roster {
+            members,
+            panel,
+            quorum,
+        };
+        let valid = (1..=roster.members.len()).contains(&quorum);
+        valid.then_some(roster).ok_or(Malformed)
     }
 }
 
@@ -260,8 +298,11 @@ impl FromStr for Stamp {
             next: next.map(str::parse).transpose()?,
             seats,
         };
-        let is_majority = |roster: &Roster| 2 * roster.quorum > roster.members.len();
-        let valid = stamp.seats.is_none() || stamp.rosters().all(is_majority);
+        let is_majority = |roster: &Roster| 2 * roster.quorum > roster.votes();
+        let valid = match stamp.seats {
+            Some(_) => stamp.rosters().all(is_majority),
+            None => stamp.rosters().all(|roster| roster.panel.is_empty()),
+        };
         valid.then_some(stamp).ok_or(Malformed)
     }
 }
@@ -287,8 +328,11 @@ impl fmt::Display for Position {
 impl fmt::Display for Roster {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.quorum)?;
-        let separators = core::iter::once('/').chain(core::iter::repeat(','));
-        (separators.zip(&self.members)).try_for_each(|(before, id)| write!(f, "{before}{id}"))
+        for (first, names) in [('/', &self.members), ('+', &self.panel)] {
+            let separators = core::iter::once(first).chain(core::iter::repeat(','));
+            (separators.zip(names)).try_for_each(|(before, id)| write!(f, "{before}{id}"))?;
+        }
+        Ok(())
     }
 }
 
@@ -334,6 +378,16 @@ mod tests {
     }
 
     #[test]
+    fn a_majority_of_the_panel_has_one_vote() {
+        let ids = |ids: &[u64]| ids.iter().copied().map(Id).collect();
+        let roster = Roster::with_panel(ids(&[1, 2]), ids(&[1, 3, 4]));
+        let agree = |some: &[u64]| roster.has_quorum(|id| some.contains(&id.0));
+        assert!(agree(&[1, 2]) && agree(&[1, 3]) && agree(&[2, 3, 4]));
+        assert!(!agree(&[1]) && !agree(&[2, 3]) && !agree(&[3, 4]));
+        assert!(roster.has_all(|id| id != Id(4)) && !roster.has_all(|id| id != Id(2)));
+    }
+
+    #[test]
     fn a_later_term_is_newer_than_any_index() {
         let position = |text: &str| text.parse::<Position>().unwrap();
         assert!(position("2.0000000000000001.0") > position("1.0000000000000002.900"));
@@ -346,7 +400,10 @@ mod tests {
         let declared = alloc::format!(
             "{whole} = 0 0000000000000001@a:1,w0000000000000002@[::1]:2,-@10.0.0.3:6379"
         );
-        for text in ["-", "12", whole, &declared] {
+        let shard = declared.replacen("02 ", "02+0000000000000001,0000000000000003 ", 1);
+        let (without_seats, _) = shard.split_once(" = ").unwrap();
+        assert_eq!(without_seats.parse::<Mark>(), Err(Malformed));
+        for text in ["-", "12", whole, &declared, &shard] {
             assert_eq!(text.parse::<Mark>().unwrap().to_string(), text);
             assert_eq!(mark_text(&mark_command(text)), Some(text.as_bytes()));
         }

@@ -8,7 +8,7 @@ use super::history::Commit;
 use super::server::Fault::*;
 use super::server::Server;
 use super::world::{Action, Step, World};
-use super::{Budget, Case, Goal, Servers};
+use super::{Budget, Case, Goal, PANEL, Servers};
 
 const A: usize = 0;
 const B: usize = 1;
@@ -76,6 +76,10 @@ cases! {
     growth: { candidacies: 2, restarts: 1 }, { candidacies: 2, writes: 1, restarts: 1 };
     slow_data: { candidacies: 1, writes: 1, restarts: 2 }, { candidacies: 2, writes: 1, restarts: 1 };
     witness: { candidacies: 1, writes: 1, changes: 2 }, { candidacies: 2, writes: 1, changes: 2 };
+    panel: { candidacies: 1, writes: 1, changes: 1 }, { candidacies: 2, writes: 1, changes: 1 };
+    panel_changes: { candidacies: 1, changes: 1 }, { candidacies: 1, changes: 2 };
+    leases_and_panel: { candidacies: 1 }, { candidacies: 1, changes: 1 };
+    panel_loses_a_disk: { candidacies: 1, changes: 1, restarts: 1 }, { candidacies: 1, writes: 1, changes: 1, restarts: 1 };
     forgetting_changes: { candidacies: 1, changes: 1, restarts: 3 }, { candidacies: 1, writes: 1, changes: 1, restarts: 2 };
     leases_and_records: { candidacies: 2, restarts: 1 }, { candidacies: 2, writes: 1, restarts: 2 };
     leases_and_growth: { candidacies: 2, restarts: 1 }, { candidacies: 2, restarts: 2 };
@@ -369,6 +373,50 @@ fn witness() -> Case {
             ),
         ],
         ..three()
+    }
+}
+
+/// A shard of two in a cluster of three primaries, of which its leader is one.
+fn panel() -> Case {
+    Case {
+        servers: 4,
+        founders: &[A, B, PANEL, A, C, D],
+        witnesses: &[C, D],
+        candidates: &[A, B],
+        rosters: &[&[A], &[B]],
+        goals: &[SUCCESSION, ALONE],
+        ..three()
+    }
+}
+
+/// Another shard has had a failover.
+fn panel_changes() -> Case {
+    Case {
+        servers: 5,
+        witnesses: &[C, D, E],
+        candidates: &[B],
+        rosters: &[&[A], &[A, B, PANEL, A, C, E]],
+        ..panel()
+    }
+}
+
+fn leases_and_panel() -> Case {
+    Case {
+        has_leases: true,
+        candidates: &[B],
+        rosters: &[&[A]],
+        goals: &[("a successor has a lease", |_, w| w.servers[B].serves())],
+        ..panel()
+    }
+}
+
+fn panel_loses_a_disk() -> Case {
+    Case {
+        failing: &[C],
+        faults: &[Wipe],
+        candidates: &[B],
+        rosters: &[&[A]],
+        ..panel()
     }
 }
 

@@ -28,6 +28,9 @@ use world::{Action, World};
 /// Some servers, by their indices.
 type Servers = &'static [usize];
 
+/// Among the servers of a roster: those that follow are its panel.
+const PANEL: usize = usize::MAX;
+
 /// Something that some state must show, or else the case checks less than it claims to.
 type Goal = (&'static str, fn(&Case, &World) -> bool);
 

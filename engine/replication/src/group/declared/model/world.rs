@@ -6,7 +6,7 @@ use super::super::founding::charter;
 use super::super::voter::{Ballot, Standing};
 use super::history::{History, Mistake};
 use super::server::{Fault, NAMES, Server, Tally};
-use super::{Budget, Case, Servers};
+use super::{Budget, Case, PANEL, Servers};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
@@ -112,7 +112,8 @@ impl World {
         };
         let mut script = Vec::new();
         if !case.is_unfounded {
-            let (number, leader, others) = (1, Id(1), || case.founders[1..].iter());
+            let (number, leader) = (1, Id(1));
+            let others = || (case.founders.iter()).filter(|index| ![0, PANEL].contains(index));
             let term = Term { number, leader };
             let copy = |index| match case.witnesses.contains(index) {
                 true => Step::Witness(Position { term, index: 0 }),
@@ -197,9 +198,14 @@ impl World {
         may.then_some(leader)
     }
 
-    fn names(&self, servers: Servers) -> Vec<Id> {
+    fn roster(&self, servers: Servers) -> Roster {
         let name = |index: &usize| self.servers[*index].voter.name();
-        servers.iter().map(name).collect()
+        let parts = servers.split(|index| *index == PANEL);
+        let mut parts = parts.map(|part| part.iter().map(name).collect());
+        Roster::with_panel(
+            parts.next().unwrap_or_default(),
+            parts.next().unwrap_or_default(),
+        )
     }
 
     // ── One step ────────────────────────────────────────────────────────────────────────────────
@@ -239,7 +245,10 @@ impl World {
             Step::Stand(number) => {
                 let group = Id(self.ballots.len() as u64 + 1);
                 let founds = generation.is_none();
-                let charter = founds.then(|| charter(group, self.names(case.founders), seats(0)));
+                let charter = founds.then(|| Stamp {
+                    roster: self.roster(case.founders),
+                    ..charter(group, Vec::new(), seats(0))
+                });
                 let leader = Id::default();
                 return voter.stand(Term { number, leader }, charter);
             }
@@ -257,7 +266,7 @@ impl World {
             Step::TakeOffice => voter.take_office(data),
             Step::Write => voter.mark_writes(data),
             Step::BeginChange(servers) => {
-                let roster = Roster::majority(self.names(servers));
+                let roster = self.roster(servers);
                 if voter.stamp().is_some_and(|stamp| stamp.roster != roster) {
                     voter.begin_change(roster, seats(generation.unwrap_or(0)), data);
                 }
