@@ -13,7 +13,7 @@ pub fn of(config: &Config, is_reachable: bool) -> Vec<String> {
              machines cannot reach it: add its address to 'bind'."
         ));
     }
-    if config.declares_group() && config.appendfsync != AppendFsync::Always {
+    if config.is_group_member() && config.appendfsync != AppendFsync::Always {
         warnings.push(
             "WARNING: 'appendfsync' is not 'always', so this member acknowledges writes that are not on its disk. A \
              power failure of several members can lose them."

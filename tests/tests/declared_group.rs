@@ -2,6 +2,7 @@
 
 mod directives;
 mod sentinel_clients;
+mod shards;
 
 use reprise_tests::files::copy;
 use reprise_tests::server::{Launch, subject_is_oracle};

@@ -442,7 +442,9 @@ impl Cluster {
                 "ERR This replica is incomplete: see INFO replication, or use CLUSTER FAILOVER FORCE",
             ));
         }
-        if takeover {
+        if self.group.is_active() {
+            self.order_to_lead(now, !takeover);
+        } else if takeover {
             self.log(
                 LogLevel::Warning,
                 "Taking over the master (user request).".into(),
@@ -466,7 +468,7 @@ impl Cluster {
             ));
         }
         self.drop_channels(self.shard_slots().iter().collect());
-        if self.is_replica() || self.promotion_pending() || hard {
+        if self.is_replica() || self.promotion_pending() || hard || self.group.is_active() {
             self.leave_shard();
         }
         // (Until its promotion is durable, a new primary still replicates the old one.)

@@ -40,8 +40,8 @@
 //! A gossip entry: name 40, ping sent and pong received 4 each (Unix seconds), address 46, port 2, bus port 2, flags
 //! 2, plain-text port 2, zero 2. An extension: its length 4 (including this head, a multiple of 8), type 2, zero 2,
 //! data. Redis 7.0 has one type, HOSTNAME (0); 7.2 adds a human name (1), FORGOTTEN_NODE (2) and SHARDID (3), and
-//! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7). Between nodes of Reprise there is
-//! AWAITS_OUTCOME (0x5200), without data. Unknown types are skipped.
+//! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7). Between nodes of Reprise there are
+//! AWAITS_OUTCOME (0x5200) and GROUP_SHARDS (0x5201), without data. Unknown types are skipped.
 //!
 //! The decoder is safe for any input: it checks every length against the available bytes before using it (KB-29), and
 //! texts that are written to nodes.conf for invalid characters.
@@ -352,6 +352,9 @@ pub enum Extension<'a> {
 impl Extension<'_> {
     /// The sender owns slots that it has offered to the receiver's shard, and will ask whether that has taken them.
     pub const AWAITS_OUTCOME: Extension<'static> = Extension::Other { number: 0x5200 };
+
+    /// The sender has `group-shards yes`.
+    pub const GROUP_SHARDS: Extension<'static> = Extension::Other { number: 0x5201 };
 }
 
 /// Whether a text is valid as an address in packets and in nodes.conf.

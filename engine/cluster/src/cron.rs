@@ -82,6 +82,7 @@ impl Cluster {
             let shards = self.check_nodes(now);
             self.expire_manual(now);
             self.repeat_handovers(now);
+            self.follow_group(now);
             if self.is_replica() {
                 self.advance_manual();
                 self.advance_election(now);

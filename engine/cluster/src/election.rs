@@ -120,6 +120,9 @@ impl Cluster {
 
     /// Advances a replica's election, if there is a reason for one.
     pub(super) fn advance_election(&mut self, now: Now) {
+        if self.group.is_active() {
+            return self.advance_claim(now);
+        }
         let at = now.mono_ms();
         let manual = self.manual.may_start();
         let by_shard = !manual && self.needs_shard_election(now);
@@ -173,6 +176,37 @@ impl Cluster {
         } else {
             self.log_obstacle(now, Obstacle::Votes);
         }
+    }
+
+    /// The same for the leader of a [group](super::group_shard). It has no rival and waits for no lease, so it asks at
+    /// once, and again with growing pauses.
+    fn advance_claim(&mut self, now: Now) {
+        let Some(needs_votes) = self.claim_needs_votes(now) else {
+            return self.election.reset();
+        };
+        if !needs_votes {
+            let text = "Taking over the master: this node leads the shard's group.";
+            self.log(LogLevel::Warning, text.into());
+            self.take_unvoted_epoch();
+            self.replace_primary(now);
+        } else if self.election.asked && self.election.votes.len() >= self.quorum() {
+            self.win(now);
+        } else if self.election.at.is_none_or(|at| now.mono_ms() >= at) {
+            let pause_ms = TRIAL_MS << self.election.collisions.min(6);
+            self.election.collisions += 1;
+            self.election.at = Some(now.mono_ms() + pause_ms + self.random_below(pause_ms));
+            self.election.wake_ms = self.election.at;
+            // Voters have to know whom we follow, and in which shard.
+            self.pong_all(now);
+            self.ask_for_votes();
+        }
+    }
+
+    /// Whether a majority of the primaries is neither suspected nor failed.
+    pub(super) fn reaches_majority(&self) -> bool {
+        let nodes = self.nodes.iter().map(|(_, node)| node);
+        let working = nodes.filter(|node| node.votes() && !node.failed() && !node.suspected());
+        working.count() >= self.quorum()
     }
 
     /// How many other nodes have to vote for us.
@@ -399,7 +433,7 @@ impl Cluster {
             LogLevel::Warning,
             format!("Starting a failover election for epoch {epoch}."),
         );
-        let message = if self.manual.in_progress() {
+        let message = if self.manual.in_progress() || self.group.is_active() {
             MessageFlags::FORCE_ACK
         } else {
             MessageFlags::default()
@@ -556,8 +590,14 @@ impl Cluster {
         } else if !primary.failed() && !forced {
             return Some("its master is up".into());
         }
+        // Leaders may follow each other at any pace.
+        let is_leader = forced && self.stands_for_group(node, primary);
+        if is_leader && (node.shard.zip(primary.shard)).is_some_and(|(one, other)| one != other) {
+            return Some("its master has gone to another shard".into());
+        }
         let pause = self.vote_pause_ms();
-        if let Some(vote) = primary.voted.filter(|vote| vote.candidate != candidate) {
+        if let Some(vote) = (primary.voted).filter(|vote| vote.candidate != candidate && !is_leader)
+        {
             let left = (vote.at + pause).saturating_sub(now.mono_ms());
             if left > 0 {
                 return Some(format!(

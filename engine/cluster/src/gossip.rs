@@ -288,6 +288,7 @@ impl Cluster {
         }
         extensions.extend(me.for_clients.extensions());
         extensions.extend(shard);
+        extensions.extend(self.group_extension(to));
         if to.is_some_and(|to| self.awaits_outcome_from(to)) {
             extensions.push(Extension::AWAITS_OUTCOME);
         }
@@ -449,6 +450,7 @@ impl Cluster {
         extensions: &[Extension<'_>],
     ) {
         self.note_awaiting(sender, extensions.contains(&Extension::AWAITS_OUTCOME));
+        self.note_group_shards(sender, extensions);
         let (mut hostname, mut human_name) = ("", "");
         let mut for_clients = ClientAddress::default();
         for extension in extensions {

@@ -5,7 +5,7 @@
 //! node builds its map of the cluster ([`nodes`], [`slots`]): a slot belongs to the claim with the highest epoch
 //! (`epoch`). A node that does not answer is suspected, and marked as failed once a majority of the primaries agrees
 //! (`failure`). Then one of its replicas is elected to replace it (`election`); an operator can also request that
-//! (`manual`). `state` decides whether keys are served at all, and `route` redirects clients to the right node.
+//! (`manual`). A shard that is a group elects its primary itself (`group_shard`). `state` decides whether keys are served at all, and `route` redirects clients to the right node.
 //!
 //! # What must be durable before it is sent
 //!
@@ -44,6 +44,7 @@ mod events;
 mod failure;
 mod faults;
 mod gossip;
+mod group_shard;
 mod handovers;
 mod imported;
 pub mod ledger;
@@ -79,6 +80,7 @@ pub use announced::{ClientAddress, ClientSide};
 pub use conf::Corrupt;
 pub use describe::{Health, LinkInfo, NodeInfo, Shard, SlotRange};
 pub use faults::Direction;
+pub use group_shard::{GroupRole, ShardMap};
 pub use moves::{DataState, Offer};
 pub use reprise_base::value::slot::{SLOTS, slot_of};
 pub use route::{Endpoint, Route, RouteRequest};
@@ -144,6 +146,7 @@ pub struct Cluster {
     actions: VecDeque<Action>,
     view: View,
     data_origin: origin::DataOrigin,
+    group: group_shard::GroupShard,
     /// On a replica with `cluster-allow-replica-migration no`: the node that has taken our shard's last slots, until
     /// we know its shard.
     possible_successor: Option<NodeKey>,
@@ -223,6 +226,7 @@ impl Cluster {
             actions: VecDeque::new(),
             view: View::default(),
             data_origin: origin::DataOrigin::default(),
+            group: group_shard::GroupShard::default(),
             possible_successor: None,
             kept_slots: slots::SlotSet::new(),
             replication_target: None,
@@ -244,6 +248,7 @@ impl Cluster {
                 self.load(now, conf);
                 self.load_imported(now, text);
                 self.data_origin.load(text);
+                self.group.load(text);
                 self.log(
                     LogLevel::Notice,
                     alloc::format!("Node configuration loaded, I'm {}", self.nodes.me().id),
@@ -630,6 +635,7 @@ impl Cluster {
             let mut text = conf::write(nodes, self.current_epoch, self.last_vote_epoch);
             self.write_imported(&mut text);
             self.data_origin.write(&mut text);
+            self.group.write(&mut text);
             let request = self.saver.begin(text);
             self.act(Action::Disk(request));
         }
@@ -648,9 +654,7 @@ impl Cluster {
         if !primary.has_address() {
             return;
         }
-        // In a TLS cluster a node's normal port is the TLS port.
-        let plain = self.settings.tls_cluster && !self.settings.tls_replication;
-        let port = primary.client_port(plain);
+        let port = self.replication_port(primary);
         let is_known = |known: &(NodeId, String, u16)| {
             known.0 == primary.id && known.1 == primary.ip && known.2 == port
         };
@@ -659,6 +663,11 @@ impl Cluster {
             self.replication_target = Some((primary.id, host.clone(), port));
             self.decide(Decision::Replicate { host, port });
         }
+    }
+
+    /// The port at which replicas reach a node. In a TLS cluster its normal port is the TLS port.
+    fn replication_port(&self, node: &Node) -> u16 {
+        node.client_port(self.settings.tls_cluster && !self.settings.tls_replication)
     }
 
     /// The node that replication was last told to follow.
@@ -709,6 +718,9 @@ impl Cluster {
         ends.into_iter().flatten().for_each(|conn| self.close(conn));
         // Writes stay paused: the replica may have been elected already.
         self.manual.replica.take_if(|replica| *replica == key);
+        if let Some(node) = self.nodes.get(key) {
+            self.group.forget(&node.id);
+        }
         self.nodes.remove(key);
     }
 }

@@ -3,7 +3,7 @@
 
 use super::Cluster;
 use super::bus::Header;
-use super::node::{Flags, Node, NodeKey};
+use super::node::NodeKey;
 use super::state::LEASE_SLACK_MS;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -16,7 +16,8 @@ impl Cluster {
             .nodes
             .get(self.nodes.primary_of(self.nodes.my_key())?)?;
         let size = primary.replicas.len() + 1;
-        (self.settings.shard_failover && size > 2).then_some(size / 2 + 1)
+        (self.settings.shard_failover && size > 2 && !self.group.is_active())
+            .then_some(size / 2 + 1)
     }
 
     /// When the oldest ping was sent that we need for a lease from a majority of our shard; `u64::MAX` if we need none.
@@ -37,20 +38,13 @@ impl Cluster {
         let Some(primary) = self.nodes.me().primary.and_then(|key| self.nodes.get(key)) else {
             return false;
         };
-        let is_reachable =
-            |node: &Node| node.votes() && !node.flags.any(Flags::FAIL.with(Flags::PFAIL));
         let silent_ms = now
             .mono_ms()
             .saturating_sub(primary.data_received.unwrap_or(primary.created));
         self.shard_quorum().is_some()
             && self.doubts_primary()
             && silent_ms > self.settings.node_timeout_ms + 2 * LEASE_SLACK_MS
-            && self
-                .nodes
-                .iter()
-                .filter(|(_, node)| is_reachable(node))
-                .count()
-                < self.quorum()
+            && !self.reaches_majority()
     }
 
     /// Why we, a replica, do not vote for another one of our primary.

@@ -64,6 +64,7 @@ pub use group::declared::GroupProbe;
 #[doc(hidden)]
 pub use group::declared::{
     Declared, Facts, GroupEvent, GroupOrder, GroupSettings, GroupView, MemberView, NOT_LEADER,
+    Shard, ShardRole,
 };
 #[cfg(feature = "verify")]
 pub use group::fuzz::round_trips;
@@ -588,9 +589,11 @@ impl Replication {
 
     /// The primary that we were told to follow: host and port.
     pub fn primary(&self) -> Option<(&str, u16)> {
-        let is_own_choice = self.is_fetching() || self.group.declared.is_active();
+        let is_own_choice = self.is_fetching()
+            || self.group.declared.is_active() && !self.group.declared.is_active_shard();
         let following = self.following.as_ref().filter(|_| !is_own_choice);
-        following.map(Following::primary)
+        (following.map(Following::primary))
+            .filter(|(host, _)| !host.is_empty() || !self.group.declared.is_active())
     }
 
     /// Whether the link to our primary is up (`master_link_status:up`).

@@ -17,7 +17,7 @@ pub(super) const STARTING: CommandError =
     CommandError::fixed("LOADING This member of the group is starting");
 
 fn need_group(s: &Server<'_>) -> Outcome {
-    match s.parts.config.declares_group() {
+    match s.parts.config.is_group_member() {
         true => Ok(()),
         false => Err(CommandError::fixed(
             "ERR This server is in no group: the directive group is not set",
@@ -25,12 +25,26 @@ fn need_group(s: &Server<'_>) -> Outcome {
     }
 }
 
-/// `GROUP HELLO status`, sent by members.
+/// `GROUP HELLO status [node]`, sent by members. In a cluster they say which node they mean, or which one's witness.
 pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     need_group(s)?;
+    let meant = match args[3..] {
+        [] => None,
+        [address] => Some(endpoint(address)?),
+        _ => return Err(CommandError::SYNTAX),
+    };
+    let me = s.parts.cluster.as_ref().map(|cluster| cluster.my_id());
+    if meant.as_ref().and_then(Endpoint::node) != me.as_ref().map(|id| id.as_str()) {
+        return Err(CommandError::fixed(
+            "ERR This is not the server that you mean",
+        ));
+    }
     let group = s.parts.replication.declared_group_mut();
-    (group.hear(s.now, None, args[2])).map_err(CommandError::fixed)?;
-    let status = group.next_status(s.now).ok_or(STARTING)?;
+    let status = match meant.filter(Endpoint::is_witness) {
+        Some(address) => group.answer_as_witness(s.now, &address, args[2]),
+        None => (group.hear(s.now, None, args[2])).map(|()| group.next_status(s.now)),
+    };
+    let status = status.map_err(CommandError::fixed)?.ok_or(STARTING)?;
     s.session.out.bulk(status.as_bytes());
     Ok(())
 }
@@ -39,6 +53,11 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
 /// such clients.
 pub(crate) fn forward(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     need_group(s)?;
+    if s.parts.cluster.is_some() {
+        return Err(CommandError::fixed(
+            "ERR This server is a node of a cluster",
+        ));
+    }
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let (protocol, no_touch) = (args[2], args.len() == 6 && is(args[5], "no-touch"));
     let is_known = ["resp2", "resp3", "memcached"]

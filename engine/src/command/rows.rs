@@ -148,7 +148,7 @@ static GROUP: &[Command] = &commands! {
     "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::add);
     "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::forward);
     "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::handover);
-    "group|hello" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
+    "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
     "group|help" 2 [LOADING STALE] [SLOW] [] [] Server(group::help);
     "group|join" 2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::join);
     "group|recover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(group::recover);

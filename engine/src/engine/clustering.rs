@@ -79,9 +79,12 @@ pub(crate) fn settings(config: &Config) -> Settings {
 /// The cluster state of a new engine; `None` outside of cluster mode.
 pub(super) fn new(config: &Config, seed: [u8; 32], now: Now) -> Option<Box<Cluster>> {
     let seed = Random::new(seed, "cluster").seed();
-    config
-        .cluster_enabled
-        .then(|| Box::new(Cluster::new(settings(config), seed, FIRST_LINK, now)))
+    let new = || Box::new(Cluster::new(settings(config), seed, FIRST_LINK, now));
+    let mut cluster = config.cluster_enabled.then(new)?;
+    if config.group_shards {
+        cluster.start_in_group();
+    }
+    Some(cluster)
 }
 
 /// The IP address of one end of a connection, as text.
@@ -199,6 +202,10 @@ impl Engine {
     }
 
     fn apply_decision(&mut self, now: Now, decision: Decision) {
+        let sets_role = matches!(decision, Decision::Promote | Decision::Replicate { .. });
+        if sets_role && self.parts.replication.declared_group().is_active() {
+            return;
+        }
         if matches!(decision, Decision::Promote) {
             self.catch_up_with_stream(now);
         }
@@ -348,7 +355,7 @@ impl Engine {
             moves::trim(&mut Context::of(&mut self.parts), foreign.iter().copied());
         }
         // In a replication group the files may have news that came from another member, and that nodes.conf lacks.
-        let has_group = self.parts.config.min_replicas_to_ack > 0;
+        let has_group = self.parts.replies_need_replicas();
         // With `appendfsync always`, ASK has waited for the slot's mark in the file, but not for nodes.conf.
         let has_all_marks = self.parts.is(Conditions::STRICT);
         self.with_cluster(now, |cluster| {

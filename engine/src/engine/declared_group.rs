@@ -1,12 +1,16 @@
 //! Connects a declared group to the rest of the engine: what its member has to know, and what follows for clients.
 
+mod shard;
+
+pub(super) use shard::ShardNews;
+
 use super::shutdown::Asker;
 use super::{DiskOwner, Engine};
 use crate::client::{Blocked, alert};
 use crate::exec::parts::Conditions;
 use crate::exec::rest;
-use crate::face::{ConnId, LogLevel, Now};
-use crate::replication::{Facts, GroupEvent};
+use crate::face::{ConnId, Effect, LogLevel, Now};
+use crate::replication::{Declared, Facts, GroupEvent};
 use crate::state::caller::Caller;
 use crate::state::requests::ShutdownOptions;
 use crate::{forward, memcached_commands};
@@ -35,40 +39,67 @@ pub(super) struct Retirement {
 
 impl Engine {
     pub(super) fn update_declared_group(&mut self, now: Now) {
+        if !self.parts.config.group_shards {
+            return self.update_member(now);
+        }
+        let mut has_changed = self.exchange_shard_news(now);
+        self.update_member(now);
+        if self.exchange_shard_news(now) {
+            has_changed = true;
+            self.update_member(now);
+            self.exchange_shard_news(now);
+        }
+        if has_changed && self.parts.is(Conditions::NOT_SERVING) {
+            // Commands that wait for this node may be another's now.
+            self.parts.update_pause();
+        }
+    }
+
+    fn update_member(&mut self, now: Now) {
         let parts = &mut self.parts;
         rest::release_waiting(parts);
         let databases = parts.keyspace.store.databases();
+        // Statuses still leave in the turn in which a shutdown ends.
+        let is_stopping = self.shutdown.is_some()
+            || (parts.pending.outbox.iter()).any(|effect| matches!(effect, Effect::Exit { .. }));
         let facts = Facts {
             is_blank: parts.scripts.libraries.all().is_empty()
                 && databases.iter().all(|database| database.is_empty()),
             disk_works: !parts.conditions.contains(Conditions::DISK_ERROR),
             is_quiet: !parts.suspended.owns_data() && !parts.long.is_preparing(),
-            is_retiring: self.retirement.is_some() || self.shutdown.is_some(),
-            is_stopping: self.shutdown.is_some(),
+            is_retiring: self.retirement.is_some() || is_stopping,
+            is_stopping,
         };
         let (replication, journal) = (&mut parts.replication, &mut parts.keyspace.journal);
-        let was_handing_over = replication.declared_group().is_handing_over();
-        let has_led = replication.declared_group().leads();
+        // (Commands that wait have to be looked at when this changes.)
+        let waiting = |group: &Declared| (group.is_handing_over(), group.is_overdue());
+        let before = replication.declared_group();
+        let (waited, has_led, has_hurried) =
+            (waiting(before), before.leads(), before.syncs_first());
         replication.set_synced(parts.persistence.synced_offset());
         replication.update_declared_group(now, journal, facts);
         let group = replication.declared_group();
         if group.is_active() {
-            (parts.persistence).hurry_to(if group.syncs_first() {
-                journal.data_end()
-            } else {
-                0
-            });
-            let (serves_for_us, is_handing_over) =
-                (group.serves_for_us(now), group.is_handing_over());
+            // Migrations of slots may be in a hurry, too.
+            match group.syncs_first() {
+                true => parts.persistence.hurry_to(journal.data_end()),
+                false if has_hurried => parts.persistence.hurry_to(0),
+                false => {}
+            }
+            let (serves_for_us, waits) = (group.serves_for_us(now), waiting(group));
             self.serves_until = Now {
                 mono_us: now.mono_us.saturating_add(serves_for_us),
                 unix_us: now.unix_us.saturating_add(serves_for_us),
             };
             let serves_again = parts.is(Conditions::NOT_SERVING) && serves_for_us > 0;
             parts.set(Conditions::NOT_SERVING, serves_for_us == 0);
-            if is_handing_over != was_handing_over || serves_again {
+            if waits != waited || serves_again {
                 parts.update_pause();
             }
+        } else if parts.is(Conditions::NOT_SERVING) {
+            self.serves_until = NEVER;
+            parts.set(Conditions::NOT_SERVING, false);
+            parts.update_pause();
         }
         while let Some(event) = self.parts.replication.declared_group_mut().poll_event() {
             match event {
@@ -76,7 +107,8 @@ impl Engine {
                 GroupEvent::Outcome(client, outcome) => self.answer_order(client, outcome),
             }
         }
-        if has_led && !self.parts.replication.declared_group().leads() {
+        let is_deposed = has_led && !self.parts.replication.declared_group().leads();
+        if is_deposed && self.parts.cluster.is_none() {
             forward::repeat_blocked(&mut self.parts, now);
         }
         if let Some(request) = self.parts.replication.poll_group_disk() {
@@ -187,13 +219,16 @@ impl Engine {
             return;
         };
         let group = parts.replication.declared_group();
-        if !group.leads() && group.leader().is_some() {
+        // In a cluster the successor may need our vote for the slots.
+        let has_slots = (parts.cluster.as_ref()).is_some_and(|c| c.nodes().me().votes());
+        if !group.leads() && group.leader().is_some() && !has_slots {
             retirement.replaced_us.get_or_insert(now.mono_us);
         }
         let is_done = retirement.replaced_us.is_some_and(|replaced_us| {
             let mut relays = parts.forwarding.relays.by_client.values();
             !relays.any(|relay| relay.since_us <= replaced_us && !relay.is_blocked)
-                && !(parts.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED))
+                && (parts.cluster.is_some()
+                    || !(parts.sessions.clients.iter()).any(|session| session.is(alert::FORWARDED)))
         });
         let retirement = *retirement;
         if is_done || now.mono_us >= retirement.until_us {

@@ -5,11 +5,15 @@ use alloc::format;
 use alloc::string::String;
 use core::net::IpAddr;
 
+use crate::cluster::node::NodeId;
 use crate::config::Endpoint;
 use crate::exec::parts::Parts;
 use crate::face::{Address, ConnId, LogLevel, Now};
 use crate::resp::RawReply;
 use crate::state::calls::{Ended, Greeting, Peer};
+
+/// How often a witness is asked whose disk we wait for.
+const ASKS_PER_HEARTBEAT: u64 = 20;
 
 /// One line to each address of the group. Times are monotonic microseconds.
 #[derive(Debug, Default)]
@@ -57,6 +61,13 @@ impl Hellos {
         for (address, line) in &mut self.lines {
             if line.call.is_some_and(|call| woken.contains(&call)) {
                 line.read(parts, now, address);
+                let group = parts.replication.declared_group();
+                if line.unanswered.is_empty() && group.expects_news_from(address) {
+                    let soon_us =
+                        now.mono_us + group.settings().heartbeat_us() / ASKS_PER_HEARTBEAT;
+                    line.next_us = line.next_us.min(soon_us);
+                    self.next_us = self.next_us.min(soon_us);
+                }
                 has_heard = true;
             }
         }
@@ -85,6 +96,16 @@ impl Hellos {
     }
 }
 
+/// `None` for a node whose address the cluster does not know.
+fn peer_at(parts: &Parts, address: &Endpoint) -> Option<Peer> {
+    let Some(name) = address.node() else {
+        let (host, port) = (address.host.clone(), address.port);
+        return Some(Peer { host, port });
+    };
+    let node = (parts.cluster.as_ref()?).node_named(NodeId::parse(name.as_bytes())?)?;
+    node.has_address().then(|| Peer::of(node))
+}
+
 impl Line {
     fn send(&mut self, parts: &mut Parts, now: Now, address: &Endpoint) {
         let settings = parts.replication.declared_group().settings();
@@ -99,11 +120,19 @@ impl Line {
         let Some(status) = group.next_status(now).filter(|_| !is_connecting) else {
             return;
         };
-        let call = *self.call.get_or_insert_with(|| {
-            let (host, port) = (address.host.clone(), address.port);
-            (parts.calls).open(Peer { host, port }, Greeting::of_node(&parts.config))
-        });
-        (parts.calls).send(call, &[b"GROUP", b"HELLO", status.as_bytes()]);
+        if self.call.is_none() {
+            let greeting = Greeting::of_node(&parts.config);
+            self.call = peer_at(parts, address).map(|peer| parts.calls.open(peer, greeting));
+        }
+        let Some(call) = self.call else { return };
+        // Another node may have taken over the address of the one that we mean.
+        let words: [&[u8]; 4] = [
+            b"GROUP",
+            b"HELLO",
+            status.as_bytes(),
+            address.host.as_bytes(),
+        ];
+        (parts.calls).send(call, &words[..3 + usize::from(address.node().is_some())]);
         self.unanswered.push_back(now.mono_us);
     }
 

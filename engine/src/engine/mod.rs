@@ -67,7 +67,7 @@ use crate::state::sessions::Sessions;
 use crate::store::{Hasher, Pass, Store};
 use crate::turn::{Scratch, Turn};
 use applier::Applier;
-use declared_group::Retirement;
+use declared_group::{Retirement, ShardNews};
 use disk::{Boot, DiskOwner, DiskQueue};
 use hellos::Hellos;
 pub(crate) use incoming::IncomingSnapshot;
@@ -135,6 +135,7 @@ pub struct Engine {
     hellos: Hellos,
     /// Its leader executes commands until either clock has this time.
     serves_until: Now,
+    shard_news: ShardNews,
     /// The replication stream from our primary, while the link is up.
     primary_stream: Option<PrimaryStream>,
     /// The snapshot that is being received from our primary.
@@ -239,7 +240,7 @@ impl Engine {
             crate::exec::evict::FIXED_BYTES + parts.keyspace.store.bytes() as u64;
         (parts.persistence).keep_replaced_files(parts.config.aof_disable_auto_gc);
         (parts.replication.declared_group_mut()).configure(GroupSettings::of(&parts.config));
-        if parts.config.declares_group() {
+        if parts.config.is_group_member() {
             parts.replication.start_in_group(now);
             parts.set(Conditions::NOT_SERVING, true);
         } else if let Some((host, port)) = parts.config.replicaof.0.clone() {
@@ -273,6 +274,7 @@ impl Engine {
             retirement: None,
             hellos: Hellos::default(),
             serves_until: declared_group::NEVER,
+            shard_news: ShardNews::default(),
             primary_stream: None,
             incoming: None,
             full_syncs: 0,

@@ -270,7 +270,7 @@ impl Engine {
             self.parts.log(LogLevel::Notice, text);
         }
         // A member's role changes, and its supervisor is not told.
-        let replica = self.parts.replication.following() && !self.parts.config.declares_group();
+        let replica = self.parts.replication.following() && !self.parts.config.is_group_member();
         self.parts
             .pending
             .outbox

@@ -24,8 +24,8 @@ pub(crate) fn settings(config: &Config) -> Settings {
         backlog_ttl_s: config.repl_backlog_ttl,
         diskless_load: true,
         // A group may be unable to commit until the replica has its data, so that waits neither for a disk nor for others.
-        diskless_sync: config.repl_diskless_sync || config.declares_group(),
-        diskless_sync_delay_s: match config.declares_group() {
+        diskless_sync: config.repl_diskless_sync || config.is_group_member(),
+        diskless_sync_delay_s: match config.is_group_member() {
             true => 0,
             false => u64::from(config.repl_diskless_sync_delay),
         },

@@ -88,7 +88,7 @@ pub fn check(
             }
         }
         if parts.is(Conditions::CLUSTER)
-            && let Some(verdict) = redirect::check(parts, session, now, command, request)
+            && let Some(verdict) = check_cluster(parts, session, now, command, request)
         {
             return verdict;
         }
@@ -138,6 +138,22 @@ fn check_session(
         .then(|| refuse("ERR Command not allowed inside a transaction"))
 }
 
+/// The checks of a node of a cluster.
+#[inline]
+fn check_cluster(
+    parts: &Parts,
+    session: &Session,
+    now: Now,
+    command: &'static Command,
+    request: &Request<'_>,
+) -> Option<Verdict> {
+    let verdict = redirect::check(parts, session, now, command, request);
+    match parts.is(Conditions::NOT_SERVING) {
+        true => leader_gate::check_shard(parts, session, (command, request.args), verdict),
+        false => verdict,
+    }
+}
+
 /// The checks of a member of a declared group.
 #[cold]
 fn check_group(
@@ -146,7 +162,7 @@ fn check_group(
     command: &'static Command,
     request: &Request<'_>,
 ) -> Option<Verdict> {
-    (parts.is(Conditions::NOT_SERVING))
+    (parts.is(Conditions::NOT_SERVING) && !parts.is(Conditions::CLUSTER))
         .then(|| leader_gate::check(parts, session, command, request.args))
         .flatten()
         .or_else(|| {
@@ -291,8 +307,8 @@ fn is_paused(parts: &Parts, command: &Command, flags: u32) -> bool {
     // Its mark cannot be journalled now. Tools that move slots during CLIENT PAUSE rely on Redis's promises only.
     let is_by_client =
         parts.pauses.failover_pause_until_ms.is_none() && !parts.pauses.shutting_down;
-    let opens_slot = command.has_tip(tip::ASSIGNS_SLOT)
-        && (!is_by_client || parts.config.min_replicas_to_ack > 0);
+    let opens_slot =
+        command.has_tip(tip::ASSIGNS_SLOT) && (!is_by_client || parts.replies_need_replicas());
     let is_journalled = command.has_tip(tip::CHANGES_SCRIPTS) && parts.config.declares_group();
     opens_slot || is_journalled || flags & (flag::WRITE | flag::MAY_REPLICATE) != 0
 }

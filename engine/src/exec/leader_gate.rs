@@ -97,6 +97,51 @@ pub(crate) fn check(
     })
 }
 
+/// The same in a cluster, whose map has this verdict. A replica redirects as ever. At the shard's primary or leader, commands
+/// wait until it serves or has a successor.
+#[cold]
+pub(crate) fn check_shard(
+    parts: &Parts,
+    session: &Session,
+    (command, args): (&'static Command, &[&[u8]]),
+    by_map: Option<Verdict>,
+) -> Option<Verdict> {
+    let (cluster, group) = (parts.in_cluster(), parts.replication.declared_group());
+    // While a slot moves key by key, the verdict goes by the keys that this node has.
+    let rests_on_data = by_map.is_none() || cluster.has_open_slots();
+    let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
+    if !rests_on_data
+        || is_queued
+        || cluster.is_replica() && !group.leads()
+        || parts.is(Conditions::LOADING)
+    {
+        return by_map;
+    }
+    let need = |(command, flags): (&Command, u32)| match need(command, flags) {
+        _ if command.has_tip(tip::ASSIGNS_SLOT) || command.has_tip(tip::READS_SLOT) => Need::Leader,
+        // Messages go by the bus, and each node has its own scripts.
+        _ if command.publishes() || command.has_tip(tip::NEEDS_LEADER) => Need::Nothing,
+        _ if command.has_tip(tip::CHANGES_SCRIPTS) || command.has_tip(tip::READS_SCRIPTS) => {
+            Need::Nothing
+        }
+        need => need,
+    };
+    let need = match command.is(flag::EXEC) {
+        true => queued_commands(parts, session).map(need).max(),
+        false => Some(need((command, effective_flags(parts, command, args)))),
+    };
+    match need {
+        None | Some(Need::Nothing) => by_map,
+        Some(Need::Data) if session.is(alert::READONLY) && has_data(parts) => by_map,
+        _ if !group.is_overdue() => Some(Verdict::Later),
+        _ => {
+            let why = group.obstacle().unwrap_or("too few of its nodes answer");
+            let text = format!("CLUSTERDOWN The shard has no leader: {why}");
+            Some(Verdict::Redirect(CommandError::text(text)))
+        }
+    }
+}
+
 fn has_data(parts: &Parts) -> bool {
     parts.replication.declared_group().has_data()
         && !parts.is(Conditions::FETCHING)

@@ -9,7 +9,8 @@ use crate::face::{LogLevel, Now};
 use crate::replication::Replication;
 
 /// Whether this primary has the newest data of its shard. With `min-replicas-to-ack` that is certain only when its
-/// replicas follow it, and not while it follows another server itself: right after its election, or to fetch data.
+/// replicas follow it, and not while it follows another server itself: right after its election, or to fetch data. With
+/// `group-shards` it has to lead.
 pub(crate) fn has_newest_data(
     config: &Config,
     replication: &Replication,
@@ -17,6 +18,10 @@ pub(crate) fn has_newest_data(
 ) -> bool {
     let is_elected = || cluster.is_some_and(|c| !c.is_replica());
     let is_unready = || replication.following() && is_elected();
+    let group = replication.declared_group();
+    if group.is_active() {
+        return !is_elected() || group.is_established();
+    }
     config.min_replicas_to_ack == 0 || replication.has_quorum() && !is_unready()
 }
 

@@ -115,6 +115,7 @@ impl Context<'_> {
     /// Whether replies wait for replicas without a time limit, so that a shard has one leader at most.
     pub(super) fn has_group(&self) -> bool {
         self.config.min_replicas_to_ack > 0 && self.config.min_replicas_ack_timeout == 0
+            || self.replication.declared_group().is_active()
     }
 
     /// In a replication group: the slots of other primaries that are of our shard, or may be. Their keys here may be the only ones

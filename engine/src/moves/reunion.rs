@@ -40,7 +40,9 @@ pub(super) fn advance(cx: &mut Context<'_>, now: Now) {
 /// The primaries of our shard that will not follow us by themselves, if our map of slots is up to date.
 fn rivals(cx: &Context<'_>, now: Now) -> Vec<NodeId> {
     let cluster = &*cx.cluster;
-    if !cx.has_group() || !cx.is_primary() || !cluster.is_settled(now) {
+    // (With `group-shards` there is no need to ask: see `Cluster::set_group_role`.)
+    let is_inferred = cx.has_group() && !cx.replication.declared_group().is_active();
+    if !is_inferred || !cx.is_primary() || !cluster.is_settled(now) {
         return Vec::new();
     }
     let stays = |node: &&Node| {

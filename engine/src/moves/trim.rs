@@ -36,7 +36,7 @@ pub(crate) fn has_old_keys(parts: &Parts, slot: u16) -> bool {
 /// may yet have to fetch them.
 pub(super) fn trim_split_shard(cx: &mut Context<'_>, now: Now) {
     let cluster = &*cx.cluster;
-    if cx.config.min_replicas_to_ack > 0 || !cluster.is_settled(now) {
+    if cx.config.min_replicas_to_ack > 0 || cx.has_group() || !cluster.is_settled(now) {
         return;
     }
     let is_left_over = |slot: &u16| {

@@ -404,6 +404,9 @@ impl Replication {
     /// `CLUSTER RESET`: this server has left its shard, and its data is gone or about to go. With its stamp it would pass for
     /// a member that has the group's writes, and a new shard would wait for the members of the old one.
     pub fn reset_group(&mut self, now: Now, journal: &mut Journal) {
+        if self.group.declared.is_active() {
+            return self.leave_shard(now, journal);
+        }
         if self.is_fetching() {
             self.unset_primary(now, journal);
         }

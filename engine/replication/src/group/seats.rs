@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! seats   generation seat,seat,…
-//! seat    holder@host:port      the holder is a member's name, `w` and a witness's name, or `-` for nobody yet
+//! seat    holder@address        the holder is a member's name, `w` and a witness's name, or `-` for nobody yet
 //! ```
 //!
 //! Seats say whom to call. Who counts is said by the rosters alone.
@@ -12,6 +12,9 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::str::FromStr;
 use reprise_base::config::{Endpoint, MAX_GROUP_MEMBERS};
+
+/// A shard has seats for its witnesses besides those for its nodes.
+const MAX_SEATS: usize = 2 * MAX_GROUP_MEMBERS;
 
 /// See the module's documentation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -76,7 +79,7 @@ impl FromStr for Seats {
 
     fn from_str(text: &str) -> Result<Seats, Malformed> {
         let (generation, seats) = text.split_once(' ').ok_or(Malformed)?;
-        let all = seats.splitn(MAX_GROUP_MEMBERS, ',').map(str::parse);
+        let all = seats.splitn(MAX_SEATS, ',').map(str::parse);
         let (generation, all): (_, Vec<Seat>) =
             (number(generation)?, all.collect::<Result<_, _>>()?);
         let overlap = |a: &Seat, b: &Seat| {

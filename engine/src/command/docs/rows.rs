@@ -177,7 +177,7 @@ pub(super) const CORE: &[Doc] = &[
     doc("GROUP ADD", "0.1.0", "server", "O(N) with N members.", "Makes the server at an address a member of the group.", "address"),
     doc("GROUP FORWARD", "0.1.0", "server", "O(1)", "Used between members, to prepare a connection for the commands of clients.", "protocol index=integer username [NO-TOUCH]").system(),
     doc("GROUP HANDOVER", "0.1.0", "server", "O(N) with N members.", "Lets another member lead the group.", "[address]"),
-    doc("GROUP HELLO", "0.1.0", "server", "O(N) with N members.", "Used between members, to exchange their state.", "status").system(),
+    doc("GROUP HELLO", "0.1.0", "server", "O(N) with N members.", "Used between members, to exchange their state.", "status [node]").system(),
     doc("GROUP HELP", "0.1.0", "server", "O(N) with N members.", "Lists the subcommands of GROUP.", ""),
     doc("GROUP JOIN", "0.1.0", "server", "O(N) with N members.", "Lets the group replace this server's own data.", ""),
     doc("GROUP RECOVER", "0.1.0", "server", "O(N) with N members.", "Goes on from this server's data, without a majority that is gone for good.", "[FORCE]"),

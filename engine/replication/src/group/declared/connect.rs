@@ -9,8 +9,10 @@ use super::super::stamp::{Id, Mark, parse};
 use super::super::state_file::Done;
 use super::member::{Local, Member};
 use super::orders::Pending;
+use super::shard::Shard;
 use super::voter::{Policy, Voter};
-use super::{Declared, Facts, GroupEvent, GroupOrder, PATH};
+use super::witnesses::{self, Witnesses};
+use super::{Declared, Facts, GroupEvent, GroupOrder};
 use crate::Replication;
 use crate::replica::Following;
 use alloc::format;
@@ -111,7 +113,7 @@ impl Declared {
     ) -> bool {
         let timeout_us = self.settings.command_timeout_us;
         let is_late = |since_us: u64| now_us >= since_us + timeout_us;
-        let saves_late = self.saving.as_ref().is_some_and(|save| is_late(save.1));
+        let saves_late = self.saving.as_ref().is_some_and(|save| is_late(save.2));
         // Without a complete file, offsets may be those of another history.
         let Some(synced) = synced else {
             self.syncing = None;
@@ -133,13 +135,18 @@ impl Declared {
     fn advance_file(&mut self, now: Now) {
         let voter = self.member.as_ref().map(|member| &member.voter);
         let is_idle = (self.file.saver()).is_some_and(|saver| saver.version() == saver.durable());
-        if is_idle && voter.is_some_and(|voter| !voter.is_saved()) {
+        let is_saved = voter.is_none_or(Voter::is_saved) && self.witnesses.are_saved();
+        if is_idle && !is_saved {
             self.file.touch();
         }
-        self.file.advance(now.mono_ms(), PATH, || {
-            let record = voter.expect("it has asked for that").record();
-            self.saving = Some((record.clone(), now.mono_us));
-            record.to_string()
+        self.file.advance(now.mono_ms(), &self.settings.path, || {
+            let (own, others) = (
+                voter.expect("it has asked for that").record(),
+                self.witnesses.records(),
+            );
+            let text = witnesses::write_file(own, &others);
+            self.saving = Some((own.clone(), others, now.mono_us));
+            text
         });
     }
 }
@@ -205,11 +212,12 @@ impl Replication {
         serving.create_first_backlog(&mut cx);
     }
 
-    /// The next request for the disk, about `group.conf`. There is no other one until it has been answered.
+    /// The next request for the disk, about the member's file. There is no other one until it has been answered.
     #[doc(hidden)]
     #[must_use]
     pub fn poll_group_disk(&mut self) -> Option<DiskRequest> {
-        self.group.declared.file.poll(PATH)
+        let declared = &mut self.group.declared;
+        declared.file.poll(&declared.settings.path)
     }
 
     /// Handles the answer to that request.
@@ -218,19 +226,21 @@ impl Replication {
         let declared = &mut self.group.declared;
         match declared.file.on_disk(now.mono_ms(), result, &mut self.out) {
             Some(Done::Read(text)) => {
-                let record = text.parse().ok();
-                if record.is_none() && !text.is_empty() {
+                let (record, others) = witnesses::read_file(&text);
+                if record.is_err() && !text.is_empty() {
+                    let path = &declared.settings.path;
                     (self.out).warning(format!(
-                        "{PATH} is damaged: this server is a new member of its group"
+                        "{path} is damaged: this server is a new member of its group"
                     ));
                 }
-                declared.read = Some(record);
+                declared.read = Some((record.ok(), others));
             }
             Some(Done::Saved) => {
-                if let (Some((record, _)), Some(member)) =
+                if let (Some((record, others, _)), Some(member)) =
                     (declared.saving.take(), &mut declared.member)
                 {
                     member.voter.on_saved(record);
+                    declared.witnesses.on_saved(others);
                 }
             }
             Some(Done::Removed) | None => {}
@@ -241,7 +251,7 @@ impl Replication {
     /// Does a declared group's work. Call it between commands, before the journal is written to the append-only file.
     #[doc(hidden)]
     pub fn update_declared_group(&mut self, now: Now, journal: &mut Journal, facts: Facts) {
-        if self.group.declared.settings.addresses.is_empty() {
+        if !self.group.declared.settings.is_set() {
             return self.leave_declared_group(journal);
         }
         let local = Local {
@@ -250,6 +260,7 @@ impl Replication {
             is_healthy: false,
             is_incomplete: self.has_unapplied(),
             is_primary: !self.following(),
+            may_found: self.group.declared.is_active || !self.following() && self.has_quorum(),
             history: self.ids.current(),
             offset: journal.end(),
         };
@@ -276,9 +287,28 @@ impl Replication {
         }
     }
 
+    /// `CLUSTER RESET`: this node has left its shard, and is a primary whose data is gone or about to go.
+    pub(in super::super) fn leave_shard(&mut self, now: Now, journal: &mut Journal) {
+        let declared = &mut self.group.declared;
+        let committed = declared.committed();
+        if let Some(member) = &mut declared.member {
+            if member.leadership.is_some() {
+                member.step_down(now.mono_us, None);
+                (declared.events).push_back(GroupEvent::Unconfirmed { committed });
+            }
+            member.give_up_data();
+        }
+        (declared.stamp, declared.role, declared.is_stirred) = (None, None, true);
+        self.unset_primary(now, journal);
+        let (serving, _, mut cx) = self.split(now, journal);
+        serving.disconnect_all(&mut cx);
+        journal.append_mark(&Mark::End);
+    }
+
     fn begin_member(&mut self, now: Now, local: Local) -> Option<Member> {
         let declared = &mut self.group.declared;
-        let saved = declared.read.take()?;
+        let is_known = !declared.settings.is_shard || declared.shard.is_some();
+        let (saved, others) = declared.read.take_if(|_| is_known)?;
         let mut random = Random::new(declared.seed, "declared group");
         let (settings, old) = (
             declared.settings.clone(),
@@ -297,7 +327,13 @@ impl Replication {
             )),
             _ => self.out.notice(format!("This server is {name} in its group")),
         }
-        Some(Member::new(now, voter, settings, local, random))
+        let mut member = Member::new(now, voter, settings, local, random);
+        member.shard = declared.shard.take();
+        declared.witnesses = Witnesses::start(now, &mut member, others);
+        // The cluster tells from this whether our data is its shard's.
+        declared.role = Some(member.shard_role(now));
+        declared.is_stirred = true;
+        Some(member)
     }
 
     fn update_member(
@@ -334,6 +370,8 @@ impl Replication {
             || gist(&local) != gist(&member.local)
             || member.has_duties()
             || !declared.orders.is_empty();
+        let has_outsiders = member.shard.as_ref().is_some_and(|s| s.has_outsiders);
+        local.may_found &= !(has_outsiders && self.settings.min_replicas_to_ack > 0);
         member.local = local;
         let (serving, _, mut cx) = self.split(now, journal);
         member.commit(&mut cx, serving);
@@ -347,6 +385,7 @@ impl Replication {
         member.clock.update(now);
         let next_absence = member.peers.expire(now_us, settings.timeout_us);
         member.next_us = (now_us + settings.heartbeat_us()).min(next_absence.unwrap_or(u64::MAX));
+        member.note_own_address();
         let (serving, _, mut cx) = self.split(now, journal);
         if let Some(mut pending) = cx.group.declared.orders.pop_front() {
             let outcome = pending.advance(member, &mut cx, serving);
@@ -368,7 +407,10 @@ impl Replication {
         }
         if member.voter.is_elected() {
             self.take_office(member, now, journal);
-        } else if member.leadership.is_none() {
+        } else if member.leadership.is_some() {
+        } else if member.shard.as_ref().is_some_and(Shard::follows_outsider) {
+            self.deactivate(member);
+        } else {
             self.follow_member(member, now, journal);
         }
         self.report_state(member, now);
@@ -402,9 +444,23 @@ impl Replication {
         }
     }
 
+    /// From now on the cluster decides our role again.
+    fn deactivate(&mut self, member: &mut Member) {
+        if core::mem::take(&mut self.group.declared.is_active) {
+            let text =
+                "This node's primary has no group-shards: a failover can lose acknowledged writes";
+            self.out.warning(text);
+            member.give_up_data();
+        }
+    }
+
     /// Makes this server the replica of the member's leader, or of nobody.
     fn follow_member(&mut self, member: &Member, now: Now, journal: &mut Journal) {
         let (leader, was_active) = (member.followed(), self.group.declared.is_active);
+        let leader = leader.and_then(|address| match &member.shard {
+            Some(shard) => (shard.nodes.get(address)).map(|(host, port)| (host.as_str(), *port)),
+            None => Some((address.host.as_str(), address.port)),
+        });
         if !was_active
             && leader.is_none()
             && !member.voter.is_witness()
@@ -413,7 +469,7 @@ impl Replication {
             return;
         }
         self.activate();
-        let (host, port) = leader.map_or(("", 0), |address| (address.host.as_str(), address.port));
+        let (host, port) = leader.unwrap_or(("", 0));
         let term = leader.map(|_| member.voter.term());
         let is_same = |f: &Following| was_active && f.primary() == (host, port) && f.term == term;
         let changes = !self.following.as_ref().is_some_and(is_same);
@@ -445,10 +501,21 @@ impl Replication {
         if let Some(status) = member.status(now) {
             declared.addresses = member.addresses();
             member.peers.forget_addresses_except(&declared.addresses);
+            member.note_own_address();
             if (declared.announced.as_ref()).is_none_or(|earlier| status.is_news_after(earlier)) {
                 declared.news += 1;
                 declared.announced = Some(status);
             }
+        }
+        if let Some(shard) = &member.shard {
+            declared.role = Some(member.shard_role(now));
+            let is_needed = shard.is_primary() || member.leadership.is_some();
+            let waits = is_needed && member.serves_for_us(now) == 0;
+            declared.unserved_us = waits.then(|| declared.unserved_us.unwrap_or(now_us));
+            let due_us = declared
+                .unserved_us
+                .map(|us| us + member.settings.command_timeout_us);
+            declared.is_overdue = due_us.is_some_and(|due_us| now_us >= due_us);
         }
         let has_stalled = member.stalled_us(now_us) >= member.settings.command_timeout_us;
         let had_stalled = core::mem::replace(&mut declared.has_stalled, has_stalled);
@@ -462,7 +529,9 @@ impl Replication {
             declared.obstacle =
                 (member.obstacle.clone()).map(|text| (text, Some(now_us + WARN_AFTER_US)));
         }
+        let is_outsider = member.shard.as_ref().is_some_and(Shard::follows_outsider);
         if let Some((text, due)) = &mut declared.obstacle
+            && !is_outsider
             && due.take_if(|due_us| now_us >= *due_us).is_some()
         {
             self.out.warning(format!("No leader to follow: {text}"));

@@ -101,6 +101,13 @@ impl Founding {
         Ok(Founding { founder, seats })
     }
 
+    /// The holder of this seat founds a group alone.
+    pub fn alone(seat: Seat) -> Founding {
+        let founder = seat.holder.expect("the founder holds it");
+        let seats = Vec::from([seat]);
+        Founding { founder, seats }
+    }
+
     pub fn members(&self) -> impl Iterator<Item = Id> {
         self.seats.iter().filter_map(|seat| seat.holder)
     }

@@ -66,6 +66,8 @@ impl Server {
         replication.group.declared.configure(GroupSettings {
             digest: founding::digest(&addresses),
             addresses,
+            is_shard: false,
+            path: "group.conf".into(),
             timeout_us: 4 * STEP_US,
             command_timeout_us: 8 * STEP_US,
             is_witness,
@@ -73,7 +75,7 @@ impl Server {
         });
         replication.start_in_group(now);
         replication.apply_mark(stamp, true);
-        replication.group.declared.read = Some(record);
+        replication.group.declared.read = Some((record, Vec::new()));
         Server {
             replication,
             journal: Journal::new(0),

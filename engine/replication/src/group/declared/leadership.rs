@@ -83,7 +83,7 @@ impl Member {
             ours.map_or(0, |status| status.lease_us)
         };
         let rosters = self.voter.stamp().into_iter().flat_map(Stamp::rosters);
-        let ends = rosters.flat_map(Roster::members).map(|id| granted(*id));
+        let ends = rosters.flat_map(Roster::voters).map(granted);
         let held =
             (ends.chain([u64::MAX])).filter(|end| self.voter.has_lease(|id| granted(id) >= *end));
         held.max().unwrap_or(0).saturating_sub(self.clock.read(now))
@@ -189,6 +189,8 @@ impl Member {
         let helps = |id| is_with_us(id) && !self.is_stuck(id);
         if self.other_leader().is_some_and(is_later) {
             Some("it has a later leader".into())
+        } else if self.has_left_shard() {
+            Some("this node has left its shard".into())
         } else if !self.all_rosters(|roster| roster.has_quorum(is_with_us)) {
             Some("a majority of the members does not follow this server".into())
         } else if has_stalled && !self.all_rosters(|roster| roster.has_quorum(helps)) {
@@ -273,22 +275,36 @@ impl Member {
 
     /// Whether a member follows us, and has not held up a commit for a whole timeout.
     fn is_in_step(&self, member: Id, now_us: u64, serving: &Serving) -> bool {
+        member == self.voter.name()
+            || (self.follower(member)).is_some_and(|status| self.keeps_up(status, now_us, serving))
+    }
+
+    fn keeps_up(&self, status: &Status, now_us: u64, serving: &Serving) -> bool {
         let waiting = self.voter.marks().and_then(|marks| marks.first_pending());
         let overdue = waiting.filter(|_| self.stalled_us(now_us) >= self.settings.timeout_us);
-        let has = |mark| acknowledged_by(member, serving) >= mark;
-        member == self.voter.name()
-            || (self.follower(member))
-                .is_some_and(|s| s.ballot.is_witness || overdue.is_none_or(has))
+        let has = |mark| acknowledged_by(status.member(), serving) >= mark;
+        status.ballot.is_witness || overdue.is_none_or(has)
     }
 
     /// The roster for these seats, after they have been brought up to date.
     fn plan(&self, seats: &mut Seats, now_us: u64, serving: &Serving) -> Option<Roster> {
+        // A shard also drops members whom its commits do not need: not those who have yet to hear of our election.
+        let stays_in_shard = |id| {
+            let status = self.peers.get(id).filter(|status| !status.is_stopping);
+            id == self.voter.name() || status.is_some_and(|s| self.keeps_up(s, now_us, serving))
+        };
         let attendance = Attendance {
             leader: self.voter.name(),
             peers: &self.peers,
             is_ready: &|id| self.is_ready(id, serving),
-            is_in_step: &|id| self.is_in_step(id, now_us, serving),
+            is_in_step: &|id| match self.shard {
+                Some(_) => stays_in_shard(id),
+                None => self.is_in_step(id, now_us, serving),
+            },
         };
+        if let Some(shard) = &self.shard {
+            return Some(attendance.plan_shard(shard, self.voter.stamp()?, seats));
+        }
         attendance.update_seats(seats);
         attendance.roster(seats, &self.voter.stamp()?.roster)
     }
@@ -309,7 +325,9 @@ impl Member {
         // A witness refuses its vote to all who lack what it keeps. So it gets a change early only if that needs it.
         let is_witness = |id| self.peers.get(id).is_some_and(|s| s.ballot.is_witness);
         if self.peers.present().any(|status| status.ballot.is_witness) {
-            let has_data = |id| !is_witness(id) && self.is_in_step(id, now_us, serving);
+            let is_stopping = |id| self.peers.get(id).is_some_and(|s| s.is_stopping);
+            let has_data =
+                |id| !is_witness(id) && !is_stopping(id) && self.is_in_step(id, now_us, serving);
             let is_due = self.voter.marks().is_some_and(|marks| marks.allow_change())
                 || !self.all_rosters(|roster| roster.has_quorum(has_data));
             if let Some(change) = self.voter.synced_change().filter(|_| is_due) {
@@ -322,7 +340,8 @@ impl Member {
         let (Some(stamp), Some(seats)) = (self.voter.stamp(), self.seats()) else {
             return;
         };
-        let counts = |seat: &&Seat| seat.holder.is_some_and(|id| stamp.roster.contains(id));
+        let is_member = |id| stamp.roster.members().contains(&id);
+        let counts = |seat: &&Seat| seat.holder.is_some_and(is_member);
         let addresses = seats
             .all
             .iter()
@@ -332,8 +351,12 @@ impl Member {
             addresses.collect::<Vec<_>>().join(", "),
             stamp.roster.quorum(),
         );
+        let panel = match stamp.roster.voters().all(is_member) {
+            true => "",
+            false => ", a majority of the primaries",
+        };
         cx.out.notice(format!(
-            "The group's writes and elections now need {quorum} of: {addresses}"
+            "The group's writes and elections now need {quorum} of: {addresses}{panel}"
         ));
     }
 
@@ -344,6 +367,15 @@ impl Member {
         serving: &Serving,
         (address, removes): (&Endpoint, bool),
     ) -> Result<(), String> {
+        if self.shard.is_some() {
+            return Err(
+                "ERR The members of a shard are changed by CLUSTER REPLICATE and CLUSTER FORGET"
+                    .into(),
+            );
+        }
+        if address.node().is_some() {
+            return Err("ERR Invalid address: it has no port".into());
+        }
         let mut seats = self.seats().cloned().expect("a leader has seats");
         match (seats.index_of(address), removes) {
             (None, true) => return Err(format!("ERR The group has no member at {address}")),

@@ -9,6 +9,7 @@ use super::founding::{self, Founding};
 use super::leadership::Leadership;
 use super::lease::{self, Clock};
 use super::peers::Peers;
+use super::shard::Shard;
 use super::status::{Applicant, Fitness, Status};
 use super::voter::{Standing, Voter};
 use super::{Facts, GroupSettings};
@@ -32,6 +33,8 @@ pub struct Local {
     /// Its data lacks commands of its leader.
     pub is_incomplete: bool,
     pub is_primary: bool,
+    /// As a primary of a cluster: a group of its own would promise no less than it does now.
+    pub may_found: bool,
     pub history: ReplId,
     pub offset: u64,
 }
@@ -43,6 +46,8 @@ pub struct Member {
     pub peers: Peers,
     pub settings: GroupSettings,
     pub local: Local,
+    /// In a cluster, unless it is a witness.
+    pub shard: Option<Shard>,
     pub clock: Clock,
     pub leadership: Option<Leadership>,
     process: Id,
@@ -80,6 +85,7 @@ impl Member {
             peers: Peers::default(),
             settings,
             local,
+            shard: None,
             clock: Clock::new(now),
             leadership: None,
             process: Id(random.word()),
@@ -96,6 +102,11 @@ impl Member {
             obstacle: None,
             next_us: 0,
         }
+    }
+
+    /// Randomness for another member in this process.
+    pub fn split_random(&mut self) -> Random {
+        Random::new(self.random.seed(), "witness")
     }
 
     // ── Statuses ────────────────────────────────────────────────────────────────────────────────
@@ -121,6 +132,8 @@ impl Member {
             successor: self.successor.map(|(successor, _)| successor),
             can_win: self.can_win,
             fitness: self.fitness(),
+            is_stopping: self.local.facts.is_stopping,
+            is_saving: self.voter.is_witness() && !self.voter.is_saved(),
             offset: self.local.offset,
             for_witness: (self.leadership.as_ref()).and_then(|l| l.for_witness.clone()),
             applicant,
@@ -173,9 +186,21 @@ impl Member {
             let holders = self.peers.present().filter(|s| stamp.names(s.member()));
             addresses.extend(holders.filter_map(|status| status.address.clone()));
         }
+        if let Some(shard) = &self.shard {
+            addresses.extend(shard.nodes.keys().cloned());
+            let has_group = self.voter.stamp().is_some();
+            addresses.retain(|at| *at != shard.me && (has_group || !at.is_witness()));
+        }
         addresses.sort_unstable();
         addresses.dedup();
         addresses
+    }
+
+    /// A node of a cluster knows its own address without calling it.
+    pub fn note_own_address(&mut self) {
+        if let Some(shard) = &self.shard {
+            self.peers.note_answer(&shard.me, Some(self.voter.name()));
+        }
     }
 
     // ── What it knows ───────────────────────────────────────────────────────────────────────────
@@ -199,11 +224,13 @@ impl Member {
         let (local, name) = (&self.local, self.voter.name());
         let is_fit = local.is_healthy
             && !local.facts.is_retiring
+            && !self.has_left_shard()
             && (self.leadership.is_some() || self.is_electable(|s| self.voter.is_kin(&s.ballot)))
             && (self.voter.stamp()).is_some_and(|stamp| stamp.roster.contains(name));
         match (is_fit, self.settings.may_lead) {
             _ if local.is_stuck => Fitness::Stuck,
             (false, _) => Fitness::Unfit,
+            _ if self.shard.as_ref().is_some_and(|shard| shard.is_ordered) => Fitness::Ordered,
             (true, false) => Fitness::Reluctant,
             (true, true) => Fitness::Willing,
         }
@@ -228,7 +255,12 @@ impl Member {
             Some(_) => self.voter.may_take(stamp),
             None => self.is_invited(stamp),
         };
-        let leaders = self.peers.present().filter(|status| status.leads());
+        // The shard that we have left may still have a seat for us.
+        let is_near = |status: &Status| match (&self.shard, self.voter.stamp(), &status.address) {
+            (Some(shard), None, Some(node)) => shard.nodes.contains_key(node),
+            _ => true,
+        };
+        let leaders = self.peers.present().filter(|s| s.leads() && is_near(s));
         let ours = leaders.filter(|status| status.ballot.stamp.as_ref().is_some_and(is_ours));
         ours.max_by_key(|status| (lineage(status), status.ballot.term))
     }
@@ -251,6 +283,10 @@ impl Member {
     /// Does all that a member has to do while it does not lead.
     pub fn update(&mut self, now: Now, out: &mut Outbox) {
         let now_us = now.mono_us;
+        if self.has_to_give_up_data() {
+            out.notice("This node has left its shard, and gives up its place in that one's group");
+            self.give_up_data();
+        }
         let owner = self.peers.known(self.voter.term().leader);
         let has_resigned =
             owner.is_some_and(|peer| self.voter.shows_resignation(&peer.status.ballot));
@@ -305,8 +341,12 @@ impl Member {
     fn reason_not_to_follow(&self, leader: &Status) -> Option<&'static str> {
         let stamp = leader.ballot.stamp.as_ref()?;
         // Those whom a group names have agreed to that.
-        let has_agreed = self.voter.stamp().is_some() || stamp.names(self.voter.name());
-        if !self.is_invited(stamp) {
+        // So has a replica in a cluster.
+        let has_agreed =
+            self.voter.stamp().is_some() || stamp.names(self.voter.name()) || self.shard.is_some();
+        if !self.is_invited(stamp) && self.shard.is_some() {
+            Some("the leader has no seat for this node")
+        } else if !self.is_invited(stamp) {
             Some("this server is not a member of its group. GROUP ADD makes it one")
         } else if !has_agreed && self.has_own_data() {
             Some("this server has data of its own. GROUP JOIN lets the group replace it")
@@ -324,7 +364,7 @@ impl Member {
             return self.voter.resign();
         }
         let founding = match (self.voter.stamp(), self.status(now)) {
-            (None, Some(own)) => Founding::of(&self.settings.addresses, &self.peers, &own)
+            (None, Some(own)) => (self.founding(&own))
                 .map_err(|obstacle| self.obstacle = Some(obstacle))
                 .ok(),
             _ => None,
@@ -362,6 +402,13 @@ impl Member {
         }
     }
 
+    fn founding(&self, own: &Status) -> Result<Founding, String> {
+        match &self.shard {
+            Some(shard) => self.shard_founder(shard).map(Founding::alone),
+            None => Founding::of(&self.settings.addresses, &self.peers, own),
+        }
+    }
+
     /// Whether we would be elected by those who are present and fulfil this.
     fn is_electable(&self, votes: impl Fn(&Status) -> bool) -> bool {
         let vote = |id| match id == self.voter.name() {
@@ -373,7 +420,8 @@ impl Member {
         !(self.voter.is_witness()
             || local.is_incomplete
             || local.is_stuck
-            || local.facts.is_stopping)
+            || local.facts.is_stopping
+            || self.reason_not_to_stand().is_some())
             && self.all_rosters(|roster| roster.elects(vote))
     }
 
@@ -383,7 +431,9 @@ impl Member {
                 || (self.peers.get(id)).is_some_and(|s| self.voter.is_kin(&s.ballot))
         };
         let absent = self.absent_members().join(", ");
-        if !self.all_rosters(|roster| roster.has_quorum(is_there)) {
+        if let Some(reason) = self.reason_not_to_stand() {
+            reason.into()
+        } else if !self.all_rosters(|roster| roster.has_quorum(is_there)) {
             format!(
                 "a majority of the members is away or has lost its data ({absent}). If that is for good, see GROUP RECOVER"
             )
@@ -401,15 +451,15 @@ impl Member {
     /// The addresses, or else the names, of the members that are not present with the group's data.
     pub fn absent_members(&self) -> Vec<String> {
         let rosters = self.voter.stamp().into_iter().flat_map(Stamp::rosters);
-        let is_absent = |id: &&Id| {
-            **id != self.voter.name()
-                && (self.peers.get(**id)).is_none_or(|s| !self.voter.is_kin(&s.ballot))
+        let is_absent = |id: &Id| {
+            *id != self.voter.name()
+                && (self.peers.get(*id)).is_none_or(|s| !self.voter.is_kin(&s.ballot))
         };
-        let describe = |id: &Id| match self.seats().and_then(|seats| seats.of(*id)) {
+        let describe = |id: Id| match self.seats().and_then(|seats| seats.of(id)) {
             Some(seat) => format!("{}", seat.address),
             None => format!("{id}"),
         };
-        let members = rosters.flat_map(Roster::members);
+        let members = rosters.flat_map(Roster::voters);
         let mut absent: Vec<String> = members.filter(is_absent).map(describe).collect();
         absent.sort_unstable();
         absent.dedup();
@@ -498,7 +548,11 @@ impl Member {
             .filter(|other| other.group == stamp.group)
             .chain([stamp]);
         seats.generation = ours.map(|stamp| stamp.lineage().1).max().unwrap_or(0) + 1;
-        super::seating::reset(&mut seats, &self.settings.addresses, (name, address));
+        let others = match &self.shard {
+            Some(shard) => shard.nodes.keys().cloned().collect(),
+            None => self.settings.addresses.clone(),
+        };
+        super::seating::reset(&mut seats, &others, (name, address));
         let charter = founding::charter(stamp.group, Vec::from([name]), seats);
         let terms = self.peers.present().map(|status| status.ballot.term);
         let seen = terms.max().unwrap_or_default();
@@ -512,5 +566,6 @@ impl Member {
         let fresh = Id(self.random.word());
         self.voter = Voter::start(None, None, self.voter.is_witness(), fresh);
         (self.yields, self.followed, self.recovers) = (true, None, false);
+        self.note_own_address();
     }
 }

@@ -8,6 +8,7 @@
 //! | `voter.rs` | what is safe. It has no clock and no initiative, so that a model can check it |
 //! | `member.rs`, `founding.rs` | whom to follow or to support, and when to stand |
 //! | `leadership.rs`, `seating.rs` | when to change the members, to hand over or to step down |
+//! | `shard.rs`, `witnesses.rs` | what differs if the group is a shard of a cluster |
 //! | `connect.rs` | what all that means for replication |
 //!
 //! The engine calls each of [`Declared::addresses`] with [`Declared::next_status`], at each heartbeat and when there is news.
@@ -27,13 +28,16 @@ mod peers;
 mod probe;
 mod record;
 mod seating;
+mod shard;
 mod status;
 mod view;
 mod voter;
+mod witnesses;
 
 pub use orders::{GroupOrder, NOT_LEADER};
 #[cfg(feature = "verify")]
 pub use probe::GroupProbe;
+pub use shard::{Shard, ShardRole};
 pub use view::{GroupView, MemberView};
 
 use super::stamp::{Id, Mark, Position, Stamp, parse};
@@ -46,12 +50,10 @@ use orders::Pending;
 use record::Record;
 use reprise_base::config::{Config, Endpoint};
 use reprise_base::{FileId, Now};
-use status::Status;
+use status::{Fitness, Status};
+use witnesses::{Records, Witnesses};
 
 const FILE: FileId = FileId(0x3_0001);
-
-/// A member's file, in its `dir`.
-const PATH: &str = "group.conf";
 
 /// Longer statuses are refused. One with two stamps of the most members at the longest addresses is shorter.
 const MAX_STATUS_BYTES: usize = 16 << 10;
@@ -60,6 +62,10 @@ const MAX_STATUS_BYTES: usize = 16 << 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupSettings {
     addresses: Vec<Endpoint>,
+    /// The cluster says who the members are.
+    is_shard: bool,
+    /// The member's file, in its `dir`.
+    path: String,
     digest: Id,
     timeout_us: u64,
     command_timeout_us: u64,
@@ -105,10 +111,14 @@ pub struct Declared {
     stamp: Option<Stamp>,
     /// From when the file has been read.
     member: Option<Member>,
+    witnesses: Witnesses,
+    /// What the cluster has said, until there is a `member` to have it; and what it is to be told.
+    shard: Option<Shard>,
+    role: Option<ShardRole>,
     file: StateFile,
     /// What the file had; and what is being written to it, and since when, in monotonic microseconds.
-    read: Option<Option<Record>>,
-    saving: Option<(Record, u64)>,
+    read: Option<(Option<Record>, Records)>,
+    saving: Option<(Record, Records, u64)>,
     /// The position that our files have reached; and one that they will have with an offset, and since when that waits.
     synced: Position,
     syncing: Option<(Position, u64, u64)>,
@@ -122,6 +132,9 @@ pub struct Declared {
     events: VecDeque<GroupEvent>,
     /// Commits have stalled, and waiting clients were told so.
     has_stalled: bool,
+    /// In a cluster: since when commands have waited for this server to serve, and whether that is too long.
+    unserved_us: Option<u64>,
+    is_overdue: bool,
     /// The last obstacle, and when it is to be logged.
     obstacle: Option<(String, Option<u64>)>,
 }
@@ -132,12 +145,31 @@ impl GroupSettings {
         let addresses = config.group.endpoints();
         GroupSettings {
             addresses: addresses.into(),
+            is_shard: config.group_shards,
+            // Nodes of a cluster may share a directory.
+            path: match config.group_shards {
+                true => [&config.cluster_config_file, ".group"].concat(),
+                false => "group.conf".into(),
+            },
             digest: founding::digest(addresses),
             timeout_us: u64::from(config.group_timeout) * 1000,
             command_timeout_us: u64::from(config.group_command_timeout) * 1000,
             is_witness: config.group_witness,
             may_lead: config.replica_priority != 0 && !config.group_witness,
         }
+    }
+
+    /// Those of a witness that this node keeps for another shard.
+    fn of_witness(&self) -> GroupSettings {
+        GroupSettings {
+            timeout_us: self.timeout_us,
+            is_witness: true,
+            ..GroupSettings::default()
+        }
+    }
+
+    fn is_set(&self) -> bool {
+        self.is_shard || !self.addresses.is_empty()
     }
 
     fn lease_us(&self) -> u64 {
@@ -163,6 +195,9 @@ impl Declared {
             is_active: false,
             stamp: None,
             member: None,
+            witnesses: Witnesses::default(),
+            shard: None,
+            role: None,
             file: StateFile::new(FILE),
             read: None,
             saving: None,
@@ -175,6 +210,8 @@ impl Declared {
             orders: VecDeque::new(),
             events: VecDeque::new(),
             has_stalled: false,
+            unserved_us: None,
+            is_overdue: false,
             obstacle: None,
         }
     }
@@ -195,7 +232,7 @@ impl Declared {
     /// Whether [`crate::Replication::update_declared_group`] has to be called.
     #[inline]
     pub fn has_work(&self) -> bool {
-        !self.settings.addresses.is_empty() || self.stamp.is_some()
+        self.settings.is_set() || self.stamp.is_some()
     }
 
     /// Whether the group decides this server's role.
@@ -204,7 +241,13 @@ impl Declared {
         self.is_active
     }
 
-    /// Whether `group.conf` has been read.
+    /// Whether it does so for a node of a cluster.
+    #[inline]
+    pub fn is_active_shard(&self) -> bool {
+        self.is_active && self.settings.is_shard
+    }
+
+    /// Whether its file has been read.
     pub fn has_started(&self) -> bool {
         self.member.is_some()
     }
@@ -212,6 +255,11 @@ impl Declared {
     /// Whether this server leads. That alone does not let it [serve](Declared::serves_for_us).
     pub fn leads(&self) -> bool {
         (self.member.as_ref()).is_some_and(|member| member.leadership.is_some())
+    }
+
+    /// Whether it leads, and the data that it has inherited is committed.
+    pub fn is_established(&self) -> bool {
+        (self.member.as_ref()).is_some_and(|member| member.voter.is_established())
     }
 
     /// Whether it is about to stop leading, and must not change the data any more.
@@ -281,6 +329,60 @@ impl Declared {
         self.events.pop_front()
     }
 
+    // ── In a cluster ────────────────────────────────────────────────────────────────────────────
+
+    /// Takes what the cluster knows of this node's shard. True if that has changed.
+    pub fn set_shard(&mut self, shard: Shard) -> bool {
+        let known = self
+            .member
+            .as_mut()
+            .map_or(&mut self.shard, |m| &mut m.shard);
+        let has_changed = known.as_ref() != Some(&shard);
+        *known = Some(shard);
+        self.is_stirred |= has_changed;
+        has_changed
+    }
+
+    /// What the cluster has to know; `None` while the group does not decide this node's role.
+    pub fn shard_role(&self) -> Option<&ShardRole> {
+        const STARTING: &ShardRole = &ShardRole {
+            group: None,
+            seats: Vec::new(),
+            leader: None,
+        };
+        self.is_active_shard()
+            .then(|| self.role.as_ref().unwrap_or(STARTING))
+    }
+
+    /// Whether this node is the primary or the leader of its shard, and has not served for `group-command-timeout`.
+    pub fn is_overdue(&self) -> bool {
+        self.is_overdue
+    }
+
+    /// Our answer to a member of another shard that has called this address with this status; `None` while we start.
+    ///
+    /// # Errors
+    /// The status is not valid.
+    pub fn answer_as_witness(
+        &mut self,
+        now: Now,
+        address: &Endpoint,
+        text: &[u8],
+    ) -> Result<Option<String>, &'static str> {
+        let (status, Some(host)) = (parse_status(text)?, &mut self.member) else {
+            return Ok(None);
+        };
+        let own = self.witnesses.answer(now, host, (address, status))?;
+        Ok(own.map(|status| status.to_string()))
+    }
+
+    /// Whether the witness at this address is about to have news. It calls nobody, so it has to be asked again.
+    pub fn expects_news_from(&self, address: &Endpoint) -> bool {
+        let peers = self.member.as_ref().map(|member| &member.peers);
+        let status = peers.and_then(|peers| peers.get(peers.at(address)?));
+        address.is_witness() && status.is_some_and(|s| s.is_saving && s.fitness != Fitness::Stuck)
+    }
+
     // ── Statuses ────────────────────────────────────────────────────────────────────────────────
 
     /// The addresses to call, in ascending order.
@@ -308,8 +410,7 @@ impl Declared {
         from: Option<&Endpoint>,
         text: &[u8],
     ) -> Result<(), &'static str> {
-        let status = (text.len() <= MAX_STATUS_BYTES).then(|| parse(text).ok());
-        let status = status.flatten().ok_or("ERR Invalid status of a member")?;
+        let status = parse_status(text)?;
         self.is_stirred = true;
         (self.member.as_mut()).map_or(Ok(()), |member| member.hear(now, from, status))
     }
@@ -352,4 +453,9 @@ impl Declared {
         self.is_stirred = true;
         other
     }
+}
+
+fn parse_status(text: &[u8]) -> Result<Status, &'static str> {
+    let status = (text.len() <= MAX_STATUS_BYTES).then(|| parse(text).ok());
+    status.flatten().ok_or("ERR Invalid status of a member")
 }

@@ -168,7 +168,9 @@ fn join(member: &mut Member, cx: &mut Context<'_>) -> Outcome {
     let is_wanted_elsewhere = (member.peers.present())
         .any(|status| status.leads() && status.ballot.stamp.as_ref().is_some_and(is_foreign));
     let is_served = member.leadership.is_some() || member.other_leader().is_some();
-    if member.voter.stamp().is_some() && (is_served || !is_wanted_elsewhere) {
+    if member.voter.stamp().is_some()
+        && (is_served || !is_wanted_elsewhere && member.shard.is_none())
+    {
         return Err("ERR This server has the data of its group".into());
     }
     cx.out

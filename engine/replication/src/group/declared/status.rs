@@ -29,6 +29,10 @@ pub struct Status {
     /// It sees no leader, but a quorum without newer data.
     pub can_win: bool,
     pub fitness: Fitness,
+    /// It is completing its files to exit.
+    pub is_stopping: bool,
+    /// It is a witness whose next ballot waits for its disk.
+    pub is_saving: bool,
     /// The end of its journal.
     pub offset: u64,
     /// From a leader: what its witnesses are to keep.
@@ -47,6 +51,8 @@ pub enum Fitness {
     /// It has `replica-priority 0`.
     Reluctant,
     Willing,
+    /// It has been sent `CLUSTER FAILOVER`.
+    Ordered,
 }
 
 /// What counts when a group is founded.
@@ -82,7 +88,14 @@ impl Status {
                 ballot.standing,
                 ballot.is_intact,
             );
-            (part, wishes, witnessed, offered, s.lease_us > 0)
+            (
+                part,
+                wishes,
+                witnessed,
+                offered,
+                s.lease_us > 0,
+                s.is_stopping,
+            )
         };
         gist(self) != gist(earlier)
     }
@@ -159,11 +172,14 @@ impl FromStr for Status {
             successor: fields.optional("successor")?,
             can_win: fields.is("electable"),
             fitness: match () {
+                () if fields.is("ordered") => Fitness::Ordered,
                 () if fields.is("willing") => Fitness::Willing,
                 () if fields.is("reluctant") => Fitness::Reluctant,
                 () if fields.is("stuck") => Fitness::Stuck,
                 () => Fitness::Unfit,
             },
+            is_stopping: fields.is("stopping"),
+            is_saving: fields.is("saving"),
             offset: fields.number("offset")?,
             for_witness: fields.stamp("keep")?,
             applicant: fields.optional("list")?.map(applicant).transpose()?,
@@ -191,6 +207,9 @@ impl fmt::Display for Status {
             ("intact", ballot.is_intact),
             ("witness", ballot.is_witness),
             ("electable", self.can_win),
+            ("stopping", self.is_stopping),
+            ("saving", self.is_saving),
+            ("ordered", self.fitness == Fitness::Ordered),
             ("willing", self.fitness == Fitness::Willing),
             ("reluctant", self.fitness == Fitness::Reluctant),
             ("stuck", self.fitness == Fitness::Stuck),

@@ -76,7 +76,10 @@ impl Member {
         let stamp = leaders.map_or(self.voter.stamp(), |status| status.ballot.stamp.as_ref());
         let seats = stamp.and_then(|stamp| stamp.seats.as_ref());
         let listed = || self.settings.addresses.iter().cloned().map(Seat::vacant);
-        let seats = seats.map_or_else(|| listed().collect(), |seats| seats.all.clone());
+        let mut seats = seats.map_or_else(|| listed().collect(), |seats| seats.all.clone());
+        // A shard has no use for its witnesses unless they are on its panel.
+        let votes = |id| stamp.is_some_and(|stamp| stamp.rosters().any(|r| r.contains(id)));
+        seats.retain(|seat| !seat.address.is_witness() || seat.holder.is_some_and(votes));
         let heard = |id: Id| match id == self.voter.name() {
             true => own.as_ref().map(|status| (status, now.mono_us, true)),
             false => {
@@ -100,17 +103,22 @@ impl Member {
                 votes: seat.holder.is_some_and(counts),
                 is_present: last.is_some_and(|(.., is_present)| is_present),
                 is_intact: last.is_some_and(|(status, ..)| status.ballot.is_intact),
-                is_willing: last.is_some_and(|(status, ..)| status.fitness == Fitness::Willing),
+                is_willing: last.is_some_and(|(status, ..)| status.fitness >= Fitness::Willing),
                 silent_ms: last.map(|(_, heard_us, _)| now.mono_us.saturating_sub(heard_us) / 1000),
                 offset: last.map_or(0, |(status, ..)| status.offset),
                 address: seat.address,
             }
         };
-        let is_sound = |id: &&Id| {
-            heard(**id).is_some_and(|(s, _, is_present)| is_present && s.ballot.is_intact)
+        let is_sound =
+            |id: Id| heard(id).is_some_and(|(s, _, is_present)| is_present && s.ballot.is_intact);
+        let spare = |roster: &Roster| {
+            // The leader of a shard is on its panel, too, and may take that one's vote with it.
+            let left = |lost| roster.votes_of(|id| id != lost && is_sound(id));
+            let after_one = roster.voters().map(left).min().unwrap_or(0);
+            (after_one + 1)
+                .min(roster.votes_of(is_sound))
+                .saturating_sub(roster.quorum())
         };
-        let spare =
-            |r: &Roster| (r.members().iter().filter(is_sound).count()).saturating_sub(r.quorum());
         let rosters = || stamp.into_iter().flat_map(Stamp::rosters);
         GroupView {
             state: match self.voter.standing() {
