@@ -230,11 +230,17 @@ fn add_series(
 }
 
 fn add_aimed_faults(plan: &mut Plan, rng: &mut Rng) {
-    use {Blow::*, Moment::*};
-    let mut moments = vec![Serving, Candidacy, Election, ChangeBegins, ChangeEnds];
-    moments.extend([Handover, StepDown, Return]);
+    use Blow::*;
     let mut blows = vec![Crash, PowerFailure, Shutdown, Pause, Isolation];
     blows.extend([Muting, Deafness, SlowSync, Wipe, DataLoss]);
+    aim_blows(plan, rng, blows);
+}
+
+/// Aims some of these blows at some moments.
+pub(crate) fn aim_blows(plan: &mut Plan, rng: &mut Rng, mut blows: Vec<Blow>) {
+    use Moment::*;
+    let mut moments = vec![Serving, Candidacy, Election, ChangeBegins, ChangeEnds];
+    moments.extend([Handover, StepDown, Return]);
     rng.shuffle(&mut blows);
     blows.truncate(rng.range(1, 10) as usize);
     rng.shuffle(&mut moments);

@@ -71,6 +71,7 @@ pub mod rng;
 pub mod scenario;
 pub mod scenario_file;
 pub mod script_debug_client;
+pub mod shards;
 mod shared;
 pub mod shrink;
 mod small_set;

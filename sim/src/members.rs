@@ -87,7 +87,7 @@ fn add_rollback(plan: &mut Plan) {
 
 /// Nodes die and return at other addresses, as pods do. Often a second node takes the address that the first has left.
 /// Without `cluster-seeds` they can find each other only through a node that has stayed, so one does.
-fn add_new_addresses(plan: &mut Plan) {
+pub(crate) fn add_new_addresses(plan: &mut Plan) {
     let rng = &mut Rng::new(plan.seed, Concern::Addresses);
     if !rng.chance(150) {
         return;

@@ -2,7 +2,7 @@
 
 use crate::apps::{AppPlan, Job};
 use crate::node::Program;
-use crate::plan::{Kind, Plan};
+use crate::plan::Plan;
 use crate::rng::{Concern, Rng};
 use crate::time::MS;
 
@@ -34,7 +34,7 @@ fn add_random_commands(plan: &mut Plan) {
         return;
     }
     // (Seals do not survive the eviction of single keys, nor `MIGRATE`, which moves deadlines.)
-    let seals_hold = !plan.drops_keys && plan.kind != Kind::KeyByKey;
+    let seals_hold = !plan.drops_keys && !plan.moves_keys();
     let jobs: &[Job] = match seals_hold && rng.chance(400) {
         true => &[Job::SealedCommands],
         // One serves the blocking commands of the other.

@@ -46,6 +46,8 @@ pub enum Kind {
     VariedCluster,
     /// A declared group: see [`group`](crate::group).
     Group,
+    /// A cluster whose shards are groups, and whose slots move: see [`shards`](crate::shards).
+    Shards,
     /// One server at full load: see [`full_load`](crate::full_load).
     FullLoad,
     /// The toy server: a test of the simulator itself.
@@ -54,7 +56,7 @@ pub enum Kind {
 
 impl Kind {
     /// All, in order.
-    pub const ALL: [Kind; 15] = [
+    pub const ALL: [Kind; 16] = [
         Kind::Always,
         Kind::EverySec,
         Kind::NoSync,
@@ -68,6 +70,7 @@ impl Kind {
         Kind::VariedReplicated,
         Kind::VariedCluster,
         Kind::Group,
+        Kind::Shards,
         Kind::FullLoad,
         Kind::Toy,
     ];
@@ -88,6 +91,7 @@ impl Kind {
             Kind::VariedReplicated => "varied-replicated",
             Kind::VariedCluster => "varied-cluster",
             Kind::Group => "group",
+            Kind::Shards => "shards",
             Kind::FullLoad => "full-load",
             Kind::Toy => "toy",
         }
@@ -103,7 +107,7 @@ impl Kind {
 
     /// Whether slots move between its shards.
     pub fn moves_slots(self) -> bool {
-        matches!(self, Kind::Resharding | Kind::KeyByKey)
+        matches!(self, Kind::Resharding | Kind::KeyByKey | Kind::Shards)
     }
 
     /// Whether the replies of all servers wait for replicas.
@@ -224,6 +228,11 @@ impl Plan {
     /// Whether the world must keep this invariant.
     pub fn checks(&self, invariant: Invariant) -> bool {
         !self.switches.unchecked.contains(&invariant)
+    }
+
+    /// Whether an operator moves slots key by key.
+    pub fn moves_keys(&self) -> bool {
+        self.kind == Kind::KeyByKey || self.apps.iter().any(|app| app.job == Job::MoveSlots)
     }
 
     /// Whether an operator sends [blunders](crate::blunders).

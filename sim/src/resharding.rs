@@ -39,6 +39,8 @@ enum Keeper {
     Disks,
     /// Replication groups.
     Groups,
+    /// `group-shards`.
+    GroupShards,
     /// Asynchronous replicas, so a failover may lose writes.
     Replicas,
 }
@@ -73,13 +75,28 @@ impl Shards {
 
 /// Draws the plan of a seed. Its network, disks and clients are those of a world of the kind `cluster`.
 pub fn plan(seed: u64) -> Plan {
-    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let rng = &mut Rng::new(seed, Concern::Resharding);
     let (keeper, nodes) = match rng.below(10) {
         0..=3 => (Keeper::Disks, SHARDS),
         4..=8 => (Keeper::Groups, rng.range(6, 9) as u16),
         _ => (Keeper::Replicas, rng.range(5, 7) as u16),
     };
+    with_migrations(seed, keeper, nodes, rng)
+}
+
+/// The same for so many nodes with `group-shards`, whose slots move as a whole or `by_key`.
+pub(crate) fn with_group_shards(seed: u64, nodes: u16, by_key: bool) -> Plan {
+    let rng = &mut Rng::new(seed, Concern::Resharding);
+    let mut plan = match by_key {
+        true => with_moved_keys(seed, Keeper::GroupShards, nodes, rng),
+        false => with_migrations(seed, Keeper::GroupShards, nodes, rng),
+    };
+    plan.plain_nodes.clear();
+    plan
+}
+
+fn with_migrations(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
+    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let mut directives = directives(keeper, rng);
     // (Only shards of three nodes can elect a primary themselves.)
     if nodes > 2 * SHARDS && Rng::new(seed, Concern::ShardFailover).chance(300) {
@@ -110,12 +127,16 @@ pub fn plan(seed: u64) -> Plan {
 
 /// Draws a world of the kind `key-by-key`: three shards that lose nothing.
 pub fn key_by_key(seed: u64) -> Plan {
-    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let rng = &mut Rng::new(seed, Concern::Resharding);
     let (keeper, nodes) = match rng.chance(500) {
         true => (Keeper::Disks, SHARDS),
         false => (Keeper::Groups, rng.range(7, 9) as u16),
     };
+    with_moved_keys(seed, keeper, nodes, rng)
+}
+
+fn with_moved_keys(seed: u64, keeper: Keeper, nodes: u16, rng: &mut Rng) -> Plan {
+    let mut plan = scenario::basic_plan(seed, Kind::Cluster);
     let mut directives = directives(keeper, rng);
     directives.retain(|(name, _)| !name.starts_with("cluster-rebalance"));
     plan.kind = Kind::KeyByKey;
@@ -128,7 +149,9 @@ pub fn key_by_key(seed: u64) -> Plan {
     plan.chaos_until = plan.chaos_until.min(14 * SEC);
     // (For failovers to meet open slots, many must be open for long.)
     let (movers, pause_us) = match keeper {
-        Keeper::Groups if rng.chance(800) => (plan.groups, rng.log_range(30 * MS, 500 * MS)),
+        Keeper::Groups | Keeper::GroupShards if rng.chance(800) => {
+            (plan.groups, rng.log_range(30 * MS, 500 * MS))
+        }
         _ => (1, rng.log_range(100, 100 * MS)),
     };
     let job = Job::MoveSlots;
@@ -149,7 +172,7 @@ pub fn key_by_key(seed: u64) -> Plan {
         ..scenario::menu(rng, Kind::Cluster, nodes, clock)
     };
     plan.faults = menu.schedule(rng, 2 * SEC, plan.chaos_until);
-    if keeper == Keeper::Groups {
+    if keeper != Keeper::Disks {
         let failovers = failovers(nodes, plan.chaos_until, rng);
         plan.faults.extend(failovers);
         plan.faults.sort_by_key(|(at, _)| *at);
@@ -228,6 +251,9 @@ fn directives(keeper: Keeper, rng: &mut Rng) -> Vec<(&'static str, String)> {
     }
     if keeper == Keeper::Groups {
         directives.push(("min-replicas-to-ack", "1"));
+    }
+    if keeper == Keeper::GroupShards {
+        directives.push(("group-shards", "yes"));
     }
     // (The checker knows a shard by its nodes, and a primary without replicas would become one.)
     if keeper != Keeper::Replicas || rng.chance(500) {

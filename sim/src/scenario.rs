@@ -46,7 +46,7 @@ pub fn plan(seed: u64, kind: Kind) -> Plan {
     let plan = own_plan(seed, kind);
     match kind {
         Kind::FullLoad | Kind::Toy => plan,
-        Kind::Group => more_clients::add(plan),
+        Kind::Group | Kind::Shards => more_clients::add(plan),
         _ => tuning::add(more_clients::add(plan)),
     }
 }
@@ -56,6 +56,7 @@ pub fn own_plan(seed: u64, kind: Kind) -> Plan {
     match kind {
         Kind::FullLoad => full_load::plan(seed),
         Kind::Group => group::plan(seed),
+        Kind::Shards => crate::shards::plan(seed),
         Kind::Resharding => members::vary(with_strangers(with_extras(resharding::plan(seed)))),
         Kind::KeyByKey => with_extras(resharding::key_by_key(seed)),
         Kind::Synchronous | Kind::Sentinel => with_extras(basic_plan(seed, kind)),
@@ -504,6 +505,7 @@ pub(crate) fn program(kind: Kind, node: u16, group: Option<&Group>, rng: &mut Rn
         Kind::Toy => return Program::Toy(None),
         Kind::FullLoad
         | Kind::Group
+        | Kind::Shards
         | Kind::Resharding
         | Kind::KeyByKey
         | Kind::VariedReplicated

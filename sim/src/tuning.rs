@@ -407,7 +407,7 @@ fn add_passing_groups(plan: &mut Plan, rng: &mut Rng) {
 }
 
 /// Some nodes take over only when they are told to.
-fn add_passive_replicas(plan: &mut Plan, rng: &mut Rng) {
+pub(crate) fn add_passive_replicas(plan: &mut Plan, rng: &mut Rng) {
     give_each_some(plan, rng, &[("cluster-replica-no-failover", "yes")]);
 }
 

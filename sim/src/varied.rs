@@ -405,7 +405,7 @@ pub(crate) fn add_rare_settings(plan: &mut Plan, rng: &mut Rng) {
 /// Directives that decide when a node refuses to serve, or to stand for election.
 fn add_refusals(plan: &mut Plan, rng: &mut Rng) {
     // (A node that forwards a command does not know why another refuses it, and `MIGRATE` might never succeed.)
-    if !rng.chance(300) || resharding::forwards(plan) || plan.kind == Kind::KeyByKey {
+    if !rng.chance(300) || resharding::forwards(plan) || plan.moves_keys() {
         return;
     }
     // (They do not expect these errors.)

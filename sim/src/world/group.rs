@@ -15,6 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const MAX_ELECTIONS: u32 = 7;
 
+/// The directives that declare a group: outside a cluster, and in one.
+const DECLARING: [&str; 2] = ["group", "group-shards"];
+
 /// What the world knows of its declared group.
 #[derive(Default)]
 pub(super) struct DeclaredGroup {
@@ -35,7 +38,7 @@ pub(super) struct DeclaredGroup {
     /// How many members have taken office in the phase `Core`.
     elections: u32,
     /// The `group` directives of the nodes that have not got theirs yet.
-    undeclared: BTreeMap<u16, String>,
+    undeclared: BTreeMap<u16, (&'static str, String)>,
     /// Faults that wait for their moment.
     aimed: Vec<Fault>,
 }
@@ -78,11 +81,13 @@ impl World<'_> {
         if after.serves {
             self.group.served_at = Some(now);
         }
-        self.group.losses.observe(now, &after);
+        if self.has_group() {
+            self.group.losses.observe(now, &after);
+        }
         let before = self.group.members.insert(id, after.clone());
         let before = before.unwrap_or_default();
         if after.serves && !before.serves {
-            self.check_lease(id);
+            self.check_lease(id, after.group);
         }
         if after.position[1..3] > after.term[..] {
             let text = format!("n{id} has data of a later term than it has promised");
@@ -92,14 +97,18 @@ impl World<'_> {
         if after.leads && !before.leads && self.phase == Phase::Core {
             self.count_election();
         }
-        self.check_data_kept(id, &before, &after);
+        // (The nodes of a cluster may go to other groups.)
+        if self.has_group() {
+            self.check_data_kept(id, &before, &after);
+        }
         self.strike(id, &before, &after);
     }
 
     /// G1: a node has begun to serve.
-    fn check_lease(&mut self, id: u16) {
+    fn check_lease(&mut self, id: u16, group: Option<u64>) {
         let is_rival = |node: &&Node| {
-            node.id != id && node.group(self.now).is_some_and(|member| member.serves)
+            let is_ours = |member: &GroupProbe| self.has_group() || member.group == group;
+            node.id != id && (node.group(self.now)).is_some_and(|one| one.serves && is_ours(&one))
         };
         if let Some(rival) = self.nodes.iter().find(is_rival)
             && self.group.losses.excessive_since.is_none()
@@ -182,7 +191,11 @@ impl World<'_> {
             return;
         };
         (member.leads, member.serves, member.stands) = (false, false, false);
-        if node.running() && is_lazy(node) && !(orderly && node.disk.failures == 0) {
+        if self.plan.kind == Kind::Group
+            && node.running()
+            && is_lazy(node)
+            && !(orderly && node.disk.failures == 0)
+        {
             self.group.losses.add(self.now, member.name, false);
         }
     }
@@ -196,7 +209,7 @@ impl World<'_> {
         disk.restore(&image);
         disk.forget_corruption();
         self.marks.hit("disk.wiped");
-        if let Some(member) = self.group.members.remove(&id) {
+        if let Some(member) = self.group.members.remove(&id).filter(|_| self.has_group()) {
             self.group.losses.add(self.now, member.name, true);
         }
     }
@@ -305,9 +318,11 @@ impl World<'_> {
         for (_, fault) in &self.plan.faults {
             if let Fault::Declare { node, .. } = *fault
                 && let Program::Engine(directives) = &mut self.nodes[usize::from(node)].program
-                && let Some(index) = directives.iter().position(|(name, _)| *name == "group")
+                && let Some(index) = directives
+                    .iter()
+                    .position(|(name, _)| DECLARING.contains(name))
             {
-                (self.group.undeclared).insert(node, directives.remove(index).1);
+                (self.group.undeclared).insert(node, directives.remove(index));
             }
         }
     }
@@ -315,13 +330,14 @@ impl World<'_> {
     /// Puts the directive into a node's configuration, and makes it count: by a restart, or by `CONFIG SET`.
     pub(super) fn declare(&mut self, id: u16, restarts: bool) {
         let node = &mut self.nodes[usize::from(id)];
-        if let (Program::Engine(directives), Some(list)) =
+        if let (Program::Engine(directives), Some(directive)) =
             (&mut node.program, self.group.undeclared.remove(&id))
         {
-            directives.insert(0, ("group", list));
+            directives.insert(0, directive);
         }
-        let list = node.program.directive("group").unwrap_or_default();
-        let line = format!("CONFIG SET group {}", list.replace(' ', "\t"));
+        let name = DECLARING[usize::from(self.plan.kind == Kind::Shards)];
+        let value = node.program.directive(name).unwrap_or_default();
+        let line = format!("CONFIG SET {name} {}", value.replace(' ', "\t"));
         match restarts {
             true => self.terminate(id),
             false => self.operate(id, line),

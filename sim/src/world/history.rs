@@ -6,7 +6,7 @@ use crate::checkers::linear::{self, Evictable, Limits, Verdict};
 use crate::checkers::primary_terms::NO_TERM;
 use crate::history::{Op, Outcome};
 use crate::node::Program;
-use crate::plan::{Durability, Kind};
+use crate::plan::Durability;
 use crate::resharding;
 use crate::resp::Reply;
 use crate::time::Micros;
@@ -31,7 +31,7 @@ impl World<'_> {
         let forwards = resharding::forwards(plan);
         match self.flushes() {
             // A node may have any of a slot's keys. Or each shard gets the flush at a time of its own.
-            flushes if (plan.kind == Kind::KeyByKey || forwards) && !flushes.is_empty() => {
+            flushes if (plan.moves_keys() || forwards) && !flushes.is_empty() => {
                 limits.evictable = Evictable::All;
             }
             flushes => history.ops.extend(flushes),

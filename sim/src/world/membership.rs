@@ -16,7 +16,7 @@ impl World<'_> {
     /// Resets a replica, unless its replication group cannot do without it.
     pub(super) fn dismiss(&mut self, id: u16) {
         let node = &self.nodes[usize::from(id)];
-        if node.program.is_synchronous() && !self.group_can_spare_one() {
+        if self.is_needed(id) {
             return;
         }
         // By name: its primary may have announced the address of another shard's node.
@@ -36,19 +36,27 @@ impl World<'_> {
         }
     }
 
-    /// Whether a fault would take its disk from a member that its replication group cannot do without.
+    /// Whether a node is a member that its replication group or its shard cannot do without.
+    fn is_needed(&self, id: u16) -> bool {
+        match self.has_group_shards() {
+            true => !self.shard_can_spare(id),
+            false => {
+                self.nodes[usize::from(id)].program.is_synchronous() && !self.group_can_spare_one()
+            }
+        }
+    }
+
+    /// Whether a fault would take its disk from such a member.
     pub(super) fn wipes_needed_member(&self, fault: Fault) -> bool {
-        matches!(fault, Fault::Wipe { node, .. } if self.nodes[usize::from(node)].program.is_synchronous())
-            && !self.has_group()
-            && !self.group_can_spare_one()
+        matches!(fault, Fault::Wipe { node, .. } if self.is_needed(node)) && !self.has_group()
     }
 
     /// Sends a node to another primary. A member of a replication group goes to whoever has that one's shard now, if it is a
     /// replica and its group can do without it.
     pub(super) fn order_to_follow(&mut self, id: u16, mut primary: u16) {
         let follows = |id: u16| self.nodes[usize::from(id)].follows(&self.net);
-        if self.nodes[usize::from(id)].program.is_synchronous() {
-            if follows(id).is_none() || !self.group_can_spare_one() {
+        if self.nodes[usize::from(id)].program.is_synchronous() || self.has_group_shards() {
+            if follows(id).is_none() || self.is_needed(id) {
                 return;
             }
             primary = follows(primary).unwrap_or(primary);
@@ -143,8 +151,10 @@ impl World<'_> {
             self.readmit(id);
         }
         self.undo_ordered_circles();
-        self.take_slots_from_outsiders();
-        self.replace_foreign_candidates();
+        if !self.has_group_shards() {
+            self.take_slots_from_outsiders();
+            self.replace_foreign_candidates();
+        }
         self.redirect_unwatched_replicas();
         self.restore_forgotten_servers();
         self.end_passing_groups();

@@ -55,6 +55,7 @@ mod refusals;
 mod repair;
 mod report;
 mod resharding;
+mod shards;
 mod slot_table;
 mod strangers;
 
@@ -627,7 +628,7 @@ impl<'p> World<'p> {
             let needed = |node| self.plan.replicas_to_ack(node);
             violations.extend(self.copies.judge(&self.history, needed));
             // (The target of a slot that moves key by key serves it before it has it.)
-            if self.plan.layout.is_some() && self.plan.kind != Kind::KeyByKey {
+            if self.plan.layout.is_some() && !self.plan.moves_keys() {
                 violations.extend(self.cluster.ownership.judge(&self.history));
             }
         }

@@ -101,6 +101,7 @@ impl World<'_> {
                 .filter(|&id| id != self.intended_primary)
                 .collect(),
             Kind::Group => self.choose_absent_members(),
+            Kind::Shards => self.choose_absent_node(),
             Kind::Synchronous if self.group_can_spare_one() => [self.intended_primary].into(),
             // A node with an older `nodes.conf` may need a particular replica to remind it.
             _ if self.marks.of("disk.rolled-back") > 0 => BTreeSet::new(),
