@@ -1,0 +1,135 @@
+//! What Bloom and cuckoo filters have in common: a list of sub-filters, each with its bytes.
+
+use alloc::vec::Vec;
+use core::ops::{Deref, DerefMut, Range};
+
+use reprise_base::data_type::Mover;
+use reprise_base::value::size_class::size_class;
+
+use crate::paged::{BYTES_MAX, PAGE, PagedBytes};
+use crate::room::{Refusal, Room};
+
+/// The most bytes that SCANDUMP replies at a time, as in Redis.
+const CHUNK_MAX: usize = 16 << 20;
+
+#[derive(Clone, Debug)]
+pub(crate) struct SubFilter<S> {
+    pub shape: S,
+    pub bytes: PagedBytes,
+}
+
+/// The oldest is first.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SubFilters<S> {
+    all: Vec<SubFilter<S>>,
+    /// The sums of their lengths, and of their memory.
+    total_bytes: usize,
+    memory: usize,
+}
+
+impl<S> SubFilters<S> {
+    /// Adds one with `len` zeros.
+    pub fn push(&mut self, shape: S, len: usize, room: &mut Room) -> Result<(), Refusal> {
+        if len > BYTES_MAX - self.total_bytes {
+            return Err(Refusal::Limit);
+        }
+        room.take(PagedBytes::memory_for(len))?;
+        let bytes = PagedBytes::new(len);
+        self.total_bytes += len;
+        self.memory += bytes.memory();
+        let count = self.all.len();
+        (self.all).reserve_exact(Self::list_bytes(count + 1) / size_of::<SubFilter<S>>() - count);
+        self.all.push(SubFilter { shape, bytes });
+        Ok(())
+    }
+
+    /// Drops the newest.
+    pub fn pop(&mut self) {
+        if let Some(SubFilter { bytes, .. }) = self.all.pop() {
+            self.total_bytes -= bytes.len();
+            self.memory -= bytes.memory();
+        }
+    }
+
+    fn list_bytes(count: usize) -> usize {
+        size_class(count * size_of::<SubFilter<S>>())
+    }
+
+    pub fn total_bytes(&self) -> usize {
+        self.total_bytes
+    }
+
+    pub fn memory(&self) -> usize {
+        self.memory + Self::list_bytes(self.all.len())
+    }
+
+    /// The sub-filter in which an iterator of SCANDUMP is, and the offset there. Iterators count the bytes of all from 1.
+    pub fn locate(&self, iterator: i64) -> Option<(usize, usize)> {
+        let mut offset = usize::try_from(iterator).ok()?.checked_sub(1)?;
+        for (index, filter) in self.all.iter().enumerate() {
+            match offset.checked_sub(filter.bytes.len()) {
+                Some(rest) => offset = rest,
+                None => return Some((index, offset)),
+            }
+        }
+        None
+    }
+
+    /// The sub-filter and the range of the chunk that begins at an iterator.
+    pub fn chunk(&self, iterator: i64) -> Option<(usize, Range<usize>)> {
+        let (index, start) = self.locate(iterator)?;
+        let end = self.all[index].bytes.len().min(start + CHUNK_MAX);
+        Some((index, start..end))
+    }
+
+    pub fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
+        for (filter, index) in self.all.iter().zip(0u32..) {
+            filter.bytes.digest(&index.to_le_bytes(), add);
+        }
+    }
+
+    pub fn allocations(&self) -> usize {
+        self.all.len() + self.total_bytes / PAGE
+    }
+
+    pub fn free_step(&mut self, mut budget: usize) -> bool {
+        while budget > 0
+            && let Some(last) = self.all.last_mut()
+            && last.bytes.free_step(&mut budget)
+        {
+            self.pop();
+        }
+        self.all.is_empty()
+    }
+
+    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+        const PAGES_MAX: usize = BYTES_MAX / PAGE;
+        let index = from / PAGES_MAX;
+        let next = (self.all.get_mut(index)?.bytes).defrag(from % PAGES_MAX, mover);
+        Some(index * PAGES_MAX + next.unwrap_or(PAGES_MAX))
+    }
+
+    pub fn invariants(&self) {
+        let all = || self.all.iter().map(|filter| &filter.bytes);
+        all().for_each(PagedBytes::invariants);
+        assert_eq!(self.total_bytes, all().map(PagedBytes::len).sum());
+        assert_eq!(self.memory, all().map(PagedBytes::memory).sum());
+        assert!(!self.all.is_empty() && self.total_bytes <= BYTES_MAX);
+    }
+}
+
+impl<S> Deref for SubFilters<S> {
+    type Target = [SubFilter<S>];
+
+    #[inline]
+    fn deref(&self) -> &[SubFilter<S>] {
+        &self.all
+    }
+}
+
+impl<S> DerefMut for SubFilters<S> {
+    #[inline]
+    fn deref_mut(&mut self) -> &mut [SubFilter<S>] {
+        &mut self.all
+    }
+}

@@ -1,0 +1,188 @@
+//! The `k` items with the largest counts: a binary heap, the least first, in reference-counted pages.
+//!
+//! It always has `k` entries, which are vacant at first. They move exactly as in Redis, since that decides which of two
+//! items with the same count is expelled, and which is listed first.
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+use core::iter::repeat_n;
+use core::mem;
+
+use reprise_base::data_type::Mover;
+use reprise_base::value::size_class::size_class;
+
+use crate::paged::COUNTS_BYTES;
+
+/// Entries of a page.
+const PAGE: usize = 170;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Entry {
+    pub fingerprint: u32,
+    pub count: u32,
+    /// `None` if it is empty.
+    item: Option<Rc<[u8]>>,
+}
+
+impl Entry {
+    pub fn new(item: &[u8], fingerprint: u32, count: u32) -> Entry {
+        Entry {
+            fingerprint,
+            count,
+            item: (!item.is_empty()).then(|| item.into()),
+        }
+    }
+
+    pub fn item(&self) -> &[u8] {
+        self.item.as_deref().unwrap_or_default()
+    }
+
+    /// (The fingerprint of the empty item is not 0.)
+    pub fn is_vacant(&self) -> bool {
+        self.item.is_none() && self.fingerprint == 0
+    }
+
+    fn memory(&self) -> usize {
+        (self.item.as_ref()).map_or(0, |item| size_class(COUNTS_BYTES + item.len()))
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Heap {
+    pages: Vec<Rc<[Entry]>>,
+    len: usize,
+    /// How many entries have an item, and the memory of those.
+    items: usize,
+    item_bytes: usize,
+}
+
+impl Heap {
+    pub fn new(len: usize) -> Heap {
+        let vacant = |len| repeat_n(Entry::default(), len).collect::<Rc<[Entry]>>();
+        let mut pages = Vec::with_capacity(len.div_ceil(PAGE));
+        if len >= PAGE {
+            // They are one page until they are written.
+            pages.extend(repeat_n(vacant(PAGE), len / PAGE));
+        }
+        pages.extend((!len.is_multiple_of(PAGE)).then(|| vacant(len % PAGE)));
+        Heap {
+            pages,
+            len,
+            ..Heap::default()
+        }
+    }
+
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    pub fn at(&self, index: usize) -> &Entry {
+        &self.pages[index / PAGE][index % PAGE]
+    }
+
+    fn at_mut(&mut self, index: usize) -> &mut Entry {
+        &mut Rc::make_mut(&mut self.pages[index / PAGE])[index % PAGE]
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = &Entry> {
+        self.pages.iter().flat_map(|page| page.iter())
+    }
+
+    /// The count that an item needs to enter.
+    pub fn least(&self) -> u32 {
+        self.at(0).count
+    }
+
+    pub fn find(&self, item: &[u8], fingerprint: u32) -> Option<usize> {
+        let is_it = |entry: &Entry| entry.fingerprint == fingerprint && entry.item() == item;
+        let mut pages = self.pages.iter().enumerate().rev();
+        pages.find_map(|(number, page)| Some(number * PAGE + page.iter().rposition(is_it)?))
+    }
+
+    /// Returns the entry that was there. Nothing else moves.
+    pub fn replace(&mut self, index: usize, new: Entry) -> Entry {
+        self.items += usize::from(new.item.is_some());
+        self.item_bytes += new.memory();
+        let old = mem::replace(self.at_mut(index), new);
+        self.items -= usize::from(old.item.is_some());
+        self.item_bytes -= old.memory();
+        old
+    }
+
+    /// Gives an item its new count, if that is large enough; returns the entry that has to leave for it.
+    pub fn offer(&mut self, item: &[u8], fingerprint: u32, count: u32) -> Option<Entry> {
+        if count < self.least() {
+            return None;
+        }
+        if let Some(index) = self.find(item, fingerprint) {
+            self.at_mut(index).count = count;
+            self.sink(index);
+            return None;
+        }
+        let old = self.replace(0, Entry::new(item, fingerprint, count));
+        self.sink(0);
+        (!old.is_vacant()).then_some(old)
+    }
+
+    /// The left one, if they are equal.
+    fn lesser_child(&self, index: usize) -> Option<usize> {
+        (2 * index + 1..self.len.min(2 * index + 3)).min_by_key(|child| self.at(*child).count)
+    }
+
+    /// Moves an entry below all smaller ones. Its first move is also below an equal one.
+    fn sink(&mut self, start: usize) {
+        let (count, mut index) = (self.at(start).count, start);
+        while let Some(child) = self.lesser_child(index)
+            && (self.at(child).count < count || self.at(child).count == count && index == start)
+        {
+            let rising = mem::take(self.at_mut(child));
+            let sinking = mem::replace(self.at_mut(index), rising);
+            *self.at_mut(child) = sinking;
+            index = child;
+        }
+    }
+
+    /// As if no page were shared any more.
+    pub fn memory(&self) -> usize {
+        let page = |len: usize| match len {
+            0 => 0,
+            _ => size_class(COUNTS_BYTES + len * size_of::<Entry>()),
+        };
+        let list = size_class(self.pages.len() * size_of::<Rc<[Entry]>>());
+        list + self.len / PAGE * page(PAGE) + page(self.len % PAGE) + self.item_bytes
+    }
+
+    pub fn allocations(&self) -> usize {
+        self.pages.len() + self.items
+    }
+
+    /// Frees about so many items; returns whether nothing is left.
+    pub fn free_step(&mut self, budget: usize) -> bool {
+        let left = self.pages.len().saturating_sub(budget.div_ceil(PAGE));
+        self.pages.truncate(left);
+        left == 0
+    }
+
+    /// Moves the items of a few entries from this one on; returns the next. A page moves with its first entry.
+    pub fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> usize {
+        const AT_ONCE: usize = 10;
+        let (page, start) = (&mut self.pages[from / PAGE], from % PAGE);
+        if start == 0 && Rc::get_mut(page).is_some() && mover.wants(&page[..]) {
+            *page = Rc::from(&page[..]);
+        }
+        let left = page.len() - start;
+        let Some(entries) = Rc::get_mut(page) else {
+            return from + left;
+        };
+        let items = entries[start..].iter_mut().take(AT_ONCE);
+        (items.filter_map(|entry| entry.item.as_mut())).for_each(|item| mover.move_slice(item));
+        from + left.min(AT_ONCE)
+    }
+
+    /// The order is not among them: a count that has decayed stays in its place.
+    pub fn invariants(&self) {
+        assert!(self.len > 0 && self.iter().count() == self.len);
+        assert_eq!(self.items, self.iter().flat_map(|it| &it.item).count());
+        assert_eq!(self.item_bytes, self.iter().map(Entry::memory).sum());
+    }
+}
