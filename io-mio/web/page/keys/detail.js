@@ -62,10 +62,10 @@ export class KeyDetail {
     const [known] = await describe(connection, [this.#key.name]);
     if (known.error) throw known.error;
     const type = typeNamed(known.type);
-    const [length] = type ? await connection.attempt([[type.length, this.#key.name]]) : [];
+    const [length] = type?.length ? await connection.attempt([[type.length, this.#key.name]]) : [];
     const entries = type && [
       ["Type", badge(type.name)],
-      !(length instanceof ReplyError) && [type.unit, count(length)],
+      type.length && !(length instanceof ReplyError) && [type.unit, count(length)],
       known.bytes !== null && ["Memory", size(known.bytes)],
       known.ttlMs !== null && ["Time to live", known.ttlMs < 0 ? "no expiry" : duration(known.ttlMs)],
     ];

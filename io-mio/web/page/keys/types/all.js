@@ -1,7 +1,7 @@
 // The types of values. Each has:
 //
 //   name, label     what TYPE answers, and what people call it
-//   length, unit    the command that counts it, and what it counts
+//   length, unit    the command that counts it, and what it counts; none if it has no elements
 //   newFields()     the inputs for a new key or element
 //
 // A string has its own `Editor` and `create`. The others are shown by `collection.js`, and have:
