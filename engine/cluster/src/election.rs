@@ -400,7 +400,6 @@ impl Cluster {
         );
         self.log(LogLevel::Warning, text);
         self.pong_siblings(now);
-        self.todo.failover |= manual;
         if manual {
             self.advance_election(now);
         }
