@@ -1,3 +1,6 @@
+mod bench;
+mod candidates;
+mod claims;
 mod collisions;
 mod disk;
 mod durability;
@@ -9,6 +12,7 @@ mod handovers;
 mod known_failures;
 mod large;
 mod ledger;
+mod manual;
 mod marks;
 mod membership;
 mod peers;
@@ -18,6 +22,7 @@ mod slots;
 mod sparse;
 mod successors;
 mod texts;
+mod voters;
 mod world;
 
 use super::*;

@@ -4,5 +4,6 @@ mod elections;
 mod failover;
 mod file;
 mod monitoring;
+mod rules;
 mod server;
 mod world;
