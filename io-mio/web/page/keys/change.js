@@ -18,7 +18,7 @@ export function expectAbsent(present, what) {
 
 /**
  * `key` is `{ session, database, name }`, and `type` what TYPE must answer for it. `plan` gets the connection, checks
- * what it has to, and returns the commands.
+ * what it has to, and returns the commands. Their replies are the result.
  */
 export function change(key, type, plan) {
   return key.session.withConnection(key.database, async (connection) => {
@@ -31,7 +31,8 @@ export function change(key, type, plan) {
       );
       if (type === "none") expectAbsent(found.text !== "none", "key");
       else expectUnchanged(found.text === type);
-      if (await commit(connection, await plan(connection))) return;
+      const replies = await commit(connection, await plan(connection));
+      if (replies) return replies;
     }
     throw new Error("Others change this key too often to edit it safely. Nothing was written.");
   });
