@@ -12,7 +12,7 @@ use crate::resp::write_command;
 use reprise_test_disk::{Disk, Loss};
 
 const FOLLOWS: &str = "replicaof 10.0.0.9 7000";
-const GAP: &str = "MULTI; SET before 1; JSON.SET doc $ secret; SET after 1; EXEC";
+const GAP: &str = "MULTI; SET before 1; DOCS.SET doc $ secret; SET after 1; EXEC";
 
 /// Commands, divided by semicolons, as a primary sends them.
 fn stream(commands: &str) -> Vec<u8> {
@@ -56,7 +56,7 @@ fn a_transaction_keeps_the_commands_that_can_be_applied() {
         assert!(metrics.contains(&format!("redis_replica_{name}{primary} {value}\n")));
     }
     let info = node.run("INFO replication");
-    let first = r"replica_first_unapplied:ERR unknown command \'JSON.SET\' ";
+    let first = r"replica_first_unapplied:ERR unknown command \'DOCS.SET\' ";
     assert!(info.contains(first) && !info.contains("secret"), "{info}");
 }
 
@@ -118,7 +118,7 @@ fn a_restarted_replica_is_incomplete_until_a_full_synchronisation() {
     ] {
         let (mut node, link) = incomplete_replica(files);
         node.advance(1000);
-        node.receive(link, &stream("JSON.DEL doc; SET last 1"));
+        node.receive(link, &stream("DOCS.DEL doc; SET last 1"));
         node.run("SHUTDOWN");
         node.advance(100);
         assert_eq!(node.exited, Some(0));
@@ -142,7 +142,7 @@ fn a_restarted_replica_is_incomplete_until_a_full_synchronisation() {
 fn an_incomplete_replica_can_start_as_a_primary() {
     let (mut node, link) = incomplete_replica("appendonly yes\nappendfsync always");
     node.advance(1000);
-    node.receive(link, &stream("JSON.DEL doc; SET last 1"));
+    node.receive(link, &stream("DOCS.DEL doc; SET last 1"));
     let mut node = node.restart(Loss::All, 0);
     assert_eq!(node.run("EXISTS before after last"), ":3", "{:?}", node.log);
     assert_eq!(node.logged("its history begins anew"), 1);
@@ -186,8 +186,8 @@ fn commands_on_slots_are_applied_outside_of_a_cluster() {
 
 #[test]
 fn a_snapshot_that_cannot_be_loaded_is_named_and_asked_for_ever_more_rarely() {
-    // A key `doc\n` of the module type ReJSON-RL. The rest of the snapshot need not arrive.
-    let json = b"$900\r\nREDIS0012\xfe\x02\x07\x04doc\n\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03";
+    // A key `doc\n` of the module type ReJSON-RL, in an unknown encoding. The rest of the snapshot need not arrive.
+    let json = b"$900\r\nREDIS0012\xfe\x02\x07\x04doc\n\x81\x45\xe2\x52\x38\xdf\x91\x2c\x09";
     let mut node = Node::start(config(FOLLOWS), Disk::default());
     let mut pauses_s = Vec::new();
     for _ in 0..5 {
