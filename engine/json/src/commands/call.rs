@@ -1,0 +1,151 @@
+//! What the function of a command is given.
+
+use alloc::format;
+use alloc::string::ToString;
+
+use reprise_base::resp::Output;
+use reprise_keyspace::data::context::{Data, Overdue};
+use reprise_keyspace::data::error::CommandError;
+use smallvec::{SmallVec, smallvec};
+
+use super::errors::{NO_KEY, NOT_UTF8, WRONG_KEY_TYPE};
+use crate::Document;
+use crate::format::parse::{Rounding, parse};
+use crate::path::{Origin, Path, simple};
+use crate::value::{Built, DEPTH_LIMIT, Value};
+use crate::work::{LimitError, Work};
+
+pub(super) struct Call<'a> {
+    pub args: &'a [&'a [u8]],
+    /// One for each key.
+    pub slots: &'a [Slot<'a>],
+    pub out: &'a mut Output,
+    pub work: Work,
+    pub rules: Rules,
+}
+
+/// What is at a key.
+#[derive(Clone, Copy)]
+pub(super) enum Slot<'a> {
+    Missing,
+    OtherType,
+    Document(&'a Document),
+}
+
+/// What depends on who has sent a command. That of a primary or a file was accepted before, under limits of its own.
+#[derive(Clone, Copy)]
+pub(super) struct Rules {
+    pub origin: Origin,
+    /// So many levels of nesting are refused.
+    pub depth_limit: usize,
+    /// The most memory of a document.
+    pub size_limit: Option<usize>,
+}
+
+pub(super) type Values<'a> = SmallVec<[Value<'a>; 2]>;
+
+impl Rules {
+    #[inline]
+    pub(super) fn of(d: &Data<'_>) -> Rules {
+        if d.overdue == Overdue::Keep {
+            return Rules {
+                origin: Origin::Journal,
+                depth_limit: DEPTH_LIMIT,
+                size_limit: None,
+            };
+        }
+        Rules {
+            origin: Origin::Client,
+            depth_limit: DEPTH_LIMIT.min(d.config.json_max_path_limit as usize),
+            size_limit: Some(d.config.json_max_document_size as usize).filter(|bytes| *bytes > 0),
+        }
+    }
+}
+
+impl<'a> Slot<'a> {
+    pub(super) fn optional(self) -> Result<Option<&'a Document>, CommandError> {
+        match self {
+            Slot::Missing => Ok(None),
+            Slot::OtherType => Err(WRONG_KEY_TYPE),
+            Slot::Document(document) => Ok(Some(document)),
+        }
+    }
+
+    pub(super) fn existing(self) -> Result<&'a Document, CommandError> {
+        self.optional()?.ok_or(NO_KEY)
+    }
+}
+
+impl<'a> Call<'a> {
+    /// The path that follows the key, if there is one.
+    pub(super) fn optional_path(&self) -> &'a [u8] {
+        self.args.get(2).copied().unwrap_or(b".")
+    }
+
+    /// Reads an argument as JSON.
+    pub(super) async fn json(
+        &mut self,
+        text: &[u8],
+        rounding: Rounding,
+    ) -> Result<Built, CommandError> {
+        self.json_with_code("", text, rounding).await
+    }
+
+    /// The same for an operand, whose errors have a code in Redis.
+    pub(super) async fn operand(&mut self, text: &[u8]) -> Result<Built, CommandError> {
+        self.json_with_code("ERR ", text, Rounding::None).await
+    }
+
+    async fn json_with_code(
+        &mut self,
+        code: &str,
+        text: &[u8],
+        rounding: Rounding,
+    ) -> Result<Built, CommandError> {
+        let parsed = parse(
+            text,
+            (self.rules.depth_limit, rounding),
+            &mut self.work.pace,
+        )
+        .await;
+        parsed.map_err(|malformed| match str::from_utf8(text) {
+            Ok(_) => CommandError::text(format!("{code}{}", malformed.describe(text))),
+            Err(_) => NOT_UTF8,
+        })
+    }
+
+    pub(super) async fn path(&mut self, text: &[u8]) -> Result<Path, CommandError> {
+        self.work.pace.spend(8 + text.len() / 2).await;
+        let path = Path::parse_from(str::from_utf8(text).or(Err(NOT_UTF8))?, self.rules.origin);
+        path.map_err(|error| CommandError::text(error.to_string()))
+    }
+
+    /// The values that a path matches.
+    pub(super) async fn select<'v>(
+        &mut self,
+        path: &[u8],
+        root: Value<'v>,
+    ) -> Result<Values<'v>, CommandError> {
+        self.try_select(path, root).await?
+    }
+
+    /// The same, where some commands ignore the inner error: that the path is invalid.
+    pub(super) async fn try_select<'v>(
+        &mut self,
+        path: &[u8],
+        root: Value<'v>,
+    ) -> Result<Result<Values<'v>, CommandError>, LimitError> {
+        if let Some(value) = simple::find(path, root, drop) {
+            self.work.spend(4 + path.len()).await?;
+            return Ok(Ok(smallvec![value]));
+        }
+        Ok(match self.path(path).await {
+            Ok(path) => Ok(path
+                .matches(root, false, &mut self.work)
+                .await?
+                .values()
+                .collect()),
+            Err(invalid) => Err(invalid),
+        })
+    }
+}

@@ -1,0 +1,255 @@
+//! The values that a write is to change, and the order in which it does.
+
+use core::cmp::Ordering;
+use core::mem::discriminant;
+use core::ops::Range;
+
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use smallvec::{SmallVec, smallvec};
+
+use super::call::Call;
+use super::editor::{Editor, Located, Plan, Spelling, other_bytes};
+use crate::path::{Origin, simple};
+use crate::value::{Edit, Scratch, Step, Value};
+
+pub(super) struct Targets<'a> {
+    pub list: SmallVec<[Target<'a>; 1]>,
+    /// Those of all targets.
+    steps: SmallVec<[Step<'a>; 4]>,
+    /// Whether Redis would have found the same.
+    pub is_portable: bool,
+    /// Whether one may be within another.
+    may_nest: bool,
+    /// The most steps of any.
+    pub depth: usize,
+}
+
+#[derive(Clone)]
+pub(super) struct Target<'a> {
+    /// As it is before the write.
+    pub value: Value<'a>,
+    steps: Range<usize>,
+    /// Its place among the matches.
+    rank: usize,
+}
+
+impl<'a> Targets<'a> {
+    /// The matches of a path, in their order.
+    pub(super) async fn find(
+        call: &mut Call<'_>,
+        path: &[u8],
+        root: Value<'a>,
+    ) -> Result<Targets<'a>, CommandError> {
+        let mut targets = Targets {
+            list: SmallVec::new(),
+            steps: SmallVec::new(),
+            is_portable: true,
+            may_nest: false,
+            depth: 0,
+        };
+        if let Some(value) = simple::find(path, root, |step| targets.steps.push(step)) {
+            targets.push(value, 0);
+            return Ok(targets);
+        }
+        targets.steps.clear();
+        let path = call.path(path).await?;
+        let matches = path.matches(root, true, &mut call.work).await?;
+        (targets.is_portable, targets.may_nest) = (matches.is_portable, path.descends());
+        for (rank, value) in matches.values().enumerate() {
+            let start = targets.steps.len();
+            targets.steps.extend(matches.way_back(rank));
+            targets.steps[start..].reverse();
+            targets.push(value, start);
+            call.work.hold(targets.steps.len() / 4)?;
+            call.work.spend(1 + targets.steps.len() - start).await?;
+        }
+        Ok(targets)
+    }
+
+    /// Its steps are those from `start` on.
+    fn push(&mut self, value: Value<'a>, start: usize) {
+        let (steps, rank) = (start..self.steps.len(), self.list.len());
+        self.depth = self.depth.max(steps.len());
+        self.list.push(Target { value, steps, rank });
+    }
+
+    pub(super) fn steps(&self, target: &Target<'a>) -> &[Step<'a>] {
+        &self.steps[target.steps.clone()]
+    }
+
+    /// Refuses a target that the command `applies` to, if it is in an array of only integers or only floats.
+    ///
+    /// Redis keeps such an array in a form in which JSON.CLEAR and JSON.MERGE cannot change an element. It gives this
+    /// error, and as our replica it would lose the write.
+    pub(super) async fn refuse_in_number_arrays(
+        &self,
+        applies: fn(Value<'_>) -> bool,
+        call: &mut Call<'_>,
+    ) -> Outcome {
+        if call.rules.origin == Origin::Journal {
+            return Ok(());
+        }
+        let (root, mut last_mixed) = (call.slots[0].existing()?.root(), None);
+        let kind = |value: Value<'_>| value.number().as_ref().map(discriminant);
+        'targets: for target in &self.list {
+            call.work.pace.spend(1).await;
+            let [array @ .., Step::Index(_)] = self.steps(target) else {
+                continue;
+            };
+            if kind(target.value).is_none()
+                || !applies(target.value)
+                || last_mixed.replace(array) == Some(array)
+            {
+                continue;
+            }
+            let array = array
+                .iter()
+                .try_fold(root, |value, step| Some(value.follow(*step)?.1.value));
+            for element in array.expect("its element was found").items() {
+                call.work.spend(1).await?;
+                if kind(element.value) != kind(target.value) {
+                    continue 'targets;
+                }
+            }
+            return Err(CommandError::fixed("ERR bad object type"));
+        }
+        Ok(())
+    }
+
+    /// Brings them into an order in which no edit moves a later target: inner before outer, and high indexes first.
+    /// It is Redis's, since it decides the order of the members that remain.
+    pub(super) async fn sort(&mut self, call: &mut Call<'_>) {
+        let (steps, len) = (&self.steps, self.list.len());
+        let compare = |a: &Target<'a>, b: &Target<'a>| {
+            let (first, second) = (&steps[a.steps.clone()], &steps[b.steps.clone()]);
+            match first.iter().zip(second).find(|(a, b)| a != b) {
+                Some((a, b)) => order_of_siblings(*a, *b),
+                None => second.len().cmp(&first.len()).then(a.rank.cmp(&b.rank)),
+            }
+        };
+        if len > 1 {
+            call.work.pace.sort(&mut self.list, 0..len, compare).await;
+        }
+    }
+
+    /// Sorts them, and leaves out each that is within another or the same as another.
+    pub(super) async fn keep_outermost(&mut self, call: &mut Call<'_>) {
+        self.sort(call).await;
+        let len = self.list.len();
+        let mut first_kept = len;
+        for at in (0..len).rev() {
+            let (steps, outer) = (self.steps(&self.list[at]), self.list.get(first_kept));
+            call.work.pace.spend(1 + steps.len() / 4).await;
+            if !outer.is_some_and(|outer| steps.starts_with(self.steps(outer))) {
+                first_kept -= 1;
+                self.list.swap(at, first_kept);
+            }
+        }
+        self.list.drain(..first_kept);
+    }
+}
+
+/// Names in ascending order; then indexes, and names that are numbers, in descending order.
+fn order_of_siblings(a: Step<'_>, b: Step<'_>) -> Ordering {
+    let number = |step| match step {
+        Step::Index(index) => Some(index),
+        Step::Name(name) => str::from_utf8(name.bytes(&mut Scratch::new()))
+            .ok()?
+            .parse()
+            .ok(),
+    };
+    let by_number = match (number(a), number(b)) {
+        (Some(a), Some(b)) => b.cmp(&a),
+        (a, b) => a.is_some().cmp(&b.is_some()),
+    };
+    by_number.then_with(|| match (a, b) {
+        (Step::Name(a), Step::Name(b)) => a.compare(b),
+        _ => Ordering::Equal,
+    })
+}
+
+/// The order of the edits of [`change_each`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Order {
+    OfMatches,
+    /// See [`Targets::sort`].
+    Sorted,
+}
+
+/// What a write has to say of its matches.
+pub(super) struct Answers<A> {
+    /// In the order of the matches; `None` for those that it does not apply to.
+    pub all: SmallVec<[Option<A>; 1]>,
+    /// The index of the one that was edited last.
+    last: Option<usize>,
+}
+
+impl<A> Answers<A> {
+    /// What a legacy path replies.
+    pub(super) fn last(&self) -> Option<&A> {
+        self.all[self.last?].as_ref()
+    }
+}
+
+/// The edit of one target, if any, and what is replied for it.
+pub(super) type Changed<A> = Result<(Option<Edit>, A), CommandError>;
+
+/// Plans to `change` each match of a path that the command `applies` to.
+pub(super) async fn change_each<A>(
+    call: &mut Call<'_>,
+    path: &[u8],
+    (applies, order): (fn(Value<'_>) -> bool, Order),
+    change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
+) -> Result<(Plan, Answers<A>), CommandError> {
+    let targets = Targets::find(call, path, call.slots[0].existing()?.root()).await?;
+    change_targets(call, targets, (applies, order), change).await
+}
+
+/// The same for matches that have been found.
+pub(super) async fn change_targets<A>(
+    call: &mut Call<'_>,
+    mut targets: Targets<'_>,
+    (applies, order): (fn(Value<'_>) -> bool, Order),
+    change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
+) -> Result<(Plan, Answers<A>), CommandError> {
+    let document = call.slots[0].existing()?;
+    if order == Order::Sorted {
+        targets.sort(call).await;
+    }
+    let mut answers = Answers {
+        all: smallvec![],
+        last: None,
+    };
+    answers.all.resize_with(targets.list.len(), || None);
+    // Redis fails where an edit has removed a later target.
+    let may_lose = targets.may_nest && order == Order::OfMatches;
+    let (mut spelling, mut has_lost) = (Spelling::unless(targets.is_portable && !may_lose), false);
+    let (mut editor, bytes) = (
+        Editor::new(Some(document), call.rules),
+        other_bytes(call.args),
+    );
+    for target in &targets.list {
+        call.work.spend(1).await?;
+        if !applies(target.value) {
+            continue;
+        }
+        let Some(at) = editor.locate(targets.steps(target), call).await? else {
+            has_lost = true;
+            continue;
+        };
+        let ((edit, answer), position) = (change(&at)?, at.position);
+        (answers.all[target.rank], answers.last) = (Some(answer), Some(target.rank));
+        if let Some(edit) = edit {
+            call.work.spend(edit.units()).await?;
+            editor.edit(position, edit);
+            spelling
+                .note(targets.steps(target).iter().copied(), bytes, call)
+                .await?;
+        }
+    }
+    let plan = Plan {
+        change: editor.finish()?,
+        paths: spelling.0.filter(|_| has_lost || !targets.is_portable),
+    };
+    Ok((plan, answers))
+}

@@ -1,0 +1,182 @@
+//! Paths: JSONPath as RFC 9535 defines it, and Redis's own forms.
+//!
+//! One parser takes both, and notes which of the two a path belongs to. They give the same matches, except:
+//!
+//! | | RFC 9535 | Redis |
+//! |---|---|---|
+//! | an index before the first element | matches nothing | matches the first |
+//! | `==`, `<=`, `>=` where both sides match nothing | true | false |
+//! | `<=`, `>=` of equal arrays or objects | true | false |
+//! | `false < true` | false | true |
+//!
+//! A path has Redis's meaning if Redis takes it and the RFC does not, or if it comes from a primary or a file. So a write
+//! is journalled as it came only if its path is [portable](select::Matches::is_portable).
+
+mod compare;
+mod filter;
+mod parse;
+mod regex;
+mod select;
+pub(crate) mod simple;
+#[cfg(test)]
+mod tests;
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use reprise_keyspace::data::pace::{Pace, at_once};
+
+pub(crate) use compare::{Numbers, are_equal};
+pub use parse::PathError;
+pub(crate) use select::Followed;
+
+use crate::value::{Node, Scratch, Step, TextBuf, Value};
+use crate::work::{LimitError, Work};
+
+/// A path that has been parsed.
+#[derive(Debug)]
+pub struct Path {
+    segments: Vec<Segment>,
+    /// Whether Redis 8.8 takes it.
+    is_known_to_redis: bool,
+    /// Whether it means what it does there.
+    is_as_in_redis: bool,
+}
+
+/// Who has written a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Client,
+    /// A primary, which may be Redis, or an append-only file.
+    Journal,
+}
+
+#[derive(Debug)]
+struct Segment {
+    /// Whether it applies to all that is in a value, too: `..`.
+    is_descendant: bool,
+    selectors: Vec<Selector>,
+}
+
+#[derive(Debug)]
+enum Selector {
+    Name(TextBuf),
+    Index(i64),
+    Slice {
+        start: Option<i64>,
+        end: Option<i64>,
+        step: i64,
+    },
+    Wildcard,
+    Filter(Box<Test>),
+}
+
+#[derive(Debug)]
+enum Test {
+    Any(Vec<Test>),
+    All(Vec<Test>),
+    Not(Box<Test>),
+    Exists(Operand),
+    Compare(Operand, Comparison, Operand),
+    /// A string, and a regular expression.
+    Regex(Operand, regex::Flavor, Operand),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Comparison {
+    Equal,
+    NotEqual,
+    Less,
+    LessOrEqual,
+    Greater,
+    GreaterOrEqual,
+}
+
+#[derive(Debug)]
+enum Operand {
+    Literal(Node),
+    Query(Query),
+    /// The functions of these names.
+    Length(Box<Operand>),
+    Count(Query),
+    Value(Query),
+}
+
+/// A path in a filter.
+#[derive(Debug)]
+struct Query {
+    /// Whether it begins at `$`, else at `@`.
+    is_absolute: bool,
+    /// Whether all its segments are [single](Segment::single).
+    is_singular: bool,
+    segments: Vec<Segment>,
+}
+
+impl Segment {
+    /// Its selector, if that is one name or index.
+    fn single(&self) -> Option<&Selector> {
+        match &self.selectors[..] {
+            [only @ (Selector::Name(_) | Selector::Index(_))] if !self.is_descendant => Some(only),
+            _ => None,
+        }
+    }
+}
+
+impl Path {
+    /// Parses a path as commands do.
+    ///
+    /// # Errors
+    /// If it is neither JSONPath nor one of Redis's forms.
+    pub fn parse(text: &str) -> Result<Path, PathError> {
+        parse::path(text, Origin::Client)
+    }
+
+    /// The values that it matches in a document, in one step.
+    ///
+    /// # Errors
+    /// If that takes far more work than the document's size accounts for.
+    pub fn select<'a>(&self, root: Value<'a>) -> Result<Vec<Value<'a>>, LimitError> {
+        let work = &mut Work::new(Pace::endless(), root.memory());
+        Ok(at_once(self.matches(root, false, work))?.values().collect())
+    }
+
+    pub(crate) fn parse_from(text: &str, origin: Origin) -> Result<Path, PathError> {
+        parse::path(text, origin)
+    }
+}
+
+/// Whether a path has the form from before JSONPath. Its commands reply for one match, and not with a list.
+#[inline]
+pub(crate) fn is_legacy(path: &[u8]) -> bool {
+    match path {
+        [b'$'] => false,
+        [b'$', rest @ ..] => !matches!(rest.trim_ascii_start(), [b'.' | b'[', ..]),
+        _ => true,
+    }
+}
+
+#[inline]
+pub(crate) fn is_root(path: &[u8]) -> bool {
+    matches!(path, b"$" | b".")
+}
+
+/// A path of these steps that means the same in Redis.
+pub(crate) fn spelled_out<'a>(steps: impl IntoIterator<Item = Step<'a>>) -> Vec<u8> {
+    let mut path = alloc::vec![b'$'];
+    for step in steps {
+        path.push(b'[');
+        match step {
+            Step::Index(index) => reprise_base::value::number::write_i64(&mut path, index as i64),
+            Step::Name(name) => {
+                path.push(b'"');
+                for &byte in name.bytes(&mut Scratch::new()) {
+                    path.extend(matches!(byte, b'"' | b'\\').then_some(b'\\'));
+                    path.push(byte);
+                }
+                path.push(b'"');
+            }
+        }
+        path.push(b']');
+    }
+    path
+}

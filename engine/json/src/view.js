@@ -1,0 +1,225 @@
+// JSON documents, as a tree that is read as far as it is open. The web page has this file in `keys/types/`.
+//
+// Values stay text: as numbers of JavaScript, large integers would change, and 1.0 would become 1.
+
+import { sameBytes, toText } from "../../client/bytes.js";
+import { ask } from "../../ui/dialog.js";
+import { button, h, note, replaceKeepingFocus } from "../../ui/dom.js";
+import { VERBATIM, labelled, textField } from "../../ui/fields.js";
+import { count, counted, preview, size } from "../../ui/format.js";
+import { change, expectAbsent, expectUnchanged } from "../change.js";
+import { pager } from "../collection.js";
+import { PAGE_ROWS } from "./paging.js";
+
+/** Paths are legacy ones, whose commands reply for one value. */
+const ROOT = ".";
+const SHOWN_BYTES = 2000;
+const EDITED_BYTES = 256 * 1024;
+const LENGTHS = { array: "JSON.ARRLEN", object: "JSON.OBJLEN", string: "JSON.STRLEN" };
+
+class DocumentEditor {
+  element = h("div", { tabindex: -1 });
+  #key;
+  #host;
+  /** For the path of each array or object that is open, the index of the first item that is shown. */
+  #open = new Map([[ROOT, 0]]);
+  #loads = 0;
+
+  constructor(key, _type, host) {
+    this.#key = key;
+    this.#host = host;
+  }
+
+  async load() {
+    const load = ++this.#loads;
+    const connection = await this.#key.link();
+    const root = await this.#read(connection, { path: ROOT, label: "$", title: "$" });
+    if (load !== this.#loads) return;
+    const scrolled = this.element.firstChild?.scrollTop ?? 0;
+    replaceKeepingFocus(this.element, h("div", { class: "tree json" }, h("ul", root && this.#item(root))));
+    this.element.firstChild.scrollTop = scrolled;
+  }
+
+  /** The value at a place, with its items if it is open; null if there is none. */
+  async #read(connection, place) {
+    const node = await readNode(connection, this.#key.name, place);
+    if (!node || !isContainer(node) || !this.#open.has(node.path)) return node;
+    const wanted = this.#open.get(node.path);
+    const first = wanted < node.length ? wanted : 0;
+    const { places, reachable } = await readPlaces(connection, this.#key.name, node, first);
+    const items = await Promise.all(places.map((item) => this.#read(connection, item)));
+    return { ...node, first, reachable, items: items.filter(Boolean) };
+  }
+
+  #item(node) {
+    const action = (label, work) =>
+      button(label, () => this.#host.attempt(work), {
+        "aria-label": `${label} ${node.title}`,
+        "data-focus": `${label} ${node.path}`,
+      });
+    const content = [h("span", { class: "member" }, node.label), h("span", { class: `name ${node.type}` }, summary(node))];
+    const toggle = () => this.#show(node, node.items ? undefined : 0);
+    const row = isContainer(node)
+      ? button(content, toggle, { class: "row folder", "aria-expanded": String(!!node.items), "data-focus": node.path })
+      : h("div", { class: "row key" }, content);
+    const actions = [
+      isContainer(node) && action("Add to", () => this.#add(node)),
+      action("Edit", () => this.#edit(node)),
+      node.path !== ROOT && action("Remove", () => this.#remove(node)),
+    ];
+    return h("li", h("div", { class: "line" }, row, actions), node.items && this.#items(node));
+  }
+
+  #items(node) {
+    const { first, length, reachable, items } = node;
+    const end = Math.min(first + PAGE_ROWS, reachable);
+    const turn = (to) => () => this.#show(node, to);
+    const pages = pager(
+      `${count(first + 1)} to ${count(end)} of ${count(length)}`,
+      first > 0 && turn(first - PAGE_ROWS),
+      end < reachable && turn(end),
+    );
+    const cut = end === reachable && reachable < length && note("The page cannot list further members.");
+    return h(
+      "ul",
+      items.map((item) => this.#item(item)),
+      (pages || cut) && h("li", pages, cut),
+    );
+  }
+
+  /** Opens an array or an object at an item; closes it if there is none. */
+  async #show(node, first) {
+    if (first === undefined) this.#open.delete(node.path);
+    else this.#open.set(node.path, first);
+    this.element.ariaBusy = "true";
+    await this.#host.attempt(() => this.load());
+    this.element.ariaBusy = "false";
+  }
+
+  async #edit(node) {
+    const { name } = this.#key;
+    const old = await readText(await this.#key.link(), name, node.path);
+    if (!old) throw new Error(`The page edits values of up to ${size(EDITED_BYTES)}. Edit a part of this one.`);
+    const field = documentField("Value (JSON)", toText(old), isContainer(node) ? 16 : 3);
+    await this.#ask({ title: `Edit ${node.title}`, action: "Save", content: field.element }, async (connection) => {
+      const value = field.read();
+      await this.#expectType(connection, node);
+      expectUnchanged(sameBytes(await readText(connection, name, node.path), old));
+      return [["JSON.SET", name, node.path, value]];
+    });
+  }
+
+  async #add(node) {
+    const { name } = this.#key;
+    const member = node.type === "object" && textField("Name");
+    const field = documentField("Value (JSON)");
+    const content = [member && member.element, field.element];
+    this.#open.set(node.path, node.first ?? 0);
+    await this.#ask({ title: `Add to ${node.title}`, action: "Add", content }, async (connection) => {
+      const value = field.read();
+      await this.#expectType(connection, node);
+      if (!member) return [["JSON.ARRAPPEND", name, node.path, value]];
+      const place = placeIn(node, member.read());
+      expectAbsent(await readNode(connection, name, place), "member");
+      return [["JSON.SET", name, place.path, value]];
+    });
+  }
+
+  async #remove(node) {
+    const { name } = this.#key;
+    const old = await readText(await this.#key.link(), name, node.path);
+    const content = h(
+      "p",
+      "Remove ",
+      h("code", node.title),
+      node.isLast ? "? It is all that the document has, so the key is deleted, too." : "?",
+    );
+    await this.#ask({ title: "Remove value", action: "Remove", dangerous: true, content }, async (connection) => {
+      const now = await this.#expectType(connection, node);
+      expectUnchanged(summary(now) === summary(node) && sameBytes(await readText(connection, name, node.path), old));
+      return [["JSON.DEL", name, node.path]];
+    });
+  }
+
+  async #expectType(connection, node) {
+    const now = await readNode(connection, this.#key.name, node);
+    expectUnchanged(now?.type === node.type);
+    return now;
+  }
+
+  async #ask(dialog, plan) {
+    const submit = async () => {
+      const [reply] = await change(this.#key, json.name, plan);
+      if (reply === null) throw new Error("The document would be nested too deeply. Nothing was written.");
+    };
+    if (await ask({ ...dialog, submit })) await this.#host.reload();
+  }
+}
+
+const json = {
+  name: "ReJSON-RL",
+  label: "JSON",
+  Editor: DocumentEditor,
+  newFields: () => ({ value: documentField("Document (JSON)", "{}", 8) }),
+  add: (_connection, key, { value }) => [["JSON.SET", key, ROOT, value]],
+};
+
+export default [json];
+
+const isContainer = (node) => node.type === "array" || node.type === "object";
+
+function summary({ type, length, text }) {
+  if (type === "array") return `[${counted(length, "element")}]`;
+  if (type === "object") return `{${counted(length, "member")}}`;
+  return text ? preview(text) : `a string of ${size(length)}`;
+}
+
+/** The place of an element with this index, or of a member with this name. */
+function placeIn(parent, step) {
+  const selector = `[${JSON.stringify(step)}]`;
+  const isPlain = typeof step === "string" && /^[A-Za-z_]\w{0,99}$/.test(step);
+  return {
+    path: (parent.path === ROOT ? "" : parent.path) + selector,
+    label: isPlain ? step : JSON.stringify(step).slice(0, 100),
+    title: parent.title + (isPlain ? `.${step}` : selector.slice(0, 100)),
+    isLast: parent.path === ROOT && parent.length === 1,
+  };
+}
+
+async function readNode(connection, key, place) {
+  const [found] = await connection.call("JSON.TYPE", key, place.path);
+  if (!found) return null;
+  const type = toText(found);
+  const length = LENGTHS[type] ? Number(await connection.call(LENGTHS[type], key, place.path)) : 0;
+  const isShown = !isContainer({ type }) && length <= SHOWN_BYTES;
+  return { ...place, type, length, text: isShown ? await connection.call("JSON.GET", key, place.path) : null };
+}
+
+/** A page of the items of a node, and how many can be listed in all. */
+async function readPlaces(connection, key, node, first) {
+  const names = node.type === "object" && (await connection.call("JSON.OBJKEYS", key, node.path));
+  const reachable = names ? names.length : node.length;
+  const indexes = Array.from({ length: Math.min(PAGE_ROWS, reachable - first) }, (_, offset) => first + offset);
+  return { reachable, places: indexes.map((index) => placeIn(node, names ? toText(names[index]) : index)) };
+}
+
+/** A value as indented text; null if it is too large for that. */
+async function readText(connection, key, path) {
+  if ((await connection.call("JSON.DEBUG", "MEMORY", key, path)) > EDITED_BYTES) return null;
+  const text = await connection.call("JSON.GET", key, "INDENT", "  ", "NEWLINE", "\n", "SPACE", " ", path);
+  return text?.fullLength > text?.length ? null : text;
+}
+
+function documentField(label, text = "", rows = 5) {
+  const area = h("textarea", { ...VERBATIM, rows, "aria-label": label });
+  area.value = text;
+  const read = () => {
+    try {
+      JSON.parse(area.value);
+    } catch (error) {
+      throw new Error(`This is not JSON; a string needs its quotes. ${error.message}`, { cause: error });
+    }
+    return area.value;
+  };
+  return { element: labelled(label, area), read };
+}
