@@ -306,6 +306,8 @@ impl Voter {
     pub fn on_stamp(&mut self, stamp: Option<Stamp>) {
         self.stamp = stamp;
         self.changed = self.position();
+        // A primary that founds a shard's group asks its replicas for no vote.
+        self.record.term = self.record.term.max(self.changed.term);
         self.recover_memory();
     }
 

@@ -54,6 +54,14 @@ fn a_candidacy_is_shown_once_it_is_durable() {
 }
 
 #[test]
+fn a_replica_that_gets_a_mark_has_promised_its_term() {
+    let leader = elect(member(1, 0), &mut Vec::new());
+    let mut replica = Voter::start(None, None, false, Id(2));
+    replica.on_stamp(leader.stamp().cloned());
+    assert_eq!(replica.term(), leader.term());
+}
+
+#[test]
 fn a_member_votes_once_and_only_for_a_candidate() {
     let (mut voter, leader) = (member(2, 0), elect(member(1, 0), &mut Vec::new()));
     let mut shown = ballot(&leader);
