@@ -32,7 +32,10 @@ pub fn plan(seed: u64) -> Plan {
         (1000, tuning::add_for_group),
     ];
     varied::draw(&mut plan, Concern::GroupVariation, &variations);
-    members::add_new_addresses(&mut plan);
+    // (Who moves keys knows the nodes by their first addresses.)
+    if !plan.moves_keys() {
+        members::add_new_addresses(&mut plan);
+    }
     // So that all shards are in step when one node stays away.
     if rng.chance(400) {
         plan.chaos_until += 8 * SEC;

@@ -178,6 +178,20 @@ fn a_declared_group_is_like_one_server_and_needs_no_operator() {
     check_worlds(Kind::Group, 150, &marks);
 }
 
+#[test]
+fn shards_that_are_groups_lose_nothing_and_survive_any_one_failure() {
+    let marks = [
+        "cluster.won",
+        "core.served",
+        "declared.changed",
+        "declared.handed-over",
+        "declared.stepped-down",
+        "disk.wiped",
+        "group.member-moved",
+    ];
+    check_worlds(Kind::Shards, 60, &marks);
+}
+
 /// The first leader is cut off, and its clock is slower than the others'.
 #[test]
 fn leases_hold_until_clocks_differ_by_more_than_a_quarter() {

@@ -54,6 +54,7 @@ impl Suspicion {
             Fault::Slow { node, .. }
             | Fault::Garble { node, .. }
             | Fault::Dismiss { node, .. }
+            | Fault::Isolate { node, .. }
             | Fault::Forget { other: node, .. } => self.on_absence(node),
             _ => {}
         }

@@ -27,6 +27,7 @@ impl World<'_> {
             node.group(now).is_some_and(|one| one.rosters.len() == 1)
                 && node.group_view(now).spare > 0
                 && !node.shutdown_requested
+                && !node.program.is_passive()
         };
         self.nodes.iter().any(is_settled) && members.clone().all(is_ready)
     }
@@ -39,10 +40,12 @@ impl World<'_> {
         let is_calm = self
             .nodes
             .iter()
-            .all(|node| is_whole(node) && !node.program.is_passive())
+            .all(is_whole)
             && self.owners.iter().all(|view| *view == owners)
             && owners.len() > 2
-            && self.dismissed.is_empty();
+            && self.dismissed.is_empty()
+            // (Who moves keys needs all nodes to end a move.)
+            && !self.plan.moves_keys();
         let chosen = (self.plan.seed % u64::from(nodes)) as u16;
         let absent = BTreeSet::from([chosen]);
         let is_found = crate::members::leaves_a_known_address(self.plan, &absent);
