@@ -87,6 +87,22 @@ impl LongDouble {
         }
     }
 
+    /// The same number, exactly.
+    pub fn from_f64(value: f64) -> LongDouble {
+        let negative = value.is_sign_negative();
+        let (biased, fraction) = (value.to_bits() << 1 >> 53, value.to_bits() << 12 >> 12);
+        let bits = Bits {
+            mantissa: (fraction | u64::from(biased > 0) << 52).into(),
+            exponent: biased.max(1) as i64 - 1075,
+            sticky: false,
+        };
+        match value {
+            _ if value.is_nan() => LongDouble::Nan,
+            _ if value.is_infinite() => LongDouble::Infinite { negative },
+            _ => LongDouble::rounded(negative, bits),
+        }
+    }
+
     /// Whether it is neither infinite nor NaN.
     pub fn is_finite(self) -> bool {
         matches!(self, LongDouble::Finite { .. })
@@ -115,6 +131,43 @@ impl LongDouble {
             negative,
             mantissa,
             exponent: exponent as i32,
+        }
+    }
+
+    /// Appends the number with up to 17 significant digits, like C's `%.17Lg`.
+    pub fn write_significant(self, out: &mut Vec<u8>) {
+        let LongDouble::Finite {
+            negative,
+            mantissa,
+            exponent,
+        } = self
+        else {
+            return self.write_human(out);
+        };
+        out.extend(negative.then_some(b'-'));
+        if mantissa == 0 {
+            return out.push(b'0');
+        }
+        let (digits, power) = significant_17(mantissa, exponent);
+        let is_fixed = (-4..17).contains(&power);
+        let mut text = Vec::new();
+        let integer_len = match is_fixed {
+            true if power < 0 => {
+                text.resize(power.unsigned_abs() as usize, b'0');
+                1
+            }
+            true => power as usize + 1,
+            false => 1,
+        };
+        write_u64(&mut text, digits);
+        let (integer, fraction) = text.split_at(integer_len);
+        out.extend_from_slice(integer);
+        if let Some(last) = fraction.iter().rposition(|&digit| digit != b'0') {
+            out.push(b'.');
+            out.extend_from_slice(&fraction[..=last]);
+        }
+        if !is_fixed {
+            out.extend_from_slice(alloc::format!("e{power:+03}").as_bytes());
         }
     }
 
@@ -287,6 +340,27 @@ fn write_u64(out: &mut Vec<u8>, value: u64) {
     }
 }
 
+/// The first 17 decimal digits of mantissa × 2^exponent, which is not zero, and the power of ten of the first.
+fn significant_17(mantissa: u64, exponent: i32) -> (u64, i64) {
+    // 2^-k is 5^k × 10^-k.
+    let (mut number, places) = (Big::from(mantissa), exponent.min(0).unsigned_abs());
+    number.shift_left(exponent.max(0) as usize);
+    for done in (0..places).step_by(27) {
+        number.multiply_add(5u64.pow((places - done).min(27)), 0);
+    }
+    let mut text = Vec::new();
+    write_big(&mut text, number);
+    let power = text.len() as i64 - 1 - i64::from(places);
+    text.resize(text.len().max(19), b'0');
+    let (kept, rest) = text.split_at(17);
+    let digits = (kept.iter()).fold(0, |number, digit| 10 * number + u64::from(digit - b'0'));
+    let is_tie = rest[0] == b'5' && rest[1..].iter().all(|&digit| digit == b'0');
+    match digits + u64::from(rest[0] >= b'5' && (!is_tie || digits % 2 == 1)) {
+        digits if u128::from(digits) == TEN_17 => (digits / 10, power + 1),
+        digits => (digits, power),
+    }
+}
+
 /// Appends mantissa × 2^shift.
 fn write_shifted(out: &mut Vec<u8>, mantissa: u64, shift: usize) {
     if shift == 0 || mantissa == 0 {
@@ -294,6 +368,10 @@ fn write_shifted(out: &mut Vec<u8>, mantissa: u64, shift: usize) {
     }
     let mut number = Big::from(mantissa);
     number.shift_left(shift);
+    write_big(out, number);
+}
+
+fn write_big(out: &mut Vec<u8>, mut number: Big) {
     // Groups of 19 digits, starting with the last.
     let mut groups = Vec::new();
     while !number.is_zero() {
@@ -585,6 +663,36 @@ mod tests {
     fn sum(a: &str, b: &str) -> Option<String> {
         let sum = LongDouble::parse(a.as_bytes())? + LongDouble::parse(b.as_bytes())?;
         sum.is_finite().then(|| shown(sum))
+    }
+
+    /// The texts are those of glibc.
+    #[test]
+    fn significant_digits_are_rounded_to_even() {
+        let significant = |number: LongDouble| {
+            let mut out = Vec::new();
+            number.write_significant(&mut out);
+            String::from_utf8(out).unwrap()
+        };
+        for (text, shown) in [
+            ("-0", "-0"),
+            ("1200", "1200"),
+            ("0.3", "0.3"),
+            ("-0.0001234", "-0.0001234"),
+            ("0.00001234", "1.234e-05"),
+            ("1e4000", "1e+4000"),
+            ("99999999999999999.9", "1e+17"),
+            ("10000000000000002.5", "10000000000000002"),
+            ("10000000000000003.5", "10000000000000004"),
+        ] {
+            let number = LongDouble::parse(text.as_bytes()).unwrap();
+            assert_eq!(significant(number), shown);
+        }
+        for (double, shown) in [
+            (0.1, "0.10000000000000001"),
+            (-5e-324, "-4.9406564584124654e-324"),
+        ] {
+            assert_eq!(significant(LongDouble::from_f64(double)), shown);
+        }
     }
 
     /// Each line: a value, an increment, and the reply of INCRBYFLOAT in Redis 7.0.15, or `error` (see
