@@ -13,6 +13,7 @@ use reprise_keyspace::command_spec::category;
 /// One line registers a module.
 pub const MODULES: &[&Module] = &[
     &reprise_vectorset::MODULE,
+    &reprise_array::MODULE,
     #[cfg(test)]
     &example::MODULE,
 ];

@@ -110,10 +110,7 @@ fn tables_name_existing_commands() {
     }
     for (name, why) in table::EXCUSED {
         let container = name.trim_matches('|');
-        let fits = |known: &String| match name.strip_suffix('*') {
-            Some(start) => known.starts_with(start),
-            None => known == name || known.split('|').any(|word| word == container),
-        };
+        let fits = |known: &String| known == name || known.split('|').any(|word| word == container);
         assert!(known.iter().any(fits), "{name}");
         assert!(!why.is_empty(), "{name}");
     }

@@ -214,6 +214,96 @@ fn generated_command_bases_can_be_exchanged_with_redis() {
     exchange_generated_data_both_ways(Transfer::BaseOfCommands, 30..33);
 }
 
+const ARRAYS: [&str; 3] = ["forms", "ring", "sparse"];
+
+/// Values of each form that snapshots have, a ring that has wrapped around, and indexes far apart.
+fn fill_arrays(server: &Server) {
+    let mut conn = server.conn();
+    conn.ok("ARSET forms 3 7 -2305843009213693953 007 1.5 2.0 -0.0 0.1 0.3 1e3 short not-so-short");
+    let (long, longer) = ("ab".repeat(100), "abc".repeat(50_000));
+    assert!(!(conn.cmd(&["ARINSERT", "forms", "", &long])).is_error());
+    assert!(!(conn.cmd(&["ARSET", "sparse", "9", &longer])).is_error());
+    for n in 0..300u64 {
+        conn.ok(&format!("ARRING ring {} {n}.25 v{n}", 200 - n / 200 * 50));
+        conn.ok(&format!("ARSET sparse {} {n}", n * n * n * 600_000_000_000));
+    }
+    conn.ok("ARDELRANGE sparse 1000000000000 90000000000000000");
+    conn.ok("ARSEEK sparse 18446744073709551615");
+}
+
+fn arrays(server: &Server) -> Vec<Value> {
+    let mut conn = server.conn();
+    conn.ok("HELLO 3");
+    let reads = ARRAYS.iter().flat_map(|key| {
+        let scan = format!("ARSCAN {key} 0 18446744073709551614");
+        [scan, format!("ARNEXT {key}")]
+    });
+    let reads = reads.chain(["DEBUG DIGEST-VALUE forms ring".to_owned()]);
+    reads.map(|read| conn.ok(&read)).collect()
+}
+
+#[test]
+fn arrays_can_be_exchanged_with_redis() {
+    let redis = || peers::redis_from([8, 8]);
+    if redis().is_none() {
+        return;
+    }
+    let launch = |is_ours| if is_ours { subject() } else { redis().unwrap() };
+    let mut payloads = Vec::new();
+    for is_ours in [true, false] {
+        let with_file = |launch: Launch| launch.set("appendonly", "yes");
+        let from = with_file(launch(is_ours)).set("aof-use-rdb-preamble", "no");
+        let mut from = from.set("repl-diskless-sync-delay", "0").start();
+        let primary = format!("127.0.0.1 {}", from.port());
+        let replica = launch(!is_ours).set("replicaof", &primary).start();
+        until(SOON, "the link is up", || {
+            (replica.run("INFO replication").text()).contains("master_link_status:up")
+        });
+        fill_arrays(&from);
+        let expected = arrays(&from);
+        until(SOON, "the replica has them", || {
+            arrays(&replica) == expected
+        });
+        payloads.push(["forms", "ring"].map(|key| from.ok(&format!("DUMP {key}"))));
+
+        settle(&mut from.conn());
+        from.ok("SAVE");
+        from.ok("BGREWRITEAOF");
+        settle(&mut from.conn());
+        from.terminate();
+        for (name, to) in [
+            ("dump.rdb", launch(!is_ours)),
+            ("appendonlydir", with_file(launch(!is_ours))),
+        ] {
+            let to = to.start_with(|dir| copy(&from.path(name), &dir.join(name)));
+            assert!(arrays(&to) == expected, "{name}, ours: {is_ours}");
+        }
+    }
+    assert_eq!(payloads[0][1], payloads[1][1]);
+    for (payload, is_ours) in payloads.iter().zip([false, true]) {
+        let to = launch(is_ours).start();
+        let restore = [&b"RESTORE"[..], b"forms", b"0", payload[0].bytes()];
+        assert!(to.conn().cmd(&restore).is_ok());
+        assert_eq!(to.ok("ARGET forms 8").text(), "-0.0");
+    }
+}
+
+#[test]
+fn a_snapshot_in_the_format_of_valkey_keeps_its_arrays() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = subject().set("rdb-compatibility", "valkey").start();
+    fill_arrays(&server);
+    server.ok("HSETEX hash EX 1000 FIELDS 1 f v");
+    let expected = arrays(&server);
+    server.ok("SAVE");
+    server.kill();
+    assert!((fs::read(server.path("dump.rdb")).unwrap()).starts_with(b"VALKEY"));
+    server.restart();
+    assert!(arrays(&server) == expected);
+}
+
 #[test]
 fn snapshot_can_be_saved_under_another_name() {
     let server = filled(subject().set("enable-protected-configs", "local"));

@@ -1,6 +1,6 @@
 //! What today's Redis and Valkey send to a replica and write to their files: we apply it, or say that we could not.
 //!
-//! Redis's arrays stand for all that we do not have.
+//! A database that the primary has and the replica has not stands for all that we lack.
 
 use reprise_tests::cluster::Cluster;
 use reprise_tests::content::{content, content_of_node};
@@ -124,9 +124,15 @@ fn slot_migrations_of_valkey_are_followed() {
     });
 }
 
-/// A Redis with arrays and slot migrations.
+/// A Redis with slot migrations.
 fn redis() -> Option<Launch> {
     peers::redis_from([8, 8])
+}
+
+fn write_to_database(server: &Server, db: u32) {
+    let mut conn = server.conn();
+    conn.ok(&format!("SELECT {db}"));
+    conn.ok("SET {b} v");
 }
 
 #[test]
@@ -177,12 +183,19 @@ fn a_payload_may_have_no_checksum() {
 #[test]
 fn an_incomplete_replica_says_so_and_does_not_count_at_redis() {
     let Some(redis) = redis() else { return };
-    let primary = at_once(redis).start();
+    let primary = at_once(redis).set("databases", "17").start();
     let replica = replica_of(&primary, subject().set("appendonly", "yes"));
     let mut conn = primary.conn();
     conn.ok("SET k v");
     assert_eq!(conn.ok("WAIT 1 0").int(), Some(1));
-    for line in ["MULTI", "SET t 1", "ARSET array 0 v", "EXEC"] {
+    for line in [
+        "MULTI",
+        "SELECT 16",
+        "SET far 1",
+        "SELECT 0",
+        "SET t 1",
+        "EXEC",
+    ] {
         conn.ok(line);
     }
     catch_up(&primary, &replica);
@@ -197,9 +210,11 @@ fn an_incomplete_replica_says_so_and_does_not_count_at_redis() {
     replica.restart();
     until(SOON, "the snapshot is refused", || {
         let info = replica.run("INFO replication").text();
-        info.contains("type 28 (array)") && info.contains("the key 'array'")
+        info.contains("replica_last_load_error:") && info.contains("databases")
     });
-    conn.ok("DEL array");
+    conn.ok("SELECT 16");
+    conn.ok("DEL far");
+    conn.ok("SELECT 0");
     until(SOON * 2, "it is complete", || {
         field(&replica, "replica_incomplete") == "0"
     });
@@ -214,9 +229,10 @@ fn sentinels_promote_an_incomplete_replica_last() {
             return;
         };
         let preferred = subject().set("replica-priority", "1");
+        let [primary, whole] = [primary, whole].map(|redis| redis.set("databases", "17"));
         let servers = [primary, preferred, whole].map(at_once).into();
         let mut group = Setup::of(vec![sentinel], servers).start();
-        group.servers[0].ok("ARSET array 0 v");
+        write_to_database(&group.servers[0], 16);
         group.sentinels[0].ok("SENTINEL DEBUG INFO-PERIOD 200");
         until(SOON, "the Sentinel has seen it", || {
             let replicas = entries(&group.sentinels[0].ok("SENTINEL REPLICAS mymaster"));
@@ -235,14 +251,15 @@ fn sentinels_promote_an_incomplete_replica_last() {
 
 #[test]
 fn a_cluster_elects_an_incomplete_replica_last() {
-    let (Some(primary), Some(whole)) = (redis(), redis()) else {
+    let valkey = || Some(peers::valkey()?.set("cluster-databases", "2"));
+    let (Some(primary), Some(whole)) = (valkey(), valkey()) else {
         return;
     };
     let mut cluster = Cluster::create(vec![at_once(primary), subject(), subject()], 0);
     let incomplete = node_behind(&cluster.nodes[0], subject());
     // However long that one takes to stand, the other waits for it.
     let mut whole = node_behind(&cluster.nodes[0], whole);
-    cluster.nodes[0].ok("ARSET {b} 0 v");
+    write_to_database(&cluster.nodes[0], 1);
     catch_up(&cluster.nodes[0], &incomplete);
     let refusal = incomplete.run("CLUSTER FAILOVER").text();
     assert!(refusal.contains("incomplete"), "{refusal}");
@@ -266,10 +283,9 @@ fn a_cluster_elects_an_incomplete_replica_last() {
 
 #[test]
 fn a_file_with_a_foreign_value_names_its_type_and_key() {
-    let series = b"\x07\x03odd\x81\x4d\x20\xc1\xf9\x36\x0f\x10\x09\x00";
+    let module = b"\x07\x03odd\x81\x6e\x5a\x28\x99\xf9\x6d\xac\x01\x00";
     for (item, what) in [
-        (&series[..], "a time series of the module type 'TSDB-TYPE'"),
-        (b"\x1c\x03odd\x00", "type 28 (array)"),
+        (&module[..], "a Bloom filter of the module type 'bloomfltr'"),
         (b"\x1d\x03odd\x00", "type 29"),
         (
             b"\xf3\x01abcd\x02\x07\x00\x00\x03odd\x01v",

@@ -292,13 +292,11 @@ const TO_NEWER_REDIS: &[Allowed] = &[
     },
     Allowed {
         command: "acl|cat",
-        why: "Reprise has no arrays",
+        why: "the real server comes without JSON, sketches and time series",
         is: |_, subject, oracle| {
-            let (mut ours, mut theirs) = (subject.items(), oracle.items());
-            theirs.retain(|name| name.text() != "array");
-            ours.sort();
-            theirs.sort();
-            ours == theirs
+            let (ours, theirs) = (subject.items(), oracle.items());
+            let is_list = theirs.contains(&Value::bulk("keyspace"));
+            is_list && theirs.iter().all(|name| ours.contains(name))
         },
     },
 ];

@@ -279,7 +279,7 @@ pub const DEFAULTS: &[(&str, &str)] = &[
 /// All keys.
 pub fn keys() -> Vec<Vec<u8>> {
     let mut all: Vec<Vec<u8>> = Vec::new();
-    for group in ["s", "h", "l", "t", "z", "x"] {
+    for group in ["s", "h", "l", "t", "z", "x", "a"] {
         all.extend((0..3).map(|n| format!("{group}{n}").into_bytes()));
     }
     all.extend([b"k{tag}".to_vec(), b"\0\xff key\r\n".to_vec(), Vec::new()]);
@@ -295,6 +295,7 @@ pub fn key(draw: &mut Draw, group: &str) -> Vec<u8> {
         "set" => "t",
         "sorted-set" | "geo" => "z",
         "stream" => "x",
+        "array" => "a",
         _ => "",
     };
     if !letter.is_empty() && draw.chance(75) {
@@ -353,6 +354,65 @@ fn of(draw: &mut Draw, words: &[&str]) -> Vec<u8> {
     draw.pick(words).as_bytes().to_vec()
 }
 
+/// An index of an array: mostly a low one, so that commands meet.
+fn array_index(draw: &mut Draw) -> Vec<u8> {
+    const EDGES: &[&str] = &[
+        "4095",
+        "4096",
+        "8388608",
+        I64_MAX,
+        "18446744073709551613",
+        "18446744073709551614",
+        "18446744073709551615",
+        "-",
+        "+",
+        "-1",
+        "+1",
+        "01",
+        "1 ",
+    ];
+    match draw.chance(15) {
+        true => of(draw, EDGES),
+        false => draw.below(14).to_string().into_bytes(),
+    }
+}
+
+/// A regular expression of a few pieces, which need not fit together.
+fn regular_expression(draw: &mut Draw) -> Vec<u8> {
+    const PIECES: &[&str] = &[
+        "f",
+        "F",
+        "0",
+        "1",
+        "v",
+        "-",
+        ".",
+        ".",
+        "^",
+        "$",
+        "*",
+        "+",
+        "?",
+        "|",
+        "(",
+        ")",
+        "(f|1)",
+        "{2}",
+        "{1,3}",
+        "[",
+        "]",
+        "[0-3]",
+        "[^f]",
+        "[[:digit:]]",
+        "\\d",
+        "\\w",
+        "\\.",
+        "\\<",
+    ];
+    let count = 1 + draw.below(4);
+    (0..count).flat_map(|_| of(draw, PIECES)).collect()
+}
+
 /// A stream id, or a limit of a range.
 fn stream_id(draw: &mut Draw, command: &str) -> Vec<u8> {
     let adds = matches!(command, "xadd" | "xsetid");
@@ -408,6 +468,9 @@ pub fn value(draw: &mut Draw, command: &str, group: &str, kind: &str, name: &str
             }
         },
         (_, "key", _) => key(draw, group),
+        (_, _, "index" | "start" | "end" | "size") if group == "array" => array_index(draw),
+        ("argrep", _, "pattern") if draw.chance(30) => draw.pick(PATTERNS).to_vec(),
+        ("argrep", _, "pattern") => regular_expression(draw),
         ("setbit" | "bitfield" | "bitfield_ro", "integer", "offset") => {
             of(draw, &["0", "1", "7", "8", "100", "4294967296", "-1", "x"])
         }

@@ -509,6 +509,7 @@ impl Side {
             for key in &keys {
                 let kind = control.cmd(&[b"TYPE" as &[u8], key.bytes()]).text();
                 let read: (&str, &[&str]) = match kind.as_str() {
+                    "array" => ("ARSCAN", &["0", "18446744073709551614"]),
                     "hash" => ("HGETALL", &[]),
                     "list" => ("LRANGE", &["0", "-1"]),
                     "set" => ("SMEMBERS", &[]),

@@ -31,6 +31,17 @@ pub enum Policy {
 /// Counters of consumer groups. Redis 7.0 loses them after XDEL and XTRIM; Reprise does not, like Redis 8.
 const COUNTS: &[&str] = &["entries-read", "lag"];
 
+/// What depends on the order in which an array of Redis was written.
+const SLICES: &[&str] = &[
+    "avg-dense-fill",
+    "avg-dense-size",
+    "avg-sparse-size",
+    "dense-slices",
+    "directory-size",
+    "sparse-slices",
+    "super-dir-entries",
+];
+
 /// Fields that only some releases have: those of XADD's IDMP option and of XNACK.
 pub const OPTIONAL: &[&str] = &[
     "idmp-duration",
@@ -48,8 +59,9 @@ pub const POLICIES: &[(&str, Policy)] = &[
     ("acl|cat", Policy::Unordered),                 // order of a table
     ("acl|getuser", Policy::Masked(&["commands"])), // described by what commands there are
     ("acl|log", Policy::Type),                      // ages
-    ("client|id", Policy::Type),                    // counts all connections
-    ("client|info", Policy::Type),                  // addresses, ages
+    ("arinfo", Policy::Masked(SLICES)),
+    ("client|id", Policy::Type),   // counts all connections
+    ("client|info", Policy::Type), // addresses, ages
     ("client|list", Policy::Type),
     // Redis also returns a destination that a later option replaces.
     ("command|getkeys", Policy::Subset),
@@ -113,8 +125,8 @@ pub fn policy(command: &str) -> Policy {
         .map_or(Policy::Exact, |(_, policy)| *policy)
 }
 
-/// Commands that scripts do not contain, with the reason. A name that ends with `|` stands for all subcommands, one
-/// that begins with `|` for that subcommand of all containers, and one that ends with `*` for all names that begin so.
+/// Commands that scripts do not contain, with the reason. A name that ends with `|` stands for all subcommands, and
+/// one that begins with `|` for that subcommand of all containers.
 pub const EXCUSED: &[(&str, &str)] = &[
     ("|help", "prose of our own"),
     (
@@ -123,7 +135,6 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ),
     ("acl|load", "needs a file"),
     ("acl|save", "needs a file"),
-    ("ar*", "Reprise has no arrays"),
     ("bgrewriteaof", "in the background: tests/persistence.rs"),
     ("bgsave", "in the background: tests/persistence.rs"),
     ("client|caching", "sends messages out of turn"),
@@ -165,7 +176,7 @@ pub const EXCUSED: &[(&str, &str)] = &[
     ("memory|purge", "another allocator"),
     ("memory|stats", "another memory layout"),
     ("migrate", "needs a third server"),
-    ("module|", "Reprise loads no modules"),
+    ("module|", "the real server comes with fewer modules"),
     ("monitor", "sends lines out of turn: tests/server.rs"),
     ("pfdebug", "the inside of Redis's implementation"),
     ("pfselftest", "the inside of Redis's implementation"),
@@ -197,10 +208,7 @@ pub fn excuse(command: &str) -> Option<&'static str> {
             .split_once('|')
             .is_some_and(|(first, _)| first == container),
         (None, true) => command.ends_with(pattern),
-        (None, false) => match pattern.strip_suffix('*') {
-            Some(start) => command.starts_with(start),
-            None => command == pattern,
-        },
+        (None, false) => command == pattern,
     };
     EXCUSED
         .iter()

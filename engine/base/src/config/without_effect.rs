@@ -5,7 +5,7 @@ use super::table::DIRECTIVES;
 use super::{Config, Directive};
 
 const NO_FORK: &str = "there are no child processes";
-const NO_ARRAYS: &str = "the data type array is not supported";
+const NO_SLICES: &str = "arrays are trees, and only ARINFO speaks of slices";
 const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
 const ONE_THREAD: &str = "all commands run on one thread";
@@ -27,9 +27,9 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "tables grow by segments, never as a whole",
     ),
     ("aof-rewrite-cpulist", NO_FORK),
-    ("array-slice-size", NO_ARRAYS),
-    ("array-sparse-kmax", NO_ARRAYS),
-    ("array-sparse-kmin", NO_ARRAYS),
+    ("array-slice-size", NO_SLICES),
+    ("array-sparse-kmax", NO_SLICES),
+    ("array-sparse-kmin", NO_SLICES),
     ("bgsave-cpulist", NO_FORK),
     ("cluster-slot-migration-handoff-max-lag-bytes", WITHOUT_LAG),
     (

@@ -689,8 +689,8 @@ impl Decoder {
                     left => ValueStart::Collection(gathered, left),
                 },
                 None => {
+                    // Also in Valkey's format, which `rdb-compatibility` may have chosen for our own file.
                     let loading = Loading::of_native(self.types, kind);
-                    let loading = loading.filter(|_| self.origin == Origin::Redis);
                     ValueStart::InSteps(Box::new(loading.ok_or_else(|| foreign_type(kind))?))
                 }
             },

@@ -10,7 +10,8 @@
 //!          that mixes field and value (and xors "!!hexpire!!" if the field expires); a set: xor each member; a
 //!          sorted set: as a hash, of members and scores; a list: mix its elements in order; a stream: mix
 //!          `ms.seq`, field, value, … of each entry in turn; a registered type: xor a digest to which is xored, for each
-//!          sequence that the type gives, the one that mixes its parts; with a deadline: xor "!!expire!!"
+//!          sequence that the type gives, the one that mixes its parts, but one with an RDB type of its own (an array): mix all
+//!          parts in order; with a deadline: xor "!!expire!!"
 //! ```
 
 use alloc::format;
@@ -18,6 +19,7 @@ use alloc::vec::Vec;
 
 use sha1::{Digest as _, Sha1};
 
+use crate::data_type::Format;
 use crate::store::{EntryRef, Object, Registered, Store, ValueRef};
 use crate::value::list::End;
 use crate::value::number::{ItoaBuffer, write_score};
@@ -33,6 +35,7 @@ const ZSET: u32 = 3;
 const HASH: u32 = 4;
 const STREAM: u32 = 6;
 const MODULE: u32 = 5;
+const ARRAY: u32 = 7;
 
 fn xor(digest: &mut Digest, bytes: &[u8]) {
     for (d, s) in digest.iter_mut().zip(Sha1::digest(bytes)) {
@@ -158,6 +161,10 @@ fn add_contents(digest: &mut Digest, value: ValueRef<'_>, zero: Zero) {
                 write_score(&mut text, if is_plain_zero { 0.0 } else { score });
                 xor(digest, &mixed(&[&member.text(), &text]));
             }
+        }
+        Registered(value) if matches!(value.info().format, Format::Native { .. }) => {
+            mix(digest, &ARRAY.to_be_bytes());
+            value.digest(&mut |parts| parts.iter().for_each(|part| mix(digest, part)));
         }
         Registered(value) => {
             mix(digest, &MODULE.to_be_bytes());

@@ -34,6 +34,7 @@ fn filled(step: u32, len: usize) -> Engine {
          redis.call('zadd', 'y', i % 9, 'm' .. i) redis.call('zadd', 'z', i / 2, 'm' .. 3 * i) \
          redis.call('xadd', 'x', i .. '-1', 'f', i) redis.call('set', 'k' .. i, i) \
          redis.call('geoadd', 'g', i % 7, i % 11, 'm' .. i) redis.call('append', 'b', 'some bytes' .. i) \
+         redis.call('arring', 'ar', 190, i % 23) redis.call('arset', 'sparse', i * i * i, 'm' .. i) \
          redis.call('vadd', 'v', 'values', 2, i % 13, i % 17 - 8, 'm' .. i, 'm', 4, 'ef', 8, 'setattr', cjson.encode{{n = i}}) end"
     );
     assert_eq!(run(&mut e, &format!("EVAL \"{script}\" 0")), "$-1");
@@ -72,6 +73,13 @@ fn apply(replica: &mut Engine, effects: &[String]) {
 }
 
 const READS: &[&str] = &[
+    "ARGETRANGE none 0 900",
+    "ARGETRANGE sparse 900 3",
+    "ARGREP sparse + - RE ^m1 MATCH 7 WITHVALUES",
+    "ARINFO sparse FULL",
+    "ARLASTITEMS ar 150",
+    "AROP ar 0 999 SUM",
+    "ARSCAN sparse 9 9999999 LIMIT 170",
     "BITCOUNT w",
     "BITPOS w 1 9 -7 BIT",
     "DUMP w",
@@ -132,6 +140,8 @@ const READS: &[&str] = &[
 ];
 
 const STORES: &[&str] = &[
+    "ARRING ar 170 x y",
+    "ARRING ar 999 x",
     "BITOP AND d b k3 k4",
     "BITOP NOT b b",
     "BITOP XOR d k3 b none",
@@ -183,6 +193,8 @@ const POPS: &[&str] = &[
 
 /// The last ones change keys without naming them.
 const CHANGES: &[&str] = &[
+    "ARDELRANGE sparse 8 999999",
+    "ARSET ar 7 100",
     "DEL h k1 k10 k11",
     "DEL s z",
     "HDEL h f1 f2",
@@ -314,7 +326,9 @@ proptest! {
             replies[at] += &format!(" {}", collect(&mut e, clients[at]));
             prop_assert_eq!(replies[at].trim(), &run(&mut plain, commands[at]));
         }
-        prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), run(&mut plain, "DEBUG DIGEST"));
+        // A blocking pop that came after FLUSHALL holds its connection.
+        let other = join(&mut plain, 1);
+        prop_assert_eq!(run(&mut e, "DEBUG DIGEST"), send(&mut plain, other, NOW, "DEBUG DIGEST"));
         e.invariants();
     }
 }

@@ -1,0 +1,116 @@
+//! The leaves of the tree: elements in the order of their indexes, packed into bytes.
+//!
+//! ```text
+//! leaf      element…
+//! element   head [holes] value      head: the value's length × 2, plus 1 if holes precede it
+//! ```
+//!
+//! `head` and `holes` are LEB128. The holes are counted from the previous element, for the first one from index 0.
+
+use alloc::vec::Vec;
+
+/// An index, and the value there.
+pub(crate) type Element<'a> = (u64, &'a [u8]);
+
+/// No element has more bytes before its value.
+pub(crate) const HEADER_MAX: usize = 20;
+
+/// Reads the elements of a leaf.
+#[derive(Clone)]
+pub(crate) struct Elements<'a> {
+    rest: &'a [u8],
+    /// The index after the last one that was read.
+    after: u64,
+}
+
+impl<'a> Elements<'a> {
+    pub fn of(leaf: &'a [u8]) -> Elements<'a> {
+        Elements {
+            rest: leaf,
+            after: 0,
+        }
+    }
+
+    /// Skips the elements before `index`.
+    pub fn from(mut self, index: u64) -> Elements<'a> {
+        let mut ahead = self.clone();
+        while ahead.next().is_some_and(|(at, _)| at < index) {
+            self = ahead.clone();
+        }
+        self
+    }
+
+    #[inline]
+    fn number(&mut self) -> Option<u64> {
+        let (mut number, mut shift) = (0, 0);
+        loop {
+            let byte = *self.rest.split_off_first()?;
+            number |= u64::from(byte & 0x7f) << shift;
+            if byte < 0x80 {
+                return Some(number);
+            }
+            shift += 7;
+        }
+    }
+}
+
+impl<'a> Iterator for Elements<'a> {
+    type Item = Element<'a>;
+
+    #[inline]
+    fn next(&mut self) -> Option<Element<'a>> {
+        let head = self.number()?;
+        let index = self.after + if head & 1 == 1 { self.number()? } else { 0 };
+        self.after = index + 1;
+        Some((index, self.rest.split_off(..(head >> 1) as usize)?))
+    }
+}
+
+/// Writes a leaf.
+#[derive(Default)]
+pub(crate) struct Packer {
+    pub bytes: Vec<u8>,
+    /// The index after the last one that was written.
+    pub after: u64,
+}
+
+impl Packer {
+    /// Adds an element behind all others.
+    pub fn push(&mut self, (index, value): Element<'_>) {
+        let holes = index - self.after;
+        self.number((value.len() as u64) << 1 | u64::from(holes > 0));
+        if holes > 0 {
+            self.number(holes);
+        }
+        self.bytes.extend_from_slice(value);
+        self.after = index + 1;
+    }
+
+    fn number(&mut self, mut number: u64) {
+        while number >= 0x80 {
+            self.bytes.push(number as u8 | 0x80);
+            number >>= 7;
+        }
+        self.bytes.push(number as u8);
+    }
+}
+
+/// The bytes of `leaf` with `element` between those before `behind` and those from `rest` on.
+pub(crate) fn spliced(
+    leaf: &[u8],
+    behind: &Elements<'_>,
+    element: Element<'_>,
+    mut rest: Elements<'_>,
+) -> Vec<u8> {
+    let mut packer = Packer {
+        bytes: Vec::with_capacity(leaf.len() + HEADER_MAX + element.1.len()),
+        after: behind.after,
+    };
+    (packer.bytes).extend_from_slice(&leaf[..leaf.len() - behind.rest.len()]);
+    packer.push(element);
+    if let Some(next) = rest.next() {
+        packer.push(next);
+    }
+    packer.bytes.extend_from_slice(rest.rest);
+    packer.bytes
+}
