@@ -16,6 +16,14 @@ const TYPES: [(&str, &str, &str); 6] = [
     ("zset", "ZCARD", "members"),
 ];
 
+/// The same for types that are reported only if they occur.
+const FURTHER_TYPES: [(&str, &str, &str); 1] = [("array", "ARCOUNT", "entries")];
+
+fn length_of(kind: &str) -> Option<(&'static str, &'static str)> {
+    let mut known = TYPES.into_iter().chain(FURTHER_TYPES);
+    known.find(|it| it.0 == kind).map(|it| (it.1, it.2))
+}
+
 /// What the size of a key is.
 #[derive(Clone, Copy)]
 pub enum Measure {
@@ -29,17 +37,14 @@ impl Measure {
     /// The unit for this type; `None` if its keys cannot be measured so.
     pub fn unit(self, kind: &str) -> Option<&'static str> {
         match self {
-            Measure::Length => TYPES
-                .iter()
-                .find(|known| known.0 == kind)
-                .map(|known| known.2),
+            Measure::Length => length_of(kind).map(|(_, unit)| unit),
             Measure::Memory(_) => Some("bytes"),
         }
     }
 
     fn command(self, key: &Key) -> Option<Vec<Word>> {
         let mut command: Vec<Word> = match self {
-            Measure::Length => vec![TYPES.iter().find(|known| known.0 == key.kind)?.1.into()],
+            Measure::Length => vec![length_of(&key.kind)?.0.into()],
             Measure::Memory(_) => vec!["MEMORY".into(), "USAGE".into()],
         };
         command.push(key.name.clone());
