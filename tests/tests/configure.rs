@@ -104,6 +104,26 @@ fn users_in_included_files_are_not_moved_by_config_rewrite() {
 }
 
 #[test]
+fn the_modules_of_redis_may_be_named_and_the_missing_one_is_reported() {
+    if subject_is_oracle() {
+        return;
+    }
+    let mut server = subject().start();
+    server.terminate();
+    let mut text = fs::read_to_string(server.path("server.conf")).expect("the file");
+    for library in ["redisbloom", "redisearch", "rejson", "redistimeseries"] {
+        text += &format!("loadmodule /usr/local/lib/redis/modules/{library}.so\n");
+    }
+    fs::write(server.path("server.conf"), text).expect("the file");
+    server.restart();
+    assert_eq!(
+        server.log().matches("# WARNING The search module").count(),
+        1
+    );
+    assert_eq!(server.conn().info("server", "redis_version"), "8.8.0");
+}
+
+#[test]
 fn invalid_settings_are_reported_at_the_start() {
     if subject_is_oracle() {
         return;
@@ -117,7 +137,7 @@ fn invalid_settings_are_reported_at_the_start() {
     let original = fs::read_to_string(server.path("server.conf")).expect("the file");
     for (line, answer) in [
         (
-            "loadmodule /usr/lib/redisbloom.so",
+            "loadmodule /usr/lib/redisgears.so",
             "Reprise cannot load modules",
         ),
         (
@@ -175,7 +195,7 @@ fn server_called_by_the_name_of_a_tool_acts_as_that_tool() {
         let digits = |c: char| c.is_ascii_digit() || c == '.';
         let first = &text[text.find(|c: char| c.is_ascii_digit()).expect("a number")..];
         let first = &first[..first.find(|c| !digits(c)).unwrap_or(first.len())];
-        assert_eq!((code, first), (Some(0), "8.0.6"), "{text}");
+        assert_eq!((code, first), (Some(0), "8.8.0"), "{text}");
     }
 }
 

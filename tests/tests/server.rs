@@ -41,9 +41,8 @@ fn info_has_every_field_of_redis() {
         field.starts_with("allocator_")
             || field.starts_with("active_defrag")
             || field == "gcc_version"
-            // Slots do not move as a whole, and there are no modules.
+            // Slots move in the journal and in ordinary buffers of connections.
             || field.starts_with("mem_cluster_slot_migration")
-            || field == "module"
     };
     let mut missing = Vec::new();
     for (section, fields) in &theirs {

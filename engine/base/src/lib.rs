@@ -21,7 +21,7 @@ pub mod siphash;
 pub mod value;
 
 /// The version of Redis whose behaviour, protocol and file formats Reprise follows.
-pub const REDIS_VERSION: &str = "8.0.6";
+pub const REDIS_VERSION: &str = "8.8.0";
 
 /// The version of Valkey whose additions Reprise has. Scripts written for Valkey ask for it.
 pub const VALKEY_VERSION: &str = "9.0.0";

@@ -118,7 +118,10 @@ pub(crate) fn hello(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         out.bulk(if replica { b"replica" } else { b"master" });
     }
     out.bulk(b"modules");
-    out.array(0);
+    match is_sentinel {
+        true => out.array(0),
+        false => super::module::write_list(out),
+    }
     Ok(())
 }
 

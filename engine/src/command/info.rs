@@ -9,7 +9,7 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt::{Result, Write};
 
-use super::{memory, sentinel};
+use super::{memory, module, sentinel};
 use crate::client::{Census, Scope, Session};
 use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
@@ -54,7 +54,9 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("replication", "Replication", Shown::Always, replication),
     ("cpu", "CPU", Shown::Always, cpu),
     ("hotkeys", "Hotkeys", Shown::Always, hotkeys),
-    ("modules", "Modules", Shown::Always, |_, _| Ok(())),
+    ("modules", "Modules", Shown::Always, |_, out| {
+        module::info(out)
+    }),
     ("commandstats", "Commandstats", Shown::WithAll, commandstats),
     ("errorstats", "Errorstats", Shown::Always, errorstats),
     ("latencystats", "Latencystats", Shown::WithAll, latencystats),

@@ -384,7 +384,10 @@ pub(crate) fn list(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let is = |word: &[u8], name: &str| word.eq_ignore_ascii_case(name.as_bytes());
     let matches: &dyn Fn(&Command) -> bool = match &args[2..] {
         [] => &|_| true,
-        [word, what, _] if is(word, "filterby") && is(what, "module") => &|_| false,
+        [word, what, name] if is(word, "filterby") && is(what, "module") => {
+            let own = super::module::named(name).map_or(&[][..], |module| module.commands);
+            &move |command| own.iter().any(|it| it.name == command.name)
+        }
         [word, what, wanted] if is(word, "filterby") && is(what, "aclcat") => {
             let of_name = |c: &&(u32, &str)| wanted.eq_ignore_ascii_case(c.1.as_bytes());
             let bit = CATEGORIES.iter().find(of_name).map_or(0, |c| c.0);

@@ -182,7 +182,6 @@ fn client_pause_write_delays_pfcount() {
 #[test]
 fn module_lolwut_and_failover_replies() {
     let mut engine = engine();
-    assert_eq!(run(&mut engine, "MODULE LIST"), "*0");
     assert!(run(&mut engine, "MODULE LOAD x").starts_with("-ERR MODULE command not allowed."));
     let picture = run(&mut engine, "LOLWUT VERSION 5 10 5");
     let last = format!("Redis ver. {}\\n", crate::REDIS_VERSION);

@@ -3,7 +3,7 @@
 //! ```text
 //! file      := line (end line)*     end is LF, CR LF or CR; the file may start with a byte-order mark
 //! line      := blank | '#' comment | name value… ['#' comment]
-//! name      := a directive of the table, or include, rename-command, user
+//! name      := a directive of the table, or include, loadmodule, rename-command, user
 //! ```
 //!
 //! Command-line options are treated as lines after the file: `--port 7001` is the line `port "7001"`. The caller reads
@@ -13,7 +13,7 @@
 use super::comments::{split_line, without_quoted_comment};
 use super::setting::{Origin, Reason};
 use super::table::MULTI;
-use super::{Config, Directive, Included, sentinel_lines, suggestion};
+use super::{Config, Directive, Included, modules, sentinel_lines, suggestion};
 use crate::acl::{self, Catalogue};
 use crate::resp::{quote, split_words, wide_encoding};
 use alloc::boxed::Box;
@@ -343,6 +343,18 @@ impl Loader {
         Ok(())
     }
 
+    /// Applies a `loadmodule` line. As in Redis, a directive wins over an argument, wherever its line is.
+    fn load_module(&mut self, words: &[Vec<u8>]) -> Result<(), Reason> {
+        for (name, value) in modules::directives_of(words)? {
+            let directive = Directive::find(name.as_bytes()).expect("a row of the table");
+            if !self.named.contains(&name) {
+                directive.set(&mut self.config, &[value], Origin::Replace)?;
+            }
+        }
+        self.config.modules.push(words.to_vec());
+        Ok(())
+    }
+
     /// Whether a command has this name after the `rename-command` lines so far.
     fn command_exists(&self, name: &[u8]) -> bool {
         let Some(commands) = &self.commands else {
@@ -377,12 +389,7 @@ impl Loader {
                 (self.config.renamed_commands).push((from.clone(), to.clone()));
             }
             (b"user", [_, ..]) => self.declare_user(name, values)?,
-            (b"loadmodule", _) => {
-                return Err(
-                    "Reprise cannot load modules: without this line it starts, without the module's commands"
-                        .into(),
-                );
-            }
+            (b"loadmodule", _) => self.load_module(values)?,
             (name, [value]) if is_obsolete(name, value) => {}
             (b"sentinel", _) => {}
             _ => {

@@ -2,7 +2,7 @@
 //!
 //! [`Config`] is a plain struct with one typed field per directive. Access by name: [`Config::get`] (CONFIG GET),
 //! [`Config::set_many`] (CONFIG SET), [`file::Loader`] (configuration file and command line) and [`rewrite::rewrite`]
-//! (CONFIG REWRITE). Names, values and error messages are those of Redis 8.0.
+//! (CONFIG REWRITE). Names, values and error messages are those of Redis 8.8.
 
 mod checks;
 mod choices;
@@ -11,6 +11,7 @@ mod data_types;
 pub mod file;
 mod group;
 mod included;
+mod modules;
 mod networks;
 mod portable;
 pub mod rewrite;
@@ -31,6 +32,7 @@ pub use data_types::{CompactionPolicy, CompactionRule, ErrorRate, ValueDifferenc
 pub use file::SentinelLine;
 pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
 pub use included::Included;
+pub use modules::BuiltInModule;
 pub use networks::Networks;
 pub use seeds::Seeds;
 pub use setting::parse_memory;
@@ -187,7 +189,7 @@ impl Directive {
 
 impl Config {
     /// CONFIG GET: names and values that match any of `patterns`, each name once. A pattern without `*`, `?` and `[` is
-    /// an exact name and returned as written; hidden directives match only this way. Directives unknown to Redis 8.0
+    /// an exact name and returned as written; hidden directives match only this way. Directives unknown to Redis 8.8
     /// are listed only by patterns that match none of its own, so clients get the result that they expect.
     pub fn get(&self, patterns: &[&[u8]]) -> Vec<(Vec<u8>, Vec<u8>)> {
         let mut found: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();

@@ -70,8 +70,10 @@ pub fn rewrite_with_state(
             Rewritten::Lines(lines) if !absent => lines,
             _ => Vec::new(),
         };
-        // In a group, the lack of this line means `always`.
-        if directive.name == "appendfsync" && config.is_group_member() {
+        // In a group, the lack of this line means `always`; with an argument of a module, it means that one's value.
+        if directive.name == "appendfsync" && config.is_group_member()
+            || config.is_module_argument(directive.name)
+        {
             lines.iter_mut().for_each(|line| line.forced = true);
         }
         let included = config.included.as_ref().filter(|_| !absent);

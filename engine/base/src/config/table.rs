@@ -4,7 +4,7 @@
 //! field: type = default, "name" / "alias" => rule, [traits];
 //! ```
 //!
-//! Defaults are those compiled into Redis 8.0. Directives that it lacks, of later versions, of Valkey and our own, are
+//! Defaults are those compiled into Redis 8.8. Directives that it lacks, of later versions, of Valkey and our own, are
 //! marked `UNLISTED`: CONFIG SET and GET accept their names, but patterns that match other names do not list them.
 
 use super::checks;
@@ -46,10 +46,10 @@ pub(super) const MULTI: u16 = 1 << 4;
 pub(super) const HIDDEN: u16 = 1 << 5;
 /// Setting the same value applies it again (a file or the network may have changed).
 pub(super) const VOLATILE: u16 = 1 << 6;
-/// Unknown to Redis 8.0: CONFIG GET shows it for its exact name, and for a pattern that matches nothing else.
+/// Unknown to Redis 8.8: CONFIG GET shows it for its exact name, and for a pattern that matches nothing else.
 pub(super) const UNLISTED: u16 = 1 << 7;
 
-/// Its alias is unknown to Redis 8.0; otherwise like `UNLISTED`.
+/// Its alias is unknown to Redis 8.8; otherwise like `UNLISTED`.
 pub(super) const UNLISTED_ALIAS: u16 = 1 << 9;
 /// The runtime applies it and may fail.
 pub(super) const APPLIED_BY_RUNTIME: u16 = 1 << 8;
@@ -94,7 +94,7 @@ macro_rules! directives {
             pub users: Vec<Vec<Vec<u8>>>,
             /// `rename-command` lines: old and new name; an empty new name removes the command.
             pub renamed_commands: Vec<(Vec<u8>, Vec<u8>)>,
-            /// Always empty: configuration files with `loadmodule` are refused.
+            /// `loadmodule` lines: the words after `loadmodule`.
             pub modules: Vec<Vec<Vec<u8>>>,
             /// `safe` and `failover` of `shutdown-on-sigint`.
             pub handover_on_sigint: SlotHandover,
@@ -210,8 +210,8 @@ directives! {
     extended_redis_compatibility: bool = false, "extended-redis-compatibility", [UNLISTED];
     /// Orders the keys of all servers with the same seed alike; empty for a random order.
     hash_seed: String = text(""), "hash-seed", [IMMUTABLE | UNLISTED];
-    vset_force_single_threaded_execution: bool = false, "vset-force-single-threaded-execution", [UNLISTED];
-    lookahead: u32 = 16, "lookahead" => Rule::range(1, INT_MAX), [UNLISTED];
+    vset_force_single_threaded_execution: bool = false, "vset-force-single-threaded-execution";
+    lookahead: u32 = 16, "lookahead" => Rule::range(1, INT_MAX);
     prefetch_batch_max_size: u32 = 16, "prefetch-batch-max-size" => Rule::range(0, 128), [UNLISTED];
 
     // Network.
@@ -250,7 +250,7 @@ directives! {
     tls_ca_cert_file: String = text(""), "tls-ca-cert-file", [VOLATILE | APPLIED_BY_RUNTIME];
     tls_ca_cert_dir: String = text(""), "tls-ca-cert-dir", [VOLATILE | APPLIED_BY_RUNTIME];
     tls_auth_clients: TlsAuthClients = TlsAuthClients::Yes, "tls-auth-clients", [APPLIED_BY_RUNTIME];
-    tls_auth_clients_user: TlsAuthClientsUser = TlsAuthClientsUser::Off, "tls-auth-clients-user", [UNLISTED];
+    tls_auth_clients_user: TlsAuthClientsUser = TlsAuthClientsUser::Off, "tls-auth-clients-user";
     tls_replication: bool = false, "tls-replication", [APPLIED_BY_RUNTIME];
     tls_cluster: bool = false, "tls-cluster", [APPLIED_BY_RUNTIME];
     tls_protocols: String = text(""), "tls-protocols", [APPLIED_BY_RUNTIME];
@@ -336,7 +336,7 @@ directives! {
     lazyfree_lazy_server_del: bool = false, "lazyfree-lazy-server-del";
     lazyfree_lazy_user_del: bool = false, "lazyfree-lazy-user-del";
     lazyfree_lazy_user_flush: bool = false, "lazyfree-lazy-user-flush";
-    key_memory_histograms: bool = false, "key-memory-histograms", [UNLISTED];
+    key_memory_histograms: bool = false, "key-memory-histograms";
     activerehashing: bool = true, "activerehashing";
     activedefrag: bool = true, "activedefrag";
     active_defrag_cycle_min: u32 = 1, "active-defrag-cycle-min" => Rule::range(1, 99);
@@ -361,11 +361,11 @@ directives! {
     hll_sparse_max_bytes: u64 = 3000, "hll-sparse-max-bytes" => MEMORY;
     stream_node_max_bytes: u64 = 4096, "stream-node-max-bytes" => MEMORY;
     stream_node_max_entries: u64 = 100, "stream-node-max-entries" => LONG;
-    array_slice_size: u32 = 4096, "array-slice-size" => Rule::range(256, 65536), [UNLISTED];
-    array_sparse_kmax: u32 = 10, "array-sparse-kmax" => Rule::range(0, 256), [UNLISTED];
-    array_sparse_kmin: u32 = 5, "array-sparse-kmin" => Rule::range(0, 256), [UNLISTED];
-    stream_idmp_duration: u64 = 100, "stream-idmp-duration" => Rule::range(1, 86_400), [UNLISTED];
-    stream_idmp_maxsize: u64 = 100, "stream-idmp-maxsize" => Rule::range(1, 10_000), [UNLISTED];
+    array_slice_size: u32 = 4096, "array-slice-size" => Rule::range(256, 65536);
+    array_sparse_kmax: u32 = 10, "array-sparse-kmax" => Rule::range(0, 256);
+    array_sparse_kmin: u32 = 5, "array-sparse-kmin" => Rule::range(0, 256);
+    stream_idmp_duration: u64 = 100, "stream-idmp-duration" => Rule::range(1, 86_400);
+    stream_idmp_maxsize: u64 = 100, "stream-idmp-maxsize" => Rule::range(1, 10_000);
 
     // JSON. (Valkey.)
     /// Bytes; 0: no limit.
@@ -374,31 +374,31 @@ directives! {
     json_max_path_limit: u32 = 128, "json.max-path-limit" => COUNT, [UNLISTED];
 
     // New Bloom and cuckoo filters.
-    bf_error_rate: ErrorRate = ErrorRate(0.01), "bf-error-rate", [UNLISTED];
-    bf_initial_size: u64 = 100, "bf-initial-size" => Rule::range(1, 1 << 30), [UNLISTED];
+    bf_error_rate: ErrorRate = ErrorRate(0.01), "bf-error-rate";
+    bf_initial_size: u64 = 100, "bf-initial-size" => Rule::range(1, 1 << 30);
     /// 0: the filter does not grow.
-    bf_expansion_factor: u32 = 2, "bf-expansion-factor" => Rule::range(0, 32768), [UNLISTED];
-    cf_bucket_size: u32 = 2, "cf-bucket-size" => Rule::range(1, 255), [UNLISTED];
+    bf_expansion_factor: u32 = 2, "bf-expansion-factor" => Rule::range(0, 32768);
+    cf_bucket_size: u32 = 2, "cf-bucket-size" => Rule::range(1, 255);
     /// At least two buckets.
-    cf_initial_size: u64 = 1024, "cf-initial-size" => Rule::range(2, 1 << 30), [UNLISTED];
-    cf_max_iterations: u32 = 20, "cf-max-iterations" => Rule::range(1, 65535), [UNLISTED];
+    cf_initial_size: u64 = 1024, "cf-initial-size" => Rule::range(2, 1 << 30);
+    cf_max_iterations: u32 = 20, "cf-max-iterations" => Rule::range(1, 65535);
     /// 0: the filter does not grow.
-    cf_expansion_factor: u32 = 1, "cf-expansion-factor" => Rule::range(0, 32768), [UNLISTED];
-    cf_max_expansions: u32 = 32, "cf-max-expansions" => Rule::range(1, 65536), [UNLISTED];
+    cf_expansion_factor: u32 = 1, "cf-expansion-factor" => Rule::range(0, 32768);
+    cf_max_expansions: u32 = 32, "cf-max-expansions" => Rule::range(1, 65536);
 
     // New time series.
-    ts_compaction_policy: CompactionPolicy = CompactionPolicy::default(), "ts-compaction-policy", [UNLISTED];
+    ts_compaction_policy: CompactionPolicy = CompactionPolicy::default(), "ts-compaction-policy";
     /// Milliseconds; 0: for ever.
-    ts_retention_policy: u64 = 0, "ts-retention-policy" => LONG, [UNLISTED];
-    ts_duplicate_policy: DuplicatePolicy = DuplicatePolicy::Block, "ts-duplicate-policy", [UNLISTED];
+    ts_retention_policy: u64 = 0, "ts-retention-policy" => LONG;
+    ts_duplicate_policy: DuplicatePolicy = DuplicatePolicy::Block, "ts-duplicate-policy";
     /// A multiple of 8.
     ts_chunk_size_bytes: u32 = 4096, "ts-chunk-size-bytes"
-        => Rule::range(48, MEGABYTE).with_check(chunk_size), [UNLISTED];
-    ts_encoding: SeriesEncoding = SeriesEncoding::Compressed, "ts-encoding", [UNLISTED];
+        => Rule::range(48, MEGABYTE).with_check(chunk_size);
+    ts_encoding: SeriesEncoding = SeriesEncoding::Compressed, "ts-encoding";
     /// Milliseconds.
-    ts_ignore_max_time_diff: u64 = 0, "ts-ignore-max-time-diff" => LONG, [UNLISTED];
-    ts_ignore_max_val_diff: ValueDifference = ValueDifference(0.0), "ts-ignore-max-val-diff", [UNLISTED];
-    ts_num_threads: u32 = 3, "ts-num-threads" => Rule::range(1, 16), [UNLISTED];
+    ts_ignore_max_time_diff: u64 = 0, "ts-ignore-max-time-diff" => LONG;
+    ts_ignore_max_val_diff: ValueDifference = ValueDifference(0.0), "ts-ignore-max-val-diff";
+    ts_num_threads: u32 = 3, "ts-num-threads" => Rule::range(1, 16);
     ts_libmr_protocol: LibmrProtocol = LibmrProtocol::Internal, "ts-libmr-protocol", [IMMUTABLE | UNLISTED];
 
     // Snapshots.
@@ -431,7 +431,7 @@ directives! {
     auto_aof_rewrite_min_size: u64 = 64 << 20, "auto-aof-rewrite-min-size" => MEMORY;
     aof_load_truncated: bool = true, "aof-load-truncated";
     /// Bytes of a damaged end that are cut off when loading; 0: none.
-    aof_load_corrupt_tail_max_size: u64 = 0, "aof-load-corrupt-tail-max-size" => LONG, [UNLISTED];
+    aof_load_corrupt_tail_max_size: u64 = 0, "aof-load-corrupt-tail-max-size" => LONG;
     aof_use_rdb_preamble: bool = true, "aof-use-rdb-preamble";
     aof_timestamp_enabled: bool = false, "aof-timestamp-enabled";
     aof_rewrite_incremental_fsync: bool = true, "aof-rewrite-incremental-fsync";
@@ -543,10 +543,10 @@ directives! {
         => Rule::range(-1, LONG_MAX), [UNLISTED];
     /// Bytes. (Redis 8.)
     cluster_slot_migration_handoff_max_lag_bytes: u64 = 1 << 20, "cluster-slot-migration-handoff-max-lag-bytes"
-        => Rule::memory(0, LONG_MAX as _), [UNLISTED];
+        => Rule::memory(0, LONG_MAX as _);
     /// Milliseconds. (Redis 8.)
     cluster_slot_migration_write_pause_timeout: u64 = 10_000, "cluster-slot-migration-write-pause-timeout"
-        => LONG, [UNLISTED];
+        => LONG;
     /// Migrations that run, and records in the ledger.
     cluster_slot_migration_series_after: u32 = 16, "cluster-slot-migration-series-after" => COUNT, [UNLISTED];
     cluster_rebalance: ClusterRebalance = ClusterRebalance::No, "cluster-rebalance", [UNLISTED];
@@ -564,7 +564,7 @@ directives! {
     cluster_compatibility_sample_ratio: u32 = 0, "cluster-compatibility-sample-ratio"
         => Rule::range(0, 100);
     cluster_slot_stats_enabled: SlotStatsEnabled = SlotStatsEnabled::default(), "cluster-slot-stats-enabled",
-        [MULTI | UNLISTED];
+        [MULTI];
 
     // Observation.
     /// Microseconds; negative disables the log.
@@ -572,9 +572,9 @@ directives! {
         => Rule::range(-1, LONG_MAX), [UNLISTED_ALIAS];
     slowlog_max_len: u64 = 128, "slowlog-max-len" / "commandlog-slow-execution-max-len" => LONG, [UNLISTED_ALIAS];
     /// Most words of a command that a log keeps.
-    slowlog_entry_max_argc: u32 = 32, "slowlog-entry-max-argc" => Rule::range(2, INT_MAX), [UNLISTED];
+    slowlog_entry_max_argc: u32 = 32, "slowlog-entry-max-argc" => Rule::range(2, INT_MAX);
     /// Most bytes of a word that a log keeps.
-    slowlog_entry_max_string_len: u64 = 128, "slowlog-entry-max-string-len" => Rule::range(1, LONG_MAX), [UNLISTED];
+    slowlog_entry_max_string_len: u64 = 128, "slowlog-entry-max-string-len" => Rule::range(1, LONG_MAX);
     /// Bytes; negative disables the log.
     commandlog_request_larger_than: i64 = MEGABYTE as i64, "commandlog-request-larger-than"
         => Rule::range(-1, LONG_MAX), [UNLISTED];

@@ -42,7 +42,7 @@ fn set(config: &mut Config, name: &str, value: &str) -> Result<Vec<&'static str>
 }
 
 #[test]
-fn names_and_defaults_equal_redis_8_0() {
+fn names_and_defaults_equal_redis_8_8() {
     let golden: Vec<String> = include_str!("golden/defaults.txt")
         .lines()
         .filter(|l| !l.starts_with('#'))
@@ -432,8 +432,18 @@ fn file_errors_name_the_line() {
             "sentinel directive while not in sentinel mode",
         ),
         (
-            "loadmodule /usr/lib/redisbloom.so",
-            "Reprise cannot load modules: without this line it starts, without the module's commands",
+            "loadmodule /usr/lib/redisbloom/redisgears.so",
+            "Reprise cannot load modules: only JSON, Bloom filters and the other sketches, time series and vector sets \
+             are built in. Without this line it starts, without the module's commands",
+        ),
+        ("loadmodule rejson.so A 1", "The module has no argument 'A'"),
+        (
+            "loadmodule redisbloom.so ERROR_RATE",
+            "The module's argument 'ERROR_RATE' needs a value",
+        ),
+        (
+            "loadmodule redistimeseries.so ENCODING zip",
+            "Invalid encoding: zip",
         ),
         (
             "apendonly yes",
@@ -725,4 +735,30 @@ proptest! {
     fn no_value_makes_config_set_panic((name, _) in any_assignment(), value: Vec<u8>) {
         let _ = Config::default().set_many(&[(name.as_bytes(), &value)], Access { protected: true, loading: false });
     }
+}
+
+#[test]
+fn arguments_of_built_in_modules_are_directives_that_lines_override() {
+    let text = "bf-initial-size 7\n\
+        loadmodule ./modules/redisbloom/redisbloom.so initial_size 8 ERROR_RATE 0.1\n\
+        loadmodule /opt/redistimeseries.Linux-x86_64.so RETENTION_POLICY 5 DUPLICATE_POLICY LAST # old\n\
+        loadmodule /usr/lib/valkey/libjson.so\n\
+        ts-retention-policy 6\n";
+    let mut config = load(text).unwrap();
+    for (name, value) in [
+        ("bf-initial-size", "7"),
+        ("bf-error-rate", "0.1"),
+        ("ts-retention-policy", "6"),
+        ("ts-duplicate-policy", "last"),
+    ] {
+        assert_eq!(show(&config, name), value);
+    }
+    assert!(!config.asks_for_search());
+    let with_search = load("loadmodule /usr/local/lib/redis/modules//redisearch.so TIMEOUT 5");
+    assert!(with_search.unwrap().asks_for_search());
+
+    // The default needs a line now.
+    set(&mut config, "bf-error-rate", "0.01").unwrap();
+    let rewritten = String::from_utf8(rewrite(text.as_bytes(), &config, None, false)).unwrap();
+    assert_eq!(load(&rewritten).unwrap(), config, "{rewritten}");
 }

@@ -70,8 +70,7 @@ impl Facts {
             Event::ModuleAux { module } => {
                 let module = String::from_utf8_lossy(module);
                 let text = format!(
-                    "The RDB file contains AUX module data of the module '{module}': skipped, there are no modules \
-                     here"
+                    "The RDB file contains AUX module data of the module '{module}', which is skipped"
                 );
                 log(LogLevel::Warning, text);
             }
