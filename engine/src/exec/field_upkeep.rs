@@ -32,7 +32,9 @@ pub(crate) fn expire_fields(
         is_empty
     });
     parts.keyspace.changes += due.len() as u64;
-    parts.notify(NotifyEvents::HASH, db, "hexpired", key.bytes);
+    let chosen = parts.config.notify_keyspace_events;
+    let fields = &mut due.iter().map(|field| &field[..]);
+    (parts.keyspace.events).note_fields(chosen, (db, key.bytes), "hexpired", fields);
     parts.stats.expired_fields += due.len() as u64;
     // Each is journalled separately: they need not be atomic.
     for field in &due {

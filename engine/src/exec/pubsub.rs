@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::parts::{Parts, Server};
 use super::{client_memory, tracking};
-use crate::client::{Blocked, Publication, ReplyMode, Scope, Session, alert};
+use crate::client::{Blocked, KeyEvent, Publication, ReplyMode, Scope, Session, alert};
 use crate::config::NotifyEvents;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
@@ -249,7 +249,9 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
         tracking::deliver(parts, None, now);
     }
     let chosen = parts.config.notify_keyspace_events;
-    for publication in parts.keyspace.events.take() {
+    let (publications, subkeys) = parts.keyspace.events.take_with_subkeys();
+    let (mut subkeys, mut events) = (subkeys.into_iter().peekable(), 0);
+    for publication in publications {
         let event = match publication {
             Publication::Event(event) => event,
             Publication::Message { conn, message } => {
@@ -257,6 +259,8 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
                 continue;
             }
         };
+        let subkeys = subkeys.next_if(|subkeys| subkeys.event == events);
+        events += 1;
         if parts.sessions.channels.nobody_listens() {
             continue;
         }
@@ -272,6 +276,38 @@ pub(crate) fn publish_events(parts: &mut Parts, mut current: Option<&mut Session
         if chosen.contains(NotifyEvents::KEYEVENT) {
             tell("keyevent", event.name.as_bytes(), &event.key);
         }
+        if let Some(subkeys) = subkeys {
+            tell_of_fields(chosen, &event, &subkeys.fields, tell);
+        }
+    }
+}
+
+/// Has `tell` publish an event on the channels that name its fields: their kind, the rest of their name, the message.
+fn tell_of_fields(
+    chosen: NotifyEvents,
+    KeyEvent { name, key, .. }: &KeyEvent,
+    fields: &[Vec<u8>],
+    mut tell: impl FnMut(&str, &[u8], &[u8]),
+) {
+    let counted = |text: &Vec<u8>| [alloc::format!("{}:", text.len()).as_bytes(), text].concat();
+    let (name, list) = (
+        name.as_bytes(),
+        Vec::from_iter(fields.iter().map(counted)).join(&b','),
+    );
+    if chosen.contains(NotifyEvents::SUBKEYSPACE) {
+        tell("subkeyspace", key, &[name, &list].join(&b'|'));
+    }
+    if chosen.contains(NotifyEvents::SUBKEYEVENT) {
+        tell("subkeyevent", name, &[&counted(key)[..], &list].join(&b'|'));
+    }
+    // With a line break in the key, nobody could tell where the field begins.
+    if chosen.contains(NotifyEvents::SUBKEYSPACE_ITEM) && !key.contains(&b'\n') {
+        for field in fields {
+            tell("subkeyspaceitem", &[&key[..], field].join(&b'\n'), name);
+        }
+    }
+    if chosen.contains(NotifyEvents::SUBKEYSPACE_EVENT) {
+        tell("subkeyspaceevent", &[name, key].join(&b'|'), &list);
     }
 }
 

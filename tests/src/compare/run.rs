@@ -63,8 +63,13 @@ impl Pair {
     /// Also compares keyspace events and replicated commands.
     #[must_use]
     pub fn witnessed(self) -> Pair {
-        self.witnesses
-            .replace(Some(self.ports.map(Witness::attach)));
+        let classes = match self.release.maker == Maker::Redis && self.release.version >= [8, 8, 0]
+        {
+            true => "KEAnmocSTIV",
+            false => "KEAnm",
+        };
+        let witnesses = self.ports.map(|port| Witness::attach(port, classes));
+        self.witnesses.replace(Some(witnesses));
         self
     }
 

@@ -30,15 +30,15 @@ pub struct Seen {
 }
 
 impl Witness {
-    /// Starts to observe a server.
+    /// Starts to observe a server, with these classes of keyspace events.
     ///
     /// # Panics
     /// If the server does not accept a replica.
-    pub fn attach(port: u16) -> Witness {
+    pub fn attach(port: u16, classes: &str) -> Witness {
         let (mut control, mut listener, mut replica) =
             (connect(port), connect(port), connect(port));
-        control.ok("CONFIG SET notify-keyspace-events KEAnm");
-        listener.ok("PSUBSCRIBE __key*__:*");
+        control.ok(&format!("CONFIG SET notify-keyspace-events {classes}"));
+        listener.ok("PSUBSCRIBE __*key*__:*");
         replica.send(&["PSYNC", "?", "-1"]);
         replica.snapshot();
         let mut witness = Witness {

@@ -247,7 +247,7 @@ impl Setting for OutputLimits {
 
 /// `notify-keyspace-events`: which events are published, and on which channels.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct NotifyEvents(u16);
+pub struct NotifyEvents(u32);
 
 impl NotifyEvents {
     /// `K`: on `__keyspace@<db>__:<key>`.
@@ -280,11 +280,23 @@ impl NotifyEvents {
     pub const NEW: NotifyEvents = NotifyEvents(1 << 13);
     /// `a`
     pub const ARRAY: NotifyEvents = NotifyEvents(1 << 14);
+    /// `o`: a key's value was replaced as a whole.
+    pub const OVERWRITTEN: NotifyEvents = NotifyEvents(1 << 15);
+    /// `c`: by one of another type.
+    pub const TYPE_CHANGED: NotifyEvents = NotifyEvents(1 << 16);
+    /// `S`: with the fields of a hash, on `__subkeyspace@<db>__:<key>`.
+    pub const SUBKEYSPACE: NotifyEvents = NotifyEvents(1 << 17);
+    /// `T`: the same on `__subkeyevent@<db>__:<event>`.
+    pub const SUBKEYEVENT: NotifyEvents = NotifyEvents(1 << 18);
+    /// `I`: for each field, on `__subkeyspaceitem@<db>__:<key>\n<field>`.
+    pub const SUBKEYSPACE_ITEM: NotifyEvents = NotifyEvents(1 << 19);
+    /// `V`: with the fields, on `__subkeyspaceevent@<db>__:<event>|<key>`.
+    pub const SUBKEYSPACE_EVENT: NotifyEvents = NotifyEvents(1 << 20);
     /// `A`: `g$lshzxetda`.
     pub const ALL: NotifyEvents = NotifyEvents(0b101_0111_1111_1100);
 
     /// In the order of CONFIG GET.
-    const LETTERS: [(u8, NotifyEvents); 15] = [
+    const LETTERS: [(u8, NotifyEvents); 21] = [
         (b'g', Self::GENERIC),
         (b'$', Self::STRING),
         (b'l', Self::LIST),
@@ -297,14 +309,26 @@ impl NotifyEvents {
         (b'd', Self::MODULE),
         (b'a', Self::ARRAY),
         (b'n', Self::NEW),
+        (b'o', Self::OVERWRITTEN),
+        (b'c', Self::TYPE_CHANGED),
         (b'K', Self::KEYSPACE),
         (b'E', Self::KEYEVENT),
         (b'm', Self::KEY_MISS),
+        (b'S', Self::SUBKEYSPACE),
+        (b'T', Self::SUBKEYEVENT),
+        (b'I', Self::SUBKEYSPACE_ITEM),
+        (b'V', Self::SUBKEYSPACE_EVENT),
     ];
 
     /// Whether all of `events` are enabled.
     pub fn contains(self, events: NotifyEvents) -> bool {
         self.0 & events.0 == events.0
+    }
+
+    /// Whether any channel that names fields is enabled.
+    pub fn has_subkeys(self) -> bool {
+        let keys = Self::SUBKEYSPACE.0 | Self::SUBKEYSPACE_ITEM.0;
+        self.0 & (keys | Self::SUBKEYEVENT.0 | Self::SUBKEYSPACE_EVENT.0) != 0
     }
 
     /// Whether no events are published.
@@ -320,7 +344,11 @@ impl Setting for NotifyEvents {
             flags |= match Self::LETTERS.iter().find(|(l, _)| l == letter) {
                 Some((_, flag)) => flag.0,
                 None if *letter == b'A' => Self::ALL.0,
-                None => return Err("Invalid event class character. Use 'Ag$lshzxeKEtmdna'.".into()),
+                None => {
+                    return Err(
+                        "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.".into(),
+                    );
+                }
             };
         }
         self.0 = flags;

@@ -198,7 +198,7 @@ fn invalid_values_give_the_errors_of_redis() {
         (
             "notify-keyspace-events",
             "q",
-            "Invalid event class character. Use 'Ag$lshzxeKEtmdna'.",
+            "Invalid event class character. Use 'Ag$lshzxeKEtmdnocaSTIV'.",
         ),
         (
             "latency-tracking-info-percentiles",

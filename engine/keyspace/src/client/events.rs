@@ -36,6 +36,18 @@ pub enum Publication {
 #[derive(Debug, Default)]
 pub struct KeyEvents {
     list: Vec<Publication>,
+    /// How many of them are events.
+    events: usize,
+    subkeys: Vec<Subkeys>,
+}
+
+/// The fields that an event is about. They are kept apart because a [`KeyEvent`] can get no further field: programs may make one.
+#[derive(Debug)]
+pub struct Subkeys {
+    /// How many events come before that one.
+    pub event: usize,
+    /// At least one.
+    pub fields: Vec<Vec<u8>>,
 }
 
 impl KeyEvents {
@@ -53,6 +65,24 @@ impl KeyEvents {
             let key = key.to_vec();
             self.list
                 .push(Publication::Event(KeyEvent { db, name, key }));
+            self.events += 1;
+        }
+    }
+
+    /// Adds an event on fields of a hash, if its class is selected.
+    #[cold]
+    pub fn note_fields(
+        &mut self,
+        chosen: NotifyEvents,
+        (db, key): (usize, &[u8]),
+        name: &'static str,
+        fields: &mut dyn Iterator<Item = &[u8]>,
+    ) {
+        let event = self.events;
+        self.note(chosen, NotifyEvents::HASH, db, name, key);
+        if self.events > event && chosen.has_subkeys() {
+            let fields = Vec::from_iter(fields.map(<[u8]>::to_vec));
+            (self.subkeys).extend((!fields.is_empty()).then_some(Subkeys { event, fields }));
         }
     }
 
@@ -75,6 +105,12 @@ impl KeyEvents {
 
     /// Removes and returns the publications, in order.
     pub fn take(&mut self) -> Vec<Publication> {
-        core::mem::take(&mut self.list)
+        self.take_with_subkeys().0
+    }
+
+    /// The same, and the fields of those events that have any, in order.
+    pub fn take_with_subkeys(&mut self) -> (Vec<Publication>, Vec<Subkeys>) {
+        let KeyEvents { list, subkeys, .. } = core::mem::take(self);
+        (list, subkeys)
     }
 }

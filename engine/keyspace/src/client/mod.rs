@@ -18,7 +18,7 @@ use alloc::vec::Vec;
 use crate::face::ConnId;
 
 pub use census::Census;
-pub use events::{KeyEvent, KeyEvents, Publication};
+pub use events::{KeyEvent, KeyEvents, Publication, Subkeys};
 pub use invariants::check_indexes;
 pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
 // Its released name.

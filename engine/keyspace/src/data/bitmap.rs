@@ -326,7 +326,7 @@ async fn combine_in_steps(operation: Operation, sources: &[&[u8]], pace: &mut Pa
 
 /// Overwrites a key with a string whose encoding is reported as `raw`.
 fn put_raw(d: &mut Data<'_>, key: Key<'_>, bytes: Vec<u8>) {
-    d.notify_if_new(d.db, key);
+    d.notify_set(key, "string");
     let access = d.access();
     let value = match bytes.len() <= INLINE_MAX {
         true => Value::Bytes(&bytes),

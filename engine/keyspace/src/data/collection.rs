@@ -115,10 +115,10 @@ pub fn put<C: Collection>(d: &mut Data<'_>, key: Key<'_>, collection: C) {
     if collection.is_empty() {
         return;
     }
-    d.notify_if_new(d.db, key);
+    let object = collection.into_object();
+    d.notify_set(key, ValueRef::Object(&object).type_name());
     let access = d.access();
-    let value = Value::Object(collection.into_object());
-    d.set((key, None), value, Deadline::Clear, access);
+    d.set((key, None), Value::Object(object), Deadline::Clear, access);
 }
 
 /// Deletes a key if its collection is empty, with the keyspace event `del`.

@@ -146,6 +146,33 @@ impl Data<'_> {
         }
     }
 
+    /// Before a key of the selected database gets a whole value of this type: publishes `new`, or that it is overwritten.
+    #[inline(always)]
+    pub(crate) fn notify_set(&mut self, key: Key<'_>, type_name: &str) {
+        if !self.config.notify_keyspace_events.is_empty() {
+            self.notify_new_or_overwritten(key, type_name);
+        }
+    }
+
+    #[inline(never)]
+    fn notify_new_or_overwritten(&mut self, key: Key<'_>, type_name: &str) {
+        match self.lookup_no_stats(key) {
+            None => self.notify_new(self.db, key),
+            Some(place) => {
+                let types = [self.value(place).type_name(), type_name];
+                self.notify_overwritten(self.db, key, types);
+            }
+        }
+    }
+
+    /// Publishes that a value of one type has been replaced by one of the other.
+    pub(crate) fn notify_overwritten(&mut self, db: usize, key: Key<'_>, [old, new]: [&str; 2]) {
+        self.notify_in(db, NotifyEvents::OVERWRITTEN, "overwritten", key.bytes);
+        if old != new {
+            self.notify_in(db, NotifyEvents::TYPE_CHANGED, "type_changed", key.bytes);
+        }
+    }
+
     /// Publishes the event `new` for a key, also if it replaces another.
     #[inline]
     pub fn notify_new(&mut self, db: usize, key: Key<'_>) {
@@ -281,6 +308,21 @@ impl Data<'_> {
     #[inline]
     pub fn notify(&mut self, class: NotifyEvents, name: &'static str, key: &[u8]) {
         self.notify_in(self.db, class, name, key);
+    }
+
+    /// Like [`Data::notify`], for an event on fields of a hash.
+    #[inline]
+    pub(crate) fn notify_fields<'f>(
+        &mut self,
+        name: &'static str,
+        key: Key<'_>,
+        fields: impl IntoIterator<Item = &'f &'f [u8]>,
+    ) {
+        let chosen = self.config.notify_keyspace_events;
+        if chosen.contains(NotifyEvents::HASH) {
+            let fields = &mut fields.into_iter().copied();
+            (self.keyspace.events).note_fields(chosen, (self.db, key.bytes), name, fields);
+        }
     }
 
     /// Like [`Data::notify`], for another database.

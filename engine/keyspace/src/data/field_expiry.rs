@@ -56,10 +56,10 @@ impl<'a> Changes<'a> {
         journal_expiry(d, key, at, self.condition, &self.timed);
         if !self.kept.is_empty() {
             journal_fields(d, &[b"HPERSIST", key.bytes], &self.kept);
-            d.notify(NotifyEvents::HASH, "hpersist", key.bytes);
+            d.notify_fields("hpersist", key, &self.kept);
         }
         if !self.timed.is_empty() {
-            d.notify(NotifyEvents::HASH, "hexpire", key.bytes);
+            d.notify_fields("hexpire", key, &self.timed);
         }
         if !self.deleted.is_empty() {
             match self.named {
@@ -69,7 +69,7 @@ impl<'a> Changes<'a> {
                 }
                 None => journal_deletions(d, key, &self.deleted),
             }
-            d.notify(NotifyEvents::HASH, "hdel", key.bytes);
+            d.notify_fields("hdel", key, &self.deleted);
             collection::delete_if_empty::<Hash>(d, key, place);
         }
     }
@@ -399,16 +399,16 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.keyspace.store.announce(d.db, key.bytes);
         d.keyspace.effects.dirty += 1;
         d.notify_new(d.db, key);
-        d.notify(NotifyEvents::HASH, "hset", key.bytes);
-        d.notify(NotifyEvents::HASH, "hdel", key.bytes);
+        d.notify_fields("hset", key, &names);
+        d.notify_fields("hdel", key, &names);
         d.notify(NotifyEvents::GENERIC, "del", key.bytes);
         journal_deletions(d, key, &names);
         return Ok(());
     };
-    d.notify(NotifyEvents::HASH, "hset", key.bytes);
+    d.notify_fields("hset", key, &names);
     if past {
         journal_deletions(d, key, &names);
-        d.notify(NotifyEvents::HASH, "hdel", key.bytes);
+        d.notify_fields("hdel", key, &names);
         collection::delete_if_empty::<Hash>(d, key, place);
         return Ok(());
     }
@@ -428,7 +428,7 @@ pub fn hsetex(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         journal_expiry(d, key, run[0].0, None, &names);
     }
     if matches!(time, NewExpiry::At(_)) {
-        d.notify(NotifyEvents::HASH, "hexpire", key.bytes);
+        d.notify_fields("hexpire", key, &names);
     }
     Ok(())
 }
@@ -477,7 +477,7 @@ pub(crate) fn delete_expired_fields<'a>(
                 hash.remove(field);
             }
         });
-        d.notify(NotifyEvents::HASH, "hexpired", key.bytes);
+        d.notify_fields("hexpired", key, &due);
         collection::delete_if_empty::<Hash>(d, key, place);
         ((), 0, Signal::ByServer)
     });

@@ -116,8 +116,20 @@ pub fn randomkey(d: &mut Data<'_>, _args: &[&[u8]]) -> Outcome {
     }
 }
 
-/// Overwrites a key with an entry that was taken from another key.
-fn insert_entry(d: &mut Data<'_>, db: usize, key: Key<'_>, parts: &Parts) {
+/// Overwrites a key with an entry that was taken from another key. `notify` publishes the command's own events.
+fn insert_entry(
+    d: &mut Data<'_>,
+    db: usize,
+    key: Key<'_>,
+    parts: &Parts,
+    notify: impl FnOnce(&mut Data<'_>),
+) {
+    let type_at = |d: &Data<'_>, place| d.keyspace.store.entry(db, place).value().type_name();
+    let old = d
+        .keyspace
+        .store
+        .find(db, key)
+        .map(|place| type_at(d, place));
     let deadline = match parts.deadline {
         Some(at) => Deadline::At(at),
         None => Deadline::Clear,
@@ -128,8 +140,13 @@ fn insert_entry(d: &mut Data<'_>, db: usize, key: Key<'_>, parts: &Parts) {
         .keyspace
         .store
         .set(db, key, parts.value.as_value(), deadline, access);
+    let new = type_at(d, place);
     d.keyspace.store.restore_properties(db, key, place, parts);
     d.keyspace.effects.dirty += 1;
+    notify(d);
+    if let Some(old) = old {
+        d.notify_overwritten(db, key, [old, new]);
+    }
 }
 
 /// Moves a key to another name or database, and publishes one event for the source and one for the destination. The
@@ -140,9 +157,10 @@ fn move_entry(d: &mut Data<'_>, from: Key<'_>, db: usize, to: Key<'_>, events: [
         return;
     };
     let parts = d.keyspace.store.remove(d.db, from, place);
-    insert_entry(d, db, to, &parts);
-    d.notify(NotifyEvents::GENERIC, events[0], from.bytes);
-    d.notify_in(db, NotifyEvents::GENERIC, events[1], to.bytes);
+    insert_entry(d, db, to, &parts, |d| {
+        d.notify(NotifyEvents::GENERIC, events[0], from.bytes);
+        d.notify_in(db, NotifyEvents::GENERIC, events[1], to.bytes);
+    });
 }
 
 /// RENAME and RENAMENX; returns whether the key was renamed.
@@ -248,8 +266,9 @@ pub fn copy(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     if let Some(place) = source {
         // Both keys share large values until one of them changes.
         let parts = d.keyspace.store.entry(d.db, place).to_parts();
-        insert_entry(d, db, to, &parts);
-        d.notify_in(db, NotifyEvents::GENERIC, "copy_to", to.bytes);
+        insert_entry(d, db, to, &parts, |d| {
+            d.notify_in(db, NotifyEvents::GENERIC, "copy_to", to.bytes);
+        });
     }
     d.out.int(i64::from(copies));
     Ok(())

@@ -12,7 +12,6 @@ use super::limits::hash_limits;
 use super::long;
 use super::scan::{scan_collection, split_flag};
 use super::string::integer;
-use crate::config::NotifyEvents;
 use crate::random::Random;
 use crate::resp::Output;
 use crate::store::{Key, Place};
@@ -92,7 +91,7 @@ fn set_all(d: &mut Data<'_>, args: &[&[u8]], command: &str) -> Result<usize, Com
         };
         pairs.chunks_exact(2).filter(set).count()
     });
-    d.notify(NotifyEvents::HASH, "hset", key.bytes);
+    d.notify_fields("hset", key, pairs.iter().step_by(2));
     d.count_as(pairs.len() / 2);
     Ok(created)
 }
@@ -121,7 +120,7 @@ pub fn hsetnx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         edit(d, key, found, |hash, limits| {
             hash.set(args[2], args[3], limits)
         });
-        d.notify(NotifyEvents::HASH, "hset", key.bytes);
+        d.notify_fields("hset", key, &args[2..3]);
     }
     d.out.int(i64::from(absent));
     Ok(())
@@ -163,10 +162,12 @@ pub fn hdel(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.int(0);
         return Ok(());
     };
+    let (are_named, mut named) = (d.config.notify_keyspace_events.has_subkeys(), Vec::new());
     let removed = edit(d, key, found, |hash, _| {
-        args[2..].iter().filter(|f| hash.remove(f)).count()
+        let removed = args[2..].iter().filter(|f| hash.remove(f));
+        (removed.inspect(|&field| named.extend(are_named.then_some(field)))).count()
     });
-    d.notify(NotifyEvents::HASH, "hdel", key.bytes);
+    d.notify_fields("hdel", key, named);
     collection::delete_if_empty::<Hash>(d, key, place);
     d.count_as(removed);
     d.out.int(removed as i64);
@@ -264,7 +265,7 @@ pub fn hincrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
-    d.notify(NotifyEvents::HASH, "hincrby", key.bytes);
+    d.notify_fields("hincrby", key, &args[2..3]);
     d.out.int(new);
     Ok(())
 }
@@ -296,7 +297,7 @@ pub fn hincrbyfloat(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     edit(d, key, found, |hash, limits| {
         hash.set(args[2], &text, limits)
     });
-    d.notify(NotifyEvents::HASH, "hincrbyfloat", key.bytes);
+    d.notify_fields("hincrbyfloat", key, &args[2..3]);
     d.keyspace
         .effects
         .instead(d.db, &[b"HSET", args[1], args[2], &text]);

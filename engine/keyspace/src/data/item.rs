@@ -265,7 +265,7 @@ pub fn set(
     deadline: Option<u64>,
     meta: ItemMeta,
 ) -> Place {
-    d.notify_if_new(d.db, key);
+    d.notify_set(key, "string");
     let at = ItoaBuffer::new(deadline.unwrap_or(0) as i64);
     let words: [&[u8]; 5] = [b"SET", key.bytes, value, b"PXAT", &at];
     let count = if deadline.is_some() { 5 } else { 3 };

@@ -124,7 +124,7 @@ pub fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 /// Sets a key to a string.
 #[inline(always)]
 fn write(d: &mut Data<'_>, key: Key<'_>, value: &[u8], deadline: Deadline) {
-    d.notify_if_new(d.db, key);
+    d.notify_set(key, "string");
     let found = access::is_lfu(d.config)
         .then(|| d.keyspace.store.find(d.db, key))
         .flatten();

@@ -133,6 +133,7 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     // (Without REPLACE, an existing key was refused above; an expired one is replaced.)
     let replaced = d.keyspace.store.find(d.db, key);
+    let old_type = replaced.map(|place| d.value(place).type_name());
     if let Some(place) = replaced {
         d.keyspace.store.delete(d.db, key, place);
     }
@@ -164,8 +165,11 @@ pub fn restore(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let access = access::loaded(d.config, d.now, o.idle_s, o.frequency);
     let value = value.as_value();
     let deadline = at.map_or(Deadline::Clear, Deadline::At);
-    d.set((key, None), value, deadline, access);
+    let place = d.set((key, None), value, deadline, access);
     d.notify(NotifyEvents::GENERIC, "restore", key.bytes);
+    if let Some(old) = old_type {
+        d.notify_overwritten(d.db, key, [old, d.value(place).type_name()]);
+    }
     if let (Some(at), false) = (at, o.absolute) {
         let at = ItoaBuffer::new(at as i64);
         let mut words = args.to_vec();
