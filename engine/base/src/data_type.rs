@@ -1,6 +1,6 @@
 //! The contract for a data type beyond the six core ones: what the store, snapshots and DEBUG ask of its values.
 //!
-//! No method has a default, so a type cannot forget a job. `docs/adding-a-type.md` has the whole way.
+//! No job has a default, so a type cannot forget one. `docs/adding-a-type.md` has the whole way.
 
 mod any_value;
 mod fields;
@@ -60,6 +60,9 @@ pub trait DataType: Any + Debug {
 
     /// Shows up to `most` of its first elements to people, each with its value if it has one.
     fn preview(&self, most: usize, show: &mut ShowElement<'_>);
+
+    /// Prefetches what most commands on it read first. It is a hint: a batch of requests then waits for memory together.
+    fn prefetch(&self) {}
 
     /// Panics if it is inconsistent. May take time in proportion to its size.
     fn invariants(&self);

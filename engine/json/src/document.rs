@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use core::pin::pin;
 
 use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
+use reprise_base::value::hashtable::prefetch_lines;
 use reprise_keyspace::data::pace::{Pace, at_once, step};
 use reprise_keyspace::store::RegisteredCollection;
 
@@ -97,6 +98,14 @@ impl DataType for Document {
         ));
         if most > 0 {
             show(&start, None);
+        }
+    }
+
+    fn prefetch(&self) {
+        /// The processor follows a longer scan by itself.
+        const BYTES: usize = 384;
+        if let Node::Packed(bytes) = &self.0 {
+            prefetch_lines(bytes.as_ptr(), bytes.len().min(BYTES));
         }
     }
 

@@ -1,6 +1,7 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
 use reprise_keyspace::command_spec::key::{ACCESS, RO, RW, UPDATE};
+use reprise_keyspace::command_spec::tip::QUICK;
 use reprise_keyspace::command_spec::{at, span, unknown};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
@@ -43,7 +44,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "json.forget" -2 [WRITE] [WRITE "json"] [at(1, WRITES)] [] delete::del
         => "JSON.FORGET" "1.0.0" "O(log N) for each match, with N values next to it." "Deletes values, as JSON.DEL does."
         "key [path]";
-    "json.get" -2 [READONLY] [READ "json"] [at(1, READS)] [] get::get
+    "json.get" -2 [READONLY] [READ "json"] [at(1, READS)] [QUICK] get::get
         => "JSON.GET" "1.0.0" "O(N) with matches of size N." "Reads values of a document as JSON text."
         "key [INDENT indent] [NEWLINE newline] [SPACE space] [FORMAT <format: STRING | EXPAND1 | EXPAND>] [path [path ...]]";
     "json.merge" -4 [WRITE DENYOOM] [WRITE "json"] [at(1, WRITES)] [] merge::merge
@@ -55,7 +56,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "json.mset" -4 [WRITE DENYOOM] [WRITE "json"] [span(1, -1, 3, WRITES)] [] set::mset
         => "JSON.MSET" "2.6.0" "O(N) with values of size N." "Sets values in several documents at once."
         "triplet: key path value [key path value ...]";
-    "json.numincrby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [] scalars::numincrby
+    "json.numincrby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [QUICK] scalars::numincrby
         => "JSON.NUMINCRBY" "1.0.0" "O(1) for each match." "Adds to numbers."
         "key path value=double";
     "json.nummultby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [] scalars::nummultby

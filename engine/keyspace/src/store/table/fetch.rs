@@ -8,9 +8,8 @@ use smallvec::SmallVec;
 
 use super::segment::{Bucket, Segment, prefetch, tag_of, untagged};
 use super::{Hints, Located, Place, Table};
-use crate::store::{EntryRef, Object, ValueRef};
+use crate::store::{EntryRef, Object, Registered, ValueRef};
 use crate::value::hashtable::prefetch_lines;
-use crate::value::long_text::LongText;
 
 /// So many bytes of an entry are prefetched before its size is known. Key and value often extend beyond the first line.
 const ENTRY_BYTES: usize = 128;
@@ -55,7 +54,8 @@ pub(in crate::store) fn fetch<'a>(
 
 /// Prefetches what is left of the values of prefetched entries.
 fn fetch_values(entries: &[EntryRef<'_>]) {
-    let mut texts: Batch<&LongText> = Batch::new();
+    // The blocks of these point to further ones.
+    let mut indirect: Batch<&Object> = Batch::new();
     for entry in entries {
         match entry.value() {
             ValueRef::Int(_) => {}
@@ -69,14 +69,18 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
             }
             ValueRef::Object(object) => {
                 object.prefetch();
-                if let Object::Str(text) = object {
-                    texts.push(text);
+                if let Object::Str(_) | Registered(_) = object {
+                    indirect.push(object);
                 }
             }
         }
     }
-    for text in texts {
-        prefetch_lines(text.as_ptr(), text.len().min(TEXT_BYTES));
+    for object in indirect {
+        match object {
+            Object::Str(text) => prefetch_lines(text.as_ptr(), text.len().min(TEXT_BYTES)),
+            Registered(value) => value.prefetch(),
+            _ => {}
+        }
     }
 }
 
