@@ -56,7 +56,7 @@ impl Rules {
         }
         Rules {
             origin: Origin::Client,
-            depth_limit: DEPTH_LIMIT.min(d.config.json_max_path_limit as usize),
+            depth_limit: (d.config.json_max_path_limit as usize).clamp(1, DEPTH_LIMIT),
             size_limit: Some(d.config.json_max_document_size as usize).filter(|bytes| *bytes > 0),
         }
     }

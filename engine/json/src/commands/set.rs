@@ -324,7 +324,9 @@ impl<'a> Destination<'a> {
     pub(super) fn is_portable(&self, value: &Built, call: &Call<'_>) -> bool {
         self.has_room(value, call)
             && match self {
-                Destination::Nowhere | Destination::Root(_) => true,
+                // Redis may find a place for this path, while another of a JSON.MSET puts its value.
+                Destination::Nowhere => false,
+                Destination::Root(_) => true,
                 Destination::Existing(targets) => targets.is_portable,
                 Destination::Member { is_portable, .. } => *is_portable,
             }

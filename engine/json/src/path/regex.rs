@@ -38,7 +38,7 @@ pub(super) enum Flavor {
     Search,
 }
 
-/// The patterns that were last used; `None` for an invalid one.
+/// The first patterns, and the last; `None` for an invalid one.
 #[derive(Default)]
 pub(super) struct Regexes(Vec<(TextBuf, Flavor, Option<Box<Regex>>)>);
 
