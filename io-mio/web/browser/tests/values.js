@@ -168,6 +168,19 @@ export default {
     await expectTimeToLive(server);
   },
 
+  async "arrays keep their holes and their highest indexes"(world) {
+    const { tab } = world;
+    const highest = "18446744073709551614";
+    const server = await begin(world, "array", { Index: "5", Value: "a" });
+    await tab.act("Add element", { Value: "b" });
+    await tab.act("Add element", { Index: highest, Value: "c" });
+    await tab.act(`Edit element ${highest}`, { Value: "d" });
+    await tab.look("array");
+    await tab.act("Delete element 5");
+    assert.deepEqual(await server.call("ARMGET", "key", 5, 6, highest), [null, "b", "d"]);
+    await expectTimeToLive(server);
+  },
+
   async "vector sets"(world) {
     const { tab } = world;
     const server = await begin(world, "vectorset", { Element: "east", Vector: "1 0" });
