@@ -201,10 +201,15 @@ shared_environment() {
     if checked path OVERRIDES_FILE || { value=$(bitnami_file overrides) && [ -n "$value" ]; }; then
         printf 'include %s\n' "$(quote "$value")"
     fi
+    module_arguments REDISBLOOM_ARGS redisbloom "${REDISBLOOM_ARGS-}"
+    module_arguments REDISTIMESERIES_ARGS redistimeseries "${REDISTIMESERIES_ARGS-}"
     for name in ARGS EXTRA_FLAGS; do
         if get $name; then options_as_lines "$variable" "$value"; fi
     done
 }
+
+# VARIABLE MODULE VALUE: a variable of redis-stack's images, with the arguments of a module.
+module_arguments() { [ -z "$3" ] || options_as_lines "$1" "--loadmodule $2.so $3"; }
 
 tls_environment() {
     get "${1}TLS_CERT_FILE" || fail "TLS needs REPRISE_${1}TLS_CERT_FILE"
