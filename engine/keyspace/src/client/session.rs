@@ -11,6 +11,7 @@ use super::weights::Weight;
 use crate::acl::UserId;
 use crate::config::Config;
 use crate::face::{Address, ConnId, Listener, Now};
+use crate::reply_wait::ReplyWait;
 use crate::resp::{Arg, Output, Partial};
 use crate::value::hashtable::prefetch_lines;
 
@@ -278,6 +279,9 @@ pub struct Session {
     pub no_evict: bool,
     /// CLIENT DIRTY-READS: its reads do not wait for replicas.
     pub dirty_reads: bool,
+    /// What the gates have found out for the reply that comes next.
+    #[doc(hidden)]
+    pub reply_wait: ReplyWait,
     /// CLIENT FORWARD; `None`: as `cluster-forward` says.
     pub forwards: Option<bool>,
     /// It has sent writes that were forwarded, since its last WAIT.
@@ -357,6 +361,7 @@ impl Session {
             no_evict: false,
             no_touch: false,
             dirty_reads: false,
+            reply_wait: ReplyWait::Unknown,
             forwards: None,
             has_forwarded_writes: false,
             transaction_flags: 0,

@@ -178,6 +178,19 @@ impl Keyspace {
         (self.readers.iter()).find_map(|reader| (&**reader as &dyn Any).downcast_ref())
     }
 
+    /// The same, to change it.
+    #[doc(hidden)]
+    pub fn reader_mut<R: NoticeReader>(&mut self) -> Option<&mut R> {
+        (self.readers.iter_mut()).find_map(|reader| (&mut **reader as &mut dyn Any).downcast_mut())
+    }
+
+    /// Drops the reader of this type.
+    #[doc(hidden)]
+    pub fn remove_reader<R: NoticeReader>(&mut self) {
+        (self.readers).retain(|reader| !(&**reader as &dyn Any).is::<R>());
+        self.update_listeners();
+    }
+
     /// Changes the store outside of a command on data, and delivers the notices with this signal.
     #[doc(hidden)]
     pub fn write<R>(&mut self, signal: Signal, write: impl FnOnce(&mut Store) -> R) -> R {
