@@ -299,6 +299,78 @@ fn the_group_goes_on_after_all_were_killed() {
 }
 
 #[test]
+fn two_of_three_go_on_after_all_were_stopped_in_order() {
+    let Some(mut servers) = three(|| member().set("appendonly", "yes")) else {
+        return;
+    };
+    servers[0].ok("SET key value");
+    for server in &mut servers {
+        server.terminate();
+    }
+    servers[1..].iter_mut().for_each(Server::restart);
+    follow(&servers[1], &servers[2]);
+    takes_writes(&servers[2]);
+    assert_eq!(servers[2].run("GET key"), Value::bulk("value"));
+}
+
+#[test]
+fn a_primary_reads_without_its_replicas_unless_one_of_them_runs() {
+    let Some([primary, mut first, mut second]) = three(member) else {
+        return;
+    };
+    primary.ok("SET key value");
+    first.kill();
+    second.kill();
+    assert_eq!(primary.run("GET key"), Value::bulk("value"));
+    first.restart();
+    until(SOON, "it may have a successor", || {
+        primary.run("GET key").text().starts_with("MASTERDOWN")
+    });
+}
+
+#[test]
+fn a_member_that_comes_late_keeps_its_data_from_two_that_came_back_empty() {
+    for is_written in [false, true] {
+        let Some([mut primary, mut replica, mut late]) = three(durable_member) else {
+            return;
+        };
+        let mut writer = primary.conn();
+        writer.ok("SET key value");
+        writer.ok("WAITAOF 0 2 0");
+        late.kill();
+        for server in [&mut primary, &mut replica] {
+            server.kill();
+            fs::remove_dir_all(server.path("appendonlydir")).expect("its data");
+            let name = format!("replication-{}.conf", server.port());
+            fs::remove_file(server.path(&name)).expect("its promise");
+            server.restart();
+        }
+        follow(&replica, &primary);
+        until(SOON, "they have begun a group", || {
+            info(&primary, "group_members").contains(',')
+        });
+        if is_written {
+            takes_writes(&primary);
+        }
+        late.restart();
+        follow(&late, &primary);
+        let outcome = match is_written {
+            true => "send it GROUP JOIN",
+            false => "The newer data has been fetched",
+        };
+        until(SOON, outcome, || primary.log().contains(outcome));
+        assert_eq!(late.run("GET key"), Value::bulk("value"));
+        if is_written {
+            late.ok("GROUP JOIN");
+            all_are_members(&[&primary, &replica, &late]);
+        } else {
+            primary.ok("CONFIG SET min-replicas-to-ack 0");
+            assert_eq!(primary.run("GET key"), Value::bulk("value"));
+        }
+    }
+}
+
+#[test]
 fn a_new_server_takes_the_place_of_one_that_is_gone() {
     let Some([mut primary, first, mut gone]) = three(member) else {
         return;

@@ -58,6 +58,8 @@ pub use acknowledge::to_acknowledge;
 pub use actions::{Action, RdbInfo, Settings, Stats};
 pub use failover::FailoverRequest;
 pub use group::GROUP_QUESTION;
+#[doc(hidden)]
+pub use group::Reads;
 #[cfg(feature = "verify")]
 #[doc(hidden)]
 pub use group::declared::GroupProbe;
@@ -212,7 +214,7 @@ impl Replication {
         cron.into_iter()
             .chain(snapshot)
             .chain(acknowledgement)
-            .chain(self.group.declared.deadline())
+            .chain(self.group.deadline())
             .min()
     }
 
@@ -532,7 +534,7 @@ impl Replication {
 
     /// REPLICAOF host port: follows this primary from now on.
     pub fn set_primary(&mut self, now: Now, journal: &mut Journal, host: &str, port: u16) {
-        self.group.step_down();
+        self.note_new_role(now);
         let (_, following, mut cx) = self.split(now, journal);
         match following {
             Some(following) => following.change_primary(&mut cx, host, port),
@@ -560,11 +562,13 @@ impl Replication {
     /// REPLICAOF NO ONE: becomes a primary with the current data.
     pub fn unset_primary(&mut self, now: Now, journal: &mut Journal) {
         let inherited = self.rdb_info(journal);
+        if self.following() {
+            self.note_new_role(now);
+        }
         let Some(mut following) = self.following.take() else {
             return;
         };
         self.inherited = inherited;
-        self.group.step_down();
         let (serving, _, mut cx) = self.split(now, journal);
         following.stop_following(&mut cx);
         cx.ids.shift(cx.journal.end());

@@ -83,6 +83,8 @@ pub(super) struct ReplconfOptions {
     pub has_shard_data: bool,
     /// It has keys from a replication group.
     pub has_group_data: bool,
+    /// How many members that group has, if they may all have lost those keys; else 0.
+    pub group_size: usize,
     /// Its data [lacks something](super::unapplied), so it counts for nothing.
     pub is_incomplete: bool,
     pub eof: bool,
@@ -132,6 +134,7 @@ impl Default for ReplconfOptions {
             node: None,
             has_shard_data: false,
             has_group_data: false,
+            group_size: 0,
             is_incomplete: false,
             eof: false,
             psync2: false,

@@ -36,6 +36,9 @@ pub(super) const SHARD_DATA: &[u8] = b"shard-data";
 /// A capability of a replica that has keys from a replication group, even if it does not know its name there.
 pub(super) const GROUP_DATA: &[u8] = b"group-data";
 
+/// A capability that goes on with the number of that group's members, if the replica may have the last copy of its data.
+pub(super) const GROUP_SIZE: &str = "group-size=";
+
 /// In a cluster, a capability that goes on with the name of the node that the replica means. Its address may have passed to
 /// another server, which then refuses with [`OTHER_NODE`]. Redis and Valkey ignore it.
 pub(super) const MEANS_NODE: &str = "node=";
@@ -135,6 +138,10 @@ impl ReplconfOptions {
                 INCOMPLETE => self.is_incomplete = true,
                 GROUP_DATA => self.has_group_data = true,
                 SHARD_DATA => self.has_shard_data = true,
+                other if other.starts_with(GROUP_SIZE.as_bytes()) => {
+                    let size = parse_i64(&other[GROUP_SIZE.len()..]);
+                    self.group_size = size.and_then(|n| n.try_into().ok()).unwrap_or(0);
+                }
                 // Any but a name is a capability of newer replicas: ignore it.
                 other => {
                     let name = other.strip_prefix(FROM_NODE.as_bytes());

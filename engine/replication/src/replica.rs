@@ -623,7 +623,8 @@ impl Following {
 
     /// Acknowledges what was not durable yet when the primary asked.
     pub fn send_owed_ack(&mut self, cx: &mut Context<'_>) {
-        let is_due = |offset| cx.incomplete || cx.synced.is_some_and(|synced| synced >= offset);
+        let waits = || !cx.incomplete && cx.group.syncs_first(cx.settings);
+        let is_due = |offset| !waits() || cx.synced.is_some_and(|synced| synced >= offset);
         if self.owes_ack_of.is_some_and(is_due) {
             self.send_ack(cx);
         }

@@ -9,6 +9,7 @@ use crate::changes::Cause;
 use crate::client::Blocked;
 use crate::config::{AppendFsync, Config, VersionCheck};
 use crate::exec::parts::{Conditions, Parts};
+use crate::exec::replica_gate;
 use crate::exec::unwritten;
 use crate::face::{ConnId, Effect, LogLevel, Now, Refusal, Status};
 use crate::persistence::{Action, Fsync, SavePoint, Settings, Source};
@@ -296,6 +297,7 @@ impl Engine {
             self.close_marked_clients(self.now);
         }
         let acknowledged = self.parts.replication.allowed_replies();
+        replica_gate::after_turn(&mut self.parts, self.now, durable.min(acknowledged));
         // Also if nothing new became durable: a read may wait for an offset that was reached before.
         (self.parts.sessions.clients).release(durable.min(acknowledged));
     }

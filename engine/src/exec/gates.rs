@@ -9,7 +9,7 @@ use super::long::interleaving;
 use super::parts::{Conditions, Parts};
 use super::request::Request;
 use super::table::{Command, flag, tip};
-use super::{compatibility, evict, leader_gate, locks, permission, rest, tracking};
+use super::{compatibility, evict, leader_gate, locks, permission, replica_gate, rest, tracking};
 use super::{redirect, request};
 use crate::acl::Context;
 use crate::client::{Session, alert};
@@ -289,6 +289,14 @@ fn check_server(
     {
         session.is_held_up |= parts.long.is_preparing();
         return Later;
+    }
+    if parts
+        .conditions
+        .contains(Conditions::ACKNOWLEDGED | Conditions::MIN_REPLICAS)
+        && !trusted
+    {
+        let flags = if exec { own | queued(session) } else { own };
+        return replica_gate::check(parts, session, now, (command, flags), request.args);
     }
     Pass
 }

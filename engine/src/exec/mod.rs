@@ -43,6 +43,7 @@ pub(crate) mod pubsub;
 mod pubsub_tests;
 pub mod redact;
 pub(crate) mod redirect;
+pub(crate) mod replica_gate;
 pub(crate) mod replies;
 pub(crate) mod request;
 pub(crate) mod rest;

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::format;
+use reprise_keyspace::reply_wait::ReplyWait;
 
 use super::parts::{Conditions, Parts};
 use super::table::{flag, tip};
@@ -35,6 +36,7 @@ pub(crate) fn after_nested(parts: &mut Parts, now: Now) {
 
 /// After the reply to a command that was not executed: it shows no data, and waits for no replica.
 pub(crate) fn finish_refusal(parts: &mut Parts, session: &mut Session, start: u64) {
+    session.reply_wait = ReplyWait::Unknown;
     match parts.is(Conditions::ACKNOWLEDGED | Conditions::NOT_SERVING) {
         true => finish_at_once(session, start),
         false => finish_reply(parts, session, start),
@@ -72,6 +74,15 @@ pub(crate) fn finish_reply(parts: &mut Parts, session: &mut Session, start: u64)
 
 #[inline(never)]
 fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u64) {
+    let wait = match session.blocked {
+        _ if !parts.is(Conditions::ACKNOWLEDGED) => ReplyWait::Unknown,
+        // Its command has not ended, and is confirmed when it does.
+        Some(_) => session.reply_wait.min(ReplyWait::Journal),
+        None => core::mem::take(&mut session.reply_wait),
+    };
+    if wait == ReplyWait::ChangesAfter(data_end) {
+        return;
+    }
     // QUEUED shows no data, and waits only to leave together with the reply to EXEC. But that may come from another node.
     let is_member = parts.replication.declared_group().is_active();
     if session.multi.is_some() && (is_member || forwardable::is_on(parts, session)) {
@@ -80,6 +91,9 @@ fn hold_reply(parts: &mut Parts, session: &mut Session, start: u64, data_end: u6
     // (Also on a replica: the reply to the REPLICAOF that made it one must not be taken for a write that waits.)
     if parts.replies_need_replicas() && !shows_unacknowledged(parts, session) {
         return;
+    }
+    if wait == ReplyWait::Confirmation {
+        parts.replication.confirm(&mut parts.keyspace.journal);
     }
     let offset = match parts.is(Conditions::ACKNOWLEDGED) {
         true => to_acknowledge(&parts.keyspace.journal),

@@ -30,5 +30,6 @@ pub mod slowlog;
 pub mod suspended;
 pub mod transaction;
 pub mod transfers;
+pub(crate) mod unacknowledged;
 pub mod used_keys;
 pub(crate) mod witness_feed;

@@ -1,5 +1,6 @@
 //! A group's primary: it stands for a term, is elected, marks its writes, and keeps the roster.
 
+use super::attendance::{Attendance, Reads};
 use super::marks::{Log, Marks};
 use super::member::Membership;
 use super::message::{Answer, Member, Memory, Report};
@@ -43,6 +44,7 @@ pub struct Leader {
     /// The position of the data with which we were elected.
     inherited: Position,
     pub(super) marks: Marks,
+    pub(super) attendance: Attendance,
 }
 
 /// Who we are to the replicas.
@@ -78,13 +80,9 @@ pub fn member_of(link: &Link) -> Option<&Member> {
 }
 
 impl Candidate {
-    /// Stands for a term after `seen` and all that we know. A server without a group begins one.
+    /// Stands for a term after `seen` and all that we know.
     pub fn new(now_us: u64, me: &mut Membership, seen: Term, out: &mut Outbox) -> Candidate {
-        if me.file.wanted().is_none() {
-            let group = me.new_id();
-            me.join(group, Term::default(), out);
-        }
-        let promise = me.file.wanted().expect("it has just joined");
+        let promise = me.file.wanted().expect("a candidate has a group");
         let term = Term {
             number: seen.max(promise.term).max(me.position().term).number + 1,
             leader: promise.member,
@@ -109,6 +107,10 @@ impl Candidate {
         self.votes.insert(member.promise.member, member);
     }
 
+    pub fn vote_of(&self, member: Id) -> Option<&Member> {
+        self.votes.get(&member)
+    }
+
     /// Says in the log, once and not at first, why no data is served.
     pub fn warn(&mut self, now_us: u64, absent: &str, out: &mut Outbox) {
         if self.warn_us.take_if(|at| now_us >= *at).is_some() {
@@ -126,43 +128,49 @@ impl Candidate {
             return false;
         };
         self.add_vote(own);
+        if self.lacking(me).is_some() {
+            if self.warn_us.is_some_and(|at| cx.now.mono_us >= at) {
+                self.warn(cx.now.mono_us, &self.absent(me).unwrap_or_default(), cx.out);
+            }
+            return false;
+        }
+        let to_ack = cx.settings.min_replicas_to_ack;
+        // Data without a stamp begins the group as soon as writes could be acknowledged.
+        if !me.has_stamp() && (self.newer.is_some() || serving.online_servers().count() < to_ack) {
+            return false;
+        }
+        let restarted = self
+            .votes
+            .values()
+            .filter(|vote| vote.memory != Memory::Intact);
+        if restarted.count() > to_ack {
+            cx.out.warning("Several members have restarted without appendfsync always: writes that only they had may be lost");
+        }
+        true
+    }
+
+    /// A roster of which too few have voted.
+    fn lacking<'a>(&'a self, me: &'a Membership) -> Option<&'a Roster> {
         // What a voter has lost may be on members that joined after our own data's time.
         let forgotten = self.votes.values().filter_map(|vote| match &vote.memory {
             Memory::Intact => None,
             Memory::Restarted(roster) => roster.as_ref(),
         });
-        let lacking = match &me.stamp {
+        match &me.stamp {
             Some(stamp) => (stamp.rosters().chain(forgotten)).find(|r| !self.has_quorum(r)),
             // Only all who may have data can tell that there is none.
             None => {
                 let leaders = self.votes.values().filter_map(|vote| vote.leaders.as_ref());
                 forgotten.chain(leaders).find(|r| !self.has_all(r))
             }
-        };
-        let Some(roster) = lacking else {
-            let to_ack = cx.settings.min_replicas_to_ack;
-            // Data without a stamp begins the group as soon as writes could be acknowledged.
-            if !me.has_stamp()
-                && (self.newer.is_some() || serving.online_servers().count() < to_ack)
-            {
-                return false;
-            }
-            let restarted = self
-                .votes
-                .values()
-                .filter(|vote| vote.memory != Memory::Intact);
-            if restarted.count() > to_ack {
-                cx.out.warning("Several members have restarted without appendfsync always: writes that only they had may be lost");
-            }
-            return true;
-        };
-        if self.warn_us.is_some_and(|at| cx.now.mono_us >= at) {
-            let members = roster.members().iter();
-            let absent = members.filter(|id| !self.votes.contains_key(id));
-            let absent: Vec<String> = absent.map(Id::to_string).collect();
-            self.warn(cx.now.mono_us, &absent.join(", "), cx.out);
         }
-        false
+    }
+
+    /// The names of the members that we wait for.
+    pub fn absent(&self, me: &Membership) -> Option<String> {
+        let members = self.lacking(me)?.members().iter();
+        let absent = members.filter(|id| !self.votes.contains_key(id));
+        Some(absent.map(Id::to_string).collect::<Vec<_>>().join(", "))
     }
 
     fn has_quorum(&self, roster: &Roster) -> bool {
@@ -189,23 +197,48 @@ impl Leader {
         });
         stamp.position = Position { term, index: 0 };
         let marks = Marks::begin(stamp, cx.journal);
-        me.set_intact();
+        me.on_elected();
         me.remember_roster();
         (cx.out).notice(format!(
             "Leading the replication group in term {}",
             term.number
         ));
-        Leader { inherited, marks }
+        cx.group.is_sent_away = false;
+        Leader {
+            inherited,
+            marks,
+            attendance: Attendance::new(cx.now.mono_us),
+        }
+    }
+
+    /// Whether the group has had no leader before.
+    pub fn is_founder(&self) -> bool {
+        self.inherited == Position::default()
+    }
+
+    pub fn reads(&self, now_us: u64) -> Reads {
+        match self.marks.committed {
+            // Their replies wait for the first commit, which shows that there is no successor.
+            0 => Reads::Serve,
+            _ => self.attendance.reads(now_us),
+        }
+    }
+
+    /// Makes sure that the data's end is committed only with a mark that no member has been sent yet.
+    pub fn confirm(&mut self, stamp: &mut Stamp, journal: &mut Journal) {
+        if journal.data_end() == self.marks.last && journal.sealed() >= self.marks.last {
+            self.marks.mark_writes(stamp, journal);
+        }
     }
 
     /// Counts acknowledgements, and appends a mark if there are new writes or the roster can take its next step.
     pub fn advance(&mut self, cx: &mut Context<'_>, serving: &mut Serving) {
-        let own = match cx.settings.acks_when_durable {
+        let own = match cx.group.syncs_first(cx.settings) {
             true => cx.synced.unwrap_or(0),
             false => cx.journal.end(),
         };
         // We may be the only one who has a new roster, and must not forget it.
-        let counts = cx.group.me.file.has_saved_roster();
+        let counts = cx.group.me.file.is_up_to_date();
         let stamp = cx.group.me.stamp.as_mut().expect("a leader has a stamp");
         let me = stamp.position.term.leader;
         if counts {
@@ -214,9 +247,12 @@ impl Leader {
                 false => acknowledged_by(id, serving),
             });
         }
+        self.attendance.update(cx.now.mono_us, stamp, serving);
+        let is_replaced = |id| self.attendance.is_replaced(id) && !cx.group.has_earlier_rules;
+        let to_ack = cx.settings.min_replicas_to_ack;
         let changes = self.marks.allow_change()
             && !serving.holds_stream()
-            && change_roster(stamp, serving, cx.settings.min_replicas_to_ack, cx.out);
+            && change_roster(stamp, serving, (to_ack, is_replaced), cx.out);
         for link in serving.links.iter_mut().filter(|link| !link.counts) {
             let members = stamp.roster.members();
             link.counts = member_of(link).is_some_and(|m| members.contains(&m.promise.member));
@@ -233,8 +269,13 @@ impl Leader {
 ///
 /// Members that are away stay as long as a write would need most of the others: each may be the one that makes a
 /// quorum after the next failure. For the same reason a group that has enough of them takes only a server that has
-/// acknowledged its data.
-fn change_roster(stamp: &mut Stamp, serving: &Serving, to_ack: usize, out: &mut Outbox) -> bool {
+/// acknowledged its data. A name that is replaced by another will never vote again, and is dropped at once.
+fn change_roster(
+    stamp: &mut Stamp,
+    serving: &Serving,
+    (to_ack, is_replaced): (usize, impl Fn(Id) -> bool),
+    out: &mut Outbox,
+) -> bool {
     if let Some(next) = stamp.next.take() {
         out.notice(format!(
             "The replication group has {} members; a failover needs {} of them",
@@ -254,7 +295,7 @@ fn change_roster(stamp: &mut Stamp, serving: &Serving, to_ack: usize, out: &mut 
     members.sort_unstable();
     members.dedup();
     for id in old {
-        if members.len() <= 2 * to_ack && !members.contains(id) {
+        if members.len() <= 2 * to_ack && !members.contains(id) && !is_replaced(*id) {
             members.push(*id);
         }
     }

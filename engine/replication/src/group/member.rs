@@ -2,7 +2,8 @@
 //! before it takes another server's data.
 
 use super::message::{Answer, Member, Memory, Offer, Report};
-use super::promise::{Promise, PromiseFile};
+use super::promise::{Files, Promise, PromiseFile};
+use super::retention::{Policy, Retention, Synced};
 use super::stamp::{Id, Mark, Position, Stamp, Term};
 use crate::actions::Outbox;
 use alloc::format;
@@ -17,10 +18,11 @@ pub struct Membership {
     restored: bool,
     /// The data from our files had a stamp, but there was no promise: it is a backup, or our port has changed.
     lost_name: bool,
-    /// We have all that we ever acknowledged under our name. After a restart only `appendfsync always` ensures that.
-    intact: bool,
-    /// We have it again from this position on.
-    intact_from: Option<Position>,
+    /// From when the file has been read.
+    retention: Option<Retention>,
+    pub(super) synced: Synced,
+    /// The server is about to exit, and has written all that it is going to.
+    pub(super) is_stopping: bool,
     /// The promise is to be withdrawn as soon as the file has been read.
     leaves: bool,
     /// A primary has offered a group, so the file is needed.
@@ -59,8 +61,9 @@ impl Membership {
             file: PromiseFile::default(),
             restored: false,
             lost_name: false,
-            intact: false,
-            intact_from: None,
+            retention: None,
+            synced: Synced::default(),
+            is_stopping: false,
             leaves: false,
             invited: false,
             random: Random::new(seed, "group"),
@@ -80,8 +83,14 @@ impl Membership {
         position.unwrap_or_default()
     }
 
+    /// Whether we have all that we ever acknowledged under our name.
     pub(super) fn is_intact(&self) -> bool {
-        self.intact || self.intact_from.is_some_and(|from| self.position() >= from)
+        self.retention.as_ref().is_some_and(Retention::is_intact)
+    }
+
+    /// Whether our file allows us to acknowledge only what is on our disk.
+    pub(super) fn syncs_first(&self) -> bool {
+        self.file.wanted().is_some() && self.retention.as_ref().is_some_and(Retention::syncs_first)
     }
 
     pub(super) fn memory(&self) -> Memory {
@@ -92,8 +101,11 @@ impl Membership {
     }
 
     /// We were elected, so we have all that was acknowledged by anybody.
-    pub(super) fn set_intact(&mut self) {
-        self.intact = true;
+    pub(super) fn on_elected(&mut self) {
+        let first = self.position();
+        if let Some(retention) = &mut self.retention {
+            retention.on_elected(first);
+        }
     }
 
     /// Whether this server has had to do with a group.
@@ -124,13 +136,70 @@ impl Membership {
                 (self.stamp, self.restored, self.leaves) = (Some(stamp), restored, false);
             }
         }
+        let position = self.position();
+        if let Some(retention) = &mut self.retention {
+            retention.on_position(position);
+        }
     }
 
-    /// Makes the promise fit the stamp, once the file has been read. `durable`: our files have all that we acknowledged.
+    /// Makes the file fit the data, once it has been read. `durable`: we acknowledge only what is on our disk.
     pub(super) fn reconcile(&mut self, durable: bool, out: &mut Outbox) {
         if !self.file.is_read() {
             return;
         }
+        if self.retention.is_none() {
+            self.start_retention(durable);
+        }
+        self.reconcile_promise(out);
+        self.update_files(Policy::of(durable, self.is_stopping));
+    }
+
+    /// Finds out whether the last process has left us all that it acknowledged.
+    fn start_retention(&mut self, durable: bool) {
+        let Some(promise) = self.file.wanted() else {
+            self.retention = Some(Retention::start(false, false, Position::default()));
+            return;
+        };
+        let Files { is_complete, floor } = self.file.files().unwrap_or(Files {
+            is_complete: durable,
+            floor: Position::default(),
+        });
+        let stamp = self.stamp.as_ref().filter(|_| self.restored);
+        let position = stamp
+            .filter(|s| s.group == promise.group)
+            .map(|s| s.position);
+        // An earlier release may have run since an orderly stop, and has left the file as it was.
+        let has_all = |position| position == floor || position > floor && durable;
+        let is_intact = is_complete && position.is_some_and(has_all);
+        self.retention = Some(Retention::start(is_complete, is_intact, self.position()));
+        self.file.set_files(Files {
+            is_complete: is_intact,
+            floor,
+        });
+    }
+
+    /// Has the file say what the next process may believe.
+    fn update_files(&mut self, policy: Policy) {
+        let (position, mut files) = (self.position(), self.file.files().unwrap_or_default());
+        let (Some(retention), Some(_)) = (&mut self.retention, self.file.wanted()) else {
+            return;
+        };
+        if self.file.is_up_to_date() {
+            retention.on_saved(files.is_complete);
+        }
+        // The data may be in a snapshot, or in no file. The next process finds that out by the floor.
+        let synced = match policy {
+            Policy::Stopping => position,
+            Policy::Always | Policy::Lazy => self.synced.position,
+        };
+        retention.on_synced(&mut files.is_complete, Some(position), synced, policy);
+        if policy == Policy::Stopping {
+            files.floor = files.floor.max(position);
+        }
+        self.file.set_files(files);
+    }
+
+    fn reconcile_promise(&mut self, out: &mut Outbox) {
         if core::mem::take(&mut self.leaves) && self.file.wanted().is_some() {
             out.notice("This server has left its replication group");
             self.file.set(None);
@@ -139,8 +208,7 @@ impl Membership {
         let Some(stamp) = &self.stamp else { return };
         let is_member = (self.file.wanted()).is_some_and(|promise| promise.group == stamp.group);
         match (is_member, restored) {
-            (true, true) => self.intact = durable,
-            (true, false) => {}
+            (true, _) => {}
             // The data is a backup, or another server's.
             (false, true) => {
                 self.lost_name = self.file.wanted().is_none();
@@ -173,7 +241,9 @@ impl Membership {
             "This server is {member} in the replication group {group}"
         ));
         self.stamp.take_if(|stamp| stamp.group != group);
-        (self.intact, self.intact_from) = (true, None);
+        self.retention = Some(Retention::start(false, true, Position::default()));
+        self.synced = Synced::default();
+        self.file.set_files(Files::default());
         self.file.set(Some(Promise {
             member,
             group,
@@ -276,9 +346,10 @@ impl Membership {
         if self.file.is_outdated() || self.report() != *sent {
             return self.on_offer(Offer::Group);
         }
-        self.intact = self.is_intact();
-        self.intact_from =
-            (answer.term).map(|term| answer.position.max(Position { term, index: 0 }));
+        let position = self.position();
+        if let (Some(retention), Some(term)) = (&mut self.retention, answer.term) {
+            retention.on_admitted(answer.position.max(Position { term, index: 0 }), position);
+        }
         self.log_given_up(&answer, out);
         Next::Synchronise
     }

@@ -14,18 +14,23 @@
 //!
 //! A [`member`] never takes data with an earlier position than its own. `docs/replication.md` has the argument.
 
+mod attendance;
 pub(crate) mod declared;
 #[cfg(feature = "verify")]
 pub(crate) mod fuzz;
+mod latecomer;
 mod leader;
 mod marks;
 mod member;
 mod message;
+mod operator;
 mod promise;
+mod retention;
 mod seats;
 mod stamp;
 mod state_file;
 
+pub use attendance::Reads;
 pub(super) use member::{Departure, Next};
 pub use message::GROUP_QUESTION;
 pub(super) use message::{GROUP, Offer, Report};
@@ -40,13 +45,12 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::cmp::Ordering;
-use core::fmt::{self, Write};
 use declared::Declared;
+use latecomer::Latecomer;
 use leader::{Candidate, Leader, Source, member_of};
 use marks::Log;
 use member::Membership;
 use message::{Answer, Member};
-use reprise_base::info_lines;
 use reprise_base::journal::Journal;
 use reprise_base::{Address, ConnId, DiskError, DiskReply, DiskRequest, Now};
 use stamp::{Mark, Position, Roster};
@@ -66,6 +70,13 @@ pub(super) struct Group {
     is_in_cluster: bool,
     /// For a replica's handshake: our data is known to be our shard's.
     pub has_shard_data: bool,
+    /// The data has changed since the start.
+    has_changes: bool,
+    /// We were ordered away from a group that was working, so ours is not the last copy of its data.
+    is_sent_away: bool,
+    latecomer: Option<Latecomer>,
+    /// Names, marks and refusals are those of earlier releases, for the player of their recordings.
+    has_earlier_rules: bool,
 }
 
 #[derive(Debug)]
@@ -94,6 +105,10 @@ impl Group {
             is_blank: false,
             is_in_cluster: false,
             has_shard_data: false,
+            has_changes: false,
+            is_sent_away: false,
+            latecomer: None,
+            has_earlier_rules: false,
         }
     }
 
@@ -118,11 +133,20 @@ impl Group {
             || self.declared.needs_cron()
     }
 
+    /// When time alone changes something, other than by [`Group::needs_cron`].
+    pub fn deadline(&self) -> Option<u64> {
+        let own = match &self.role {
+            Role::Leader(leader) => leader.attendance.deadline(),
+            _ => None,
+        };
+        own.into_iter().chain(self.declared.deadline()).min()
+    }
+
     /// Whether we acknowledge only what is on our disk.
     pub fn syncs_first(&self, settings: &Settings) -> bool {
         match self.declared.is_active() {
             true => self.declared.syncs_first(),
-            false => settings.acks_when_durable,
+            false => settings.acks_when_durable || self.me.syncs_first(),
         }
     }
 
@@ -194,8 +218,24 @@ impl Group {
                     false => Next::Retry("it has other data now"),
                 }
             }
-            _ => self.me.on_answer(sent, answer, out),
+            _ => {
+                let next = self.me.on_answer(sent, answer, out);
+                self.is_sent_away &= next != Next::Synchronise;
+                next
+            }
         }
+    }
+
+    /// Stands for the next term. A server without a group begins one.
+    fn stand(&mut self, now: Now, out: &mut Outbox) -> Candidate {
+        if self.me.file.wanted().is_none() {
+            let group = match self.is_blank && !self.has_earlier_rules {
+                true => latecomer::name_of_empty_group(self.me.new_id()),
+                false => self.me.new_id(),
+            };
+            self.me.join(group, Term::default(), out);
+        }
+        Candidate::new(now.mono_us, &mut self.me, Term::default(), out)
     }
 
     /// A blank candidate that nobody knows yet stands in the group of its first replica, not in a new one: that may have
@@ -298,6 +338,7 @@ impl Replication {
     /// The data has changed since the start. A primary that does so without a group has left the one that its file may still
     /// name: as a member it would later give up these writes for older data.
     pub fn note_changes(&mut self) {
+        self.group.has_changes = true;
         if !self.following() && !self.has_group() {
             self.group.me.file.discard();
         }
@@ -308,7 +349,41 @@ impl Replication {
         self.group.me.stamp.as_ref().map(|stamp| stamp.group.0)
     }
 
-    /// How many members our group can do without, as far as we know; 0 while we cannot vote.
+    /// This server is told to follow another one, or to lead.
+    pub(super) fn note_new_role(&mut self, now: Now) {
+        self.group.is_sent_away |= match &self.group.role {
+            Role::Leader(leader) => leader.attendance.reads(now.mono_us) == Reads::Serve,
+            Role::None => self.link_up(),
+            Role::Candidate(_) | Role::Fetching(_) => false,
+        };
+        self.group.step_down();
+    }
+
+    /// Makes a new server decide as releases up to `0.1.0+3` did.
+    #[doc(hidden)]
+    pub fn keep_earlier_rules(&mut self) {
+        self.group.has_earlier_rules = true;
+    }
+
+    /// The server is about to exit, and its data files are as they will stay. False until our own file says so.
+    #[doc(hidden)]
+    pub fn finish_group_file(&mut self) -> bool {
+        let me = &mut self.group.me;
+        if !me.has_stamp() || !me.is_ready() || me.file.is_failing() {
+            return true;
+        }
+        me.is_stopping = true;
+        me.reconcile(self.settings.acks_when_durable, &mut self.out);
+        me.file.is_up_to_date()
+    }
+
+    /// The server does not exit after all.
+    #[doc(hidden)]
+    pub fn resume_group(&mut self) {
+        self.group.me.is_stopping = false;
+    }
+
+    /// How many members our group can do without if all are there; 0 while we cannot vote.
     pub fn spare_members(&self) -> usize {
         let me = &self.group.me;
         let (Some(stamp), Some(promise)) = (&me.stamp, me.file.durable()) else {
@@ -345,6 +420,8 @@ impl Replication {
     pub fn update_group(&mut self, now: Now, journal: &mut Journal, is_blank: bool) {
         self.group.is_blank = is_blank;
         let durable = self.settings.acks_when_durable;
+        let data = (self.group.me.position(), journal.data_end());
+        self.group.me.synced.update(data, self.synced);
         self.group.me.reconcile(durable, &mut self.out);
         if self.group.me.is_ready() && !self.group.declared.is_active() {
             self.end_fetch(now, journal);
@@ -363,6 +440,12 @@ impl Replication {
     }
 
     fn lead(&mut self, now: Now, journal: &mut Journal) {
+        if !self.serving.holds_stream()
+            && let Some(source) = self.group.take_wanted_latecomer()
+        {
+            self.leave_group(journal);
+            return self.begin_fetch(now, journal, source);
+        }
         let (serving, _, mut cx) = self.split(now, journal);
         // They have to promise our term, which only a handshake can ask for.
         let late = serving
@@ -375,8 +458,7 @@ impl Replication {
         }
         let mut role = core::mem::replace(&mut cx.group.role, Role::None);
         if let Role::None = role {
-            let (me, seen) = (&mut cx.group.me, Term::default());
-            role = Role::Candidate(Candidate::new(now.mono_us, me, seen, cx.out));
+            role = Role::Candidate(cx.group.stand(now, cx.out));
         }
         if let Role::Candidate(candidate) = &mut role
             && !serving.holds_stream()
@@ -513,6 +595,7 @@ impl Replication {
         match offer {
             Offer::None => Ok(None),
             Offer::Group if self.group.me.is_ready() => {
+                (self.group).check_latecomer(now, &report, (&options, peer), &mut self.out)?;
                 if report != Report::Fetch && !self.following() {
                     return (self
                         .group
@@ -576,38 +659,5 @@ impl Replication {
     /// The data was replaced by the primary's snapshot, which has this stamp.
     pub fn replace_stamp(&mut self, text: Option<&[u8]>) {
         self.apply_mark(text.unwrap_or(b"-"), false);
-    }
-
-    /// The group's fields of INFO.
-    pub(super) fn info_group(&self, now: Now, out: &mut String) -> fmt::Result {
-        if self.group.declared.is_active() {
-            return self.info_declared_group(now, out);
-        }
-        let (me, role) = (&self.group.me, &self.group.role);
-        let Some(promise) = me.file.wanted() else {
-            return Ok(());
-        };
-        let state = match role {
-            Role::None => "follower",
-            Role::Candidate(_) => "candidate",
-            Role::Fetching(_) => "fetching",
-            Role::Leader(_) => "leader",
-        };
-        let roster = me.stamp.as_ref().map(|stamp| &stamp.roster);
-        let members = roster.map_or(&[][..], |roster| roster.members());
-        let quorum = roster.map_or(0, |roster| roster.quorum());
-        let links = self.serving.online_servers();
-        let outsiders = links
-            .filter(|link| !member_of(link).is_some_and(|m| members.contains(&m.promise.member)));
-        let names: Vec<String> = members.iter().map(ToString::to_string).collect();
-        info_lines!(out;
-            "group_state:{state}";
-            "group_term:{}", promise.term.number;
-            "group_myid:{}", promise.member;
-            "group_members:{}", names.join(",");
-            "group_quorum:{quorum}";
-            "group_spare_members:{}", self.spare_members();
-            "group_outsiders:{}", outsiders.count();
-        )
     }
 }

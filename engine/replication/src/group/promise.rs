@@ -1,18 +1,19 @@
-//! A member's promise, and the file that keeps it: comments, and at most these three lines:
+//! A member's promise, and the file that keeps it: comments, and at most these lines:
 //!
 //! ```text
 //! member group term
 //! roster or -           the last one that it knew: whom to wait for if it comes back without data
 //! roster                its leaders: those whose terms it has promised since it has had no stamp
+//! complete yes|no floor what its data files [retain](super::retention); earlier releases lack this line and ignore it
 //! ```
 //!
 //! The file is read when a server first has to do with a group. A server that leaves its group before that deletes it.
 
-use super::stamp::{Id, Malformed, Roster, Term};
+use super::stamp::{Id, Malformed, Position, Roster, Term};
 use super::state_file::{Done, StateFile};
 use crate::actions::Outbox;
 use alloc::format;
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 use core::fmt;
 use core::str::FromStr;
 use reprise_base::{DiskError, DiskReply, DiskRequest, FileId};
@@ -30,6 +31,14 @@ pub struct Promise {
     pub term: Term,
 }
 
+/// What the file says of the data files.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Files {
+    /// They have all that we have acknowledged, if they reach the floor.
+    pub is_complete: bool,
+    pub floor: Position,
+}
+
 /// The promise as we want it, and as it survives a crash.
 #[derive(Debug)]
 pub struct PromiseFile {
@@ -39,6 +48,7 @@ pub struct PromiseFile {
     version: u64,
     roster: Option<Roster>,
     leaders: Option<Roster>,
+    files: Option<Files>,
     saving: Option<Promise>,
     saved: Option<Promise>,
     /// What the file had at the start no longer holds, even if it could not be deleted.
@@ -53,6 +63,7 @@ impl Default for PromiseFile {
             version: 0,
             roster: None,
             leaders: None,
+            files: None,
             saving: None,
             saved: None,
             discarded: false,
@@ -139,8 +150,8 @@ impl PromiseFile {
         self.roster.as_ref()
     }
 
-    /// Whether that roster is durable, too.
-    pub fn has_saved_roster(&self) -> bool {
+    /// Whether all that the file is to say is durable.
+    pub fn is_up_to_date(&self) -> bool {
         (self.file.saver()).is_some_and(|saver| saver.durable() == saver.version())
     }
 
@@ -148,6 +159,18 @@ impl PromiseFile {
     pub fn set_roster(&mut self, roster: &Roster) {
         if self.is_read() && (self.roster.as_ref() != Some(roster) || self.leaders.is_some()) {
             (self.roster, self.leaders) = (Some(roster.clone()), None);
+            self.file.touch();
+        }
+    }
+
+    /// `None` if the file is of an earlier release.
+    pub fn files(&self) -> Option<Files> {
+        self.files
+    }
+
+    /// Changes what a file with a promise says of the data files.
+    pub fn set_files(&mut self, files: Files) {
+        if self.files.replace(files) != Some(files) {
             self.file.touch();
         }
     }
@@ -167,12 +190,12 @@ impl PromiseFile {
         self.file.advance(now_ms, path, || {
             self.saving = self.wanted;
             let roster = self.roster.as_ref().map_or("-".into(), Roster::to_string);
-            match (self.wanted, &self.leaders) {
-                (Some(promise), Some(leaders)) => {
-                    format!("{COMMENT}{promise}\n{roster}\n{leaders}\n")
-                }
-                (Some(promise), None) => format!("{COMMENT}{promise}\n{roster}\n"),
-                (None, _) => COMMENT.into(),
+            let leaders = self.leaders.iter().map(|leaders| format!("{leaders}\n"));
+            let files = self.files.iter().map(|files| format!("{files}\n"));
+            let rest: String = leaders.chain(files).collect();
+            match self.wanted {
+                Some(promise) => format!("{COMMENT}{promise}\n{roster}\n{rest}"),
+                None => COMMENT.into(),
             }
         });
     }
@@ -193,6 +216,7 @@ impl PromiseFile {
         self.saved = line.and_then(|line| line.parse().ok());
         self.roster = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
         self.leaders = self.saved.and(lines.next()).and_then(|l| l.parse().ok());
+        self.files = (self.saved).and_then(|_| text.lines().find_map(|line| line.parse().ok()));
         if line.is_some() && self.saved.is_none() {
             out.warning(format!(
                 "{} is damaged: this server joins its replication group as a new member",
@@ -220,6 +244,26 @@ impl FromStr for Promise {
 impl fmt::Display for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} {}", self.member, self.group, self.term)
+    }
+}
+
+impl FromStr for Files {
+    type Err = Malformed;
+
+    fn from_str(text: &str) -> Result<Files, Malformed> {
+        let words = text.strip_prefix("complete ");
+        let (answer, floor) = words.and_then(|w| w.split_once(' ')).ok_or(Malformed)?;
+        Ok(Files {
+            is_complete: answer == "yes",
+            floor: floor.parse()?,
+        })
+    }
+}
+
+impl fmt::Display for Files {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let answer = if self.is_complete { "yes" } else { "no" };
+        write!(f, "complete {answer} {}", self.floor)
     }
 }
 

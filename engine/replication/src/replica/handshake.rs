@@ -6,7 +6,7 @@ use crate::group::Offer;
 use crate::id::ReplId;
 use crate::primary::Serving;
 use crate::replconf::{
-    ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
+    ALL_HASH_FORMATS, DUAL_CHANNEL, GROUP_DATA, GROUP_SIZE, OTHER_NODE, RDB_CHANNEL, SHARD_DATA,
 };
 use crate::unapplied::INCOMPLETE;
 use crate::{Action, Context};
@@ -115,6 +115,7 @@ impl Following {
             self.send(cx, &[b"REPLCONF", b"ip-address", ip.as_bytes()]);
             steps.push_back(Step::Ip);
         }
+        let group_size = (cx.group.size_to_claim()).map(|size| format!("{GROUP_SIZE}{size}"));
         let mut capabilities: Vec<&[u8]> =
             [&b"REPLCONF"[..], b"capa", b"eof", b"capa", b"psync2"].to_vec();
         if settings.rdb_channel && !self.avoids_channel {
@@ -125,6 +126,9 @@ impl Following {
         }
         if cx.group.has_group_data() {
             capabilities.extend([&b"capa"[..], GROUP_DATA]);
+        }
+        if let Some(size) = &group_size {
+            capabilities.extend([&b"capa"[..], size.as_bytes()]);
         }
         if cx.group.has_shard_data {
             capabilities.extend([&b"capa"[..], SHARD_DATA]);

@@ -1,5 +1,7 @@
 //! The primary of a replication group, whose members the test plays.
 
+mod absences;
+
 use alloc::format;
 use alloc::string::String;
 

@@ -290,7 +290,7 @@ impl Node {
         value.split(' ').next().unwrap_or_default().into()
     }
 
-    fn apply_effect(&mut self, effect: Effect) {
+    pub fn apply_effect(&mut self, effect: Effect) {
         match effect {
             Effect::Disk { op, request } => self.held.push_back((op, request)),
             Effect::Log { text, .. } => self.log.push(text),

@@ -1,0 +1,112 @@
+//! The gate of a primary with `min-replicas-to-ack`: whether a command may read, and what its reply has to wait for.
+
+use reprise_keyspace::reply_wait::ReplyWait;
+use smallvec::SmallVec;
+
+use super::gates::Verdict;
+use super::parts::{Conditions, Parts};
+use super::table::{Command, flag};
+use super::used_keys::{each_use, names_all_it_uses};
+use crate::client::{Session, alert};
+use crate::data::error::CommandError;
+use crate::face::Now;
+use crate::replication::{Reads, to_acknowledge};
+use crate::state::unacknowledged::UnacknowledgedKeys;
+
+const OUT_OF_TOUCH: &str = "MASTERDOWN This primary has lost touch with its replicas, and one of them may have replaced it";
+
+/// What becomes of a command that has passed the other gates. `flags`: its effective ones, or its transaction's.
+pub(super) fn check(
+    parts: &mut Parts,
+    session: &mut Session,
+    now: Now,
+    (command, flags): (&'static Command, u32),
+    args: &[&[u8]],
+) -> Verdict {
+    let may_run_writes =
+        flags & (flag::SCRIPT | flag::MAY_REPLICATE) == flag::SCRIPT | flag::MAY_REPLICATE;
+    let may_write = flags & flag::WRITE != 0 || may_run_writes;
+    let reads = flags & (flag::READONLY | flag::SCRIPT) != 0 && flags & flag::WRITE == 0;
+    if reads && !session.dirty_reads {
+        match parts.replication.reads(now) {
+            Reads::Serve => {}
+            Reads::Wait => {
+                if let Some(keys) = parts.keyspace.reader_mut::<UnacknowledgedKeys>() {
+                    keys.has_waiting_reads = true;
+                    return Verdict::Later;
+                }
+            }
+            Reads::Refuse => return Verdict::Refuse(CommandError::fixed(OUT_OF_TOUCH)),
+        }
+    }
+    let is_queued = session.is(alert::MULTI) && !command.is(flag::UNQUEUED);
+    let wait = if may_write && !is_queued {
+        ReplyWait::Confirmation
+    } else if reads && shows_only_acknowledged(parts, session, command, args) {
+        ReplyWait::ChangesAfter(parts.keyspace.journal.data_end())
+    } else {
+        ReplyWait::Journal
+    };
+    // A request of memcached's may pass the gates as several commands.
+    session.reply_wait = session.reply_wait.and(wait);
+    Verdict::Pass
+}
+
+fn shows_only_acknowledged(
+    parts: &mut Parts,
+    session: &Session,
+    command: &Command,
+    args: &[&[u8]],
+) -> bool {
+    match &session.multi {
+        Some(multi) if command.is(flag::EXEC) => {
+            session.watched.is_empty()
+                && multi.queue.iter().all(|queued| {
+                    let command = parts.index.all()[usize::from(queued.number)];
+                    let args = queued.args.iter().map(|arg| arg.of(&queued.request));
+                    reads_acknowledged_keys(parts, command, &SmallVec::<[_; 8]>::from_iter(args))
+                })
+        }
+        _ => reads_acknowledged_keys(parts, command, args),
+    }
+}
+
+fn reads_acknowledged_keys(parts: &mut Parts, command: &Command, args: &[&[u8]]) -> bool {
+    let acknowledged = parts.replication.allowed_replies();
+    let hasher = *parts.keyspace.store.hasher();
+    let Some(keys) = parts.keyspace.reader_mut::<UnacknowledgedKeys>() else {
+        return false;
+    };
+    let mut are_acknowledged = !command.is(flag::WRITE) && names_all_it_uses(command, args);
+    each_use(command, args, |at, _| {
+        are_acknowledged = are_acknowledged && !keys.contains(hasher.hash(args[at]), acknowledged);
+    });
+    are_acknowledged
+}
+
+/// After a turn: replies may show the journal up to this offset.
+pub(crate) fn after_turn(parts: &mut Parts, now: Now, acknowledged: u64) {
+    let is_needed =
+        parts.is(Conditions::ACKNOWLEDGED) && !parts.replication.declared_group().is_active();
+    let keyspace = &mut parts.keyspace;
+    if is_needed && keyspace.reader::<UnacknowledgedKeys>().is_none() {
+        keyspace.add_reader(alloc::boxed::Box::new(UnacknowledgedKeys::default()));
+    }
+    let is_journalled = !parts.suspended.is_half_done() && !keyspace.effects.has_collected();
+    let offset = to_acknowledge(&keyspace.journal);
+    let Some(keys) = keyspace.reader_mut::<UnacknowledgedKeys>() else {
+        return;
+    };
+    if is_journalled {
+        keys.on_journalled(offset);
+    }
+    keys.on_acknowledged(acknowledged);
+    let retries = keys.has_waiting_reads && parts.replication.reads(now) != Reads::Wait;
+    keys.has_waiting_reads &= !retries;
+    if !is_needed {
+        keyspace.remove_reader::<UnacknowledgedKeys>();
+    }
+    if retries {
+        parts.retry_waiting_commands();
+    }
+}
