@@ -36,8 +36,11 @@ async fn tell(
     cases: Cases,
     write: impl AsyncFn(&mut Call<'_>, Value<'_>) -> Outcome,
 ) -> Outcome {
-    let otherwise =
-        |call: &mut Call<'_>, error: Otherwise| error.map_or_else(|| Ok(call.out.null()), Err);
+    let otherwise = |call: &mut Call<'_>, error: Otherwise| {
+        error.map_or(Ok(()), Err)?;
+        call.out.null();
+        Ok(())
+    };
     let Some(document) = call.slots[0].optional()? else {
         return otherwise(
             call,

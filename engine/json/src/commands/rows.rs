@@ -37,7 +37,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
         "key [path]";
     "json.debug" -2 [READONLY] [READ "json"] [unknown(READS)] [] inspect::debug, inspect::debug_keys
         => "JSON.DEBUG" "1.0.0" "O(1) for each match." "Tells how much memory values take."
-        "<subcommand: memory: MEMORY key [path] | HELP>";
+        "<subcommand: MEMORY key [path] | HELP>";
     "json.del" -2 [WRITE] [WRITE "json"] [at(1, WRITES)] [] delete::del
         => "JSON.DEL" "1.0.0" "O(log N) for each match, with N values next to it." "Deletes values, or a whole document."
         "key [path]";
@@ -55,7 +55,7 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
         "key [key ...] path";
     "json.mset" -4 [WRITE DENYOOM] [WRITE "json"] [span(1, -1, 3, WRITES)] [] set::mset
         => "JSON.MSET" "2.6.0" "O(N) with values of size N." "Sets values in several documents at once."
-        "triplet: key path value [key path value ...]";
+        "key path value [key path value ...]";
     "json.numincrby" 4 [WRITE] [WRITE "json"] [at(1, WRITES)] [QUICK] scalars::numincrby
         => "JSON.NUMINCRBY" "1.0.0" "O(1) for each match." "Adds to numbers."
         "key path value=double";

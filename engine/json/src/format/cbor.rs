@@ -152,7 +152,7 @@ impl Decoder {
     /// For a head whose number `n` has `len` bytes of its own.
     fn head(&mut self, major: u8, n: u64, len: usize) -> Result<(), Damaged> {
         if let State::Tagged(element) = self.state {
-            if major != 2 || n % element.size() as u64 != 0 {
+            if major != 2 || !n.is_multiple_of(element.size() as u64) {
                 return Err(Damaged);
             }
             self.builder.begin(Kind::Array)?;

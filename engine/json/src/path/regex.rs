@@ -14,7 +14,7 @@ use crate::work::{LimitError, Work};
 
 /// The limits of what is compiled in one step: the bytes of a pattern, and of its automaton.
 const PATTERN_MAX: usize = 4096;
-const AUTOMATON_MAX: usize = 1 << 20;
+const AUTOMATON_MAX: usize = 10 << 20;
 
 /// The most classes in a pattern that may ignore case: to fold a wide one takes milliseconds.
 const FOLDED_CLASSES_MAX: usize = 64;
@@ -86,13 +86,16 @@ impl Regex {
             (pattern, Flavor::Match) => translate(&pattern).map(|it| alloc::format!("^(?:{it})$")),
             (pattern, Flavor::Search) => translate(&pattern),
         };
+        let Some(pattern) = pattern else {
+            return Ok(None);
+        };
         let config = thompson::Config::new()
             .nfa_size_limit(Some(AUTOMATON_MAX))
             .which_captures(WhichCaptures::Implicit);
-        let nfa = match pattern.map(|pattern| NFA::compiler().configure(config).build(&pattern)) {
-            Some(Ok(nfa)) => nfa,
-            Some(Err(error)) if error.size_limit().is_some() => return Err(LimitError::Regex),
-            _ => return Ok(None),
+        let nfa = match NFA::compiler().configure(config).build(&pattern) {
+            Ok(nfa) => nfa,
+            Err(error) if error.size_limit().is_some() => return Err(LimitError::Regex),
+            Err(_) => return Ok(None),
         };
         let config = DFA::config()
             .unicode_word_boundary(true)

@@ -66,6 +66,7 @@ fn the_forms_of_redis_keep_their_meaning() {
             ("..toy", "null"),
             ("['flags'].*", "true,false"),
             ("$.a-b", "1"),
+            ("$.pets[?@.name=~'^[[:alpha:]]{1,64}$'].age", "3"),
             ("$. list.[0] ", "10"),
             ("$.pets[?(@.name=~'(?i)^r|ï$')].name", r#""Rex","Ünï""#),
             ("$.pets[?(@.name=~'(')]", ""),

@@ -193,7 +193,7 @@ fn decimal(x: f64) -> Option<u64> {
         return None;
     }
     let mut digits = digits as u64;
-    while scale > 0 && digits % 10 == 0 {
+    while scale > 0 && digits.is_multiple_of(10) {
         (digits, scale) = (digits / 10, scale - 1);
     }
     Some(digits << 5 | u64::from(x.is_sign_negative()) << 4 | scale as u64)
