@@ -3,11 +3,13 @@
 use crate::apps::{AppPlan, Job};
 use crate::blunders;
 use crate::checkers::Invariant;
+use crate::client::PRIMARY_NAME;
 use crate::faults::{Fault, Line};
-use crate::node::Program;
+use crate::node::{self, Program};
 use crate::plan::{Durability, Kind, Plan};
 use crate::resharding::SHARDS;
 use crate::rng::{Concern, Rng};
+use crate::scenario;
 use crate::time::{MS, SEC};
 use crate::varied::{self, Variation, add_orders};
 
@@ -111,7 +113,7 @@ pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 23] = [
+    let variations: [(u64, Variation); 24] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -135,6 +137,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (60, add_lockouts),
         (40, blunders::add_slips),
         (120, add_slow_transactions),
+        (600, add_sentinel_quorum),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -325,6 +328,34 @@ fn add_lockouts(plan: &mut Plan, rng: &mut Rng) {
         for node in (0..plan.servers()).filter(|_| rng.chance(per_mille)) {
             let orders = [(begin, line), (end, READMISSION)];
             (plan.faults).extend(orders.map(|(at, line)| (at, Fault::Command { node, line })));
+        }
+    }
+}
+
+/// Any quorum. With one below the majority only the votes keep a minority from leading, so Sentinels must not forget each other.
+fn add_sentinel_quorum(plan: &mut Plan, rng: &mut Rng) {
+    let sentinels = plan.servers()..plan.programs.len() as u16;
+    if sentinels.is_empty() {
+        return;
+    }
+    let resets = |(_, fault): &(_, Fault)| matches!(fault, Fault::Command { line, .. } if line.starts_with("SENTINEL RESET"));
+    let forgets = plan.has_careless_operator() || plan.faults.iter().any(resets);
+    let count = sentinels.len() as u64;
+    let quorum = rng.range(if forgets { count / 2 + 1 } else { 1 }, count);
+    let known = |node| {
+        let (ip, id) = (node::ip(node), scenario::name(node));
+        let line = format!("known-sentinel {PRIMARY_NAME} {ip} {} {id}", node::PORT);
+        ("sentinel", line)
+    };
+    for program in &mut plan.programs {
+        if let Program::Sentinel(directives) = program {
+            for (_, line) in directives
+                .iter_mut()
+                .filter(|(_, line)| line.starts_with("monitor "))
+            {
+                line.replace_range(line.rfind(' ').unwrap_or(0).., &format!(" {quorum}"));
+            }
+            directives.extend(sentinels.clone().map(known));
         }
     }
 }

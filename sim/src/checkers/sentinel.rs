@@ -4,6 +4,7 @@
 use super::{Invariant, Violation};
 use crate::client::node_of_address;
 use crate::network::EndRef;
+use crate::node::Program;
 use crate::resp::{self, Reply};
 use crate::time::Micros;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Sentinels {
     /// The IDs of all Sentinels, by node.
     ids: BTreeMap<u16, Vec<u8>>,
+    /// How many of them must find the primary down, and at least vote for a leader.
+    quorum: usize,
     /// What was sent on each connection and is not parsed yet.
     streams: BTreeMap<EndRef, Vec<u8>>,
     /// For each Sentinel and epoch: for whom it voted.
@@ -38,12 +41,24 @@ pub struct Sentinels {
 }
 
 impl Sentinels {
-    /// For these Sentinels.
+    /// For these Sentinels, whose quorum is a majority.
     pub fn new(ids: BTreeMap<u16, Vec<u8>>) -> Sentinels {
         Sentinels {
+            quorum: ids.len() / 2 + 1,
             ids,
             ..Sentinels::default()
         }
+    }
+
+    /// The same with the quorum that this Sentinel is configured with.
+    #[must_use]
+    pub fn with_quorum_of(mut self, program: Option<&Program>) -> Sentinels {
+        if let Some(Program::Sentinel(directives)) = program {
+            let monitor = (directives.iter()).find(|(_, line)| line.starts_with("monitor "));
+            let quorum = monitor.and_then(|(_, line)| line.rsplit(' ').next()?.parse().ok());
+            self.quorum = quorum.unwrap_or(self.quorum);
+        }
+        self
     }
 
     /// How many failovers there were.
@@ -180,13 +195,12 @@ impl Sentinels {
         })
     }
 
-    /// In every world the quorum is a majority of the Sentinels.
     fn begins(&self, node: u16) -> Option<(Invariant, String)> {
         let (others, all) = (
             self.witnesses.get(&node).map_or(0, BTreeSet::len),
             self.ids.len(),
         );
-        (others < all / 2 && !self.obeys_order(node)).then(|| {
+        (others + 1 < self.quorum && !self.obeys_order(node)).then(|| {
             let text = format!("node {node} begins a failover, but only {others} others of {all} have ever told it that the primary is down");
             (Invariant::SentinelQuorum, text)
         })
@@ -211,7 +225,7 @@ impl Sentinels {
             vote == Some(id)
         });
         let votes = voters.count();
-        (votes <= self.ids.len() / 2).then(|| {
+        (votes <= self.ids.len() / 2 || votes < self.quorum).then(|| {
             let all = self.ids.len();
             let text = format!(
                 "node {node} promotes a replica with {votes} of {all} votes in epoch {epoch}"

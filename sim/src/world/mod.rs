@@ -376,7 +376,8 @@ impl<'p> World<'p> {
                 (servers..count as u16)
                     .map(|node| (node, scenario::name(node).into_bytes()))
                     .collect(),
-            ),
+            )
+            .with_quorum_of(plan.programs.last()),
             watchers: BTreeMap::new(),
             write_errors: WriteErrorChecker::default(),
             write_pauses: WritePauses::default(),
