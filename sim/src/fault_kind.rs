@@ -193,6 +193,8 @@ impl FaultKind {
                     Some("CANCELSLOTMIGRATIONS" | "DRAIN" | "MIGRATION") => Self::Resharding,
                     Some("REPLICAOF") => Self::ReplicaOf,
                     Some("BGREWRITEAOF" | "BGSAVE" | "SAVE") => Self::Saves,
+                    _ if line == crate::group::JOIN => Self::Membership,
+                    _ if line == crate::group::RESTORE => Self::Flushes,
                     Some("FLUSHALL" | "FLUSHDB" | "SWAPDB") => Self::Flushes,
                     _ => Self::Administration,
                 }

@@ -4,7 +4,7 @@
 //! that go beyond what a group [promises](crate::checkers::losses).
 
 use crate::aim::{Blow, Moment};
-use crate::faults::{Fault, Menu, Order};
+use crate::faults::{Fault, Line, Menu, Order};
 use crate::node::{PORT, Program, ip};
 use crate::plan::{Durability, Kind, Plan};
 use crate::rng::{Concern, Rng};
@@ -32,6 +32,15 @@ const SHAPES: [(u16, bool); 14] = [
 
 /// Clocks that are off by this much in both directions differ by almost a quarter, which is the most that leases allow.
 const MAX_DRIFT_PPM: i64 = 110_000;
+
+/// A server beyond the founders that gets this order starts with [`SNAPSHOT`] as data of its own.
+pub(crate) const JOIN: Line = "GROUP JOIN";
+
+/// If any server gets this order, all have [`SNAPSHOT`] under that name. For the clients' keys it is a `FLUSHALL`.
+pub(crate) const RESTORE: Line = "GROUP RESTORE backup.rdb";
+
+/// A snapshot without a checksum, and with one key that no client uses.
+pub(crate) const SNAPSHOT: &[u8] = b"REDIS0009\xfe\0\0\x07foreign\x01x\xff\0\0\0\0\0\0\0\0";
 
 /// Draws a world.
 pub fn plan(seed: u64) -> Plan {
@@ -68,7 +77,7 @@ pub fn plan(seed: u64) -> Plan {
     };
     let from = if rng.chance(200) { 0 } else { SEC };
     plan.faults = menu.schedule(&mut Rng::new(seed, Concern::Faults), from, plan.chaos_until);
-    let variations: [(u64, Variation); 14] = [
+    let variations: [(u64, Variation); 16] = [
         (700, add_aimed_faults),
         (500, add_orders),
         (250, add_losses),
@@ -83,6 +92,8 @@ pub fn plan(seed: u64) -> Plan {
         (1000, varied::add_memory_limit),
         (300, varied::add_rare_settings),
         (1000, tuning::add_for_group),
+        (400, add_joins),
+        (200, add_restores),
     ];
     varied::draw(&mut plan, Concern::GroupVariation, &variations);
     plan
@@ -263,6 +274,24 @@ fn add_orders(plan: &mut Plan, rng: &mut Rng) {
         order: *rng.pick(&orders),
         node,
     });
+}
+
+/// Members with the group's data have to refuse them.
+fn add_joins(plan: &mut Plan, rng: &mut Rng) {
+    add_series(plan, rng, (300 * MS, 3 * SEC), |_, node, _| {
+        Fault::Command { node, line: JOIN }
+    });
+}
+
+fn add_restores(plan: &mut Plan, rng: &mut Rng) {
+    add_series(plan, rng, (300 * MS, 3 * SEC), |_, node, _| {
+        Fault::Command {
+            node,
+            line: RESTORE,
+        }
+    });
+    plan.drops_keys = true;
+    plan.apps.clear();
 }
 
 fn add_losses(plan: &mut Plan, rng: &mut Rng) {

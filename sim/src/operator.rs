@@ -1,6 +1,7 @@
 //! The operator: sends single commands to nodes, and repeats each until it is answered without an error.
 
 use crate::client::CLIENT_PORT;
+use crate::group;
 use crate::history::{Op, Outcome};
 use crate::model::{Argv, is_flush};
 use crate::network::{EndRef, Host, Network, Notice};
@@ -18,7 +19,7 @@ pub struct Operator {
     jobs: Vec<Job>,
     /// The time for which [`Operator::tick`] has last asked.
     next_tick: Option<Micros>,
-    /// Each `FLUSHALL`, `FLUSHDB` and `SWAPDB` that it has sent.
+    /// Each `FLUSHALL`, `FLUSHDB` and `SWAPDB` that it has sent; `GROUP RESTORE` counts as the first.
     pub flushes: Vec<Op>,
     /// When each command was last accepted.
     accepted: BTreeMap<String, Micros>,
@@ -108,6 +109,11 @@ impl Operator {
                 }
                 net.send(now, end, &bytes, 0);
                 let Job { node, line, .. } = &self.jobs[index];
+                let line = if line == group::RESTORE {
+                    "FLUSHALL"
+                } else {
+                    line
+                };
                 let argv: Argv = line.split(' ').map(Vec::from).collect();
                 if is_flush(&argv[0]) {
                     (self.flushes).push(Op::of_operator(vec![argv], now, *node, end.conn));

@@ -218,6 +218,10 @@ impl World<'_> {
     pub(super) fn spares_group(&self, fault: Fault) -> bool {
         let (nodes, is_total) = match fault {
             _ if !self.has_group() => return false,
+            // It would give up the data from which the group is to be founded.
+            Fault::Command {
+                line: group::JOIN, ..
+            } => return self.group.served_at.is_none(),
             Fault::Wipe { node, .. } | Fault::LoseData { node, .. } => (node..node + 1, true),
             Fault::Crash { node, .. }
             | Fault::Readdress { node, .. }
@@ -311,6 +315,29 @@ impl World<'_> {
     pub(super) fn order_group(&mut self, order: Order, node: u16) {
         let line = format!("GROUP {} {}", order.name(), self.endpoint(node));
         self.operate(self.group_leader().unwrap_or(node), line);
+    }
+
+    /// Gives the servers the files that [`group::JOIN`] and [`group::RESTORE`] are about.
+    pub(super) fn hand_out_snapshots(&mut self) {
+        for (_, fault) in &self.plan.faults {
+            let (nodes, name) = match *fault {
+                Fault::Command {
+                    node,
+                    line: group::JOIN,
+                } if node >= group::founders(self.plan) => (node..node + 1, "dump.rdb"),
+                Fault::Command {
+                    line: group::RESTORE,
+                    ..
+                } => (0..self.plan.servers(), "backup.rdb"),
+                _ => continue,
+            };
+            for node in nodes {
+                let disk = &mut self.nodes[usize::from(node)].disk;
+                let mut image = disk.durable_image();
+                image.insert(name.into(), group::SNAPSHOT.into());
+                disk.restore(&image);
+            }
+        }
     }
 
     /// Takes their `group` directives from the nodes that get them later.

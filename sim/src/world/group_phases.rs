@@ -123,12 +123,16 @@ impl World<'_> {
         }
     }
 
-    /// Adds the servers that have no seat, and removes the seats at which there is no server. The rest is the group's work.
+    /// Adds the servers that have no seat or other data, and removes the seats at which there is no server. The rest is the group's work.
     fn seat_all(&mut self, leader: u16) {
         let seats = self.nodes[usize::from(leader)].group_view(self.now).members;
         let endpoints = Vec::from_iter((0..self.plan.servers()).map(|id| self.endpoint(id)));
         for (id, endpoint) in (0..).zip(&endpoints) {
-            let name = self.nodes[usize::from(id)].group_view(self.now).name;
+            let view = self.nodes[usize::from(id)].group_view(self.now);
+            if view.obstacle.is_some_and(|why| why.contains(group::JOIN)) {
+                self.operate(id, group::JOIN.into());
+            }
+            let name = view.name;
             if !(seats.iter()).any(|s| s.name == name || s.address.to_string() == *endpoint) {
                 self.order_group(Order::Add, id);
             }

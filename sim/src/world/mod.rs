@@ -416,6 +416,7 @@ impl<'p> World<'p> {
 
     fn run(&mut self) {
         self.withhold_directives();
+        self.hand_out_snapshots();
         while self.phase != Phase::Over && self.violations.is_empty() {
             self.deliver_notices();
             let Some((at, event)) = self.queue.pop() else {
