@@ -379,38 +379,11 @@ fn array_index(draw: &mut Draw) -> Vec<u8> {
 
 /// A regular expression of a few pieces, which need not fit together.
 fn regular_expression(draw: &mut Draw) -> Vec<u8> {
-    const PIECES: &[&str] = &[
-        "f",
-        "F",
-        "0",
-        "1",
-        "v",
-        "-",
-        ".",
-        ".",
-        "^",
-        "$",
-        "*",
-        "+",
-        "?",
-        "|",
-        "(",
-        ")",
-        "(f|1)",
-        "{2}",
-        "{1,3}",
-        "[",
-        "]",
-        "[0-3]",
-        "[^f]",
-        "[[:digit:]]",
-        "\\d",
-        "\\w",
-        "\\.",
-        "\\<",
-    ];
+    // No assertion can be repeated by itself: Redis then requires it, even with `*`.
+    const PIECES: &str = r"f F 0 1 v - . . (^f) (0$) (\<v) * + ? | ( ) (f|1) {2} {1,3} [ ] [0-3] [^f] [[:digit:]] \d \w \.";
+    let pieces = Vec::from_iter(PIECES.split(' '));
     let count = 1 + draw.below(4);
-    (0..count).flat_map(|_| of(draw, PIECES)).collect()
+    (0..count).flat_map(|_| of(draw, &pieces)).collect()
 }
 
 /// A stream id, or a limit of a range.
