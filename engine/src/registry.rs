@@ -14,6 +14,7 @@ use reprise_keyspace::command_spec::category;
 pub const MODULES: &[&Module] = &[
     &reprise_vectorset::MODULE,
     &reprise_array::MODULE,
+    &reprise_timeseries::MODULE,
     #[cfg(test)]
     &example::MODULE,
 ];

@@ -31,6 +31,7 @@ mod sentinel;
 mod sentinel_commands;
 mod server;
 mod threads;
+mod time_series;
 mod tls;
 mod twemproxy;
 mod upkeep;

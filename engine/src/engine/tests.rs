@@ -30,6 +30,7 @@ mod signals;
 mod slow_scripts;
 mod snapshots;
 mod split_shards;
+mod time_series;
 
 use alloc::format;
 use alloc::vec;

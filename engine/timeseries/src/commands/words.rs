@@ -1,0 +1,84 @@
+//! Finds options among a command's words. As in Redis, an option may stand anywhere, and unknown words are ignored:
+//! client libraries put some behind the labels.
+
+use reprise_base::value::number::parse_i64;
+use reprise_keyspace::data::error::CommandError;
+
+/// An error of the module, with its prefix.
+macro_rules! error {
+    ($text:literal) => {
+        reprise_keyspace::data::error::CommandError::fixed(concat!("ERR TSDB: ", $text))
+    };
+}
+pub(super) use error;
+
+/// The words in which options are searched.
+#[derive(Clone, Copy)]
+pub struct Words<'a> {
+    /// The command's name.
+    pub command: &'a [u8],
+    pub options: &'a [&'a [u8]],
+}
+
+impl<'a> Words<'a> {
+    /// The options begin at `args[first]`.
+    pub fn new(args: &'a [&'a [u8]], first: usize) -> Words<'a> {
+        Words {
+            command: args[0],
+            options: &args[first..],
+        }
+    }
+
+    #[inline]
+    pub fn position(self, keyword: &str) -> Option<usize> {
+        self.options.iter().position(|word| is(word, keyword))
+    }
+
+    pub fn has(self, keyword: &str) -> bool {
+        self.position(keyword).is_some()
+    }
+
+    /// All words behind a keyword.
+    #[inline]
+    pub fn after(self, keyword: &str) -> Option<&'a [&'a [u8]]> {
+        Some(&self.options[self.position(keyword)? + 1..])
+    }
+
+    /// The word behind a keyword.
+    ///
+    /// # Errors
+    /// The keyword is the last word.
+    pub fn value(self, keyword: &str) -> Result<Option<&'a [u8]>, CommandError> {
+        let value = |rest: &[&'a [u8]]| {
+            rest.first()
+                .copied()
+                .ok_or_else(|| wrong_arity(self.command))
+        };
+        self.after(keyword).map(value).transpose()
+    }
+
+    /// The same for an integer; `invalid` is the error.
+    pub fn integer(
+        self,
+        keyword: &str,
+        invalid: CommandError,
+    ) -> Result<Option<i64>, CommandError> {
+        let integer = |rest: &[&[u8]]| rest.first().and_then(|word| parse_i64(word)).ok_or(invalid);
+        self.after(keyword).map(integer).transpose()
+    }
+}
+
+#[inline]
+pub fn is(word: &[u8], keyword: &str) -> bool {
+    word.eq_ignore_ascii_case(keyword.as_bytes())
+}
+
+/// A time in milliseconds.
+pub fn parse_time(word: &[u8]) -> Option<u64> {
+    parse_i64(word)?.try_into().ok()
+}
+
+pub fn wrong_arity(command: &[u8]) -> CommandError {
+    let name = command.to_ascii_lowercase();
+    CommandError::showing(&[b"ERR wrong number of arguments for '", &name, b"' command"])
+}
