@@ -7,8 +7,9 @@ At the end every acknowledged element is looked up on every server.
 
 With --group the servers are a declared group, without sentinels, and each client uses the member beside it. It also reads
 how long the others' lists are. --history writes down reads and writes of shared keys, for a checker of linearizability.
+With --shards, six or more servers are a cluster with group-shards that forwards commands, and whose slots move all the time.
 
-Exit code 1: the servers do not come to agree, an element is doubled, or, with --ack or --group, one is lost or a read is stale.
+Exit code 1: the servers do not come to agree, an element is doubled, or, with any of these options, one is lost or a read is stale.
 """
 
 import argparse
@@ -87,7 +88,12 @@ class Host:
         self.stale_reads = 0
         self.history: list[str] = []
         self.is_member: bool = options.group
+        self.is_node: bool = options.shards
         os.mkdir(self.dir)
+        if options.shards:
+            node = ["cluster-enabled yes", "group-shards yes", "cluster-forward yes", "cluster-node-timeout 5000"]
+            self.processes = [Process(self, "server", [*node, "cluster-allow-replica-migration no"])]
+            return
         if options.group:
             members = " ".join(f"10.77.0.{n + 1}:{SERVER_PORT}" for n in range(len(options.programs)))
             witness = ["group-witness yes"] if options.witness and number == len(options.programs) else []
@@ -158,11 +164,31 @@ class Host:
                 time.sleep(0.1)
 
 
+def move_slots(done: threading.Event, hosts: list[Host]) -> None:
+    """Has any node import the slot of a list, and those around it. A replica refuses."""
+    rng = random.Random(0)
+    while not done.wait(0.5):
+        server = connect(rng.choice(hosts).address, SERVER_PORT)
+        try:
+            slot = server.execute_command("CLUSTER", "KEYSLOT", rng.choice(hosts).address)
+            server.execute_command("CLUSTER", "MIGRATION", "IMPORT", max(slot - 20, 0), min(slot + 20, 16383))
+        except redis.RedisError:
+            pass
+
+
+def create_cluster(hosts: list[Host]) -> None:
+    while any(role(host) != "master" for host in hosts):
+        time.sleep(0.1)
+    addresses = [f"{host.address}:{SERVER_PORT}" for host in hosts]
+    create = ["redis-cli", "--cluster", "create", *addresses, "--cluster-replicas", "1", "--cluster-yes"]
+    subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
+
+
 def cause_fault(hosts: list[Host], rng: random.Random) -> tuple[str, list[Callable[[], None]]]:
     """Returns the name of the fault, and the steps that end it."""
     host = rng.choice(hosts)
     if rng.random() < 0.6:
-        host = next((h for h in hosts if role(h) == "master"), host)
+        host = rng.choice([h for h in hosts if role(h) == "master"] or hosts)
     others = [other for other in hosts if other is not host]
     kind = rng.choice(["kill", "stop", "isolate", "cut", "mute", *(["restart", "blackout"] if host.is_member else [])])
     if kind == "restart":
@@ -202,14 +228,15 @@ def agreed_lists(hosts: list[Host]) -> list[list[str]] | None:
     """The clients' lists, if all sentinels name the only primary, and all servers know it and have its data."""
     try:
         primaries = [host.address for host in hosts if role(host) == "master"]
-        if len(primaries) != 1 or any(not h.is_member and h.named_primary() != primaries[0] for h in hosts):
+        shards = len(hosts) // 2 if hosts[0].is_node else 1
+        if len(primaries) != shards or any(not h.is_member and h.named_primary() != primaries[0] for h in hosts):
             return None
         servers = [connect(host.address, SERVER_PORT) for host in hosts]
         servers = [server for server in servers if server.info("replication").get("group_state") != "witness"]
         if hosts[0].is_member:
             for server in servers:
                 server.readonly()
-        if sum(s.info("replication").get("master_link_status") != "up" for s in servers) != 1:
+        if sum(s.info("replication").get("master_link_status") != "up" for s in servers) != shards:
             return None
         lists = [[server.lrange(host.address, 0, -1) for host in hosts] for server in servers]
         return lists[0] if all(other == lists[0] for other in lists) else None
@@ -228,6 +255,8 @@ def wait_for_agreement(hosts: list[Host]) -> list[list[str]]:
 
 def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     """Returns whether all is well."""
+    if options.shards:
+        create_cluster(hosts)
     wait_for_agreement(hosts)
     if not options.group:
         time.sleep(12)  # sentinels learn of replicas every ten seconds
@@ -235,6 +264,8 @@ def run(hosts: list[Host], options: argparse.Namespace) -> bool:
     writers = [threading.Thread(target=host.write, args=[done], daemon=True) for host in hosts]
     if options.group:
         writers += [threading.Thread(target=host.read, args=[done, hosts], daemon=True) for host in hosts]
+    if options.shards:
+        writers.append(threading.Thread(target=move_slots, args=[done, hosts], daemon=True))
     for writer in writers:
         writer.start()
     deadline = time.monotonic() + options.seconds
@@ -271,12 +302,14 @@ def main() -> None:
     parser.add_argument("--ack", type=int, default=0, help="min-replicas-to-ack; Redis and Valkey are then never promoted")
     parser.add_argument("--group", action="store_true", help="a declared group instead of sentinels")
     parser.add_argument("--witness", action="store_true", help="its last member is a witness")
+    parser.add_argument("--shards", action="store_true", help="a cluster whose shards are groups; it needs redis-cli")
     parser.add_argument("--history", metavar="FILE", help="where the group's reads and writes of shared keys are written")
     parser.add_argument("--seconds", type=int, default=300)
     parser.add_argument("--seed", type=int, default=1, help="decides the faults")
     options = parser.parse_args()
-    if len(options.programs) < 3:
-        parser.error("a failover needs three hosts")
+    options.group |= options.shards
+    if len(options.programs) < (6 if options.shards else 3):
+        parser.error("a failover needs three hosts, and a cluster six")
     root = tempfile.mkdtemp(prefix="reprise-partitions-")
     print("files and logs, kept after a failure:", root)
     hosts = [Host(n + 1, program, root, options) for n, program in enumerate(options.programs)]
