@@ -106,9 +106,8 @@ impl TopK {
     /// What becomes of another item's cell after so many attempts to decay it. The attempt that empties it and the rest
     /// count for the new item.
     fn contest(&mut self, mut cell: Cell, fingerprint: u32, mut attempts: u32) -> Cell {
-        if self.decay == 1.0 {
-            let certain = attempts.min(cell.count - 1);
-            (cell.count, attempts) = (cell.count - certain, attempts - certain);
+        while let Some((decays, used)) = self.expected_decays(cell.count, attempts) {
+            (cell.count, attempts) = (cell.count - decays, attempts - used);
         }
         while let Some(failures) = self.failures(cell.count, fingerprint, attempts) {
             attempts -= failures;
@@ -119,6 +118,20 @@ impl TopK {
             (cell.count, attempts) = (cell.count - 1, attempts - 1);
         }
         cell
+    }
+
+    /// With a decay close to 1, many decays in a row have nearly the same chance. A draw for each would take milliseconds,
+    /// so they come together, for the attempts that they take on average. Returns both; `None` if they are few.
+    fn expected_decays(&self, count: u32, attempts: u32) -> Option<(u32, u32)> {
+        const FEW: u32 = 16;
+        /// By how much their chances may differ.
+        const SPREAD: f64 = 0.05;
+        let most = Some(attempts.min(count - 1)).filter(|most| *most > FEW)?;
+        let most = most.min((SPREAD / self.ln_decay.abs()) as u32);
+        let chance = libm::exp(f64::from(count - most / 2) * self.ln_decay);
+        let decays = most.min((f64::from(attempts) * chance) as u32);
+        let used = libm::round(f64::from(decays) / chance) as u32;
+        (decays > FEW).then_some((decays, used.min(attempts)))
     }
 
     /// How many attempts to decay a count fail before one succeeds, in one draw; `None` if they all do.

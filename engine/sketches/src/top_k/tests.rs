@@ -73,6 +73,17 @@ fn a_count_decays_as_fast_by_one_increment_as_by_many() {
 }
 
 #[test]
+fn a_decay_close_to_one_takes_few_draws_for_a_large_increment() {
+    let mut sketch = TopK::new(1, 1, 1, 0.99998).unwrap();
+    sketch.add(b"old", 50_000);
+    sketch.add(b"new", 100_000);
+    let attempts = |count| libm::pow(0.99998, -f64::from(count));
+    let expected = 100_001.0 - (1..=50_000).map(attempts).sum::<f64>();
+    assert!((f64::from(sketch.estimate(b"new")) - expected).abs() < 100.0);
+    assert!(sketch.draws < 20, "{}", sketch.draws);
+}
+
+#[test]
 fn without_decay_every_attempt_takes_one() {
     let mut sketch = TopK::new(2, 1, 1, 1.0).unwrap();
     sketch.add(b"old", 10);
