@@ -196,6 +196,10 @@ impl DataType for Bloom {
         self.filters.memory()
     }
 
+    fn prefetch(&self) {
+        self.filters.prefetch();
+    }
+
     fn copy(&self) -> Box<dyn DataType> {
         Box::new(self.clone())
     }

@@ -354,6 +354,10 @@ impl DataType for Cuckoo {
         self.filters.memory()
     }
 
+    fn prefetch(&self) {
+        self.filters.prefetch();
+    }
+
     fn copy(&self) -> Box<dyn DataType> {
         Box::new(self.clone())
     }

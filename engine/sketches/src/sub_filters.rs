@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::ops::{Deref, DerefMut, Range};
 
 use reprise_base::data_type::Mover;
+use reprise_base::value::hashtable::prefetch_lines;
 use reprise_base::value::size_class::size_class;
 
 use crate::paged::{BYTES_MAX, PAGE, PagedBytes};
@@ -80,6 +81,12 @@ impl<S> SubFilters<S> {
         let (index, start) = self.locate(iterator)?;
         let end = self.all[index].bytes.len().min(start + CHUNK_MAX);
         Some((index, start..end))
+    }
+
+    /// Prefetches the shapes of the newest few.
+    pub fn prefetch(&self) {
+        let newest = &self.all[self.all.len().saturating_sub(3)..];
+        prefetch_lines(newest.as_ptr(), size_of_val(newest));
     }
 
     pub fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
