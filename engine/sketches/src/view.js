@@ -23,7 +23,7 @@ class SketchEditor {
   #key;
   #type;
   #host;
-  #content = h("div", { tabindex: -1 });
+  #content = h("div", { class: "form", tabindex: -1 });
   #answer = h("span", { class: "note", role: "status" });
 
   constructor(key, type, host) {
@@ -35,7 +35,7 @@ class SketchEditor {
       patch(this.#answer, await type.answer(await key.link(), key.name, question.read()));
     });
     const buttons = type.writes.map((write) => button(write.label, () => this.#write(write)));
-    this.element = h("div", h("div", { class: "tools" }, buttons), query, this.#content);
+    this.element = h("div", { class: "form" }, h("div", { class: "buttons" }, buttons), query, this.#content);
   }
 
   async load() {
