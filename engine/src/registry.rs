@@ -15,6 +15,7 @@ pub const MODULES: &[&Module] = &[
     &reprise_vectorset::MODULE,
     &reprise_array::MODULE,
     &reprise_timeseries::MODULE,
+    &reprise_sketches::MODULE,
     #[cfg(test)]
     &example::MODULE,
 ];

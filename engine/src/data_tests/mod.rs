@@ -6,6 +6,7 @@ mod generic;
 mod list;
 mod restore;
 mod set;
+mod sketches;
 mod stream;
 mod stream_rewrite;
 mod string;
