@@ -39,7 +39,7 @@ fn a_replica_asks_when_the_lease_of_its_primary_has_ended() {
     let mut bench = waiting(alone());
     assert_eq!(bench.c.election.wake_ms, Some(bench.now.mono_ms() + 350));
     assert_eq!(bench.until(ASKS, 1000), Some(350));
-    assert!(350 > state::LEASE_SLACK_MS);
+    const { assert!(350 > state::LEASE_SLACK_MS) };
     assert_eq!(bench.c.epochs().0, 4);
     let requests = bench.take(Kind::AuthRequest);
     assert!(
