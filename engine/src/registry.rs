@@ -13,6 +13,7 @@ use reprise_keyspace::command_spec::category;
 /// One line registers a module.
 pub const MODULES: &[&Module] = &[
     &reprise_vectorset::MODULE,
+    &reprise_json::MODULE,
     &reprise_array::MODULE,
     &reprise_timeseries::MODULE,
     &reprise_sketches::MODULE,

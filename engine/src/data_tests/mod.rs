@@ -3,6 +3,7 @@
 mod array;
 mod field_expiry;
 mod generic;
+mod json;
 mod list;
 mod restore;
 mod set;
