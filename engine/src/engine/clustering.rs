@@ -240,6 +240,14 @@ impl Engine {
                 });
                 // This node was a replica, which journals nothing of its own, until now.
                 parts.keyspace.effects.wanted = true;
+                // Nor may a file have the ledger without the data: it would claim slots whose keys are gone.
+                if let Some(cluster) = &mut parts.cluster {
+                    slot_ledger::journal_ledger(
+                        cluster,
+                        &mut parts.keyspace,
+                        &mut parts.replication,
+                    );
+                }
                 let journal = &mut parts.keyspace.journal;
                 (parts.keyspace.effects).by_server(journal, Cause::Request, 0, &[b"FLUSHALL"]);
             }

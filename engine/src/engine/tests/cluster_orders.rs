@@ -63,6 +63,27 @@ fn a_replica_of_no_one_is_an_empty_primary_in_a_shard_of_its_own() {
     }
 }
 
+/// With the old ledger it would claim the slots that its shard has just taken, without their keys.
+#[test]
+fn no_file_of_a_replica_that_was_reset_has_the_ledger_without_the_data() {
+    let mut node = replica("");
+    let bus = node.called_with("RCmb");
+    node.receive(bus, &claim(OTHER, "8000-16383", 1, OTHER));
+    let (link, _) = asked(&mut node);
+    node.receive(link, format!("+FULLRESYNC {OTHER} 7\r\n").as_bytes());
+    node.receive(link, &payloads(&snapshot(&["SET {a}key 1"]))[0]);
+    node.advance(500);
+    let ledger = node.engine.parts.in_cluster_mut().ledger_mut();
+    assert!(ledger.load(format!("taken {REPLICA} {REPLICA} 15495").as_bytes()));
+    assert_eq!(node.run("CLUSTER RESET"), "+OK");
+    node.advance(2000);
+    let paths = node.disk.paths();
+    let log = paths.iter().find(|path| path.ends_with("incr.aof"));
+    let log = alloc::string::String::from_utf8_lossy(node.disk.content(log.unwrap()).unwrap());
+    let (before, _) = log.split_once("FLUSHALL").unwrap();
+    assert!(before.contains("SLOTS\r\n$0\r\n"), "{log}");
+}
+
 #[test]
 fn a_primary_keeps_its_keys_when_it_is_to_replicate_no_one() {
     let mut node = node(true, "");
