@@ -266,7 +266,7 @@ impl Cluster {
     /// The successor has not claimed them because it has heard a target's claim, which a failover there has undone since.
     /// Neither of us could serve without the other as its replica.
     pub fn end_moves_if_replaced(&mut self, now: Now, is_empty: impl Fn(u16) -> bool) {
-        if self.replacement().is_none() {
+        if self.group.is_active() || self.replacement().is_none() {
             return;
         }
         let me = self.nodes.my_key();

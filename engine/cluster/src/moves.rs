@@ -350,6 +350,11 @@ impl Cluster {
             // (The subscriptions have ended with the claim.)
             self.leave_for(heir, Vec::new());
         }
+        // The leader of a group needs nobody to follow it in the cluster, and takes the slots itself.
+        if self.group.is_active() {
+            self.moves.replaced_by = None;
+            return;
+        }
         if let Some(successor) = self.replacement_without_imports() {
             self.leave_slots_to(successor);
         }
