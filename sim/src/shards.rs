@@ -108,6 +108,10 @@ fn add_reset(plan: &mut Plan, rng: &mut Rng) {
 
 /// The first replica takes over with a map that lacks some of its shard's slots.
 fn add_second_primary(plan: &mut Plan, _: &mut Rng) {
+    // (`DELSLOTS` overrules the marks of slots that move key by key.)
+    if plan.moves_keys() {
+        return;
+    }
     let line = "CLUSTER DELSLOTSRANGE 0 3000 ; CLUSTER FAILOVER TAKEOVER";
     (plan.faults).push((1500 * MS, Fault::Command { node: SHARDS, line }));
 }
