@@ -227,13 +227,17 @@ impl Cluster {
         }
         match leader.filter(|_| self.has_shard_data()) {
             Some(leader) if leader == self.nodes.my_key() => self.take_slots_of_members(now),
-            Some(leader) if self.nodes.node(leader).is_primary() && self.is_seated(leader) => {
-                if self.shard_slots().is_empty() && self.nodes.me().primary != Some(leader) {
-                    self.follow_successor(leader);
-                }
-            }
+            Some(leader) if self.has_missed(leader) => self.follow_successor(leader),
             _ => {}
         }
+    }
+
+    /// Whether our leader has become the primary without taking slots by which we would have noticed that.
+    fn has_missed(&self, leader: NodeKey) -> bool {
+        self.nodes.node(leader).is_primary()
+            && self.is_seated(leader)
+            && self.shard_slots().is_empty()
+            && self.nodes.me().primary != Some(leader)
     }
 
     /// An election that has crossed a move of slots leaves some of them with the former primary.
