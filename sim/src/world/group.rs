@@ -85,14 +85,7 @@ impl World<'_> {
             self.group.losses.observe(now, &after);
         }
         let before = self.group.members.insert(id, after.clone());
-        let is_renamed = before.as_ref().is_some_and(|was| was.name != after.name);
         let before = before.unwrap_or_default();
-        let line = group::JOIN;
-        let is_join = |(_, fault): &(Micros, Fault)| *fault == Fault::Command { node: id, line };
-        if is_renamed && self.plan.faults.iter().any(is_join) {
-            // Before its first data a member obeys, and gives up its name with its vote.
-            self.group.losses.add(now, before.name, true);
-        }
         if after.serves && !before.serves {
             self.check_lease(id, after.group);
         }

@@ -147,6 +147,17 @@ mod tests {
         assert!(status.unwrap().contains(&format!("supports={b}")));
     }
 
+    #[test]
+    fn a_member_without_data_keeps_its_name_when_it_is_told_to_join() {
+        let mut server = Server::start(None, b"-");
+        server.turn();
+        let name = |server: &Server| server.replication.group.declared.view(server.now).name;
+        let before = name(&server);
+        server.take(b"join");
+        server.turn();
+        assert_eq!(name(&server), before);
+    }
+
     fn name() -> impl Strategy<Value = String> {
         (1..5u64).prop_map(|name| format!("{name:016x}"))
     }

@@ -561,7 +561,15 @@ impl Member {
         Ok(())
     }
 
-    /// `GROUP JOIN`: becomes a new server, whose data any group may replace.
+    /// `GROUP JOIN`: any group may replace our data. Without a group's data we keep our name, on which ours may count.
+    pub fn join(&mut self) {
+        match self.voter.stamp() {
+            Some(_) => self.give_up_data(),
+            None => self.yields = true,
+        }
+    }
+
+    /// Becomes a new server, whose data any group may replace.
     pub fn give_up_data(&mut self) {
         let fresh = Id(self.random.word());
         self.voter = Voter::start(None, None, self.voter.is_witness(), fresh);

@@ -175,6 +175,6 @@ fn join(member: &mut Member, cx: &mut Context<'_>) -> Outcome {
     }
     cx.out
         .warning("GROUP JOIN: the group may replace this server's data");
-    member.give_up_data();
+    member.join();
     Ok(())
 }
