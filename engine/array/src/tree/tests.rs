@@ -67,7 +67,8 @@ proptest! {
 #[test]
 fn memory_follows_the_elements_in_any_order_and_after_deletions() {
     const COUNT: u64 = 5000;
-    let orders: [(fn(u64) -> u64, usize); 4] = [
+    type Order = fn(u64) -> u64;
+    let orders: [(Order, usize); 4] = [
         (|n| n, 12),
         (|n| COUNT - n, 13),
         // Downwards into the gap behind a full leaf.

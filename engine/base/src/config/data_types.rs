@@ -108,7 +108,7 @@ fn parse_duration(text: &str) -> Option<u64> {
 
 fn show_duration(ms: u64) -> String {
     let mut units = DURATION_UNITS.into_iter();
-    let (unit, unit_ms) = (units.find(|(_, unit_ms)| ms % unit_ms == 0)).expect("1 divides all");
+    let (unit, unit_ms) = (units.find(|unit| ms.is_multiple_of(unit.1))).expect("1 divides all");
     format!("{}{unit}", ms / unit_ms)
 }
 
