@@ -3,6 +3,8 @@
 //!
 //! Its value is a text in pieces.
 
+mod index;
+
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::rc::Rc;
@@ -51,7 +53,10 @@ pub const MODULE: Module = Module {
         "native.get" 2 [READONLY] [READ SLOW "example"] [at(1, RO | ACCESS)] [] get::<true>
             => "NATIVE.GET" "1.0.0" "O(N) with N bytes." "Reads a text." "key";
     },
-    across_keys: AcrossKeys::NONE,
+    across_keys: AcrossKeys {
+        index: Some(index::HashLengths::boxed),
+        ..AcrossKeys::NONE
+    },
     group: "example",
     upper_case_errors: false,
     write_patterns: &["TAGGED.APPEND @E $value", "NATIVE.APPEND @N $value"],
