@@ -195,8 +195,7 @@ impl Leader {
             next: None,
             seats: None,
         });
-        stamp.position = Position { term, index: 0 };
-        let marks = Marks::begin(stamp, cx.journal);
+        let marks = Marks::begin(stamp, term, cx.journal);
         me.on_elected();
         me.remember_roster();
         (cx.out).notice(format!(
@@ -250,41 +249,38 @@ impl Leader {
         self.attendance.update(cx.now.mono_us, stamp, serving);
         let is_replaced = |id| self.attendance.is_replaced(id) && !cx.group.has_earlier_rules;
         let to_ack = cx.settings.min_replicas_to_ack;
-        let changes = self.marks.allow_change()
-            && !serving.holds_stream()
-            && change_roster(stamp, serving, (to_ack, is_replaced), cx.out);
+        if self.marks.allow_change() && !serving.holds_stream() {
+            if self.marks.end_change(stamp, cx.journal) {
+                cx.out.notice(format!(
+                    "The replication group has {} members; a failover needs {} of them",
+                    stamp.roster.members().len(),
+                    stamp.roster.quorum()
+                ));
+            } else if let Some(roster) = next_roster(stamp, serving, to_ack, is_replaced) {
+                self.marks.begin_change(stamp, roster, cx.journal);
+            }
+        }
         for link in serving.links.iter_mut().filter(|link| !link.counts) {
             let members = stamp.roster.members();
             link.counts = member_of(link).is_some_and(|m| members.contains(&m.promise.member));
         }
-        if changes {
-            self.marks.mark_change(stamp, cx.journal);
-        } else if cx.journal.data_end() != self.marks.last {
+        if cx.journal.data_end() != self.marks.last {
             self.marks.mark_writes(stamp, cx.journal);
         }
     }
 }
 
-/// Takes the next step towards the roster that fits the connected replicas; false if there is none.
+/// The roster that fits the connected replicas, if that is another one.
 ///
 /// Members that are away stay as long as a write would need most of the others: each may be the one that makes a
 /// quorum after the next failure. For the same reason a group that has enough of them takes only a server that has
 /// acknowledged its data. A name that is replaced by another will never vote again, and is dropped at once.
-fn change_roster(
-    stamp: &mut Stamp,
+fn next_roster(
+    stamp: &Stamp,
     serving: &Serving,
-    (to_ack, is_replaced): (usize, impl Fn(Id) -> bool),
-    out: &mut Outbox,
-) -> bool {
-    if let Some(next) = stamp.next.take() {
-        out.notice(format!(
-            "The replication group has {} members; a failover needs {} of them",
-            next.members().len(),
-            next.quorum()
-        ));
-        stamp.roster = next;
-        return true;
-    }
+    to_ack: usize,
+    is_replaced: impl Fn(Id) -> bool,
+) -> Option<Roster> {
     let old = stamp.roster.members();
     let connected = serving.links.iter().filter_map(|link| {
         let id = member_of(link)?.promise.member;
@@ -299,6 +295,5 @@ fn change_roster(
             members.push(*id);
         }
     }
-    stamp.next = Some(Roster::new(members, to_ack)).filter(|next| *next != stamp.roster);
-    stamp.next.is_some()
+    Some(Roster::new(members, to_ack)).filter(|next| *next != stamp.roster)
 }

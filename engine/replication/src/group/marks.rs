@@ -1,6 +1,6 @@
 //! A leader's marks: which of them are committed, and when the members may change.
 
-use super::stamp::{Id, Mark, Roster, Stamp};
+use super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
 use alloc::collections::VecDeque;
 
 /// Offsets are the journal's, and each is the end of a mark.
@@ -24,7 +24,8 @@ pub trait Log {
 
 impl Marks {
     /// Appends the first mark of a term.
-    pub fn begin(stamp: &Stamp, log: &mut impl Log) -> Marks {
+    pub fn begin(stamp: &mut Stamp, term: Term, log: &mut impl Log) -> Marks {
+        stamp.position = Position { term, index: 0 };
         let first = log.append_mark(&Mark::Whole(stamp.clone()));
         Marks {
             pending: VecDeque::from([first]),
@@ -41,8 +42,23 @@ impl Marks {
         self.pending.push_back(self.last);
     }
 
-    /// Appends a mark with the stamp's new members.
-    pub fn mark_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
+    /// Appends a mark from which on this roster counts, too. No other change may be under way.
+    pub fn begin_change(&mut self, stamp: &mut Stamp, roster: Roster, log: &mut impl Log) {
+        stamp.next = Some(roster).filter(|next| *next != stamp.roster);
+        self.mark_change(stamp, log);
+    }
+
+    /// Ends a change whose beginning is committed; false if there is none.
+    pub fn end_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) -> bool {
+        let Some(next) = stamp.next.take_if(|_| self.allow_change()) else {
+            return false;
+        };
+        stamp.roster = next;
+        self.mark_change(stamp, log);
+        true
+    }
+
+    fn mark_change(&mut self, stamp: &mut Stamp, log: &mut impl Log) {
         stamp.position.index += 1;
         self.last = log.append_mark(&Mark::Whole(stamp.clone()));
         self.pending.push_back(self.last);

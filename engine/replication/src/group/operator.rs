@@ -165,8 +165,8 @@ impl Replication {
             return Err("TRYAGAIN The members of the group are changing");
         }
         let rest = stamp.roster.members().iter().filter(|id| **id != member);
-        stamp.next = Some(Roster::new(rest.copied().collect(), to_ack));
-        leader.marks.mark_change(stamp, cx.journal);
+        let roster = Roster::new(rest.copied().collect(), to_ack);
+        leader.marks.begin_change(stamp, roster, cx.journal);
         (cx.out).notice(format!(
             "GROUP REMOVE: {member} leaves the replication group"
         ));

@@ -138,4 +138,9 @@ impl Synced {
             false => _ = self.next.get_or_insert((position, end)),
         }
     }
+
+    /// The offset of data that is known to wait for the disk.
+    pub fn awaited(&self) -> Option<u64> {
+        self.next.map(|(_, offset)| offset)
+    }
 }

@@ -5,12 +5,13 @@ use super::super::marks::Log;
 use super::super::member::Next;
 use super::super::message::{self, Answer, Memory, Report};
 use super::super::promise::Promise;
+use super::super::retention::Policy;
 use super::super::stamp::{Id, Mark, parse};
 use super::super::state_file::Done;
 use super::member::{Local, Member};
 use super::orders::Pending;
 use super::shard::Shard;
-use super::voter::{Policy, Voter};
+use super::voter::Voter;
 use super::witnesses::{self, Witnesses};
 use super::{Declared, Facts, GroupEvent, GroupOrder};
 use crate::Replication;
@@ -114,22 +115,12 @@ impl Declared {
         let timeout_us = self.settings.command_timeout_us;
         let is_late = |since_us: u64| now_us >= since_us + timeout_us;
         let saves_late = self.saving.as_ref().is_some_and(|save| is_late(save.2));
-        // Without a complete file, offsets may be those of another history.
-        let Some(synced) = synced else {
-            self.syncing = None;
-            return saves_late;
-        };
-        if let Some((position, ..)) = self.syncing.take_if(|(_, offset, _)| *offset <= synced) {
-            self.synced = position;
+        let awaited = self.synced.awaited();
+        (self.synced).update((voter.position(), journal.data_end()), synced);
+        if self.synced.awaited() != awaited || !voter.syncs_first() {
+            self.syncing_since_us = now_us;
         }
-        if journal.data_end() <= synced {
-            self.synced = voter.position();
-        } else if self.syncing.is_none() || !voter.syncs_first() {
-            let (position, offset, _) =
-                (self.syncing).unwrap_or((voter.position(), journal.data_end(), 0));
-            self.syncing = Some((position, offset, now_us));
-        }
-        saves_late || self.syncing.is_some_and(|sync| is_late(sync.2))
+        saves_late || self.synced.awaited().is_some() && is_late(self.syncing_since_us)
     }
 
     fn advance_file(&mut self, now: Now) {
@@ -345,12 +336,8 @@ impl Replication {
     ) {
         let declared = &mut self.group.declared;
         let is_slow = declared.note_sync(now.mono_us, &member.voter, self.synced, journal);
-        let policy = match (local.facts.is_stopping, self.settings.acks_when_durable) {
-            (true, _) => Policy::Stopping,
-            (false, true) => Policy::Always,
-            (false, false) => Policy::Lazy,
-        };
-        member.voter.on_synced(declared.synced, policy);
+        let policy = Policy::of(self.settings.acks_when_durable, local.facts.is_stopping);
+        member.voter.on_synced(declared.synced.position, policy);
         let restores =
             (declared.orders.front()).is_some_and(|p| matches!(p.order, GroupOrder::Restore(_)));
         let (has_log, disk_works) = (self.synced.is_some() || restores, local.facts.disk_works);

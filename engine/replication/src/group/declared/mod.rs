@@ -40,7 +40,8 @@ pub use probe::GroupProbe;
 pub use shard::{Shard, ShardRole};
 pub use view::{GroupView, MemberView};
 
-use super::stamp::{Id, Mark, Position, Stamp, parse};
+use super::retention::Synced;
+use super::stamp::{Id, Mark, Stamp, parse};
 use super::state_file::StateFile;
 use alloc::collections::VecDeque;
 use alloc::string::{String, ToString};
@@ -119,9 +120,9 @@ pub struct Declared {
     /// What the file had; and what is being written to it, and since when, in monotonic microseconds.
     read: Option<(Option<Record>, Records)>,
     saving: Option<(Record, Records, u64)>,
-    /// The position that our files have reached; and one that they will have with an offset, and since when that waits.
-    synced: Position,
-    syncing: Option<(Position, u64, u64)>,
+    /// How far our files have come, and since when we wait for their next step.
+    synced: Synced,
+    syncing_since_us: u64,
     /// Something has happened that the member has not acted on.
     is_stirred: bool,
     /// The status of which the others were last told at once, and how often that has happened.
@@ -201,8 +202,8 @@ impl Declared {
             file: StateFile::new(FILE),
             read: None,
             saving: None,
-            synced: Position::default(),
-            syncing: None,
+            synced: Synced::default(),
+            syncing_since_us: 0,
             is_stirred: false,
             announced: None,
             news: 0,

@@ -12,6 +12,7 @@
 mod tests;
 
 use super::super::marks::{Log, Marks};
+use super::super::retention::{Policy, Retention};
 use super::super::seats::Seats;
 use super::super::stamp::{Id, MAX_NUMBER, Position, Roster, Stamp, Term};
 use super::record::Record;
@@ -38,43 +39,20 @@ pub enum Standing {
     Leader,
 }
 
-/// When a member's disk gets what it acknowledges.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Policy {
-    /// Perhaps afterwards.
-    Lazy,
-    /// Before.
-    Always,
-    /// Before, since the server is about to exit.
-    Stopping,
-}
-
 /// See the module's documentation.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Voter {
     /// As it is to be, and as it was last saved.
     record: Record,
     saved: Option<Record>,
-    /// A crash may bring back a record that calls our files complete.
-    may_seem_complete: bool,
     stamp: Option<Stamp>,
-    policy: Policy,
     /// The last mark with a term or members. It is never acknowledged before it is on the disk, so none is forgotten.
     changed: Position,
     synced: Position,
-    /// Our files are complete once they have come so far.
-    complete_from: Position,
-    memory: Memory,
+    retention: Retention,
     /// The leader of our term may hold a lease of ours.
     is_bound: bool,
     role: Role,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum Memory {
-    Intact,
-    /// We may have lost what we had acknowledged. A leader that has this position has all of it that counts.
-    Restarted(Option<Position>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -122,20 +100,15 @@ impl Voter {
         // It acknowledges its first data before its floor is saved, so that data may have been lost.
         let may_lack_data = !is_witness && stamp.is_none() && record.term != Term::default();
         record.term = record.term.max(position.term);
+        let is_intact = record.is_complete && !may_lack_data;
         Voter {
-            may_seem_complete: record.is_complete,
-            memory: match record.is_complete && !may_lack_data {
-                true => Memory::Intact,
-                false => Memory::Restarted(None),
-            },
+            retention: Retention::start(record.is_complete, is_intact, position),
             is_bound: ![Id::default(), record.member].contains(&record.term.leader),
             record,
             saved,
             stamp,
-            policy: Policy::Always,
             changed: position,
             synced: Position::default(),
-            complete_from: position,
             role: Role::Follower,
         }
     }
@@ -151,7 +124,7 @@ impl Voter {
     }
 
     pub fn is_intact(&self) -> bool {
-        self.memory == Memory::Intact
+        self.retention.is_intact()
     }
 
     pub fn is_bound(&self) -> bool {
@@ -227,7 +200,7 @@ impl Voter {
     /// This earlier result of [`Voter::record`] is durable, and no other save is under way.
     pub fn on_saved(&mut self, saved: Record) {
         if saved.member == self.record.member {
-            self.may_seem_complete = saved.is_complete || self.record.is_complete;
+            (self.retention).on_saved(saved.is_complete || self.record.is_complete);
             self.saved = Some(saved);
         }
     }
@@ -237,15 +210,9 @@ impl Voter {
         if self.is_witness() {
             return;
         }
-        if self.policy == Policy::Lazy {
-            self.complete_from = self.position();
-        }
-        (self.synced, self.policy) = (synced, policy);
-        if policy == Policy::Lazy {
-            self.record.is_complete &= self.stamp.is_none();
-        } else if self.is_intact() && synced >= self.complete_from {
-            (self.record.is_complete, self.may_seem_complete) = (true, true);
-        }
+        self.synced = synced;
+        let data = self.stamp.as_ref().map(|stamp| stamp.position);
+        (self.retention).on_synced(&mut self.record.is_complete, data, synced, policy);
         if policy == Policy::Stopping || self.record.floor < self.changed && self.changed <= synced
         {
             self.record.floor = self.record.floor.max(synced);
@@ -254,7 +221,7 @@ impl Voter {
 
     /// Whether we may acknowledge only what is on our disk.
     pub fn syncs_first(&self) -> bool {
-        self.policy != Policy::Lazy || self.may_seem_complete || self.synced < self.changed
+        self.retention.syncs_first() || self.synced < self.changed
     }
 
     // ── Following ───────────────────────────────────────────────────────────────────────────────
@@ -296,10 +263,7 @@ impl Voter {
 
     /// The leader of our term has told this process that it has this position.
     pub fn on_admitted(&mut self, leaders: Position) {
-        if let Memory::Restarted(from) = &mut self.memory {
-            *from = Some(leaders);
-        }
-        self.recover_memory();
+        self.retention.on_admitted(leaders, self.position());
     }
 
     /// Our data has reached a mark with this stamp, or was replaced by a snapshot that has it.
@@ -308,7 +272,7 @@ impl Voter {
         self.changed = self.position();
         // A primary that founds a shard's group asks its replicas for no vote.
         self.record.term = self.record.term.max(self.changed.term);
-        self.recover_memory();
+        self.retention.on_position(self.position());
     }
 
     /// Our data has reached a mark with this index.
@@ -316,13 +280,7 @@ impl Voter {
         if let Some(stamp) = &mut self.stamp {
             stamp.position.index = index;
         }
-        self.recover_memory();
-    }
-
-    fn recover_memory(&mut self) {
-        if matches!(self.memory, Memory::Restarted(Some(from)) if self.position() >= from) {
-            (self.memory, self.complete_from) = (Memory::Intact, self.position());
-        }
+        self.retention.on_position(self.position());
     }
 
     /// As a witness: keeps a stamp of our term's leader. We then count as a holder of all data up to it.
@@ -388,13 +346,8 @@ impl Voter {
             return;
         };
         let mut stamp = (charter.take().or(self.stamp.take())).expect("it was elected with one");
-        stamp.position = Position {
-            term: self.record.term,
-            index: 0,
-        };
-        let marks = Marks::begin(&stamp, log);
-        // We have all that was committed.
-        self.memory = Memory::Restarted(Some(stamp.position));
+        let marks = Marks::begin(&mut stamp, self.record.term, log);
+        self.retention.on_elected(stamp.position);
         self.on_stamp(Some(stamp));
         self.role = Role::Leader {
             first: marks.last,
@@ -474,24 +427,18 @@ impl Voter {
     pub fn begin_change(&mut self, roster: Roster, seats: Seats, log: &mut impl Log) {
         let is_settled = self.is_settled();
         if let Some((marks, stamp)) = self.leading().filter(|_| is_settled) {
-            stamp.next = Some(roster).filter(|next| *next != stamp.roster);
             stamp.seats = Some(seats);
-            marks.mark_change(stamp, log);
+            marks.begin_change(stamp, roster, log);
             self.changed = self.position();
         }
     }
 
     /// Ends a change whose beginning is committed; false if there is none.
     pub fn end_change(&mut self, log: &mut impl Log) -> bool {
-        let Some((marks, stamp)) = self.leading() else {
-            return false;
-        };
-        let Some(next) = stamp.next.take_if(|_| marks.allow_change()) else {
-            return false;
-        };
-        stamp.roster = next;
-        marks.mark_change(stamp, log);
-        self.changed = self.position();
-        true
+        let has_ended = (self.leading()).is_some_and(|(marks, stamp)| marks.end_change(stamp, log));
+        if has_ended {
+            self.changed = self.position();
+        }
+        has_ended
     }
 }

@@ -3,7 +3,8 @@
 use super::super::super::marks::Log;
 use super::super::super::stamp::{Id, Mark, Position, Roster, Stamp, Term};
 use super::super::record::Record;
-use super::super::voter::{Policy, Voter};
+use super::super::voter::Voter;
+use crate::group::retention::Policy;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
