@@ -9,8 +9,6 @@ pub mod client;
 pub mod command_spec;
 pub mod data;
 pub mod module;
-#[doc(hidden)]
-pub mod reply_wait;
 pub mod snapshot;
 pub mod store;
 

@@ -1,13 +1,12 @@
 //! The gate of a primary with `min-replicas-to-ack`: whether a command may read, and what its reply has to wait for.
 
-use reprise_keyspace::reply_wait::ReplyWait;
 use smallvec::SmallVec;
 
 use super::gates::Verdict;
 use super::parts::{Conditions, Parts};
 use super::table::{Command, flag};
 use super::used_keys::{each_use, names_all_it_uses};
-use crate::client::{Session, alert};
+use crate::client::{ReplyWait, Session, alert};
 use crate::data::error::CommandError;
 use crate::face::Now;
 use crate::replication::{Reads, to_acknowledge};

@@ -2,12 +2,11 @@
 
 use alloc::boxed::Box;
 use alloc::format;
-use reprise_keyspace::reply_wait::ReplyWait;
 
 use super::parts::{Conditions, Parts};
 use super::table::{flag, tip};
 use super::{forwardable, pubsub, tracking, unwritten};
-use crate::client::{Blocked, ReplyMode, Session, alert};
+use crate::client::{Blocked, ReplyMode, ReplyWait, Session, alert};
 use crate::face::{LogLevel, Now};
 use crate::replication::to_acknowledge;
 use crate::state::sessions::Sessions;

@@ -4,6 +4,7 @@ mod census;
 mod events;
 mod invariants;
 pub mod limits;
+mod reply_wait;
 mod session;
 mod subscriptions;
 pub mod tracking;
@@ -20,6 +21,8 @@ use crate::face::ConnId;
 pub use census::Census;
 pub use events::{KeyEvent, KeyEvents, Publication, Subkeys};
 pub use invariants::check_indexes;
+#[doc(hidden)]
+pub use reply_wait::ReplyWait;
 pub use session::{Blocked, Multi, Queued, ReplyMode, Session, WaitCondition, alert};
 // Its released name.
 #[doc(hidden)]

@@ -3,6 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use super::ReplyWait;
 use super::subscriptions::Subscriptions;
 use super::tracking;
 use super::waits::Waiting;
@@ -11,7 +12,6 @@ use super::weights::Weight;
 use crate::acl::UserId;
 use crate::config::Config;
 use crate::face::{Address, ConnId, Listener, Now};
-use crate::reply_wait::ReplyWait;
 use crate::resp::{Arg, Output, Partial};
 use crate::value::hashtable::prefetch_lines;
 
