@@ -12,10 +12,12 @@ use crate::store::{Key, Store};
 #[derive(Debug)]
 pub struct Links {
     /// The other keys that a command on a key may use; if the key is absent, those that may be created with it.
-    pub of_key: fn(&Store, &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>>,
+    pub of_key: OfKey,
     /// Called after RENAME has moved a value of any registered type.
     pub after_rename: fn(&mut Data<'_>, from: &[u8], to: Key<'_>),
 }
+
+type OfKey = fn(&Store, &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>>;
 
 /// What [`Links::of_key`] says in all modules.
 pub fn linked_keys(store: &Store, config: &Config, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
