@@ -8,6 +8,7 @@
 use core::net::SocketAddr;
 use reprise_engine::config::Config;
 use reprise_engine::registry::{MODULE_TYPES, TYPES};
+use reprise_engine::resp::split_words;
 use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Engine, Input,
     Listener, Now,
@@ -122,6 +123,10 @@ impl World {
         let mut turn = self.engine.receive(&reads);
         while turn.step(self.now) {}
         drop(turn);
+        while self.engine.has_long_command() {
+            let mut turn = self.engine.receive(&[]);
+            while turn.step(self.now) {}
+        }
         self.drain()
     }
 
@@ -150,7 +155,12 @@ impl World {
     /// Makes a large value.
     fn fill(&mut self, key: &str, kind: &str) {
         if let Some((_, kind)) = MODULE_TYPES.iter().find(|(_, it)| it.info.name == kind) {
-            return (0..kind.large).for_each(|n| drop(self.run(&(kind.grow)(key, n))));
+            for command in (0..kind.large).map(|n| (kind.grow)(key, n)) {
+                let words = split_words(command.as_bytes()).expect("quotes in pairs");
+                let reply = self.send(&Vec::from_iter(words.iter().map(Vec::as_slice)));
+                assert!(!reply.starts_with(b"-"), "{}", reply.escape_ascii());
+            }
+            return;
         }
         let (command, head, each): (&str, &[&str], &dyn Fn(usize) -> Vec<String>) = match kind {
             "hash" => ("HSET", &[], &|n| {

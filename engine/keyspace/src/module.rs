@@ -70,7 +70,7 @@ pub struct ModuleType {
     pub key_letter: char,
     /// The body of a Lua function of `key` that returns all that clients can read of the value. It may use `call`.
     pub lua_reader: &'static str,
-    /// The command that adds element number `n` to a key, and creates the key for number 0. Spaces separate its words.
+    /// The command that adds element number `n` to a key, and creates the key for number 0, as an inline command.
     pub grow: fn(key: &str, n: usize) -> String,
     /// So many elements take more than 500 KB.
     pub large: usize,
