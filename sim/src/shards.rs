@@ -1,5 +1,5 @@
 //! Draws worlds of the kind `shards`: a cluster with `group-shards`, whose slots move as in the worlds of
-//! [`resharding`](crate::resharding), with faults that are [aimed](crate::aim) at elections and changes of members.
+//! [`resharding`], with faults that are [aimed](crate::aim) at elections and changes of members.
 //!
 //! No operator helps it. Nothing may be lost, and once a shard is in step it must go on without any one node.
 
