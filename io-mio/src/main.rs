@@ -205,12 +205,6 @@ fn start(
     for (name, why) in config.idle() {
         log.notice(&format!("Directive {name} has no effect: {why}."));
     }
-    if config.asks_for_search() {
-        log.warning(
-            "WARNING The search module that `loadmodule` names is NOT loaded: Reprise has no search. FT.* commands fail, \
-             and the indexes in a snapshot of Redis are dropped; the keys stay. Remove the line to silence this.",
-        );
-    }
     config.maxclients = limits::adjust_open_files(config.maxclients, log);
     let opened = listen::open_all(config, log).map_err(|failed| failed.0)?;
     let pidfile = write_pidfile(config);

@@ -104,7 +104,7 @@ fn users_in_included_files_are_not_moved_by_config_rewrite() {
 }
 
 #[test]
-fn the_modules_of_redis_may_be_named_and_the_missing_one_is_reported() {
+fn the_modules_of_redis_may_be_named() {
     if subject_is_oracle() {
         return;
     }
@@ -116,10 +116,6 @@ fn the_modules_of_redis_may_be_named_and_the_missing_one_is_reported() {
     }
     fs::write(server.path("server.conf"), text).expect("the file");
     server.restart();
-    assert_eq!(
-        server.log().matches("# WARNING The search module").count(),
-        1
-    );
     assert_eq!(server.conn().info("server", "redis_version"), "8.8.0");
 }
 

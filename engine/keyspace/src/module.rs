@@ -2,6 +2,7 @@
 //!
 //! A module is compiled in; the name is Redis's. `docs/adding-a-type.md` has the whole way.
 
+pub mod definitions;
 pub mod links;
 pub mod query;
 
@@ -50,6 +51,8 @@ pub struct AcrossKeys {
     pub merge: Option<query::Merge>,
     /// Needed if its values name other keys.
     pub links: Option<links::Links>,
+    /// Needed if commands say what its index holds.
+    pub definitions: Option<&'static definitions::Definitions>,
 }
 
 impl AcrossKeys {
@@ -58,6 +61,7 @@ impl AcrossKeys {
         index: None,
         merge: None,
         links: None,
+        definitions: None,
     };
 }
 
@@ -106,9 +110,14 @@ pub struct ModuleCommand {
 impl ModuleCommand {
     /// Whether it is a [query].
     pub const fn is_query(&self) -> bool {
+        self.has_tip(tip::QUERY)
+    }
+
+    /// Whether it has this tip.
+    pub const fn has_tip(&self, tip: &str) -> bool {
         let mut tips = self.tips;
         while let [first, rest @ ..] = tips {
-            if first.as_bytes().eq_ignore_ascii_case(tip::QUERY.as_bytes()) {
+            if first.as_bytes().eq_ignore_ascii_case(tip.as_bytes()) {
                 return true;
             }
             tips = rest;

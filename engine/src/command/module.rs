@@ -21,7 +21,10 @@ use crate::resp::Output;
 fn listed() -> impl Iterator<Item = &'static Module> {
     let is_module = |format| matches!(format, Format::Module { .. });
     let modules = MODULES.iter().copied();
-    modules.filter(move |module| module.types.iter().any(|it| is_module(it.info.format)))
+    modules.filter(move |module| {
+        module.across_keys.definitions.is_some()
+            || module.types.iter().any(|it| is_module(it.info.format))
+    })
 }
 
 /// The module with this name, in any case.
@@ -204,7 +207,7 @@ mod tests {
         assert_eq!((loaded.bf_initial_size, loaded.cf_max_expansions), (7, 9));
         for refused in [
             "MODULE LOAD other.so",
-            "MODULE LOAD redisearch.so",
+            "MODULE LOAD redisearch.so UNKNOWN 1",
             "MODULE LOAD redisbloom.so INITIAL_SIZE 5 ERROR_RATE 2",
             "MODULE LOADEX redisbloom.so CONFIG maxmemory 5",
             "MODULE LOADEX redisbloom.so INITIAL_SIZE 5",

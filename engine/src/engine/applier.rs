@@ -16,6 +16,7 @@ use crate::snapshot::dataset;
 use crate::snapshot::dataset::{Building, Limits};
 use crate::state::libraries;
 use crate::store::{ItemMeta, Key, Store};
+use reprise_keyspace::module::definitions;
 use smallvec::SmallVec;
 
 /// The cost of one part of a large collection, in items.
@@ -70,9 +71,16 @@ pub(super) struct Applier {
     item: Option<ItemMeta>,
     /// Expired keys that were dropped, with their databases.
     pub expired: Vec<(usize, Vec<u8>)>,
+    /// What had to be left out, for the log.
+    pub warnings: Vec<String>,
 }
 
 impl Applier {
+    /// Whether an aux field with this name is a part of the data.
+    pub fn takes_aux(name: &[u8]) -> bool {
+        name == ITEM_AUX.as_bytes() || definitions::is_aux(name)
+    }
+
     /// Applies a batch.
     ///
     /// # Errors
@@ -189,6 +197,11 @@ impl Applier {
             Event::Aux { name, value } if name == ITEM_AUX.as_bytes() => {
                 let item = ItemMeta::parse(&value).ok_or_else(|| corrupt("an item's flags"))?;
                 self.item = Some(item);
+                Ok(())
+            }
+            Event::Aux { name, value } if definitions::is_aux(&name) => {
+                let warnings = definitions::load(store, &name, &value);
+                self.warnings.extend(warnings.map_err(|why| corrupt(&why))?);
                 Ok(())
             }
             Event::Function(code) => self.library(store, code, rules.replace_existing),

@@ -215,7 +215,7 @@ impl IncomingSnapshot {
             return;
         }
         if let Event::Aux { name, value } = &event
-            && name[..] != *crate::rdb::ITEM_AUX.as_bytes()
+            && !Applier::takes_aux(name)
         {
             match core::str::from_utf8(name) {
                 Ok(crate::rdb::LEDGER_AUX) => self.ledger = value.to_vec(),
@@ -232,6 +232,8 @@ impl IncomingSnapshot {
         }
         self.keys += u64::from(matches!(event, Event::Key { .. }));
         self.failed = self.applier.apply(&mut self.store, event, rules).err();
+        let warnings = self.applier.warnings.drain(..);
+        (self.log).extend(warnings.map(|text| (LogLevel::Warning, text)));
     }
 
     /// Discards the loaded part, in steps.

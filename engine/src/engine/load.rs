@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::Engine;
-use super::applier::{LoadRules, batch_cost, event_cost};
+use super::applier::{Applier, LoadRules, batch_cost, event_cost};
 use super::reload::Reload;
 use crate::cluster::ledger;
 use crate::config::Config;
@@ -13,9 +13,9 @@ use crate::exec::parts::Conditions;
 use crate::exec::propagated::{Origin, fatal_error, is_from_primary, keep_transaction};
 use crate::exec::request::Request;
 use crate::exec::{execute, slot_ledger};
-use crate::face::Now;
+use crate::face::{LogLevel, Now};
 use crate::persistence::LoadItem;
-use crate::rdb::{Decompressed, Event, ITEM_AUX, LEDGER_AUX, UNAPPLIED_AUX};
+use crate::rdb::{Decompressed, Event, LEDGER_AUX, UNAPPLIED_AUX};
 use crate::replication::{mark_text, note_text};
 use crate::store::Signal;
 
@@ -126,7 +126,7 @@ impl Engine {
 
     pub(super) fn load_event(&mut self, now: Now, event: Event, base: bool) {
         if let Event::Aux { name, value } = &event
-            && name[..] != *ITEM_AUX.as_bytes()
+            && !Applier::takes_aux(name)
         {
             return match core::str::from_utf8(name) {
                 Ok(LEDGER_AUX) => self.load_ledger(value),
@@ -143,6 +143,9 @@ impl Engine {
         let mut outcome = parts.keyspace.write(Signal::None, |store| {
             self.applier.apply(store, event, &rules)
         });
+        for warning in self.applier.warnings.drain(..) {
+            parts.log(LogLevel::Warning, warning);
+        }
         if is_fatal {
             outcome = outcome.map_err(|why| format!("FATAL: {why}. Exiting"));
         }

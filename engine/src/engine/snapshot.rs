@@ -14,6 +14,7 @@ use crate::snapshot::rebuild::CommandWriter;
 use crate::store::Store;
 use alloc::boxed::Box;
 use bytes::Bytes;
+use reprise_keyspace::module::definitions;
 
 /// The walk pauses while more bytes than this wait for a replica's socket.
 pub(super) const REPLICA_PENDING_MAX: u64 = 256 << 10;
@@ -293,13 +294,17 @@ impl Engine {
             }
             _ => AccessMeta::None,
         };
+        let records = filter
+            .data
+            .then(|| definitions::save(&parts.keyspace.store));
+        let writer = Writer::new(encoder, sizes, access).with_records(records);
         self.snapshot_job = Some(SnapshotJob {
             reader,
             total,
             copied_bytes: 0,
             step_size,
             written: false,
-            writer: SnapshotWriter::Snapshot(Box::new(Writer::new(encoder, sizes, access))),
+            writer: SnapshotWriter::Snapshot(Box::new(writer)),
         });
         true
     }

@@ -1,5 +1,5 @@
 //! Work that accumulates while the server runs: expired keys and fields, data above `maxmemory`, memory to be freed,
-//! keys of slots that moved away, keys above `tracking-table-max-keys`.
+//! keys of slots that moved away, keys above `tracking-table-max-keys`, indexes to be built.
 //!
 //! It is done here, between commands, in steps that are short enough for clients not to notice, and fast enough to
 //! keep up with any load. The engine has no clock, so a step is measured in items: a key deleted or a few kilobytes
@@ -23,6 +23,7 @@ use crate::exec::field_upkeep::expire_fields;
 use crate::exec::parts::{Conditions, Parts};
 use crate::exec::{own_keys, tracking};
 use crate::face::Now;
+use reprise_keyspace::module::definitions;
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -36,6 +37,9 @@ const GROWS_EVERY_US: u64 = 4000;
 
 /// Evicting a key takes as long as so many other items, since candidates have to be sampled.
 const ITEMS_PER_EVICTION: usize = 4;
+
+/// An item takes as long as so many units of a long command.
+const UNITS_PER_ITEM: usize = 16;
 
 /// Time until the next step when nothing is left over: if keys expire all the time, if clients are active (they may
 /// have added keys that expire soon), and if nothing happens.
@@ -114,6 +118,7 @@ impl Engine {
             | own_keys::expire(&mut self.parts, now, items)
             | crate::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
+            | self.keep_up_indexes(now, items)
             | tracking::upkeep(&mut self.parts, now, items)
             | !self.parts.keyspace.store.free_some(items);
         let stats = &mut self.parts.stats;
@@ -127,6 +132,20 @@ impl Engine {
         let next = (self.parts.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
         self.upkeep.end(now, &self.parts, left_over, next_ms);
+    }
+
+    /// Lets the indexes of modules do their background work; true if more is left.
+    fn keep_up_indexes(&mut self, now: Now, items: usize) -> bool {
+        if self.parts.is(Conditions::LOADING) {
+            return false;
+        }
+        let store = &mut self.parts.keyspace.store;
+        // One database at a time, so that a step stays short.
+        (0..store.databases().len()).any(|db| {
+            store.has_indexes(db)
+                && definitions::all(store)
+                    .any(|(_, it)| (it.upkeep)(store, db, now, items * UNITS_PER_ITEM))
+        })
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.

@@ -9,6 +9,8 @@
 //! journalled as it came. Writes that name one of its sources wait meanwhile ([`super::locks`]), or the result would be
 //! of no use. One write is prepared at a time, so that those who wait have their turn between two.
 //!
+//! A command that leaves [`Work::Wait`] has done a part of its work, without a reply, and is processed again in its turn.
+//!
 //! [`inner`] and [`interleaving`] do the same for the commands of transactions, scripts and the primary.
 
 pub(crate) mod inner;
@@ -40,6 +42,7 @@ pub(super) fn begin(
     args: &[&[u8]],
 ) -> bool {
     let is_write = matches!(parts.keyspace.long.begun, Some(Work::Build(..)));
+    let is_repeated = matches!(parts.keyspace.long.begun, Some(Work::Wait));
     if parts.keyspace.long.allowed.any() {
         // Whoever has allowed it takes it over.
         return !is_write;
@@ -57,7 +60,7 @@ pub(super) fn begin(
         block(session);
         enqueue(parts, call, work);
     }
-    !is_write
+    !is_write && !is_repeated
 }
 
 /// Has a client that waits for its command get the reply from further steps.

@@ -80,7 +80,7 @@ impl Index for LabelIndex {
         }
     }
 
-    fn after_change(&mut self, key: &[u8], value: Option<&Object>) {
+    fn after_change(&mut self, key: &[u8], value: Option<&Object>, _: Option<u64>) {
         let (old, none) = (core::mem::take(&mut self.changing), Labels::default());
         let new = (value.and_then(Series::of)).map_or(&none, |series| &series.labels);
         if !new.is_clone_of(&old) {

@@ -42,6 +42,7 @@ pub const MODULE: Module = Module {
         index: Some(index::LabelIndex::boxed),
         merge: Some(commands::merge::merge),
         links: Some(commands::links::LINKS),
+        definitions: None,
     },
     group: "timeseries",
     upper_case_errors: false,

@@ -144,6 +144,12 @@ impl Check {
             Event::NeedMore | Event::Part { .. } | Event::ResizeDb { .. } => {}
             // There may be one for each key.
             Event::Aux { name, .. } if name == reprise_engine::rdb::ITEM_AUX.as_bytes() => {}
+            Event::Aux { name, value } if name == reprise_engine::rdb::INDEX_AUX.as_bytes() => {
+                writeln!(out, "[offset {to}] Part of an index: {} bytes", value.len())?;
+            }
+            Event::Aux { name, .. } if name == reprise_engine::rdb::MODULE_AUX.as_bytes() => {
+                writeln!(out, "[offset {from}] MODULE AUX of search, taken over")?;
+            }
             Event::Aux { name, value } => {
                 let (name, value) = (name.escape_ascii(), value.escape_ascii());
                 writeln!(out, "[offset {to}] AUX FIELD {name} = '{value}'")?;

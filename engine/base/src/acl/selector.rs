@@ -152,6 +152,17 @@ impl Selector {
         self.permits_key(name, READ)
     }
 
+    /// Whether one of its patterns permits writing all keys that begin with this.
+    #[doc(hidden)]
+    pub fn may_write_all_with(&self, prefix: &[u8]) -> bool {
+        let covers = |(key, len): (&KeyPattern, &usize)| {
+            let is_all = &*key.pattern == b"*";
+            key.allows & WRITE != 0
+                && (is_all || *len > 0 && prefix.starts_with(&key.pattern[..*len]))
+        };
+        self.all_keys || self.keys.iter().zip(&self.prefix_lens).any(covers)
+    }
+
     /// Whether it permits this access to a key: [`READ`], [`WRITE`], both, or neither.
     #[doc(hidden)]
     #[inline]

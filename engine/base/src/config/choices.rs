@@ -61,6 +61,12 @@ pub(super) fn must_be_one_of(words: impl Iterator<Item = &'static str>) -> Reaso
 }
 
 choices! {
+    /// What Redis's search does with a query above `maxmemory`.
+    SearchOomPolicy { Return = "return", Fail = "fail", Ignore = "ignore", }
+
+    /// What Redis's search does with a query that times out.
+    SearchTimeoutPolicy { Return = "return", Fail = "fail", }
+
     /// Which channels a new user may use.
     AclPubsubDefault { AllChannels = "allchannels", ResetChannels = "resetchannels", }
 

@@ -1,5 +1,5 @@
-//! Directives of sketches, time series and arrays: their values, the bounds that depend on each other, and the words in
-//! which Redis's modules refuse a value.
+//! Directives of sketches, time series, arrays and search: their values, the bounds that depend on each other, and the
+//! words in which Redis's modules refuse a value.
 
 use super::setting::{Origin, Reason, Rewritten, Rule, Setting, single, strict_integer};
 use super::{Config, Directive};
@@ -160,6 +160,16 @@ pub(super) fn chunk_size(text: &[u8]) -> Result<(), Reason> {
         false => Err(
             "TSDB: CHUNK_SIZE value must be a multiple of 8 in the range [48 .. 1048576]".into(),
         ),
+    }
+}
+
+/// `search-default-scorer`.
+pub(super) fn scorer(text: &[u8]) -> Result<(), Reason> {
+    const NAMES: &str =
+        "BM25STD BM25STD.NORM BM25STD.TANH BM25 TFIDF TFIDF.DOCNORM DISMAX DOCSCORE HAMMING";
+    match NAMES.split(' ').any(|name| name.as_bytes() == text) {
+        true => Ok(()),
+        false => Err(super::choices::must_be_one_of(NAMES.split(' '))),
     }
 }
 

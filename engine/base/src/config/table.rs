@@ -12,10 +12,10 @@ use super::choices::{
     AclPubsubDefault, AppendFsync, ClusterConfigSaveBehavior, ClusterPreferredEndpointType,
     ClusterRebalance, DuplicatePolicy, LibmrProtocol, LogFormat, LogLevel, LogTimestampFormat,
     MaxmemoryPolicy, MemcachedProtocol, OomScoreAdj, PropagationErrorBehavior, ProtectedAction,
-    RdbCompatibility, ReplDisklessLoad, SanitizeDumpPayload, SeriesEncoding, Supervised,
-    SyslogFacility, TlsAuthClients, TlsAuthClientsUser, VersionCheck,
+    RdbCompatibility, ReplDisklessLoad, SanitizeDumpPayload, SearchOomPolicy, SearchTimeoutPolicy,
+    SeriesEncoding, Supervised, SyslogFacility, TlsAuthClients, TlsAuthClientsUser, VersionCheck,
 };
-use super::data_types::{CompactionPolicy, ErrorRate, ValueDifference, chunk_size};
+use super::data_types::{CompactionPolicy, ErrorRate, ValueDifference, chunk_size, scorer};
 use super::file::SentinelLine;
 use super::group::GroupAddresses;
 use super::included::Included;
@@ -154,6 +154,8 @@ const COUNT: Rule = Rule::range(0, INT_MAX);
 const PORT: Rule = Rule::range(0, 65535);
 const ANY_INT: Rule = Rule::range(i32::MIN as i128, INT_MAX);
 const LONG: Rule = Rule::range(0, LONG_MAX);
+const POSITIVE: Rule = Rule::range(1, LONG_MAX);
+const RESULTS: Rule = Rule::range(0, 1 << 31);
 const MEMORY: Rule = Rule::memory(0, LONG_MAX);
 const MAY_BE_EMPTY: Rule = Rule::may_be_empty();
 const MEGABYTE: i128 = 1 << 20;
@@ -400,6 +402,50 @@ directives! {
     ts_ignore_max_val_diff: ValueDifference = ValueDifference(0.0), "ts-ignore-max-val-diff";
     ts_num_threads: u32 = 3, "ts-num-threads" => Rule::range(1, 16);
     ts_libmr_protocol: LibmrProtocol = LibmrProtocol::Internal, "ts-libmr-protocol", [IMMUTABLE | UNLISTED];
+
+    // Search. (A module of Redis.)
+    /// Milliseconds after which a query fails; 0: never.
+    search_timeout: u64 = 0, "search-timeout" => LONG, [UNLISTED];
+    search_default_dialect: u32 = 1, "search-default-dialect" => Rule::range(1, 4), [UNLISTED];
+    search_default_scorer: String = text("BM25STD"), "search-default-scorer" => Rule::NONE.with_check(scorer), [UNLISTED];
+    search_bm25std_tanh_factor: u64 = 4, "search-bm25std-tanh-factor" => Rule::range(1, 10_000), [UNLISTED];
+    search_min_prefix: u64 = 2, "search-min-prefix" => POSITIVE, [UNLISTED];
+    search_max_prefix_expansions: u64 = 200, "search-max-prefix-expansions" => POSITIVE, [UNLISTED];
+    search_max_search_results: u64 = 1_000_000, "search-max-search-results" => RESULTS, [UNLISTED];
+    search_max_aggregate_results: u64 = 1 << 31, "search-max-aggregate-results" => RESULTS, [UNLISTED];
+    search_max_aggregate_groups: u64 = 1_000_000, "search-max-aggregate-groups" => Rule::range(1, 1 << 26), [UNLISTED];
+    /// Milliseconds.
+    search_cursor_max_idle: u64 = 300_000, "search-cursor-max-idle" => POSITIVE, [UNLISTED];
+    search_index_cursor_limit: u64 = 128, "search-index-cursor-limit" => LONG, [UNLISTED];
+    search_bg_index_sleep_gap: u64 = 100, "search-bg-index-sleep-gap" => POSITIVE, [UNLISTED];
+    search_conn_per_shard: u64 = 0, "search-conn-per-shard" => LONG, [UNLISTED];
+    search_cursor_reply_threshold: u64 = 1, "search-cursor-reply-threshold" => POSITIVE, [UNLISTED];
+    search_enable_unstable_features: bool = false, "search-enable-unstable-features", [UNLISTED];
+    search_fork_gc_clean_threshold: u64 = 100, "search-fork-gc-clean-threshold" => LONG, [UNLISTED];
+    search_fork_gc_retry_interval: u64 = 5, "search-fork-gc-retry-interval" => POSITIVE, [UNLISTED];
+    search_fork_gc_run_interval: u64 = 30, "search-fork-gc-run-interval" => POSITIVE, [UNLISTED];
+    search_fork_gc_sleep_before_exit: u64 = 0, "search-fork-gc-sleep-before-exit" => LONG, [UNLISTED];
+    search_gc_scan_size: u64 = 100, "search-gc-scan-size" => POSITIVE, [UNLISTED];
+    search_indexer_yield_every_ops: u64 = 1000, "search-indexer-yield-every-ops" => POSITIVE, [UNLISTED];
+    search_io_threads: u64 = 1, "search-io-threads" => POSITIVE, [UNLISTED];
+    search_max_doctablesize: u64 = 1_000_000, "search-max-doctablesize" => POSITIVE, [UNLISTED];
+    search_min_operation_workers: u64 = 4, "search-min-operation-workers" => LONG, [UNLISTED];
+    search_min_phonetic_term_len: u64 = 3, "search-min-phonetic-term-len" => POSITIVE, [UNLISTED];
+    search_min_stem_len: u64 = 4, "search-min-stem-len" => Rule::range(2, INT_MAX), [UNLISTED];
+    search_multi_text_slop: u64 = 100, "search-multi-text-slop" => POSITIVE, [UNLISTED];
+    search_no_gc: bool = false, "search-no-gc", [UNLISTED];
+    search_no_mem_pools: bool = false, "search-no-mem-pools", [UNLISTED];
+    search_on_oom: SearchOomPolicy = SearchOomPolicy::Return, "search-on-oom", [UNLISTED];
+    search_on_timeout: SearchTimeoutPolicy = SearchTimeoutPolicy::Fail, "search-on-timeout", [UNLISTED];
+    search_partial_indexed_docs: bool = false, "search-partial-indexed-docs", [UNLISTED];
+    search_raw_docid_encoding: bool = false, "search-raw-docid-encoding", [UNLISTED];
+    search_threads: u64 = 20, "search-threads" => POSITIVE, [UNLISTED];
+    search_tiered_hnsw_buffer_limit: u64 = 1024, "search-tiered-hnsw-buffer-limit" => LONG, [UNLISTED];
+    search_topology_validation_timeout: u64 = 30_000, "search-topology-validation-timeout" => LONG, [UNLISTED];
+    search_union_iterator_heap: u64 = 20, "search-union-iterator-heap" => POSITIVE, [UNLISTED];
+    search_vss_max_resize: u64 = 0, "search-vss-max-resize" => LONG, [UNLISTED];
+    search_workers: u64 = 0, "search-workers" => LONG, [UNLISTED];
+    search_workers_priority_bias_threshold: u64 = 1, "search-workers-priority-bias-threshold" => LONG, [UNLISTED];
 
     // Snapshots.
     save: SavePoints = SavePoints::default(), "save", [MULTI];

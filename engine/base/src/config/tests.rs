@@ -433,8 +433,8 @@ fn file_errors_name_the_line() {
         ),
         (
             "loadmodule /usr/lib/redisbloom/redisgears.so",
-            "Reprise cannot load modules: only JSON, Bloom filters and the other sketches, time series and vector sets \
-             are built in. Without this line it starts, without the module's commands",
+            "Reprise cannot load modules: only JSON, Bloom filters and the other sketches, time series, search and \
+             vector sets are built in. Without this line it starts, without the module's commands",
         ),
         ("loadmodule rejson.so A 1", "The module has no argument 'A'"),
         (
@@ -753,9 +753,9 @@ fn arguments_of_built_in_modules_are_directives_that_lines_override() {
     ] {
         assert_eq!(show(&config, name), value);
     }
-    assert!(!config.asks_for_search());
-    let with_search = load("loadmodule /usr/local/lib/redis/modules//redisearch.so TIMEOUT 5");
-    assert!(with_search.unwrap().asks_for_search());
+    let search = load("loadmodule /lib//redisearch.so TIMEOUT 5 NOGC MAXSEARCHRESULTS -1").unwrap();
+    assert_eq!((search.search_timeout, search.search_no_gc), (5, true));
+    assert_eq!(search.search_max_search_results, 1 << 31);
 
     // The default needs a line now.
     set(&mut config, "bf-error-rate", "0.01").unwrap();

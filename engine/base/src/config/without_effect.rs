@@ -10,6 +10,11 @@ const WITHOUT_LAG: &str = "slots change hands when their target has caught up";
 const NO_RDMA: &str = "RDMA is not supported";
 const ONE_THREAD: &str = "all commands run on one thread";
 const READ_AHEAD: &str = "up to 32 requests are read ahead, and their keys prefetched";
+const NO_COLLECTOR: &str = "a deleted key leaves its indexes at once";
+const BUILT_IN_STEPS: &str = "indexes are always built in small steps";
+const OTHER_LAYOUT: &str = "indexes are laid out differently";
+const FIXED_TEXT_RULES: &str = "text is always indexed as with the default";
+const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
 /// Directives without effect, by name, with the reason.
@@ -70,12 +75,44 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
         "sanitize-dump-payload",
         "what comes from outside is always checked in full",
     ),
+    ("search-bg-index-sleep-gap", BUILT_IN_STEPS),
+    ("search-conn-per-shard", PLAIN_COMMANDS),
+    ("search-cursor-reply-threshold", PLAIN_COMMANDS),
+    (
+        "search-enable-unstable-features",
+        "no feature of search is hidden",
+    ),
+    ("search-fork-gc-clean-threshold", NO_COLLECTOR),
+    ("search-fork-gc-retry-interval", NO_COLLECTOR),
+    ("search-fork-gc-run-interval", NO_COLLECTOR),
+    ("search-fork-gc-sleep-before-exit", NO_COLLECTOR),
+    ("search-gc-scan-size", NO_COLLECTOR),
+    ("search-indexer-yield-every-ops", BUILT_IN_STEPS),
+    ("search-io-threads", ONE_THREAD),
+    ("search-max-doctablesize", OTHER_LAYOUT),
+    ("search-min-operation-workers", ONE_THREAD),
+    ("search-min-phonetic-term-len", FIXED_TEXT_RULES),
+    ("search-min-stem-len", FIXED_TEXT_RULES),
+    ("search-multi-text-slop", FIXED_TEXT_RULES),
+    ("search-no-gc", NO_COLLECTOR),
+    ("search-no-mem-pools", OTHER_LAYOUT),
+    ("search-on-oom", "queries run at any use of memory"),
+    ("search-on-timeout", "a query that times out always fails"),
+    ("search-partial-indexed-docs", OTHER_LAYOUT),
+    ("search-raw-docid-encoding", OTHER_LAYOUT),
+    ("search-threads", ONE_THREAD),
+    ("search-tiered-hnsw-buffer-limit", OTHER_LAYOUT),
+    ("search-topology-validation-timeout", PLAIN_COMMANDS),
+    ("search-union-iterator-heap", OTHER_LAYOUT),
+    ("search-vss-max-resize", OTHER_LAYOUT),
+    ("search-workers", ONE_THREAD),
+    ("search-workers-priority-bias-threshold", ONE_THREAD),
     ("slot-migration-max-failover-repl-bytes", WITHOUT_LAG),
     (
         "tls-dh-params-file",
         "no suite with finite-field Diffie-Hellman is supported",
     ),
-    ("ts-libmr-protocol", "shards are asked with plain commands"),
+    ("ts-libmr-protocol", PLAIN_COMMANDS),
     ("ts-num-threads", ONE_THREAD),
     ("vset-force-single-threaded-execution", ONE_THREAD),
 ];

@@ -17,6 +17,7 @@ use super::collection::PartialCollection;
 use super::event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 use super::foreign::{self, describe_module_type};
 use super::lzf::{self, Unpacking};
+use super::module_aux::TAKEN_OVER;
 use super::reader::{ReadError, ReadResult, Reader, StringHeader, corrupt};
 use super::steps::InSteps;
 use super::stream::{self, ACTIVE_TIMES};
@@ -68,6 +69,8 @@ pub struct Decoder {
     /// The value of [`ACTIVE_TIMES`], if the next stream has one.
     active_times: Vec<u8>,
     types: Types,
+    /// Whether the data of some modules is reported as [`super::MODULE_AUX`].
+    takes_over: bool,
     /// The module type at which decoding has failed.
     module_type: Option<[u8; 9]>,
     /// Strings of the piece that was fed last.
@@ -145,6 +148,7 @@ impl Decoder {
             in_parts: false,
             active_times: Vec::new(),
             types: RELEASED_TYPES,
+            takes_over: false,
             module_type: None,
             decompressed: Decompressed::default(),
             scratch: Vec::new(),
@@ -160,10 +164,14 @@ impl Decoder {
         }
     }
 
-    /// Decodes the values of these registered types.
+    /// Decodes the values of these registered types, and the data of modules that is taken over.
     #[doc(hidden)]
     pub fn with_types(self, types: Types) -> Decoder {
-        Decoder { types, ..self }
+        Decoder {
+            types,
+            takes_over: true,
+            ..self
+        }
     }
 
     /// Returns large collections in parts ([`Event::Part`]), as they arrive.
@@ -586,13 +594,18 @@ impl Decoder {
                 }));
             }
             op::MODULE_AUX => {
-                let module = reader.length()?;
+                let start = reader.at;
+                let module = super::module_name(reader.length()?);
                 // When the module wants to load the data, as an opcode and a number: irrelevant without the module.
                 reader.length()?;
                 reader.length()?;
                 reader.module_data()?;
-                event = Some(Event::ModuleAux {
-                    module: super::module_name(module),
+                event = Some(match self.takes_over && TAKEN_OVER.contains(&&module) {
+                    true => Event::Aux {
+                        name: super::MODULE_AUX.into(),
+                        value: reader.bytes[start..reader.at].to_vec(),
+                    },
+                    false => Event::ModuleAux { module },
                 });
             }
             code if code < foreign::TYPES_END => {

@@ -178,6 +178,15 @@ impl Encoder {
         self.string(value.as_bytes());
     }
 
+    /// Writes an aux field whose value is not worth compressing.
+    #[doc(hidden)]
+    pub fn plain_aux(&mut self, name: &str, value: &[u8]) {
+        self.out.push(op::AUX);
+        self.string(name.as_bytes());
+        self.length(value.len() as u64);
+        self.out.extend_from_slice(value);
+    }
+
     /// Writes a function library's source.
     pub fn function(&mut self, code: &[u8]) {
         self.out.push(op::FUNCTION);

@@ -42,7 +42,9 @@ impl Facts {
                 if [
                     super::GROUP_AUX,
                     super::LEDGER_AUX,
+                    super::INDEX_AUX,
                     super::ITEM_AUX,
+                    super::MODULE_AUX,
                     super::UNAPPLIED_AUX,
                 ]
                 .map(str::as_bytes)

@@ -52,6 +52,7 @@ mod facts;
 mod foreign;
 mod legacy;
 mod list;
+mod module_aux;
 pub(crate) mod reader;
 pub(crate) mod steps;
 mod stream;
@@ -74,6 +75,8 @@ pub use encode::{Encoder, Header, KeyMeta, Options, ReplicationPoint, ValueView}
 pub use event::{Event, RdbError, RdbErrorKind, TimedPair, Value};
 pub use facts::{Facts, LoadedReplication};
 pub use list::ListPart;
+#[doc(hidden)]
+pub use module_aux::{ModuleAux, ModuleField};
 pub use stream::StreamPosition;
 pub use text::{HeldText, TextPosition};
 
@@ -87,6 +90,11 @@ pub const LEDGER_AUX: &str = "reprise-slots";
 pub const ITEM_AUX: &str = "reprise-item";
 /// The aux field of a replica whose data lacks something (`engine/replication/src/unapplied.rs`). Other servers skip it.
 pub const UNAPPLIED_AUX: &str = "reprise-unapplied";
+/// The aux field with a record of a module's index (`engine/keyspace/src/module/definitions.rs`). Other servers skip it.
+pub const INDEX_AUX: &str = "reprise-index";
+/// The name of the [`Event::Aux`] with a [`ModuleAux`]. Only a decoder with the server's types reports it.
+#[doc(hidden)]
+pub const MODULE_AUX: &str = "module-aux";
 /// The version for hashes with expiring fields; Redis 7.4 and later read it.
 pub const VERSION_WITH_TIMES: u32 = 12;
 /// The newest Redis version of the format that [`Decoder`] reads.

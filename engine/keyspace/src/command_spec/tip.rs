@@ -55,6 +55,12 @@ private_tips! {
 
     /// It is a [query](crate::module::query): it finds its keys in an index, and in a cluster on all shards.
     QUERY;
+    /// It gets a scope like a query, but stays on the node that is asked.
+    SCOPED;
+    /// It changes [definitions](crate::module::definitions), in a cluster those of all shards. It gets a scope, too.
+    DEFINES;
+    /// Its action `SET` changes directives, which it names as the arguments of its module do.
+    CONFIGURES;
     /// It changes all keys of a database.
     WRITES_DATABASE;
     /// It uses the two databases that it names, and not its client's.

@@ -14,6 +14,7 @@ use crate::data::string::encoded;
 use crate::data::{access, set};
 use crate::data_type::{Purpose, Saving};
 use crate::face::Now;
+use crate::module::definitions::Records;
 use crate::rdb::{
     self, BatchValue, Elements, Encoder, HeldText, KeyMeta, ListPart, StreamPosition, TextPosition,
     ValueView,
@@ -82,6 +83,8 @@ pub struct Writer {
     /// The database of the last SELECTDB opcode.
     db: Option<usize>,
     access: AccessMeta,
+    /// What is left of the modules' definitions, which come before the keys.
+    records: Option<Records>,
     /// Values too large for one step; the first is being written.
     large: VecDeque<Large>,
     /// Large streams; the first is being written.
@@ -197,10 +200,17 @@ impl Writer {
             sizes: sizes.unwrap_or_default(),
             db: None,
             access,
+            records: None,
             large: VecDeque::new(),
             streams: VecDeque::new(),
             keys: 0,
         }
+    }
+
+    /// Writes these before the keys.
+    #[doc(hidden)]
+    pub fn with_records(self, records: Option<Records>) -> Writer {
+        Writer { records, ..self }
     }
 
     /// Cancels the snapshot. Values that only it still holds are freed in steps.
@@ -230,6 +240,13 @@ impl Writer {
         for _ in 0..pieces {
             if self.encoder.pending() >= STEP_BYTES {
                 return false;
+            }
+            if let Some(records) = &mut self.records {
+                if let Some(record) = records.next() {
+                    self.encoder.plain_aux(rdb::INDEX_AUX, &record);
+                    continue;
+                }
+                self.records = None;
             }
             if !self.large.is_empty() {
                 self.large_step(store);

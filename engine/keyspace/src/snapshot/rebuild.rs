@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! FUNCTION LOAD code…
+//! SELECT db, then the commands that make its definitions, such as FT.CREATE
 //! SELECT db, then for each key:
 //!   string   SET key value [APPEND key rest]… hash    HMSET key field value…  [HPEXPIREAT key ms FIELDS 1 field]…
 //!   list     RPUSH key element…               set     SADD key member…
@@ -27,6 +28,7 @@ use core::mem;
 use bytes::Bytes;
 
 use crate::data_type::{Purpose, Saving};
+use crate::module::definitions;
 use crate::rdb::dump::{Pieces, Shape};
 use crate::resp::{write_command, write_header, write_word};
 use crate::store::{ItemMeta, Object, Registered, SnapshotItem, SnapshotValue, Store, ValueRef};
@@ -90,6 +92,15 @@ impl CommandWriter {
         let mut out = Vec::new();
         for code in store.functions() {
             write_command(&mut out, &[b"FUNCTION", b"LOAD", code]);
+        }
+        for db in (0..store.databases().len()).filter(|db| walks && store.has_indexes(*db)) {
+            let commands = definitions::all(store).flat_map(|(_, it)| (it.commands)(store, db));
+            for (at, command) in commands.enumerate() {
+                if at == 0 {
+                    write_select(&mut out, db);
+                }
+                write_command(&mut out, &Vec::from_iter(command.iter().map(Vec::as_slice)));
+            }
         }
         CommandWriter {
             out,

@@ -1,7 +1,7 @@
 //! Indexes: what modules derive from the values of a database.
 //!
 //! An index hears of the same changes as the readers of [notices](super::notices), but at once and with the value. It is
-//! a part of its database: it is loaded, swapped, flushed and accounted with it, and never has to be built anew.
+//! a part of its database: it is loaded, swapped, flushed and accounted with it.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -23,7 +23,15 @@ pub trait Index: Any {
     fn before_change(&mut self, key: &[u8], value: &Object);
 
     /// A key was created or written, or with `None`, has lost its value. The value may be the same as before.
-    fn after_change(&mut self, key: &[u8], value: Option<&Object>);
+    fn after_change(&mut self, key: &[u8], value: Option<&Object>, deadline: Option<u64>);
+
+    /// Only the expiry of a key has changed. Told if it follows core types.
+    fn after_new_deadline(&mut self, _key: &[u8], _deadline: Option<u64>) {}
+
+    /// What takes its place when its database is flushed, if that is not a new one.
+    fn after_flush(&self) -> Option<Box<dyn Index>> {
+        None
+    }
 
     /// The heap memory that it owns, in constant time; 0 when it is new. Eviction depends on it.
     fn memory(&self) -> usize;
@@ -72,9 +80,31 @@ impl Indexes {
 
     /// `accounted` is the database's memory.
     #[inline(never)]
-    pub fn after_change(&mut self, key: &[u8], value: Option<&Object>, accounted: &mut usize) {
-        (self.all.iter_mut()).for_each(|index| index.after_change(key, value));
+    pub fn after_change(&mut self, key: &[u8], new: Option<EntryRef<'_>>, accounted: &mut usize) {
+        let value = new.and_then(|entry| entry.object());
+        let deadline = new.and_then(|entry| entry.deadline());
+        (self.all.iter_mut()).for_each(|index| index.after_change(key, value, deadline));
         self.account(accounted);
+    }
+
+    #[inline]
+    pub fn after_new_deadline(&mut self, key: &[u8], deadline: Option<u64>, accounted: &mut usize) {
+        if self.follow_core_types {
+            (self.all.iter_mut()).for_each(|index| index.after_new_deadline(key, deadline));
+            self.account(accounted);
+        }
+    }
+
+    /// Those for the database after a flush.
+    pub fn after_flush(&self, modules: &[&Module], hasher: &Hasher) -> Indexes {
+        let mut next = Indexes::default();
+        for (at, index) in self.all.iter().enumerate() {
+            if let Some(successor) = index.after_flush() {
+                next.prepare(modules, hasher);
+                next.all[at] = successor;
+            }
+        }
+        next
     }
 
     fn account(&mut self, accounted: &mut usize) {
@@ -118,6 +148,11 @@ impl Store {
         Some(result)
     }
 
+    /// Whether a database has any index.
+    pub fn has_indexes(&self, db: usize) -> bool {
+        !self.databases[db].indexes.all.is_empty()
+    }
+
     /// Tells the indexes that a key has lost its `old` entry, or has got the one at `new`, or both.
     #[inline(never)]
     pub(super) fn tell_indexes(
@@ -131,17 +166,16 @@ impl Store {
             &mut database.indexes,
             new.map(|at| database.table.entry(at)),
         );
-        let [old, new] = [old, new].map(|entry| {
-            let value = entry?.object().filter(|value| indexes.follow(value));
-            Some((entry?.key(), value?))
-        });
-        let Some((key, _)) = old.or(new) else {
+        let is_followed =
+            |entry: &EntryRef<'_>| entry.object().is_some_and(|it| indexes.follow(it));
+        let (old, new) = (old.filter(is_followed), new.filter(is_followed));
+        let Some(key) = old.or(new).map(|entry| entry.key()) else {
             return;
         };
         indexes.prepare(self.modules, &self.hasher);
-        if let Some((_, value)) = old {
+        if let Some(value) = old.and_then(|entry| entry.object()) {
             indexes.before_change(key, value);
         }
-        indexes.after_change(key, new.map(|(_, value)| value), &mut database.bytes);
+        indexes.after_change(key, new, &mut database.bytes);
     }
 }

@@ -475,7 +475,9 @@ impl Store {
             let fresh = entry.rebuilt(deadline, entry.item());
             self.databases[db].replace_by_copy(key.hash, place, fresh);
         }
-        self.databases[db].move_deadline(key.hash, old, deadline);
+        let database = &mut self.databases[db];
+        database.move_deadline(key.hash, old, deadline);
+        (database.indexes).after_new_deadline(key.bytes, deadline, &mut database.bytes);
     }
 
     /// Sets what memcached keeps with a value. Values other than strings get none.
@@ -580,7 +582,8 @@ impl Store {
         }
         let after = measure(object);
         if is_followed {
-            (database.indexes).after_change(key.bytes, Some(object), &mut database.bytes);
+            let entry = database.table.entry(place);
+            (database.indexes).after_change(key.bytes, Some(entry), &mut database.bytes);
         }
         database.sizes.change(before.bin, after.bin);
         database.resize(key.hash, before.memory, after.memory);
@@ -644,6 +647,7 @@ impl Store {
         self.notices.add_database(Some(db));
         self.flushes += 1;
         let database = core::mem::replace(&mut self.databases[db], Database::new());
+        self.databases[db].indexes = database.indexes.after_flush(self.modules, &self.hasher);
         self.listings.complete(db, &database.table, &self.hasher);
         let unneeded = match (&mut self.walk, database.walk_from) {
             (Some(walk), Some(from)) => walk.detach(db, database.table, from, database.bytes),

@@ -31,7 +31,7 @@ impl Index for HashLengths {
         }
     }
 
-    fn after_change(&mut self, key: &[u8], value: Option<&Object>) {
+    fn after_change(&mut self, key: &[u8], value: Option<&Object>, _: Option<u64>) {
         if let Some((lengths, len)) = self.0.as_mut().zip(value.and_then(length)) {
             assert_eq!(lengths.insert(key.to_vec(), len), None);
         }

@@ -1,0 +1,118 @@
+//! Definitions: what a module's [index](crate::store::Index) is told by commands, and cannot derive from the keys.
+//!
+//! They are a part of their database's data. A command with the tip [`DEFINES`](crate::command_spec::tip::DEFINES) changes
+//! them, and is journalled like any write. Snapshots hold them as *records* before the keys:
+//!
+//! ```text
+//! aux field "reprise-index"   the module's name, a blank, and a record, whose form is up to the module
+//! ```
+//!
+//! All shards of a cluster have the same definitions, and find that out by comparing their [`Version`]s.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::fmt;
+
+use crate::face::Now;
+use crate::rdb::{INDEX_AUX, MODULE_AUX, ModuleAux};
+use crate::store::Store;
+
+/// The words of a command.
+pub type Command = Vec<Vec<u8>>;
+
+/// The records of a snapshot, as of the moment when this was made. Each takes one step.
+pub type Records = Box<dyn Iterator<Item = Vec<u8>>>;
+
+/// What the engine does with a module's definitions. Each function with a number is about that database.
+#[derive(Debug)]
+pub struct Definitions {
+    /// Does about so many [units](crate::data::pace) of background work; returns whether more is left. Not called while
+    /// data is loaded.
+    pub upkeep: fn(&mut Store, usize, Now, usize) -> bool,
+    /// A command that is due, such as one that drops what has expired. A primary executes it; in a cluster, only one.
+    pub due: fn(&Store, usize, Now) -> Option<Command>,
+    /// Begins to save those of all databases.
+    pub save: fn(&Store) -> Records,
+    /// Takes the next record; fails if it is damaged.
+    pub load: fn(&mut Store, &[u8]) -> Result<(), String>,
+    /// Takes what Redis's module has saved, if it is this one's. Returns warnings about what had to be left out.
+    pub take_over: fn(&mut Store, &ModuleAux) -> Vec<String>,
+    /// The commands that make them.
+    pub commands: fn(&Store, usize) -> Vec<Command>,
+    /// Whether a command that changes them also deletes keys, so that each shard has to do its part.
+    pub deletes_keys: fn(&Store, usize, &[&[u8]]) -> bool,
+    /// Their version in a cluster.
+    pub version: fn(&Store, usize) -> Version,
+    /// The command to which another node replies with its version.
+    pub question: fn(&Store, usize, Now) -> Command,
+    /// The command that gives ours to a node with this version. Its reply is like that of the question.
+    pub update: fn(&Store, usize, Version) -> Command,
+}
+
+/// Tells the states of a database's definitions apart. The greater one is the newer; the default stands for none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Version {
+    /// How many changes have led to it.
+    pub changes: u64,
+    /// A hash of these changes: a failover can lead to two states with the same number.
+    pub digest: u64,
+}
+
+impl Version {
+    /// The inverse of `Display`.
+    pub fn parse(text: &[u8]) -> Option<Version> {
+        let (changes, digest) = core::str::from_utf8(text).ok()?.split_once('-')?;
+        Some(Version {
+            changes: changes.parse().ok()?,
+            digest: u64::from_str_radix(digest, 16).ok()?,
+        })
+    }
+}
+
+impl fmt::Display for Version {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{:x}", self.changes, self.digest)
+    }
+}
+
+/// The modules that have definitions, by name.
+pub fn all(store: &Store) -> impl Iterator<Item = (&'static str, &'static Definitions)> + use<> {
+    let modules = store.modules().iter();
+    modules.filter_map(|module| Some((module.name, module.across_keys.definitions?)))
+}
+
+/// The values of the aux fields for a snapshot that begins now.
+pub fn save(store: &Store) -> Records {
+    let of_module = |(name, definitions): (&'static str, &Definitions)| {
+        (definitions.save)(store).map(move |record| [name.as_bytes(), b" ", &record].concat())
+    };
+    Box::new(
+        Vec::from_iter(all(store).map(of_module))
+            .into_iter()
+            .flatten(),
+    )
+}
+
+/// Whether an aux field with this name is for [`load`].
+pub fn is_aux(name: &[u8]) -> bool {
+    name == INDEX_AUX.as_bytes() || name == MODULE_AUX.as_bytes()
+}
+
+/// Takes an aux field of a snapshot; returns warnings.
+///
+/// # Errors
+/// It is damaged.
+pub fn load(store: &mut Store, name: &[u8], value: &[u8]) -> Result<Vec<String>, String> {
+    if name == MODULE_AUX.as_bytes() {
+        let aux = ModuleAux::parse(value).ok_or("a module's data is damaged")?;
+        let warnings = all(store).flat_map(|(_, it)| (it.take_over)(store, &aux));
+        return Ok(warnings.collect());
+    }
+    for (module, definitions) in all(store) {
+        if let Some([b' ', record @ ..]) = value.strip_prefix(module.as_bytes()) {
+            return (definitions.load)(store, record).map(|()| Vec::new());
+        }
+    }
+    Err("it has an index of an unknown kind".into())
+}
