@@ -195,6 +195,15 @@ impl HashTable {
         leaf.find(hash as u8, field).map(|place| leaf.value(&place))
     }
 
+    /// The value of a field without a copy: the leaf that has it, and where. As with a clone of the table, the next write
+    /// to that leaf copies it.
+    #[doc(hidden)]
+    pub fn share(&self, field: &[u8]) -> Option<(Rc<[u8]>, core::ops::Range<usize>)> {
+        let hash = self.hash(field);
+        let leaf = self.root.as_ref()?.leaf(hash);
+        leaf.find(hash as u8, field).map(|place| leaf.share(place))
+    }
+
     /// Prepares a prefetch for the lookup of a field; see [`fetch`].
     #[inline]
     pub fn ahead(&self, field: &[u8]) -> Option<Ahead<'_>> {

@@ -263,6 +263,13 @@ fn write_short(out: &mut Vec<u8>, value: f64) {
 
 /// Appends a score as in DEBUG DIGEST, which Redis 7.0 calculates from 17 digits (C's `%.17g`).
 pub fn write_score(out: &mut Vec<u8>, value: f64) {
+    write_significant(out, value, 17);
+}
+
+/// Appends a double with up to `precision` significant digits, from 1 to 17, as C's `%.*g` does.
+#[doc(hidden)]
+pub fn write_significant(out: &mut Vec<u8>, value: f64, precision: usize) {
+    let precision = precision.clamp(1, 17);
     if value.is_nan() {
         return out.extend_from_slice(if value.is_sign_negative() {
             b"-nan"
@@ -284,7 +291,7 @@ pub fn write_score(out: &mut Vec<u8>, value: f64) {
         bytes: [0; 32],
         len: 0,
     };
-    let _ = write!(text, "{:.16e}", value.abs());
+    let _ = write!(text, "{:.*e}", precision - 1, value.abs());
     let text = &text.bytes[..text.len];
     let (mantissa, exponent) =
         text.split_at(text.iter().position(|b| *b == b'e').unwrap_or(text.len()));
@@ -300,7 +307,7 @@ pub fn write_score(out: &mut Vec<u8>, value: f64) {
         .iter()
         .rposition(|d| *d != b'0')
         .map_or(1, |last| last + 1);
-    if (-4..17).contains(&exponent) {
+    if (-4..precision as i64).contains(&exponent) {
         write_fixed(out, &digits[..significant], exponent);
     } else {
         out.push(digits[0]);

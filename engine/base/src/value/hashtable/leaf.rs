@@ -326,6 +326,11 @@ impl Leaf {
         &self.0[place.value.clone()]
     }
 
+    /// The leaf's allocation, and where the value of an entry is in it.
+    pub(super) fn share(&self, place: Place) -> (Rc<[u8]>, Range<usize>) {
+        (Rc::clone(&self.0), place.value)
+    }
+
     /// The field and value of an entry.
     pub(super) fn pair(&self, place: &Place) -> (&[u8], &[u8]) {
         (&self.0[place.field.clone()], self.value(place))

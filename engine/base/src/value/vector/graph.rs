@@ -30,6 +30,9 @@ use crate::value::stream::tree::Tree;
 /// The highest level.
 pub const MAX_LEVEL: usize = 15;
 
+/// The sign bit of a float.
+const SIGN: u32 = 1 << 31;
+
 /// An element and its distance from the query; ordered by distance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Found(u64);
@@ -37,8 +40,10 @@ pub struct Found(u64);
 impl Found {
     #[inline]
     pub(super) fn new(distance: f32, element: u32) -> Found {
-        // The bits of numbers that are not negative are in the order of the numbers.
-        Found(u64::from(distance.to_bits()) << 32 | u64::from(element))
+        // With the sign inverted, and the other bits of negative numbers too, the bits are in the order of the numbers.
+        let bits = distance.to_bits();
+        let ordered = bits ^ ((bits as i32 >> 31) as u32 | SIGN);
+        Found(u64::from(ordered) << 32 | u64::from(element))
     }
 
     /// An element whose distance is yet to be set.
@@ -47,8 +52,9 @@ impl Found {
         Found::new(0.0, element)
     }
 
+    #[doc(hidden)]
     #[inline]
-    pub(super) fn set_distance(&mut self, distance: f32) {
+    pub fn set_distance(&mut self, distance: f32) {
         *self = Found::new(distance, self.element());
     }
 
@@ -61,7 +67,8 @@ impl Found {
     /// Its distance.
     #[inline]
     pub fn distance(self) -> f32 {
-        f32::from_bits((self.0 >> 32) as u32)
+        let ordered = (self.0 >> 32) as u32;
+        f32::from_bits(ordered ^ ((!ordered as i32 >> 31) as u32 | SIGN))
     }
 }
 
@@ -127,10 +134,8 @@ impl Links {
         }
         let others = metric.measured(element, self.to.iter().copied());
         let distances = (0..).zip(others.iter().map(|other| other.distance()));
-        distances.fold(
-            (0, 0.0),
-            |far, next| if next.1 > far.1 { next } else { far },
-        )
+        let farthest = distances.reduce(|far, next| if next.1 > far.1 { next } else { far });
+        farthest.unwrap_or((0, 0.0))
     }
 }
 
@@ -154,7 +159,8 @@ pub struct Graph {
 }
 
 /// The most links of an element on a level, for `m` links of a new one.
-fn capacity(level: usize, m: usize) -> usize {
+#[doc(hidden)]
+pub fn capacity(level: usize, m: usize) -> usize {
     if level == 0 { 2 * m } else { m }
 }
 
@@ -165,8 +171,13 @@ fn top_key(level: usize, element: u32) -> (u8, u32) {
 
 impl Graph {
     /// Number of elements.
-    pub(super) fn len(&self) -> usize {
+    pub fn len(&self) -> usize {
         self.nodes.len()
+    }
+
+    /// Whether there are no elements.
+    pub fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
     }
 
     /// The element's highest level.
@@ -304,7 +315,7 @@ impl Graph {
 
     /// Walks from the entry towards the query, down to the level above `level`.
     pub(super) fn approach(&self, level: usize, measure: &impl Fn(&mut [Found])) -> Option<Found> {
-        if self.nodes.len() == 0 {
+        if self.is_empty() {
             return None;
         }
         let mut around = vec![Found::unmeasured(self.entry())];

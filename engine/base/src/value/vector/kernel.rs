@@ -15,6 +15,7 @@
 //!
 //! All vectors should be equally long; of two that are not, the further components of the longer are ignored.
 
+pub mod encoded;
 #[cfg(all(target_arch = "aarch64", target_feature = "neon"))]
 mod neon;
 #[cfg(test)]

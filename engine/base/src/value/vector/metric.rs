@@ -6,7 +6,8 @@ use super::paged::Paged;
 use super::{Code, Found};
 
 /// The distances between elements.
-pub(super) trait Metric {
+pub trait Metric {
+    /// The distance of two elements: the same both ways, and never NaN.
     fn between(&self, a: u32, b: u32) -> f32;
 
     /// Whether two elements have equal vectors.

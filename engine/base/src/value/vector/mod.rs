@@ -30,8 +30,11 @@ pub use projection::Projection;
 pub use search::Search;
 pub use search::Searching;
 
+// For the vector fields of search indexes.
+#[doc(hidden)]
+pub use {kernel::encoded, metric::Metric, paged::Paged, search::GraphSearch};
+
 use graph::{Graph, MAX_LEVEL};
-use paged::Paged;
 
 /// The most dimensions of a vector.
 pub const MAX_DIM: usize = 65_536;

@@ -12,7 +12,7 @@ const PAGE: usize = 64;
 
 /// An array with cheap clones. All pages but the last are full.
 #[derive(Clone, Debug)]
-pub(super) struct Paged<T> {
+pub struct Paged<T> {
     pages: Vec<Rc<Vec<T>>>,
     len: usize,
 }
@@ -27,8 +27,14 @@ impl<T> Default for Paged<T> {
 }
 
 impl<T> Paged<T> {
+    /// Number of elements.
     pub fn len(&self) -> usize {
         self.len
+    }
+
+    /// Whether there are no elements.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
     }
 
     /// The element at an index, which must exist.
@@ -44,6 +50,7 @@ impl<T> Paged<T> {
         prefetch_lines(self.at(index), 0);
     }
 
+    /// All elements.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.pages.iter().flat_map(|page| page.iter())
     }
@@ -98,6 +105,7 @@ impl<T: Clone> Paged<T> {
         &mut make_mut(&mut self.pages[index / PAGE])[index % PAGE]
     }
 
+    /// Appends an element.
     pub fn push(&mut self, element: T) {
         if self.len.is_multiple_of(PAGE) {
             self.pages.push(Rc::default());

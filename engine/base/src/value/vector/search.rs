@@ -126,6 +126,46 @@ impl<'a> Searching<'a> {
     }
 }
 
+/// A search of a graph whose vectors the caller keeps. `measure` sets the distances of elements from the query, and
+/// `accepts` says which elements may be found.
+pub struct GraphSearch<'a> {
+    best: Best,
+    exploration: Exploration<'a>,
+}
+
+impl<'a> GraphSearch<'a> {
+    /// Begins a search that keeps `effort` elements in mind.
+    pub fn new(
+        graph: &'a Graph,
+        effort: usize,
+        measure: &impl Fn(&mut [Found]),
+        accepts: &impl Fn(u32) -> bool,
+    ) -> GraphSearch<'a> {
+        let mut best = Best::new(effort);
+        let mut exploration = Exploration::new(graph, 0, usize::MAX, effort);
+        exploration.start_at(graph.approach(0, measure).as_slice(), &mut best, accepts);
+        GraphSearch { best, exploration }
+    }
+
+    /// Compares some elements, and returns how many; `None` if the search has ended.
+    #[inline]
+    pub fn advance(
+        &mut self,
+        measure: &impl Fn(&mut [Found]),
+        metric: &impl Metric,
+        accepts: &impl Fn(u32) -> bool,
+    ) -> Option<usize> {
+        (self.exploration).advance(&mut self.best, measure, metric, accepts)
+    }
+
+    /// The nearest elements, in any order: up to `effort`, and as many of their twins.
+    pub fn into_found(self) -> Vec<Found> {
+        let mut found = self.best.heap.into_vec();
+        found.extend(self.exploration.twins.heap);
+        found
+    }
+}
+
 /// Goes through all elements, and measures some at a time.
 struct Scan {
     unmeasured: Range<u32>,

@@ -133,3 +133,57 @@ fn unequal_lengths_count_as_the_shorter() {
     hamming(&[1; 9], &[&[0; 5], &[2; 7]], &mut distances);
     assert_eq!(distances, [5, 14, 9]);
 }
+
+#[test]
+fn encoded_vectors_give_the_same_bits_and_the_right_sums() {
+    use super::encoded::{BFloat16, Encoding, Float16, Float32, Float64, Int8, Sums, Uint8};
+
+    fn check_both<E: Encoding>(size: usize, decode: fn(&[u8]) -> f64, tolerance: f64) {
+        fn check_one<K: Kernel<Component = u8, Result = f64>>(
+            vectors: &[&[u8]],
+            exact: impl Fn(&[u8], &[u8]) -> (f64, f64),
+        ) {
+            let portable = |a: &[u8], b: &[u8]| {
+                let ([sum], (expected, error)) = (K::compare(Portable, a, [b], None), exact(a, b));
+                assert!((sum - expected).abs() <= error, "{sum} {expected}");
+                sum
+            };
+            check::<K, _>(vectors, portable, f64::to_bits);
+        }
+        // Without this bit no exponent is large.
+        let byte = |bits: u64| (bits >> 8) as u8 & if size > 1 { !0x40 } else { !0 };
+        for_all_lengths(byte, |vectors| {
+            let whole = vectors.iter().map(|it| &it[..it.len() / size * size]);
+            let vectors: Vec<&[u8]> = whole.collect();
+            let exact = |term: fn(f64, f64) -> f64| {
+                move |a: &[u8], b: &[u8]| {
+                    let pairs = a.chunks(size).zip(b.chunks(size));
+                    let terms = pairs.map(|(a, b)| term(decode(a), decode(b)));
+                    let error = terms.clone().map(f64::abs).sum::<f64>() * tolerance;
+                    (terms.sum(), error + 1e-36)
+                }
+            };
+            check_one::<Sums<E, false>>(&vectors, exact(|a, b| a * b));
+            check_one::<Sums<E, true>>(&vectors, exact(|a, b| (a - b) * (a - b)));
+        });
+    }
+    fn half(bytes: &[u8]) -> f64 {
+        let bits = i32::from(u16::from_le_bytes([bytes[0], bytes[1]]));
+        let (exponent, fraction) = (bits >> 10 & 31, bits & 1023);
+        let mantissa = fraction + if exponent > 0 { 1024 } else { 0 };
+        libm::ldexp(
+            (mantissa * (1 - 2 * (bits >> 15))).into(),
+            exponent.max(1) - 25,
+        )
+    }
+    check_both::<Float16>(2, half, 1e-5);
+    check_both::<BFloat16>(2, |x| f32::from_le_bytes([0, 0, x[0], x[1]]).into(), 1e-5);
+    check_both::<Float32>(
+        4,
+        |x| f32::from_le_bytes(x.try_into().unwrap()).into(),
+        1e-5,
+    );
+    check_both::<Float64>(8, |x| f64::from_le_bytes(x.try_into().unwrap()), 1e-13);
+    check_both::<Int8>(1, |x| (x[0] as i8).into(), 0.0);
+    check_both::<Uint8>(1, |x| x[0].into(), 0.0);
+}
