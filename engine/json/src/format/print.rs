@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 
 use reprise_base::value::number::ItoaBuffer;
+use reprise_keyspace::data::pace::Pace;
 
 use crate::value::{Event, Item, Kind, Number, Precision, Scratch, Text, Value, View, Walk};
 use crate::work::{LimitError, Work};
@@ -154,6 +155,17 @@ fn escaped(out: &mut impl Sink, mut text: &[u8]) {
             ]),
         }
         text = rest;
+    }
+}
+
+impl Value<'_> {
+    /// Its JSON text, without white space.
+    pub async fn to_text(self, pace: &mut Pace) -> Vec<u8> {
+        let mut work = Work::unlimited(core::mem::replace(pace, Pace::endless()));
+        let mut printer = Printer::new(Style::default(), usize::MAX, |_: &mut Vec<u8>| {});
+        printer.all(self, &mut work).await;
+        *pace = work.pace;
+        printer.into_rest()
     }
 }
 
