@@ -17,6 +17,7 @@ pub const MODULES: &[&Module] = &[
     &reprise_array::MODULE,
     &reprise_timeseries::MODULE,
     &reprise_sketches::MODULE,
+    &reprise_search::MODULE,
     #[cfg(test)]
     &example::MODULE,
 ];

@@ -1,0 +1,395 @@
+//! The documents of an index and the ways to find them, apart from vectors.
+
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use reprise_base::siphash::siphash;
+use reprise_base::value::stream::tree::Tree;
+
+use super::DocumentId;
+use super::dictionary::{Dictionary, LEAF_ENTRIES};
+use super::document::{Document, Extras, Stored};
+use super::extract::{Extract, Extracted, Strings};
+use super::numbers::Numbers;
+use super::slots::Slots;
+use super::terms::{self, Text};
+use crate::schema::{Definition, FieldKind};
+use crate::text::{DERIVED, Language};
+
+/// Lengths are summed as integers, in such fractions, so that the sum does not depend on the order of the writes.
+const LENGTH_UNIT: f64 = 1.0 / 65536.0;
+
+/// See the module's documentation. A clone shares all pages, blocks and nodes.
+#[derive(Clone)]
+pub struct Contents {
+    pub definition: Rc<Definition>,
+    pub documents: Slots<Document>,
+    /// The words of all TEXT fields, and after them their stems.
+    pub text: Dictionary,
+    pub(super) fields: Vec<FieldIndex>,
+    /// The documents by the hashes of their keys.
+    keys: Tree<(u64, DocumentId), ()>,
+    secret: (u64, u64),
+    /// All keys begin with so many equal bytes.
+    common_prefix: usize,
+    pub(super) totals: Totals,
+    /// The memory of `fields`.
+    field_bytes: usize,
+}
+
+#[derive(Clone)]
+pub(super) enum FieldIndex {
+    /// For text and vectors.
+    Elsewhere,
+    Tags(Dictionary),
+    Numbers(Numbers),
+}
+
+/// Sums over all documents.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Totals {
+    length: i128,
+    pub bytes: isize,
+    with_extras: isize,
+    with_timed_fields: isize,
+}
+
+/// The value by which a field is sorted.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum SortValue<'a> {
+    Missing,
+    Number(f64),
+    Text(&'a [u8]),
+}
+
+impl Totals {
+    /// Counts a document in, or with -1, out.
+    pub fn count(&mut self, document: &Document, sign: isize) {
+        self.length += sign as i128 * (f64::from(document.length) / LENGTH_UNIT) as i128;
+        self.bytes += sign * document.memory() as isize;
+        self.with_extras += sign * isize::from(document.extras.is_some());
+        self.with_timed_fields += sign * isize::from(document.has_timed_fields());
+    }
+}
+
+impl FieldIndex {
+    pub fn memory(&self) -> usize {
+        match self {
+            FieldIndex::Elsewhere => 0,
+            FieldIndex::Tags(tags) => tags.memory(),
+            FieldIndex::Numbers(numbers) => numbers.memory(),
+        }
+    }
+}
+
+impl Contents {
+    pub(super) fn new(definition: Rc<Definition>, secret: (u64, u64)) -> Contents {
+        let mut contents = Contents {
+            common_prefix: match &definition.prefixes[..] {
+                [only] => only.len(),
+                _ => 0,
+            },
+            definition: Rc::clone(&definition),
+            documents: Slots::default(),
+            text: Dictionary::default(),
+            fields: Vec::new(),
+            keys: Tree::default(),
+            secret,
+            totals: Totals::default(),
+            field_bytes: 0,
+        };
+        contents.redefine(definition);
+        contents
+    }
+
+    pub(super) fn redefine(&mut self, definition: Rc<Definition>) {
+        let added = definition.fields[self.fields.len()..].iter();
+        self.fields.extend(added.map(|field| match field.kind {
+            FieldKind::Text { .. } | FieldKind::Vector(_) => FieldIndex::Elsewhere,
+            FieldKind::Tag { .. } => FieldIndex::Tags(Dictionary::default()),
+            FieldKind::Numeric | FieldKind::Geo => FieldIndex::Numbers(Numbers::default()),
+        }));
+        self.definition = definition;
+    }
+
+    /// The number of documents, also those that have expired.
+    pub fn len(&self) -> usize {
+        self.documents.len()
+    }
+
+    pub fn find(&self, key: &[u8]) -> Option<DocumentId> {
+        let hash = siphash(self.secret, key);
+        (self.keys.iter_from(&(hash, 0)))
+            .map_while(|(entry, ())| (entry.0 == hash).then_some(entry.1))
+            .find(|id| **self.key(*id) == *key)
+    }
+
+    #[inline]
+    pub fn document(&self, id: DocumentId) -> &Document {
+        self.documents.at(id)
+    }
+
+    pub fn key(&self, id: DocumentId) -> &Rc<[u8]> {
+        &self.document(id).key
+    }
+
+    /// The tags of a field, if it is a TAG field.
+    pub fn tags(&self, field: usize) -> Option<&Dictionary> {
+        match &self.fields[field] {
+            FieldIndex::Tags(tags) => Some(tags),
+            _ => None,
+        }
+    }
+
+    /// The numbers of a field, if it is a NUMERIC or GEO field.
+    pub fn numbers(&self, field: usize) -> Option<&Numbers> {
+        match &self.fields[field] {
+            FieldIndex::Numbers(numbers) => Some(numbers),
+            _ => None,
+        }
+    }
+
+    /// The words of all TEXT fields in order, each with the number of its documents.
+    pub fn words(&self) -> impl Iterator<Item = (&[u8], usize)> {
+        (self.text.with_prefix(b""))
+            .take_while(|(word, _)| word.first() != Some(&DERIVED))
+            .map(|(word, id)| (word, self.text.term(id).postings.len()))
+    }
+
+    /// Whether the index has the values by which a field is sorted. Otherwise they have to be read from the keys.
+    pub fn has_sort_values(&self, field: usize) -> bool {
+        let field = &self.definition.fields[field];
+        match field.kind {
+            FieldKind::Numeric => true,
+            FieldKind::Text { .. } | FieldKind::Tag { .. } => field.is_sortable,
+            FieldKind::Geo | FieldKind::Vector(_) => false,
+        }
+    }
+
+    /// The first value of [such a field](Contents::has_sort_values), unless it expires before a time.
+    pub fn sort_value(&self, id: DocumentId, field: usize, due_before: u64) -> SortValue<'_> {
+        let value = self.document(id).live_value(field, due_before);
+        (value.numbers().first().copied().map(SortValue::Number))
+            .or_else(|| value.terms()?.sort_text().map(SortValue::Text))
+            .unwrap_or(SortValue::Missing)
+    }
+
+    pub fn mean_length(&self) -> f64 {
+        self.totals.length as f64 * LENGTH_UNIT / self.len().max(1) as f64
+    }
+
+    /// If not, no document expires.
+    pub fn may_have_deadlines(&self) -> bool {
+        self.totals.with_extras > 0
+    }
+
+    pub fn has_timed_fields(&self) -> bool {
+        self.totals.with_timed_fields > 0
+    }
+
+    pub fn memory(&self) -> usize {
+        self.table_memory()
+            + self.text.memory()
+            + self.field_bytes
+            + self.fields.len() * size_of::<FieldIndex>()
+    }
+
+    /// That of the documents and their keys.
+    pub(super) fn table_memory(&self) -> usize {
+        let keys = self.keys.len() * size_of::<(u64, DocumentId)>() * 3 / 2;
+        keys + self.documents.memory() + self.totals.bytes as usize
+    }
+
+    /// Adds a document without any values.
+    pub(super) fn add(&mut self, key: &[u8]) -> DocumentId {
+        let (rest, mut order) = (&key[self.common_prefix..], [u8::MAX; 8]);
+        if let Ok(len @ ..=254) = u8::try_from(rest.len()) {
+            order[0] = len;
+            (order[1..].iter_mut().zip(rest)).for_each(|(to, from)| *to = *from);
+        }
+        let document = Document {
+            key: key.into(),
+            order: u64::from_be_bytes(order),
+            values: Rc::default(),
+            extras: None,
+            score: 0.0,
+            length: 0.0,
+            max_frequency: 0.0,
+        };
+        self.totals.count(&document, 1);
+        let id = self.documents.insert(document);
+        self.keys.insert((siphash(self.secret, key), id), ());
+        id
+    }
+
+    /// Gives a document other values. Only the fields that differ are indexed anew.
+    pub(super) fn update(&mut self, id: DocumentId, extract: &Extract<'_>) {
+        let (definition, old) = (Rc::clone(&self.definition), self.document(id).clone());
+        let values = (extract.values.iter().enumerate()).map(|(field, value)| match value {
+            Extracted::Missing => Stored::Missing,
+            Extracted::Vectors(_) => Stored::Vector,
+            Extracted::Numbers(numbers) => match numbers[..] {
+                [only] => Stored::Number(only),
+                _ => Stored::Numbers(numbers[..].into()),
+            },
+            Extracted::Strings(strings) => {
+                self.terms(field, strings, extract.language, old.value(field))
+            }
+        });
+        let mut new = Document {
+            values: values.collect(),
+            extras: shared(extract.extras.clone()),
+            score: extract.score,
+            ..old.clone()
+        };
+        self.reindex(id, &definition, &old, &mut new);
+        self.replace(id, new);
+    }
+
+    pub(super) fn set_deadline(&mut self, id: DocumentId, deadline: Option<u64>) {
+        let mut document = self.document(id).clone();
+        let extras = document.extras.as_deref().cloned().unwrap_or_default();
+        document.extras = shared(Extras { deadline, ..extras });
+        self.replace(id, document);
+    }
+
+    pub(super) fn remove(&mut self, id: DocumentId) {
+        let old = self.documents.remove(id);
+        self.totals.count(&old, -1);
+        self.keys.remove(&(siphash(self.secret, &old.key), id));
+        let mut empty = Document {
+            values: Rc::default(),
+            ..old.clone()
+        };
+        self.reindex(id, &Rc::clone(&self.definition), &old, &mut empty);
+    }
+
+    fn replace(&mut self, id: DocumentId, new: Document) {
+        self.totals.count(&new, 1);
+        let old = core::mem::replace(self.documents.at_mut(id), new);
+        self.totals.count(&old, -1);
+    }
+
+    fn terms(
+        &mut self,
+        at: usize,
+        strings: &Strings<'_>,
+        language: Language,
+        old: &Stored,
+    ) -> Stored {
+        let hash = |before, text: &[u8]| siphash((self.secret.0 ^ before, self.secret.1), text);
+        let start = hash(0, language.name().as_bytes());
+        let fingerprint = strings.iter().fold(start, |before, it| hash(before, it));
+        if old
+            .terms()
+            .is_some_and(|it| it.has_fingerprint(fingerprint))
+        {
+            return old.clone();
+        }
+        self.field_bytes -= self.fields[at].memory();
+        let dictionary = match &mut self.fields[at] {
+            FieldIndex::Tags(tags) => tags,
+            _ => &mut self.text,
+        };
+        let value = (&self.definition.fields[at], strings, fingerprint);
+        let terms = terms::intern(dictionary, value, (language, &self.definition.stop_words));
+        self.field_bytes += self.fields[at].memory();
+        Stored::Terms(terms)
+    }
+
+    /// Changes the postings from those of `old` to those of `new`, which gets the figures of its text.
+    fn reindex(
+        &mut self,
+        id: DocumentId,
+        definition: &Definition,
+        old: &Document,
+        new: &mut Document,
+    ) {
+        let mut has_other_text = false;
+        for (at, (field, index)) in definition.fields.iter().zip(&mut self.fields).enumerate() {
+            let (old, new) = (old.value(at), new.value(at));
+            if old == new || !field.is_indexed {
+                continue;
+            }
+            self.field_bytes -= index.memory();
+            match index {
+                FieldIndex::Elsewhere => has_other_text |= field.text_bit() != 0,
+                FieldIndex::Tags(tags) => {
+                    let old = terms::distinct([old]).into_iter();
+                    tags.replace(id, old, &terms::tag_postings(id, new));
+                }
+                FieldIndex::Numbers(numbers) => numbers.replace(id, old.numbers(), new.numbers()),
+            }
+            self.field_bytes += index.memory();
+        }
+        if has_other_text {
+            let text = Text::of((id, &new.values), definition, &self.text);
+            let old = (definition.fields.iter().zip(old.values.iter()))
+                .filter_map(|(field, value)| (field.text_bit() != 0).then_some(value));
+            (self.text).replace(id, terms::distinct(old).into_iter(), &text.postings);
+            (new.length, new.max_frequency) = (text.length, text.max_frequency);
+        }
+    }
+
+    /// Frees about `budget` blocks that no clone has; returns whether the rest can be dropped at once.
+    pub fn free_step(&mut self, budget: usize) -> bool {
+        let budget = &mut budget.max(1);
+        let free_document = |document: &mut Document, budget: &mut usize| {
+            *budget = budget.saturating_sub(1 + document.values.len());
+            true
+        };
+        let is_freed = self.documents.free_step(budget, free_document)
+            && self.keys.free_step(*budget / LEAF_ENTRIES)
+            && self.text.free_step(budget);
+        is_freed
+            && self.fields.iter_mut().all(|index| match index {
+                FieldIndex::Elsewhere => true,
+                FieldIndex::Tags(tags) => tags.free_step(budget),
+                FieldIndex::Numbers(numbers) => numbers.free_step(*budget),
+            })
+    }
+
+    /// Checks that all which is derived from the documents agrees with them.
+    pub(super) fn invariants(&self) {
+        self.documents.invariants();
+        self.text.invariants();
+        assert_eq!(self.keys.len(), self.len());
+        let has = |dictionary: &Dictionary, postings: &[(_, super::Posting)]| {
+            let find = |id, document| dictionary.term(id).postings.cursor().seek(document);
+            assert!((postings.iter()).all(|(id, it)| find(*id, it.document) == Some(*it)));
+            postings.len()
+        };
+        let (mut totals, mut postings) = (Totals::default(), 0);
+        for (id, document) in self.documents.iter() {
+            assert_eq!(self.find(&document.key), Some(id));
+            totals.count(document, 1);
+            let text = Text::of((id, &document.values), &self.definition, &self.text);
+            assert!(text.length == document.length && text.max_frequency == document.max_frequency);
+            postings += has(&self.text, &text.postings);
+        }
+        assert_eq!((totals, postings), (self.totals, self.text.postings()));
+        for (at, index) in self.fields.iter().enumerate() {
+            let values = (self.documents.iter().map(|(id, it)| (id, it.value(at))))
+                .filter(|_| self.definition.fields[at].is_indexed);
+            match index {
+                FieldIndex::Elsewhere => {}
+                FieldIndex::Tags(tags) => {
+                    tags.invariants();
+                    let postings = values.map(|(id, it)| has(tags, &terms::tag_postings(id, it)));
+                    assert_eq!(postings.sum::<usize>(), tags.postings());
+                }
+                FieldIndex::Numbers(numbers) => {
+                    let mut expected = Numbers::default();
+                    values.for_each(|(id, it)| expected.replace(id, &[], it.numbers()));
+                    assert!(numbers.is_same_as(&expected));
+                }
+            }
+        }
+        let field_bytes = self.fields.iter().map(FieldIndex::memory);
+        assert_eq!(field_bytes.sum::<usize>(), self.field_bytes);
+    }
+}
+
+fn shared(extras: Extras) -> Option<Rc<Extras>> {
+    (extras != Extras::default()).then(|| Rc::new(extras))
+}

@@ -1,0 +1,142 @@
+//! The terms of an index's text, or the tags of one field, each with a number and its postings.
+
+use reprise_base::value::size_class::size_class;
+use reprise_base::value::stream::tree::Tree;
+
+use super::DocumentId;
+use super::postings::{Posting, Postings};
+use super::slots::Slots;
+use crate::text::Word;
+
+/// The number of a term in its dictionary, for as long as a document has it.
+pub type TermId = u32;
+
+/// A leaf of a tree has at most so many entries.
+pub(super) const LEAF_ENTRIES: usize = 32;
+
+/// See the module's documentation.
+#[derive(Clone, Default)]
+pub struct Dictionary {
+    numbers: Tree<Word, TermId>,
+    terms: Slots<Term>,
+    postings: usize,
+    /// What the terms own.
+    bytes: usize,
+}
+
+#[derive(Clone)]
+pub struct Term {
+    pub word: Word,
+    pub postings: Postings,
+    /// For a stem, how many of its documents also have it as a word.
+    pub with_stem: u32,
+}
+
+impl Dictionary {
+    /// The number of terms.
+    pub fn len(&self) -> usize {
+        self.terms.len()
+    }
+
+    /// The number of all their postings.
+    pub fn postings(&self) -> usize {
+        self.postings
+    }
+
+    pub fn find(&self, word: &[u8]) -> Option<TermId> {
+        self.numbers.get(word).copied()
+    }
+
+    #[inline]
+    pub fn term(&self, id: TermId) -> &Term {
+        self.terms.at(id)
+    }
+
+    /// The terms that begin so, in order.
+    pub fn with_prefix<'a>(&'a self, prefix: &[u8]) -> impl Iterator<Item = (&'a [u8], TermId)> {
+        (self.numbers.iter_from(&Word::from_slice(prefix)))
+            .map_while(move |(word, id)| word.starts_with(prefix).then_some((&word[..], *id)))
+    }
+
+    /// The number of a term, which is added if it is new. Then it has to get a posting.
+    pub(super) fn intern(&mut self, word: &[u8]) -> TermId {
+        self.find(word).unwrap_or_else(|| {
+            self.bytes += word_bytes(word);
+            let id = self.terms.insert(Term {
+                word: Word::from_slice(word),
+                postings: Postings::default(),
+                with_stem: 0,
+            });
+            self.numbers.insert(Word::from_slice(word), id);
+            id
+        })
+    }
+
+    /// Gives a document the `new` postings instead of those for the `old` terms. Both are in the order of the terms.
+    pub(super) fn replace(
+        &mut self,
+        document: DocumentId,
+        old: impl Iterator<Item = TermId>,
+        new: &[(TermId, Posting)],
+    ) {
+        for &(id, posting) in new {
+            self.edit(id, Some(posting), |postings| postings.insert(posting));
+        }
+        for id in old.filter(|id| new.binary_search_by_key(id, |it| it.0).is_err()) {
+            self.edit(id, None, |postings| Some(postings.remove(document)));
+        }
+    }
+
+    /// `change` returns the posting that is gone.
+    fn edit(
+        &mut self,
+        id: TermId,
+        added: Option<Posting>,
+        change: impl FnOnce(&mut Postings) -> Option<Posting>,
+    ) {
+        let term = self.terms.at_mut(id);
+        self.bytes -= term.postings.memory();
+        let gone = change(&mut term.postings);
+        self.bytes += term.postings.memory();
+        self.postings = self.postings + usize::from(added.is_some()) - usize::from(gone.is_some());
+        let with_stem =
+            |posting: Option<Posting>| u32::from(posting.is_some_and(Posting::has_stem));
+        term.with_stem = term.with_stem + with_stem(added) - with_stem(gone);
+        if term.postings.len() == 0 {
+            let word = self.terms.remove(id).word;
+            self.numbers.remove(&word);
+            self.bytes -= word_bytes(&word);
+        }
+    }
+
+    pub fn memory(&self) -> usize {
+        self.bytes + self.terms.memory() + self.len() * size_of::<(Word, TermId)>() * 3 / 2
+    }
+
+    pub(super) fn free_step(&mut self, budget: &mut usize) -> bool {
+        (self.terms).free_step(budget, |term, budget| term.postings.free_step(budget))
+            && self.numbers.free_step(*budget / LEAF_ENTRIES)
+    }
+
+    pub(super) fn invariants(&self) {
+        self.terms.invariants();
+        assert_eq!(self.numbers.len(), self.len());
+        let (mut postings, mut bytes) = (0, 0);
+        for (id, term) in self.terms.iter() {
+            term.postings.invariants();
+            assert!(term.postings.len() > 0 && self.find(&term.word) == Some(id));
+            let with_stem = term.postings.iter().filter(|it| it.has_stem());
+            assert_eq!(with_stem.count(), term.with_stem as usize);
+            postings += term.postings.len();
+            bytes += term.postings.memory() + word_bytes(&term.word);
+        }
+        assert_eq!((postings, bytes), (self.postings, self.bytes));
+    }
+}
+
+fn word_bytes(word: &[u8]) -> usize {
+    match word.len() > Word::new().inline_size() {
+        true => 2 * size_class(word.len()),
+        false => 0,
+    }
+}

@@ -1,0 +1,220 @@
+//! What an index keeps of a key: enough to score it, to sort it, and to take it out of the postings again.
+
+use alloc::boxed::Box;
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use reprise_base::value::size_class::size_class;
+
+use super::dictionary::TermId;
+
+/// An indexed key.
+#[derive(Clone)]
+pub struct Document {
+    pub key: Rc<[u8]>,
+    /// Where these differ, they order two keys as [`key_order`](crate::query::key_order) does.
+    pub order: u64,
+    /// One for each field that the index had when the key was put.
+    pub(super) values: Rc<[Stored]>,
+    pub(super) extras: Option<Rc<Extras>>,
+    pub score: f32,
+    /// The sum of the weights of its words.
+    pub length: f32,
+    /// The highest such sum for one word.
+    pub max_frequency: f32,
+}
+
+/// What most documents do not have. Times are Unix milliseconds.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(super) struct Extras {
+    pub deadline: Option<u64>,
+    /// When the last field of the hash expires, if all do.
+    pub last_field_deadline: Option<u64>,
+    /// For each field of the schema; empty if none of them expires.
+    pub field_deadlines: Box<[Option<u64>]>,
+    pub payload: Option<Box<[u8]>>,
+}
+
+/// The value of a field.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub enum Stored {
+    #[default]
+    Missing,
+    /// A vector, which its own index has.
+    Vector,
+    /// A number, or the geohash of a place.
+    Number(f64),
+    Numbers(Box<[f64]>),
+    Terms(Terms),
+}
+
+impl Document {
+    pub fn value(&self, field: usize) -> &Stored {
+        self.values.get(field).unwrap_or(&Stored::Missing)
+    }
+
+    pub fn payload(&self) -> Option<&[u8]> {
+        self.extras.as_ref()?.payload.as_deref()
+    }
+
+    /// Whether the key expires before this time.
+    #[inline]
+    pub fn is_due(&self, before: u64) -> bool {
+        self.extras.as_ref().is_some_and(|extras| {
+            let deadlines = [extras.deadline, extras.last_field_deadline];
+            deadlines.into_iter().flatten().any(|at| at < before)
+        })
+    }
+
+    /// The value of a field, unless that expires before this time.
+    pub fn live_value(&self, field: usize, before: u64) -> &Stored {
+        let deadline = (self.extras.as_ref()).and_then(|it| *it.field_deadlines.get(field)?);
+        match deadline.is_some_and(|at| at < before) {
+            true => &Stored::Missing,
+            false => self.value(field),
+        }
+    }
+
+    pub fn has_timed_fields(&self) -> bool {
+        (self.extras.as_ref()).is_some_and(|it| !it.field_deadlines.is_empty())
+    }
+
+    pub(super) fn memory(&self) -> usize {
+        let counted = |bytes| size_class(16 + bytes);
+        let extras = self.extras.as_ref().map_or(0, |extras| {
+            counted(size_of::<Extras>())
+                + size_of_val(&*extras.field_deadlines)
+                + self.payload().map_or(0, <[u8]>::len)
+        });
+        let owned = self.values.iter().map(|value| match value {
+            Stored::Numbers(numbers) => size_of_val(&**numbers),
+            Stored::Terms(terms) => size_class(terms.0.len()),
+            Stored::Missing | Stored::Vector | Stored::Number(_) => 0,
+        });
+        counted(self.key.len())
+            + counted(size_of_val(&*self.values))
+            + extras
+            + owned.sum::<usize>()
+    }
+}
+
+impl Stored {
+    pub fn numbers(&self) -> &[f64] {
+        match self {
+            Stored::Number(number) => core::slice::from_ref(number),
+            Stored::Numbers(numbers) => numbers,
+            _ => &[],
+        }
+    }
+
+    pub fn terms(&self) -> Option<&Terms> {
+        match self {
+            Stored::Terms(terms) => Some(terms),
+            _ => None,
+        }
+    }
+
+    /// Its words or tags.
+    pub fn items(&self) -> impl Iterator<Item = Item> {
+        self.terms().into_iter().flat_map(Terms::items)
+    }
+}
+
+/// The words or tags of a field in their order. Phrases are looked for here, so postings need no positions.
+///
+/// ```text
+/// fingerprint   8 bytes: a hash of what they were made from
+/// sort text     a varint: 0 for none, else its length + 1; its bytes
+/// items         a varint each: 0 between two values, 2 × term + 1 for a word, 2 × term + 2 for its stem
+/// ```
+#[derive(Clone, Debug, PartialEq)]
+pub struct Terms(Box<[u8]>);
+
+/// A part of [`Terms`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Item {
+    /// The next string of a JSON array begins.
+    Gap,
+    Word(TermId),
+    /// A further term at the position of the last word.
+    Derived(TermId),
+}
+
+impl Item {
+    pub fn term(self) -> Option<TermId> {
+        match self {
+            Item::Gap => None,
+            Item::Word(id) | Item::Derived(id) => Some(id),
+        }
+    }
+}
+
+impl Terms {
+    pub(super) fn new(fingerprint: u64, sort_text: Option<&[u8]>, items: &[Item]) -> Terms {
+        let mut bytes = Vec::from(fingerprint.to_le_bytes());
+        push_varint(&mut bytes, sort_text.map_or(0, |it| it.len() as u64 + 1));
+        bytes.extend_from_slice(sort_text.unwrap_or_default());
+        for item in items {
+            let number = match *item {
+                Item::Gap => 0,
+                Item::Word(id) => 2 * u64::from(id) + 1,
+                Item::Derived(id) => 2 * u64::from(id) + 2,
+            };
+            push_varint(&mut bytes, number);
+        }
+        Terms(bytes[..].into())
+    }
+
+    pub(super) fn has_fingerprint(&self, fingerprint: u64) -> bool {
+        self.0.starts_with(&fingerprint.to_le_bytes())
+    }
+
+    /// The sort text, and the bytes of the items.
+    fn parts(&self) -> (Option<&[u8]>, &[u8]) {
+        let mut rest = &self.0[size_of::<u64>()..];
+        let len = take_varint(&mut rest).and_then(|it| (it as usize).checked_sub(1));
+        (len.and_then(|len| rest.split_off(..len)), rest)
+    }
+
+    /// The text of a SORTABLE field.
+    pub fn sort_text(&self) -> Option<&[u8]> {
+        self.parts().0
+    }
+
+    pub fn items(&self) -> impl Iterator<Item = Item> {
+        let mut rest = self.parts().1;
+        core::iter::from_fn(move || {
+            Some(match take_varint(&mut rest)? {
+                0 => Item::Gap,
+                odd if odd % 2 == 1 => Item::Word((odd / 2) as TermId),
+                even => Item::Derived((even / 2 - 1) as TermId),
+            })
+        })
+    }
+
+    /// Its size in bytes, which is a measure of the time to read it.
+    pub fn size(&self) -> usize {
+        self.0.len()
+    }
+}
+
+fn push_varint(bytes: &mut Vec<u8>, mut number: u64) {
+    while number >= 0x80 {
+        bytes.push(number as u8 | 0x80);
+        number >>= 7;
+    }
+    bytes.push(number as u8);
+}
+
+#[inline]
+fn take_varint(bytes: &mut &[u8]) -> Option<u64> {
+    let (mut number, mut shift) = (0, 0);
+    loop {
+        let byte = *bytes.split_off_first()?;
+        number |= u64::from(byte & 0x7f) << shift;
+        if byte < 0x80 {
+            return Some(number);
+        }
+        shift += 7;
+    }
+}

@@ -1,0 +1,253 @@
+//! One index: the keys that its definition covers, by their words, tags, numbers, places and vectors.
+//!
+//! A key keeps its number for as long as it is indexed, and a write changes only the postings of the fields that differ.
+//! A key that is removed leaves all postings at once, and its number is used again. So there is no garbage, and counts
+//! and scores are those of an index that is built afresh.
+//!
+//! All parts are made of reference-counted pieces. A query holds a clone, and so sees the index as it was when it began;
+//! a write meanwhile copies the pieces that it changes.
+
+mod compare;
+mod contents;
+mod dictionary;
+mod document;
+mod extract;
+mod numbers;
+mod postings;
+mod slots;
+mod terms;
+
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::ops::Deref;
+
+use reprise_base::resp::shown;
+use reprise_base::value::copy_on_write::make_mut;
+use reprise_keyspace::data::pace::LOOKUP;
+use reprise_keyspace::store::Object;
+
+pub use contents::{Contents, SortValue};
+pub use dictionary::{Dictionary, TermId};
+pub use document::{Document, Item, Stored};
+pub use extract::position;
+use extract::{Extract, Extracted};
+pub use postings::{Posting, Postings, gallop};
+pub use terms::{sort_text, stem_term};
+
+use crate::schema::{Definition, FieldKind};
+use crate::source::Source;
+use crate::vector::VectorIndex;
+
+/// The number of a document in its index.
+pub type DocumentId = u32;
+
+/// See the module's documentation. Clones are cheap.
+#[derive(Clone)]
+pub struct SearchIndex {
+    contents: Rc<Contents>,
+    /// With the numbers of their fields.
+    vectors: Vec<(usize, VectorIndex)>,
+    failures: Rc<Failures>,
+    definition_bytes: usize,
+}
+
+/// The writes whose keys were left out because a value did not fit its field.
+#[derive(Clone, Debug, Default)]
+pub struct Failures {
+    pub count: u64,
+    /// The reason, and the beginning of the key.
+    pub last: Option<(String, Vec<u8>)>,
+}
+
+/// Figures for FT.INFO.
+#[derive(Clone, Copy, Debug)]
+pub struct Statistics {
+    /// Words and stems.
+    pub terms: usize,
+    /// Postings of words, stems, tags and numbers.
+    pub records: usize,
+    pub text_bytes: usize,
+    pub tag_bytes: usize,
+    pub number_bytes: usize,
+    pub vector_bytes: usize,
+    /// Keys, sort values and the words of each document.
+    pub document_bytes: usize,
+}
+
+impl Deref for SearchIndex {
+    type Target = Contents;
+
+    fn deref(&self) -> &Contents {
+        &self.contents
+    }
+}
+
+impl SearchIndex {
+    /// An empty one. `secret` is the store's key for hashing.
+    pub fn new(definition: Rc<Definition>, secret: (u64, u64)) -> SearchIndex {
+        let mut index = SearchIndex {
+            contents: Rc::new(Contents::new(Rc::clone(&definition), secret)),
+            vectors: Vec::new(),
+            failures: Rc::default(),
+            definition_bytes: 0,
+        };
+        index.redefine(definition);
+        index
+    }
+
+    /// Takes a definition with further fields, or with other synonyms. For the fields, all keys have to be put again.
+    pub fn redefine(&mut self, definition: Rc<Definition>) {
+        for (at, field) in definition.fields.iter().enumerate() {
+            if let FieldKind::Vector(options) = &field.kind
+                && self.vector(at).is_none()
+            {
+                self.vectors.push((at, VectorIndex::new(options)));
+            }
+        }
+        self.definition_bytes = definition.memory();
+        make_mut(&mut self.contents).redefine(definition);
+    }
+
+    pub fn definition(&self) -> &Rc<Definition> {
+        &self.contents.definition
+    }
+
+    pub fn contains(&self, key: &[u8]) -> bool {
+        self.find(key).is_some()
+    }
+
+    /// A key was written: indexes it if the definition covers it, and otherwise forgets it. `deadline` is when it expires,
+    /// in Unix milliseconds. Returns about the units of work that it took.
+    pub fn put(&mut self, key: &[u8], value: &Object, deadline: Option<u64>) -> usize {
+        if !self.definition.covers(key) {
+            return 1;
+        }
+        let definition = Rc::clone(&self.definition);
+        let source = Source::of(value, 0).filter(|it| it.key_type() == definition.key_type);
+        let mut extract = match source.map(|source| Extract::of(source, &definition)) {
+            Some(Ok(extract)) => extract,
+            Some(Err(reason)) => {
+                let failures = make_mut(&mut self.failures);
+                failures.count += 1;
+                failures.last = Some((reason, shown(key).into()));
+                return self.remove(key);
+            }
+            None => return self.remove(key),
+        };
+        extract.extras.deadline = deadline;
+        let contents = make_mut(&mut self.contents);
+        let id = contents.find(key).unwrap_or_else(|| contents.add(key));
+        contents.update(id, &extract);
+        for (field, index) in &mut self.vectors {
+            match core::mem::replace(&mut extract.values[*field], Extracted::Missing) {
+                Extracted::Vectors(vectors) => index.put(id, vectors),
+                _ => index.remove(id),
+            }
+        }
+        self.units_of(id)
+    }
+
+    /// A key is gone. Returns about the units of work that it took.
+    pub fn remove(&mut self, key: &[u8]) -> usize {
+        let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() else {
+            return LOOKUP;
+        };
+        let units = self.units_of(id);
+        make_mut(&mut self.contents).remove(id);
+        (self.vectors.iter_mut()).for_each(|(_, index)| index.remove(id));
+        units
+    }
+
+    fn units_of(&self, id: DocumentId) -> usize {
+        let values = self.document(id).values.iter();
+        let items = values.map(|it| 2 + it.numbers().len() + it.terms().map_or(0, |it| it.size()));
+        LOOKUP * (2 + items.sum::<usize>())
+    }
+
+    /// A key's expiry was set or removed.
+    pub fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
+        if let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() {
+            make_mut(&mut self.contents).set_deadline(id, deadline);
+        }
+    }
+
+    /// The vectors of a field, if it is a VECTOR field.
+    pub fn vector(&self, field: usize) -> Option<&VectorIndex> {
+        (self.vectors.iter()).find_map(|(at, index)| (*at == field).then_some(index))
+    }
+
+    /// The name and the vectors of each VECTOR field.
+    pub fn vectors(&self) -> impl Iterator<Item = (&[u8], &VectorIndex)> {
+        (self.vectors.iter()).map(|(at, index)| (&self.definition.fields[*at].name[..], index))
+    }
+
+    pub fn vectors_mut(&mut self) -> impl Iterator<Item = (&[u8], &mut VectorIndex)> {
+        let fields = &self.contents.definition.fields;
+        (self.vectors.iter_mut()).map(|(at, index)| (&fields[*at].name[..], index))
+    }
+
+    pub fn needs_upkeep(&self) -> bool {
+        self.vectors.iter().any(|(_, index)| index.needs_upkeep())
+    }
+
+    /// Does about so many units of background work; returns how many it has done.
+    pub fn upkeep(&mut self, units: usize) -> usize {
+        let mut used = 0;
+        for (_, index) in &mut self.vectors {
+            if used < units && index.needs_upkeep() {
+                used += index.upkeep(units - used);
+            }
+        }
+        used
+    }
+
+    pub fn failures(&self) -> &Failures {
+        &self.failures
+    }
+
+    pub fn statistics(&self) -> Statistics {
+        let fields = 0..self.definition.fields.len();
+        let tags = fields.clone().filter_map(|at| self.tags(at));
+        let numbers = fields.filter_map(|at| self.numbers(at));
+        Statistics {
+            terms: self.text.len(),
+            records: self.text.postings()
+                + tags.clone().map(Dictionary::postings).sum::<usize>()
+                + numbers.clone().map(|it| it.len()).sum::<usize>(),
+            text_bytes: self.text.memory(),
+            tag_bytes: tags.map(Dictionary::memory).sum(),
+            number_bytes: numbers.map(|it| it.memory()).sum(),
+            vector_bytes: self.vector_bytes(),
+            document_bytes: self.table_memory(),
+        }
+    }
+
+    fn vector_bytes(&self) -> usize {
+        self.vectors.iter().map(|(_, index)| index.memory()).sum()
+    }
+
+    /// Its heap memory, in a time that does not depend on the documents.
+    pub fn memory(&self) -> usize {
+        size_of::<Contents>() + self.definition_bytes + self.contents.memory() + self.vector_bytes()
+    }
+
+    /// Frees about `budget` blocks that no clone has; returns whether the rest can be dropped at once. Nothing else may be
+    /// done with it afterwards.
+    pub fn free_step(&mut self, budget: usize) -> bool {
+        Rc::get_mut(&mut self.contents).is_none_or(|contents| contents.free_step(budget))
+            && (self.vectors.iter_mut()).all(|(_, index)| index.free_step(budget))
+    }
+
+    /// Checks the consistency; O(n).
+    pub fn invariants(&self) {
+        self.contents.invariants();
+        for (field, index) in &self.vectors {
+            index.invariants();
+            for (id, document) in self.documents.iter() {
+                let has_vector = *document.value(*field) == Stored::Vector;
+                assert_eq!(index.contains(id), has_vector);
+            }
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The numbers of one field with their documents, in order. Places are here as their geohashes.
+
+use core::ops::RangeInclusive;
+
+use reprise_base::value::stream::tree::Tree;
+
+use super::DocumentId;
+use super::dictionary::LEAF_ENTRIES;
+
+/// See the module's documentation.
+#[derive(Clone, Default)]
+pub struct Numbers(Tree<(u64, DocumentId), ()>);
+
+impl Numbers {
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    /// The document of each number in a range.
+    pub fn within(
+        &self,
+        range: &RangeInclusive<f64>,
+    ) -> impl Iterator<Item = DocumentId> + use<'_> {
+        let end = ordered(*range.end());
+        (self.0.iter_from(&(ordered(*range.start()), 0)))
+            .map_while(move |(&(number, document), ())| (number <= end).then_some(document))
+    }
+
+    pub(super) fn replace(&mut self, document: DocumentId, old: &[f64], new: &[f64]) {
+        if old == new {
+            return;
+        }
+        for number in old {
+            self.0.remove(&(ordered(*number), document));
+        }
+        for number in new {
+            self.0.insert((ordered(*number), document), ());
+        }
+    }
+
+    pub fn memory(&self) -> usize {
+        self.len() * size_of::<(u64, DocumentId)>() * 3 / 2
+    }
+
+    pub(super) fn free_step(&mut self, budget: usize) -> bool {
+        self.0.free_step(budget / LEAF_ENTRIES)
+    }
+
+    pub(super) fn is_same_as(&self, other: &Numbers) -> bool {
+        self.0 == other.0
+    }
+}
+
+/// An integer with the same order. The two zeros are one.
+fn ordered(number: f64) -> u64 {
+    match (number + 0.0).to_bits() {
+        bits if number < 0.0 => !bits,
+        bits => bits | 1 << 63,
+    }
+}

@@ -1,0 +1,155 @@
+//! From the strings of a field to its terms, and from those to a document's postings.
+
+use alloc::vec::Vec;
+
+use super::DocumentId;
+use super::dictionary::{Dictionary, TermId};
+use super::document::{Item, Stored, Terms};
+use super::extract::Strings;
+use super::postings::Posting;
+use crate::schema::{Definition, Field, FieldKind, TextFields};
+use crate::text::{DERIVED, Language, StopWords, Word, lower_case, tokens};
+
+/// The term of the words with this stem, other than the stem itself.
+pub fn stem_term(stem: &[u8]) -> Word {
+    let mut term = Word::from_slice(&[DERIVED]);
+    term.extend_from_slice(stem);
+    term
+}
+
+/// Adds the words or tags of a field to the dictionary.
+pub(super) fn intern(
+    dictionary: &mut Dictionary,
+    (field, strings, fingerprint): (&Field, &Strings<'_>, u64),
+    (language, stop_words): (Language, &StopWords),
+) -> Terms {
+    let mut items = Vec::new();
+    for (at, text) in strings.iter().enumerate().filter(|_| field.is_indexed) {
+        match field.kind {
+            FieldKind::Tag {
+                separator,
+                is_case_sensitive,
+            } => {
+                let tags = (text
+                    .split(|it| Some(*it) == separator)
+                    .map(<[u8]>::trim_ascii))
+                .filter(|tag| field.indexes_empty || !tag.is_empty());
+                items.extend(tags.map(|tag| match is_case_sensitive {
+                    true => Item::Word(dictionary.intern(tag)),
+                    false => Item::Word(dictionary.intern(&lower_case(tag))),
+                }));
+            }
+            FieldKind::Text { is_stemmed, .. } => {
+                items.extend((at > 0).then_some(Item::Gap));
+                if text.is_empty() && field.indexes_empty {
+                    items.push(Item::Word(dictionary.intern(b"")));
+                }
+                for token in tokens(text).filter(|it| !stop_words.contains(&it.word)) {
+                    items.push(Item::Word(dictionary.intern(&token.word)));
+                    if is_stemmed
+                        && token.word.len() >= Language::STEMMED_MIN
+                        && let Some(stem) = language.stem(&token.word)
+                    {
+                        items.push(Item::Derived(dictionary.intern(&stem_term(&stem))));
+                    }
+                }
+            }
+            _ => unreachable!("only these have strings"),
+        }
+    }
+    let sort_text = (strings.first().filter(|_| field.is_sortable)).map(|it| sort_text(field, it));
+    Terms::new(fingerprint, sort_text.as_deref(), &items)
+}
+
+/// What a TEXT or TAG field with this value is sorted by.
+pub fn sort_text(field: &Field, text: &[u8]) -> Word {
+    let is_case_sensitive = matches!(
+        field.kind,
+        FieldKind::Tag {
+            is_case_sensitive: true,
+            ..
+        }
+    );
+    match field.is_unnormalized || is_case_sensitive {
+        true => Word::from_slice(text),
+        false => lower_case(text),
+    }
+}
+
+/// The terms of some values, in order and each once.
+pub(super) fn distinct<'a>(values: impl IntoIterator<Item = &'a Stored>) -> Vec<TermId> {
+    let items = values.into_iter().flat_map(Stored::items);
+    let mut terms = Vec::from_iter(items.filter_map(Item::term));
+    terms.sort_unstable();
+    terms.dedup();
+    terms
+}
+
+pub(super) fn tag_postings(document: DocumentId, value: &Stored) -> Vec<(TermId, Posting)> {
+    let posting = Posting::new(document, 1.0, 1, false);
+    distinct([value]).iter().map(|id| (*id, posting)).collect()
+}
+
+/// What all TEXT fields of a document amount to.
+#[derive(Default)]
+pub(super) struct Text {
+    /// In the order of the terms.
+    pub postings: Vec<(TermId, Posting)>,
+    pub length: f32,
+    pub max_frequency: f32,
+}
+
+impl Text {
+    pub fn of(
+        (document, values): (DocumentId, &[Stored]),
+        definition: &Definition,
+        dictionary: &Dictionary,
+    ) -> Text {
+        let mut weights = [0.0; TextFields::BITS as usize];
+        let (mut occurrences, mut length) = (Vec::new(), 0.0);
+        for (field, value) in definition.fields.iter().zip(values) {
+            let FieldKind::Text {
+                weight, ordinal, ..
+            } = field.kind
+            else {
+                continue;
+            };
+            weights[usize::from(ordinal)] = weight;
+            for item in value.items() {
+                occurrences.extend(item.term().map(|id| (id, ordinal)));
+                length += if let Item::Word(_) = item {
+                    weight
+                } else {
+                    0.0
+                };
+            }
+        }
+        occurrences.sort_unstable();
+        let terms = Vec::from_iter(occurrences.chunk_by(|a, b| a.0 == b.0).map(|all| {
+            let frequency: f64 = all.iter().map(|it| weights[usize::from(it.1)]).sum();
+            let fields: TextFields = all.iter().fold(0, |fields, it| fields | 1 << it.1);
+            (all[0].0, frequency, fields)
+        }));
+        // A stem's frequency includes that of the stem as a word, so a query takes the higher of the two.
+        let frequency_as_word = |id| {
+            let word = dictionary.find(dictionary.term(id).word.strip_prefix(&[DERIVED])?)?;
+            Some(terms[terms.binary_search_by_key(&word, |it| it.0).ok()?].1)
+        };
+        let postings = Vec::from_iter(terms.iter().map(|&(id, frequency, fields)| {
+            let as_word = frequency_as_word(id);
+            let frequency = match definition.no_frequencies {
+                true => 1.0,
+                false => (frequency + as_word.unwrap_or(0.0)) as f32,
+            };
+            (
+                id,
+                Posting::new(document, frequency, fields, as_word.is_some()),
+            )
+        }));
+        Text {
+            max_frequency: (postings.iter().map(|it| it.1.frequency())).fold(0.0, f32::max),
+            postings,
+            length: length as f32,
+        }
+    }
+}

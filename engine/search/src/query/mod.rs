@@ -1,0 +1,35 @@
+//! Queries: from their text to their hits.
+//!
+//! | step | takes | gives |
+//! |---|---|---|
+//! | `parse` | a [`Request`] and the schema | a [`Query`]: a tree of words, patterns and ranges |
+//! | `plan` | that and a [`View`] of the index | a [`Plan`]: the same tree with the postings of each term, and their lengths |
+//! | `evaluate` | that | the matches with their scores |
+//!
+//! A node is evaluated as a whole, to a list in the order of the documents' numbers. An intersection begins with its
+//! shortest part, and the others look only at the documents that are left.
+
+mod evaluate;
+mod matches;
+mod parse;
+mod plan;
+mod positions;
+mod request;
+mod score;
+mod tree;
+mod view;
+
+use core::cmp::Ordering;
+
+pub use matches::Match;
+pub use parse::circle;
+pub use plan::{MatchedTerms, Plan, Step};
+pub use request::Request;
+pub use score::Scorer;
+pub use tree::{Kind, Nearest, Node, Proximity, Query, Range};
+pub use view::{Hits, View};
+
+/// The order of hits that are equal otherwise. It is the same on every node, and has `doc:9` before `doc:10`.
+pub fn key_order(a: &[u8], b: &[u8]) -> Ordering {
+    (a.len(), a).cmp(&(b.len(), b))
+}

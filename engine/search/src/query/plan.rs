@@ -1,0 +1,330 @@
+//! A query with the terms that its words and patterns stand for in an index.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+use core::cell::Cell;
+
+use reprise_keyspace::data::error::CommandError;
+use reprise_keyspace::data::pace::{LOOKUP, Pace};
+use smallvec::{SmallVec, smallvec};
+
+use super::tree::{Kind, Node, Proximity, Query};
+use crate::index::{Contents, Dictionary, Postings, TermId, stem_term};
+use crate::schema::{FieldKind, TextFields};
+use crate::text::{DERIVED, Language, Pattern};
+
+/// The most terms that all patterns and synonyms of a query may stand for.
+const EXPANDED_MAX: usize = 1 << 20;
+
+/// The numbers in a range are counted up to here. A range with more is taken for half of all.
+const COUNTED_MAX: usize = 1024;
+
+/// A node of a query, for one view of an index.
+pub struct Plan<'a> {
+    pub step: Step<'a>,
+    pub weight: f64,
+    /// About how many documents it matches.
+    pub estimate: usize,
+    /// How many it has matched, among those that it was asked about.
+    pub matched: Cell<usize>,
+}
+
+pub enum Step<'a> {
+    Term(Term<'a>),
+    And(Vec<Plan<'a>>, Proximity),
+    Or(Vec<Plan<'a>>),
+    Not(Box<Plan<'a>>),
+    Optional(Box<Plan<'a>>),
+    /// A node without terms or children.
+    Leaf(&'a Kind),
+}
+
+/// What counts as one term for a score: a tag, a word, or all words with one stem.
+pub struct Term<'a> {
+    pub word: &'a [u8],
+    /// At least one. A document's frequency is the highest that it has in them.
+    pub lists: SmallVec<[List<'a>; 2]>,
+    /// How many documents have it, in any field.
+    pub documents: usize,
+    /// `None` for text.
+    pub tag_field: Option<usize>,
+}
+
+#[derive(Clone, Copy)]
+pub struct List<'a> {
+    pub id: TermId,
+    pub postings: &'a Postings,
+    /// Where it counts.
+    pub fields: TextFields,
+}
+
+impl<'a> Plan<'a> {
+    pub(super) async fn new(
+        index: &'a Contents,
+        query: &'a Query,
+        pace: &mut Pace,
+    ) -> Result<Plan<'a>, CommandError> {
+        let definition = &index.definition;
+        let unstemmed = definition.text_fields(
+            |field| matches!(field.kind, FieldKind::Text { is_stemmed, .. } if !is_stemmed),
+        );
+        let mut planner = Planner {
+            index,
+            language: query.language,
+            unstemmed,
+            has_one_language: definition.language_field.is_none()
+                && definition.language == query.language,
+            expanded: 0,
+        };
+        planner.plan(&query.root, pace).await
+    }
+
+    pub fn children(&self) -> &[Plan<'a>] {
+        match &self.step {
+            Step::And(children, _) | Step::Or(children) => children,
+            Step::Not(child) | Step::Optional(child) => core::slice::from_ref(child),
+            Step::Term(_) | Step::Leaf(_) => &[],
+        }
+    }
+
+    /// Calls `visit` for each list of a word that is not negated.
+    pub(super) fn visit_words(&self, visit: &mut impl FnMut(&List<'a>)) {
+        match &self.step {
+            Step::Term(term) if term.tag_field.is_none() => term.lists.iter().for_each(visit),
+            Step::Not(_) => {}
+            _ => (self.children().iter()).for_each(|child| child.visit_words(visit)),
+        }
+    }
+
+    fn of(step: Step<'a>, estimate: usize) -> Plan<'a> {
+        Plan {
+            step,
+            weight: 1.0,
+            estimate,
+            matched: Cell::new(0),
+        }
+    }
+
+    fn union(mut children: Vec<Plan<'a>>) -> Plan<'a> {
+        children.retain(|child| !matches!(child.step, Step::Leaf(Kind::Nothing)));
+        match children.len() {
+            0 => Plan::of(Step::Leaf(&Kind::Nothing), 0),
+            1 => children.remove(0),
+            _ => {
+                let estimate = children
+                    .iter()
+                    .map(|it| it.estimate)
+                    .fold(0, usize::saturating_add);
+                Plan::of(Step::Or(children), estimate)
+            }
+        }
+    }
+}
+
+struct Planner<'a> {
+    index: &'a Contents,
+    language: Language,
+    /// The fields with NOSTEM.
+    unstemmed: TextFields,
+    /// Whether all documents were stemmed in the query's language.
+    has_one_language: bool,
+    expanded: usize,
+}
+
+impl<'a> Planner<'a> {
+    async fn plan(&mut self, node: &'a Node, pace: &mut Pace) -> Result<Plan<'a>, CommandError> {
+        let (index, mut children) = (self.index, Vec::with_capacity(node.children().len()));
+        for child in node.children() {
+            children.push(Box::pin(self.plan(child, pace)).await?);
+        }
+        pace.spend(3 * LOOKUP).await;
+        let leaf = |estimate| Plan::of(Step::Leaf(&node.kind), estimate);
+        let mut plan = match &node.kind {
+            Kind::Word {
+                word,
+                fields,
+                is_verbatim: true,
+            } => Plan::union(Vec::from_iter(self.word(word, *fields, false))),
+            Kind::Word { word, fields, .. } => {
+                children.extend(self.word(word, *fields, true));
+                for synonym in index.definition.synonyms.of(word) {
+                    children.extend(self.word(synonym, *fields, false));
+                    self.count_term()?;
+                    pace.spend(LOOKUP).await;
+                }
+                Plan::union(children)
+            }
+            Kind::Words(pattern, fields) => {
+                self.expand(pattern, (None, *fields), &mut children, pace)
+                    .await?;
+                Plan::union(children)
+            }
+            Kind::Tags(field, patterns) => {
+                for pattern in patterns {
+                    self.expand(
+                        pattern,
+                        (Some(*field), TextFields::MAX),
+                        &mut children,
+                        pace,
+                    )
+                    .await?;
+                }
+                Plan::union(children)
+            }
+            Kind::Or(_) => Plan::union(children),
+            Kind::And(_, proximity) => {
+                let estimate = children.iter().map(|it| it.estimate).min().unwrap_or(0);
+                Plan::of(Step::And(children, *proximity), estimate)
+            }
+            // These need the candidates of others, so they come last.
+            Kind::Not(_) => Plan::of(Step::Not(children.remove(0).into()), usize::MAX - 1),
+            Kind::Optional(_) => Plan::of(Step::Optional(children.remove(0).into()), usize::MAX),
+            Kind::Numbers(field, range) => {
+                let numbers = index.numbers(*field).expect("the field has numbers");
+                let count = numbers.within(&range.inclusive()).take(COUNTED_MAX).count();
+                pace.spend(count / 8).await;
+                leaf(if count < COUNTED_MAX {
+                    count
+                } else {
+                    count.max(numbers.len() / 2)
+                })
+            }
+            Kind::Nothing => leaf(0),
+            Kind::Places(..) => leaf(index.len() / 8),
+            Kind::Missing(_) | Kind::Vectors { .. } | Kind::All => leaf(index.len()),
+        };
+        plan.weight *= node.weight;
+        Ok(plan)
+    }
+
+    /// A word, or with `is_stemmed`, all words with its stem. `None` if no document has any.
+    fn word(&self, word: &'a [u8], fields: TextFields, is_stemmed: bool) -> Option<Plan<'a>> {
+        let text = &self.index.text;
+        let list = |term: &[u8], fields| Some(list_of(text, text.find(term)?, fields));
+        let len = |list: Option<List<'_>>| list.map_or(0, |it| it.postings.len());
+        let is_stemmed = is_stemmed
+            && fields & self.index.definition.text_fields(|_| true) & !self.unstemmed != 0;
+        let stem = is_stemmed.then(|| self.language.stem(word)).flatten();
+        let derived = is_stemmed
+            .then(|| list(&stem_term(stem.as_deref().unwrap_or(word)), fields))
+            .flatten();
+        let (plain, unstemmed) = match &stem {
+            None => (list(word, fields), None),
+            Some(stem) => {
+                let is_covered = self.has_one_language
+                    && self.unstemmed == 0
+                    && word.len() >= Language::STEMMED_MIN;
+                let stemmed = if self.unstemmed == 0 {
+                    fields
+                } else {
+                    fields & !self.unstemmed
+                };
+                (
+                    list(stem, stemmed),
+                    (!is_covered).then(|| list(word, fields)).flatten(),
+                )
+            }
+        };
+        let in_both = derived.map_or(0, |it| text.term(it.id).with_stem as usize);
+        let term = Term {
+            word,
+            lists: [plain, derived, unstemmed].into_iter().flatten().collect(),
+            documents: (len(plain) + len(derived) - in_both).max(len(unstemmed)),
+            tag_field: None,
+        };
+        let estimate = term.documents;
+        (estimate > 0).then(|| Plan::of(Step::Term(term), estimate))
+    }
+
+    /// Adds a plan for each word or tag that matches a pattern.
+    async fn expand(
+        &mut self,
+        pattern: &Pattern,
+        (tag_field, fields): (Option<usize>, TextFields),
+        plans: &mut Vec<Plan<'a>>,
+        pace: &mut Pace,
+    ) -> Result<(), CommandError> {
+        let tags = tag_field.and_then(|field| self.index.tags(field));
+        let dictionary = tags.unwrap_or(&self.index.text);
+        let is_exact = matches!(pattern, Pattern::Exact(_));
+        pace.spend(LOOKUP).await;
+        for (word, id) in dictionary.with_prefix(pattern.prefix()) {
+            if tags.is_none() && word.first() == Some(&DERIVED) {
+                break;
+            }
+            if pattern.matches(word) {
+                self.count_term()?;
+                let list = list_of(dictionary, id, fields);
+                let (lists, documents) = (smallvec![list], list.postings.len());
+                plans.push(Plan::of(
+                    Step::Term(Term {
+                        word,
+                        lists,
+                        documents,
+                        tag_field,
+                    }),
+                    documents,
+                ));
+            }
+            if is_exact {
+                break;
+            }
+            pace.spend(2 + pattern.text().len() * word.len() / 16).await;
+        }
+        Ok(())
+    }
+
+    fn count_term(&mut self) -> Result<(), CommandError> {
+        self.expanded += 1;
+        match self.expanded > EXPANDED_MAX {
+            true => Err(CommandError::fixed(
+                "The query's patterns match more than 1048576 terms",
+            )),
+            false => Ok(()),
+        }
+    }
+}
+
+fn list_of(dictionary: &Dictionary, id: TermId, fields: TextFields) -> List<'_> {
+    let postings = &dictionary.term(id).postings;
+    List {
+        id,
+        postings,
+        fields,
+    }
+}
+
+/// The words that a query looks for, with their stems, expansions and synonyms, but without negated ones.
+pub struct MatchedTerms<'a> {
+    index: &'a Contents,
+    language: Language,
+    /// In order.
+    terms: Vec<(TermId, TextFields)>,
+}
+
+impl<'a> MatchedTerms<'a> {
+    pub fn new(index: &'a Contents, query: &Query, plan: &Plan<'_>) -> MatchedTerms<'a> {
+        let mut terms = Vec::new();
+        plan.visit_words(&mut |list| terms.push((list.id, list.fields)));
+        terms.sort_unstable();
+        let language = query.language;
+        MatchedTerms {
+            index,
+            language,
+            terms,
+        }
+    }
+
+    /// Whether a word of a [token](crate::text::tokens) is one of them in one of these fields.
+    pub fn has(&self, word: &[u8], fields: TextFields) -> bool {
+        let has = |term: &[u8]| {
+            self.index.text.find(term).is_some_and(|id| {
+                let from = &self.terms[self.terms.partition_point(|it| it.0 < id)..];
+                (from.iter().take_while(|it| it.0 == id)).any(|it| it.1 & fields != 0)
+            })
+        };
+        has(word)
+            || word.len() >= Language::STEMMED_MIN
+                && (self.language.stem(word)).is_some_and(|stem| has(&stem_term(&stem)))
+    }
+}

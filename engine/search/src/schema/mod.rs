@@ -1,0 +1,133 @@
+//! What an index covers and how: all that FT.CREATE, FT.ALTER and FT.SYNUPDATE have said.
+//!
+//! A [`Definition`] is parsed from the words of an FT.CREATE and can be turned back into them. That one form serves
+//! files, the journal and the cluster.
+
+mod field;
+mod parse;
+mod synonyms;
+#[cfg(test)]
+mod tests;
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+pub use field::{Field, FieldKind};
+pub use synonyms::Synonyms;
+
+use crate::source::Locator;
+use crate::text::{Language, StopWords};
+
+/// The most fields of an index.
+pub const FIELDS_MAX: usize = 1024;
+
+/// Some of the TEXT fields of an index: a bit for each, in their order.
+pub type TextFields = u128;
+
+/// The type of the keys that an index covers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum KeyType {
+    #[default]
+    Hash,
+    Json,
+}
+
+impl KeyType {
+    pub fn name(self) -> &'static str {
+        match self {
+            KeyType::Hash => "HASH",
+            KeyType::Json => "JSON",
+        }
+    }
+}
+
+/// See the module's documentation.
+#[derive(Clone, Debug, Default)]
+pub struct Definition {
+    pub name: Box<[u8]>,
+    pub key_type: KeyType,
+    /// At least one; the empty one covers all keys.
+    pub prefixes: Vec<Box<[u8]>>,
+    /// An expression that a key has to satisfy.
+    pub filter: Option<Box<[u8]>>,
+    pub language: Language,
+    pub language_field: Option<Locator>,
+    /// That of documents without a score of their own.
+    pub score: f64,
+    pub score_field: Option<Locator>,
+    pub payload_field: Option<Locator>,
+    /// After so many idle seconds the index is dropped.
+    pub temporary_s: Option<u64>,
+    /// SKIPINITIALSCAN.
+    pub skips_initial_scan: bool,
+    /// NOFREQS: a word counts once in a document.
+    pub no_frequencies: bool,
+    /// NOOFFSETS, NOHL, NOFIELDS and MAXTEXTFIELDS change no results here; FT.INFO shows them.
+    pub no_offsets: bool,
+    pub no_highlights: bool,
+    pub no_field_flags: bool,
+    pub max_text_fields: bool,
+    pub stop_words: StopWords,
+    pub synonyms: Synonyms,
+    /// FT.ALTER appends to these, so a field keeps its number.
+    pub fields: Vec<Field>,
+}
+
+impl PartialEq for Definition {
+    fn eq(&self, other: &Definition) -> bool {
+        self.words() == other.words()
+    }
+}
+
+impl Definition {
+    /// The number of the field that queries call so.
+    pub fn field_number(&self, name: &[u8]) -> Option<usize> {
+        self.fields.iter().position(|field| *field.name == *name)
+    }
+
+    pub fn field(&self, name: &[u8]) -> Option<&Field> {
+        Some(&self.fields[self.field_number(name)?])
+    }
+
+    /// Whether a key has one of the prefixes.
+    pub fn covers(&self, key: &[u8]) -> bool {
+        self.prefixes.iter().any(|prefix| key.starts_with(prefix))
+    }
+
+    /// Where the value is that a client asks for by the name of a field, by a field of the hash, or by a path.
+    pub fn locator(&self, name: &[u8]) -> Locator {
+        match self.field(name) {
+            Some(field) => field.locator.clone(),
+            None if name.starts_with(b"$") => Locator::lenient(name, self.key_type),
+            None => Locator::lenient(name, KeyType::Hash),
+        }
+    }
+
+    /// The TEXT fields for which `is_wanted` holds.
+    pub fn text_fields(&self, is_wanted: impl Fn(&Field) -> bool) -> TextFields {
+        let wanted = self.fields.iter().filter(|field| is_wanted(field));
+        wanted.fold(0, |all, field| all | field.text_bit())
+    }
+
+    /// About the heap memory that it owns. It takes time for each field and prefix.
+    pub fn memory(&self) -> usize {
+        const BLOCK: usize = 32;
+        let locators = [&self.language_field, &self.score_field, &self.payload_field];
+        let texts = (self.fields.iter())
+            .flat_map(|field| [&field.name[..], &field.locator.text])
+            .chain(self.prefixes.iter().chain(&self.filter).map(|it| &it[..]))
+            .chain(locators.into_iter().flatten().map(|it| &it.text[..]))
+            .chain(
+                self.stop_words
+                    .own()
+                    .into_iter()
+                    .flatten()
+                    .map(|it| &it[..]),
+            )
+            .chain([&self.name[..]]);
+        size_of::<Definition>()
+            + self.fields.len() * size_of::<Field>()
+            + texts.map(|text| BLOCK + text.len()).sum::<usize>()
+            + self.synonyms.memory()
+    }
+}

@@ -1,0 +1,68 @@
+//! Groups of words that a query takes for each other. Documents are indexed without them.
+
+use alloc::vec::Vec;
+
+use reprise_base::value::stream::tree::Tree;
+
+use crate::text::{Word, lower_case};
+
+/// The synonyms of an index. Clones are cheap.
+#[derive(Clone, Debug, Default)]
+pub struct Synonyms {
+    /// (word, group).
+    by_word: Tree<(Word, Word), ()>,
+    /// (group, word).
+    by_group: Tree<(Word, Word), ()>,
+    bytes: usize,
+}
+
+impl Synonyms {
+    pub fn add(&mut self, group: &[u8], word: &[u8]) {
+        let (group, word) = (Word::from_slice(group), lower_case(word));
+        let bytes = 2 * (2 * size_of::<(Word, Word)>() + group.len() + word.len());
+        if (self.by_word.insert((word.clone(), group.clone()), ())).is_none() {
+            self.by_group.insert((group, word), ());
+            self.bytes += bytes;
+        }
+    }
+
+    /// Each word with each of its groups, in order.
+    pub fn iter(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
+        (self.by_word.iter()).map(|((word, group), ())| (&word[..], &group[..]))
+    }
+
+    /// The number of such pairs.
+    pub fn len(&self) -> usize {
+        self.by_word.len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.by_word.is_empty()
+    }
+
+    /// The groups of a word in lower case.
+    pub fn groups<'a>(&'a self, word: &'a [u8]) -> impl Iterator<Item = &'a Word> {
+        partners(&self.by_word, word)
+    }
+
+    /// The other words in the groups of a word.
+    pub fn of<'a>(&'a self, word: &'a [u8]) -> Vec<&'a Word> {
+        if self.is_empty() {
+            return Vec::new();
+        }
+        let all = (self.groups(word)).flat_map(|group| partners(&self.by_group, group));
+        let mut others = Vec::from_iter(all.filter(|other| ***other != *word));
+        others.sort_unstable();
+        others.dedup();
+        others
+    }
+
+    pub fn memory(&self) -> usize {
+        self.bytes
+    }
+}
+
+fn partners<'a>(pairs: &'a Tree<(Word, Word), ()>, of: &'a [u8]) -> impl Iterator<Item = &'a Word> {
+    (pairs.iter_from(&(Word::from_slice(of), Word::new())))
+        .map_while(move |((first, second), ())| (**first == *of).then_some(second))
+}

@@ -1,0 +1,111 @@
+//! Turns text into words: the same way in documents and in queries.
+
+mod language;
+mod pattern;
+mod stop_words;
+
+use core::ops::Range;
+
+use smallvec::SmallVec;
+
+pub use language::Language;
+pub use pattern::{Pattern, edit_distance};
+pub use stop_words::StopWords;
+
+/// A word or a tag. Most need no allocation.
+pub type Word = SmallVec<[u8; 16]>;
+
+/// No word has this byte, and no UTF-8. In a dictionary, stems begin with it.
+pub const DERIVED: u8 = 0xff;
+
+/// A word of a text.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Token {
+    /// In lower case, and without the backslashes of escapes.
+    pub word: Word,
+    /// Where it is in the text.
+    pub span: Range<usize>,
+}
+
+/// The words of a text, with its stop words.
+pub fn tokens(text: &[u8]) -> impl Iterator<Item = Token> {
+    let mut at = 0;
+    core::iter::from_fn(move || {
+        loop {
+            let start = at + text[at..].iter().position(|it| begins_word(*it))?;
+            at = start + word_len(&text[start..]);
+            let (word, span) = (normalized(&text[start..at]), start..at);
+            if !word.is_empty() {
+                return Some(Token { word, span });
+            }
+        }
+    })
+}
+
+pub fn begins_word(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'\\' | 0x80..=0xfe)
+}
+
+/// The length of the word with which a text begins. A backslash makes the next byte a part of it.
+pub fn word_len(text: &[u8]) -> usize {
+    let mut len = 0;
+    while let Some(&byte) = text.get(len).filter(|it| begins_word(**it)) {
+        len += if byte == b'\\' { 2 } else { 1 };
+    }
+    len.min(text.len())
+}
+
+/// A word as the index has it.
+pub fn normalized(written: &[u8]) -> Word {
+    if !written.iter().any(|it| matches!(*it, b'\\' | DERIVED)) {
+        return lower_case(written);
+    }
+    let (mut bytes, mut plain) = (written.iter().copied(), Word::new());
+    while let Some(byte) = bytes.next() {
+        let byte = (byte != b'\\').then_some(byte).or_else(|| bytes.next());
+        plain.extend(byte.filter(|it| *it != DERIVED));
+    }
+    lower_case(&plain)
+}
+
+/// Letter by letter, so that a prefix stays one. What is not UTF-8 is kept.
+pub fn lower_case(text: &[u8]) -> Word {
+    if text.is_ascii() {
+        let mut word = Word::from_slice(text);
+        word.make_ascii_lowercase();
+        return word;
+    }
+    let mut word = Word::with_capacity(text.len());
+    for chunk in text.utf8_chunks() {
+        for letter in chunk.valid().chars().flat_map(char::to_lowercase) {
+            // The two small forms of sigma have one capital.
+            let letter = if letter == 'ς' { 'σ' } else { letter };
+            word.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
+        }
+        word.extend_from_slice(chunk.invalid());
+    }
+    word
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::string::String;
+    use alloc::vec::Vec;
+
+    fn words(text: &[u8]) -> Vec<String> {
+        let text_of = |token: Token| String::from_utf8_lossy(&token.word).into_owned();
+        tokens(text).map(text_of).collect()
+    }
+
+    #[test]
+    fn text_is_split_at_blanks_and_punctuation_unless_escaped() {
+        assert_eq!(words(b"Foo-bar.baz_1\nx"), ["foo", "bar", "baz_1", "x"]);
+        assert_eq!(words(br"a\-b c\\ d\ e \"), ["a-b", r"c\", "d e"]);
+        assert_eq!(
+            words("ÄRGER, ΟΔΟΣ οδος".as_bytes()),
+            ["ärger", "οδοσ", "οδοσ"]
+        );
+        assert_eq!(words(b"a\xffb \\\xff"), ["a", "b"]);
+    }
+}

@@ -1,0 +1,146 @@
+//! Patterns that stand for many words or tags.
+
+use smallvec::SmallVec;
+
+use super::Word;
+
+/// What a word has to be like.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Pattern {
+    Exact(Word),
+    Prefix(Word),
+    Suffix(Word),
+    Infix(Word),
+    /// `?` stands for a letter and `*` for any number of them, unless a backslash precedes it.
+    Wildcard(Word),
+    /// At most so many letters are inserted, deleted or replaced.
+    Fuzzy(Word, u8),
+}
+
+impl Pattern {
+    /// The longest pattern that is compared with every word, in bytes.
+    pub const SCANNED_MAX: usize = 256;
+
+    pub fn text(&self) -> &[u8] {
+        let (Pattern::Exact(text)
+        | Pattern::Prefix(text)
+        | Pattern::Suffix(text)
+        | Pattern::Infix(text)
+        | Pattern::Wildcard(text)
+        | Pattern::Fuzzy(text, _)) = self;
+        text
+    }
+
+    /// What all of its words begin with.
+    pub fn prefix(&self) -> &[u8] {
+        match self {
+            Pattern::Exact(text) | Pattern::Prefix(text) => text,
+            Pattern::Wildcard(text) => {
+                (text.split(|it| b"*?\\".contains(it)).next()).unwrap_or_default()
+            }
+            Pattern::Suffix(_) | Pattern::Infix(_) | Pattern::Fuzzy(..) => &[],
+        }
+    }
+
+    pub fn matches(&self, word: &[u8]) -> bool {
+        match self {
+            Pattern::Exact(text) => **text == *word,
+            Pattern::Prefix(text) => word.starts_with(text),
+            Pattern::Suffix(text) => word.ends_with(text),
+            Pattern::Infix(text) => {
+                text.is_empty() || word.windows(text.len()).any(|it| *it == **text)
+            }
+            Pattern::Wildcard(text) => matches_wildcard(text, word),
+            Pattern::Fuzzy(text, most) => edit_distance(text, word, usize::from(*most)).is_some(),
+        }
+    }
+}
+
+/// The length of the letter with which a text begins: its first byte, and those that continue it.
+fn letter_len(text: &[u8]) -> usize {
+    1 + text[1..].iter().take_while(|it| **it >> 6 == 2).count()
+}
+
+fn letters(mut text: &[u8]) -> impl Iterator<Item = &[u8]> {
+    core::iter::from_fn(move || {
+        let len = (!text.is_empty()).then(|| letter_len(text))?;
+        text.split_off(..len)
+    })
+}
+
+/// After a mismatch only the last `*` takes a further letter, so the time is at most the product of the lengths.
+fn matches_wildcard(mut pattern: &[u8], mut word: &[u8]) -> bool {
+    let mut last_star: Option<(&[u8], &[u8])> = None;
+    loop {
+        (pattern, word) = match (pattern, word) {
+            ([], []) => return true,
+            ([b'*', rest @ ..], _) => *last_star.insert((rest, word)),
+            ([b'?', rest @ ..], [_, ..]) => (rest, &word[letter_len(word)..]),
+            ([b'\\', wanted, rest @ ..], [byte, after @ ..]) if wanted == byte => (rest, after),
+            ([wanted, rest @ ..], [byte, after @ ..])
+                if wanted == byte && (*wanted != b'\\' || rest.is_empty()) =>
+            {
+                (rest, after)
+            }
+            _ => match last_star {
+                Some((rest, from @ [_, ..])) => {
+                    *last_star.insert((rest, &from[letter_len(from)..]))
+                }
+                _ => return false,
+            },
+        };
+    }
+}
+
+/// The Levenshtein distance of two words in letters, unless it is above `most`.
+pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
+    let len = letters(a).count();
+    if len.abs_diff(letters(b).count()) > most {
+        return None;
+    }
+    let mut row: SmallVec<[usize; 32]> = (0..=len).collect();
+    for letter in letters(b) {
+        let mut diagonal = row[0];
+        row[0] += 1;
+        for (at, other) in letters(a).enumerate() {
+            let replaced = diagonal + usize::from(letter != other);
+            diagonal = row[at + 1];
+            row[at + 1] = replaced.min(diagonal + 1).min(row[at] + 1);
+        }
+        if row.iter().all(|it| *it > most) {
+            return None;
+        }
+    }
+    Some(row[len]).filter(|it| *it <= most)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wildcards_stand_for_letters() {
+        for (pattern, word, expected) in [
+            ("a?c*", "aäcde", true),
+            ("a?c", "ac", false),
+            ("*b*b", "abcbb", true),
+            (r"a\*", "a*", true),
+            (r"a\*", "ab", false),
+            (r"a\b", r"a\b", false),
+            ("*??", "ä", false),
+            ("*", "", true),
+        ] {
+            let found = matches_wildcard(pattern.as_bytes(), word.as_bytes());
+            assert_eq!(found, expected, "{pattern} {word}");
+        }
+    }
+
+    #[test]
+    fn edits_are_counted_in_letters() {
+        let distance = |a: &str, b: &str, most| edit_distance(a.as_bytes(), b.as_bytes(), most);
+        assert_eq!(distance("kitten", "sitting", 3), Some(3));
+        assert_eq!(distance("kitten", "sitting", 2), None);
+        assert_eq!(distance("bär", "bar", 1), Some(1));
+        assert_eq!(distance("", "ab", 2), Some(2));
+    }
+}
