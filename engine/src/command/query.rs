@@ -1,16 +1,21 @@
 //! Runs the [queries](reprise_keyspace::module::query) of modules: here, with the keys that they may show, or on all shards.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 
-use reprise_keyspace::module::query::Scope;
+use reprise_keyspace::module::query::{Scope, Share};
 
 use crate::client::alert;
 use crate::cluster::{Cluster, Route, RouteRequest};
 use crate::data::error::{CommandError, Outcome};
+use crate::data::long::Work;
+use crate::data::pace::{Pace, at_once};
 use crate::exec::parts::Server;
 use crate::face::Now;
+use crate::forward::query::{Assignment, Coverage};
 use crate::forward::{self, query};
 use crate::registry;
+use crate::resp::Output;
 use crate::store::{SLOT_SHIFT, Store};
 use crate::value::slot_set::SlotSet;
 
@@ -19,30 +24,39 @@ const CANNOT_WAIT: CommandError = CommandError::fixed(
 );
 
 /// The handler of every query.
-pub(super) fn run(s: &mut Server<'_>, mut args: &[&[u8]]) -> Outcome {
+pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
-    let mut scope = Scope::default();
-    if let Some(cluster) = s.parts.cluster.as_deref() {
-        let mut slots = answered_slots(cluster, &s.parts.keyspace.store, s.now);
-        if let [words @ .., query::PART] = args
-            && command.arity_ok(words.len())
-        {
-            (args, scope.is_part) = (words, true);
-            query::begin_part(&mut s.session.out, &slots);
-        } else if slots.is_empty() || !query::covers_all(cluster, &slots) {
-            if s.session.is(alert::MUTED) {
-                // Nobody would get the reply.
-                return Ok(());
-            }
-            if s.session.is(alert::MULTI | alert::TRUSTED) || s.session.is_script() {
-                return Err(CANNOT_WAIT);
-            }
-            return forward::begin(s.parts, s.session, s.now, command, args);
-        }
-        // MIGRATE brings the keys before the slot.
-        (cluster.nodes().slots.importing.keys()).for_each(|slot| _ = slots.insert(*slot));
-        scope.slots = Some(Box::new(slots));
+    let Some(cluster) = s.parts.cluster.as_deref() else {
+        return run_here(s, args, Scope::default());
+    };
+    let slots = answered_slots(cluster, &s.parts.keyspace.store, s.now);
+    if let Some((words, assignment)) = Assignment::split(args)
+        && command.arity_ok(words.len())
+    {
+        let coverage = coverage(cluster, s.now, slots, &assignment);
+        reply_part(s, words, &coverage, &assignment);
+        return Ok(());
     }
+    let has_all_keys = !slots.is_empty()
+        && query::served_slots(cluster).is_subset(&slots)
+        && cluster.nodes().slots.migrating.is_empty();
+    if has_all_keys {
+        let share = Share::new(slots, SlotSet::new(), &[]);
+        return run_here(s, args, Scope::of(Rc::new(share), false));
+    }
+    if s.session.is(alert::MUTED) {
+        // Nobody would get the reply.
+        return Ok(());
+    }
+    if s.session.is(alert::MULTI | alert::TRUSTED) || s.session.is_script() {
+        return Err(CANNOT_WAIT);
+    }
+    forward::begin(s.parts, s.session, s.now, command, args)
+}
+
+/// Calls the module's handler.
+fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
+    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
     if s.session.is(alert::LIMITED) {
         let user = s.parts.acl.user(s.session.user);
         let user = user.ok_or(CommandError::fixed("NOPERM The user is gone"))?;
@@ -53,6 +67,63 @@ pub(super) fn run(s: &mut Server<'_>, mut args: &[&[u8]]) -> Outcome {
     let outcome = (own.handler)(&mut s.parts.data(s.session, s.now, None), args);
     s.parts.keyspace.scope = None;
     outcome
+}
+
+/// Answers another node. An error of the module takes the place of its part.
+fn reply_part(s: &mut Server<'_>, args: &[&[u8]], coverage: &Coverage, asked: &Assignment<'_>) {
+    coverage.begin_reply(&mut s.session.out);
+    let share = Share::new(coverage.settled.clone(), coverage.open(), asked.counted);
+    let share = Rc::new(share);
+    if let Err(error) = run_here(s, args, Scope::of(Rc::clone(&share), true)) {
+        s.session.out.error(&error.0);
+    }
+    let (begun, mut out) = (s.parts.keyspace.long.begun.take(), s.session.out.blank());
+    let Some(Work::Reply(views, task)) = begun else {
+        s.parts.keyspace.long.begun = begun;
+        return at_once(end_part(&mut s.session.out, &share, Pace::endless()));
+    };
+    let pace = Pace::new(s.parts.config.long_command_step.max(1) as usize);
+    let whole = Box::pin(async move {
+        match task.await {
+            Ok(part) => out = part,
+            Err(error) => out.error(&error.0),
+        }
+        end_part(&mut out, &share, pace).await;
+        Ok(out)
+    });
+    s.parts.keyspace.long.begun = Some(Work::Reply(views, whole));
+}
+
+async fn end_part(out: &mut Output, share: &Share, mut pace: Pace) {
+    query::end_reply(out, &share.take_counted(&mut pace).await);
+}
+
+/// What this node answers of an assignment, if it would execute reads on the slots `own`.
+fn coverage(cluster: &Cluster, now: Now, own: SlotSet, asked: &Assignment<'_>) -> Coverage {
+    let nodes = cluster.nodes();
+    let mut coverage = Coverage {
+        epoch: nodes.me().config_epoch,
+        settled: own,
+        ..Coverage::default()
+    };
+    coverage.settled.intersect(&asked.slots);
+    for (&slot, &target) in &nodes.slots.migrating {
+        if coverage.settled.remove(slot) {
+            coverage.migrating.push((slot, nodes.node(target).id));
+        }
+    }
+    let is_imported = |slot: &u16| {
+        let read = RouteRequest {
+            slot: *slot,
+            asking: true,
+            ..RouteRequest::default()
+        };
+        asked.importable.contains(*slot)
+            && !nodes.me().slots.contains(*slot)
+            && cluster.route(now, &read) == Route::Local
+    };
+    (coverage.importing).extend(nodes.slots.importing.keys().copied().filter(is_imported));
+    coverage
 }
 
 /// The slots on which this node would execute a read now.

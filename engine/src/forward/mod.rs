@@ -111,11 +111,10 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
             random: &mut parts.keyspace.random,
         };
         if let Some(ended) = request.advance(cx, now, conn) {
-            let states = core::mem::take(&mut request.states);
             request.abandon(cx.forwarding, cx.calls);
             match ended {
                 Answer::Reply(reply) => answer(&mut parts.sessions.clients, conn, &reply),
-                Answer::Parts(of_shards) => query::merge(parts, conn, &states[0].part, of_shards),
+                Answer::Parts(gathering) => query::merge(parts, conn, *gathering),
             }
             continue;
         }

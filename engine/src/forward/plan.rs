@@ -1,5 +1,6 @@
 //! How a command is divided among the nodes, and how their replies become one.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::vec;
@@ -17,7 +18,9 @@ use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
 use crate::script;
 use crate::state::cursors::Cursors;
-use crate::state::forwarding::{Merge, Part, Target};
+use crate::state::forwarding::{Gathering, Merge, Part, Target};
+
+const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down");
 
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
@@ -42,7 +45,7 @@ fn first_slot<'a>(
     slot
 }
 
-fn part(target: Target, words: &[&[u8]]) -> Part {
+pub(super) fn part(target: Target, words: &[&[u8]]) -> Part {
     let mut commands = Vec::new();
     write_command(&mut commands, words);
     Part {
@@ -101,8 +104,11 @@ pub(super) fn of(
             plan.merge = Merge::Scan;
         }
         _ if command.has_tip(tip::QUERY) => {
-            plan.parts = for_all_shards(parts.in_cluster(), &[args, &[query::PART]].concat())?;
-            plan.merge = Merge::Query;
+            let slots = query::served_slots(parts.in_cluster());
+            if slots.is_empty() {
+                return Err(DOWN);
+            }
+            plan.merge = Merge::Query(Box::new(Gathering::new(args, slots)));
         }
         _ if command.is(flag::ALL_SHARDS) => {
             plan.parts = for_all_shards(parts.in_cluster(), args)?;
@@ -130,14 +136,11 @@ pub(super) fn of(
 }
 
 /// The same command for each shard that there is now.
-pub(super) fn for_all_shards(
-    cluster: &Cluster,
-    words: &[&[u8]],
-) -> Result<Vec<Part>, CommandError> {
+fn for_all_shards(cluster: &Cluster, words: &[&[u8]]) -> Result<Vec<Part>, CommandError> {
     let shards = cluster.nodes().by_name().filter(|node| node.votes());
     let parts = Vec::from_iter(shards.map(|node| part(Target::Shard(node.id), words)));
     match parts.is_empty() {
-        true => Err(CommandError::fixed("CLUSTERDOWN The cluster is down")),
+        true => Err(DOWN),
         false => Ok(parts),
     }
 }
@@ -259,7 +262,7 @@ pub(super) fn merge(
     }
     Some(Bytes::from(match merge {
         Merge::Same | Merge::Watch | Merge::Abort => return replies.first().cloned(),
-        Merge::Query => unreachable!("its module merges it"),
+        Merge::Query(_) => unreachable!("its module merges it"),
         Merge::Sum => {
             let sum = raw().try_fold(0i64, |sum, reply| sum.checked_add(reply.integer()?))?;
             format!(":{sum}\r\n").into_bytes()

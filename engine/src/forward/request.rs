@@ -1,5 +1,6 @@
 //! One forwarded command: sends its parts in rounds, until each has its reply or the time is up.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::string::String;
@@ -7,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::plan::{self, Plan, error};
-use super::query::{self, Gathered};
+use super::query::Progress;
 use crate::client::Session;
 use crate::cluster::node::{Node, NodeId};
 use crate::cluster::{ClientSide, Cluster};
@@ -17,7 +18,9 @@ use crate::face::{ConnId, Now};
 use crate::random::Random;
 use crate::resp::RawReply;
 use crate::state::calls::{Calls, Ended, Peer};
-use crate::state::forwarding::{Forwarding, Leg, Merge, Part, Request, State, Target, Watch};
+use crate::state::forwarding::{
+    Forwarding, Gathering, Leg, Merge, Part, Request, State, Target, Watch,
+};
 use crate::state::forwarding_pool::{Identity, Lease};
 
 /// So many redirections in a row are followed at once. Then the nodes are given time to agree.
@@ -60,8 +63,8 @@ pub(super) struct Context<'a> {
 pub(super) enum Answer {
     /// The client's reply.
     Reply(Bytes),
-    /// The parts of a [query], which are yet to be merged.
-    Parts(Vec<Bytes>),
+    /// The parts of a [query](super::query), which are yet to be merged.
+    Parts(Box<Gathering>),
 }
 
 /// The states of parts that have not been sent.
@@ -172,31 +175,34 @@ impl Request {
         if !self.legs.is_empty() {
             return None;
         }
-        let replies = self.states.iter().map(|state| state.reply.clone());
-        if let Some(replies) = replies.collect::<Option<Vec<Bytes>>>()
-            && let Some(answer) = self.join(cx, replies)
-        {
-            return Some(answer);
-        }
-        self.try_again(cx, now, client).map(Answer::Reply)
+        self.join(cx)
+            .or_else(|| self.try_again(cx, now, client).map(Answer::Reply))
     }
 
-    /// All parts have their replies. `None` if they have to be sent again.
-    fn join(&mut self, cx: &mut Context<'_>, replies: Vec<Bytes>) -> Option<Answer> {
-        if self.merge != Merge::Query {
+    /// No round is under way. `None` if another one is needed.
+    fn join(&mut self, cx: &mut Context<'_>) -> Option<Answer> {
+        let Merge::Query(gathering) = &mut self.merge else {
+            let replies = self.states.iter().map(|state| state.reply.clone());
+            let replies = replies.collect::<Option<Vec<Bytes>>>()?;
             let reply = plan::merge(&mut cx.forwarding.cursors, cx.random, &self.merge, &replies);
             return Some(Answer::Reply(reply.unwrap_or_else(plan::invalid_reply)));
+        };
+        if self.states.is_empty() {
+            return None;
         }
-        match query::gather(cx.cluster, replies) {
-            Gathered::Parts(parts) => Some(Answer::Parts(parts)),
-            Gathered::Error(reply) => Some(Answer::Reply(reply)),
-            Gathered::Incomplete => {
-                self.obstacle = "no shard answers for some slots".into();
+        let have_all_replied = self.states.iter().all(|state| state.reply.is_some());
+        match gathering.end_round(core::mem::take(&mut self.states)) {
+            Progress::Complete => return Some(Answer::Parts(core::mem::take(gathering))),
+            Progress::Error(reply) => return Some(Answer::Reply(reply)),
+            Progress::Open => self.obstacle = "both sides of an open slot must answer".into(),
+            Progress::Refused => {
+                if have_all_replied {
+                    self.obstacle = "no shard answers for some slots".into();
+                }
                 self.quick_rounds = 0;
-                self.states.iter_mut().for_each(|state| state.reply = None);
-                None
             }
         }
+        None
     }
 
     /// Begins the next round when it is due. Returns the client's reply if there is none.
@@ -268,13 +274,8 @@ impl Request {
     }
 
     fn send_round(&mut self, cx: &mut Context<'_>, now: Now, client: ConnId) {
-        if self.merge == Merge::Query
-            && self.rounds > 0
-            && let Ok(parts) =
-                plan::for_all_shards(cx.cluster, &query::words_of(&self.states[0].part))
-        {
-            // Other shards may have the slots by now.
-            self.states = unsent(parts);
+        if let Merge::Query(gathering) = &self.merge {
+            self.states = unsent(gathering.requests(cx.cluster));
         }
         cx.forwarding.retries += u64::from(self.rounds > 0);
         self.rounds += 1;

@@ -1,9 +1,12 @@
 //! The [forwarded](crate::forward) commands that are under way, and their connections.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+
+use reprise_keyspace::module::query::KeyDigest;
 
 use super::calls::Calls;
 use super::cursors::Cursors;
@@ -11,6 +14,7 @@ use super::forwarding_pool::{Identity, Lease, Pool};
 use super::relays::Relays;
 use crate::cluster::node::NodeId;
 use crate::face::ConnId;
+use crate::value::slot_set::SlotSet;
 
 /// All forwarded commands.
 #[derive(Default)]
@@ -158,6 +162,40 @@ pub(crate) struct Part {
     pub with_script: Option<Bytes>,
 }
 
+/// How far a [query](crate::forward::query) has got.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Gathering {
+    /// The client's command.
+    pub request: Vec<u8>,
+    /// The slots of which keys may be missing.
+    pub left: SlotSet,
+    /// Those of them that move key by key.
+    pub open: BTreeMap<u16, OpenSlot>,
+    /// The keys of open slots that have counted, in order.
+    pub counted: Vec<KeyDigest>,
+    pub parts: Vec<Bytes>,
+}
+
+/// A slot that its owner was migrating when it answered a query.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct OpenSlot {
+    pub source: NodeId,
+    /// The source's config epoch then.
+    pub epoch: u64,
+    pub target: NodeId,
+    pub has_target_answered: bool,
+}
+
+impl OpenSlot {
+    /// Who is asked next.
+    pub fn next_node(&self) -> NodeId {
+        match self.has_target_answered {
+            true => self.source,
+            false => self.target,
+        }
+    }
+}
+
 /// How the replies of the parts become the client's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Merge {
@@ -169,8 +207,8 @@ pub(crate) enum Merge {
     Gather(Vec<Vec<usize>>),
     /// It is CLUSTERSCAN's, for a SCAN.
     Scan,
-    /// They are the parts of a module's query.
-    Query,
+    /// They are the parts of a module's query, and decide what the next round asks.
+    Query(Box<Gathering>),
     /// It is WATCH's: the connection is kept for the transaction.
     Watch,
     /// The transaction fails without being sent, since a watched key has moved.

@@ -4,9 +4,11 @@
 //! and [replies](reply) in steps from the values as they were when it began.
 //!
 //! In a cluster each shard gets the command and replies a *part*, in a form that is up to the module. The node that the
-//! client has asked checks that the parts cover all slots, and has the module [`Merge`] them.
+//! client has asked sees to it that each key is in the scope of exactly one part, and has the module [`Merge`] them. A node
+//! may give several parts, so a part says nothing of keys outside its scope.
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
@@ -15,6 +17,7 @@ use core::pin::Pin;
 use core::task::Poll;
 
 use bytes::Bytes;
+use sha1::{Digest, Sha1};
 use smallvec::SmallVec;
 
 use crate::acl::User;
@@ -30,39 +33,109 @@ use crate::value::slot_set::SlotSet;
 /// So many keys are prefetched together.
 const PREFETCHED: usize = 16;
 
-/// Makes the client's reply in `out` from the words of a query and the shards' parts, none of which is an error. A key
-/// that is being migrated may be in two parts.
+/// Makes the client's reply in `out` from the words of a query and the shards' parts, none of which is an error. No key
+/// is in two of them.
 pub type Merge = fn(args: &[&[u8]], parts: Vec<Bytes>, out: Output, pace: Pace) -> Reply;
 
 /// A reply that is written in steps.
 pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
 
-/// Which keys a query may show, and to whom.
+/// Which keys a query may show, and to whom. It holds for the values as they are when the handler is called.
 #[derive(Debug, Default)]
 pub struct Scope {
     /// The client's user, if that may not read all keys.
     pub user: Option<Box<User>>,
-    /// In a cluster, the slots whose keys count here.
-    pub slots: Option<Box<SlotSet>>,
+    /// In a cluster, the keys that count here.
+    share: Option<Rc<Share>>,
     /// The reply is a part for [`Merge`].
     pub is_part: bool,
 }
 
 impl Scope {
+    /// That of a node in a cluster.
+    pub fn of(share: Rc<Share>, is_part: bool) -> Scope {
+        Scope {
+            user: None,
+            share: Some(share),
+            is_part,
+        }
+    }
+
     /// That of the running query.
     pub fn take(d: &mut Data<'_>) -> Scope {
         let scope = d.keyspace.scope.take();
         scope.expect("the command has the tip of a query")
     }
 
-    /// Whether this server answers for a key. If not, the key does not exist for the query.
+    /// Whether this server answers for a key that it has. If not, the key does not exist for the query. If so, no other
+    /// node will answer for it: ask for each key that is shown or counted.
+    #[inline]
     pub fn includes(&self, key: &[u8]) -> bool {
-        (self.slots.as_ref()).is_none_or(|slots| slots.contains(slot_of(key)))
+        (self.share.as_ref()).is_none_or(|share| share.includes(key))
+    }
+
+    /// Whether [`Scope::includes`] need not be asked.
+    pub fn includes_all(&self) -> bool {
+        self.share.is_none()
     }
 
     /// Whether the user may read a key.
     pub fn permits(&self, key: &[u8]) -> bool {
         self.user.as_ref().is_none_or(|user| user.may_read(key))
+    }
+}
+
+/// Stands for the name of a key, which the client's user may not be allowed to see.
+pub type KeyDigest = [u8; 20];
+
+/// The keys for which a node of a cluster answers.
+#[derive(Debug)]
+pub struct Share {
+    settled: SlotSet,
+    /// Slots that move key by key. The keys that count of these are noted, for the other side to leave them out.
+    open: SlotSet,
+    counted_here: RefCell<BTreeSet<KeyDigest>>,
+    /// In order.
+    counted_elsewhere: Vec<KeyDigest>,
+}
+
+impl Share {
+    /// The keys of these slots, but for those that have `counted` in earlier parts.
+    pub fn new(settled: SlotSet, open: SlotSet, counted: &[KeyDigest]) -> Share {
+        Share {
+            settled,
+            open,
+            counted_here: RefCell::default(),
+            counted_elsewhere: counted.to_vec(),
+        }
+    }
+
+    fn includes(&self, key: &[u8]) -> bool {
+        let slot = slot_of(key);
+        let is_open = self.open.contains(slot);
+        if !is_open && !self.settled.contains(slot) {
+            return false;
+        }
+        if !is_open && self.counted_elsewhere.is_empty() {
+            return true;
+        }
+        let digest = Sha1::digest(key).into();
+        let is_new = self.counted_elsewhere.binary_search(&digest).is_err();
+        if is_new && is_open {
+            self.counted_here.borrow_mut().insert(digest);
+        }
+        is_new
+    }
+
+    /// The keys of open slots that have counted here, in order.
+    pub async fn take_counted(&self, pace: &mut Pace) -> Vec<KeyDigest> {
+        let counted = self.counted_here.take();
+        let mut all = Vec::with_capacity(counted.len());
+        for digest in counted {
+            all.push(digest);
+            pace.spend(1).await;
+        }
+        all
     }
 }
 

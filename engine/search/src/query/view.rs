@@ -63,7 +63,7 @@ impl View {
 
     /// Whether [`View::shows`] holds for all documents.
     pub fn shows_all(&self) -> bool {
-        self.scope.user.is_none() && self.scope.slots.is_none() && !self.index.may_have_deadlines()
+        self.scope.user.is_none() && self.scope.includes_all() && !self.index.may_have_deadlines()
     }
 
     /// Whether a key exists for this command.

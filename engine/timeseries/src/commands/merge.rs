@@ -76,8 +76,6 @@ struct Record<'a> {
     group: &'a [u8],
     content: &'a [u8],
     part: &'a Bytes,
-    /// Its position among all.
-    number: usize,
 }
 
 /// See [`Merge`](reprise_keyspace::module::query::Merge).
@@ -87,10 +85,10 @@ pub fn merge(args: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace)
         let (query, pace) = (query?, &mut pace);
         let mut records = read_parts(&parts, pace).await.ok_or(INVALID)?;
         let all = 0..records.len();
-        let by_key = |a: &Record<'_>, b: &Record<'_>| (a.key, a.number).cmp(&(b.key, b.number));
+        let by_key = |a: &Record<'_>, b: &Record<'_>| a.key.cmp(b.key);
         pace.sort(&mut records, all, by_key).await;
-        let (mut entries, mut len, mut groups) = (out.blank(), 0, Groups::default());
-        for record in records.chunk_by(|a, b| a.key == b.key).map(|same| &same[0]) {
+        let (mut entries, mut groups) = (out.blank(), Groups::default());
+        for record in &records {
             match (&query.shown, record.content) {
                 (Shown::Groups(..), _) => {
                     let samples = read_samples(record.content, pace).await.ok_or(INVALID)?;
@@ -99,14 +97,13 @@ pub fn merge(args: &[&[u8]], parts: Vec<Bytes>, mut out: Output, mut pace: Pace)
                 (_, entry) if entry.len() < SHARED_BYTES => entries.raw(entry),
                 (_, entry) => entries.shared(record.part.slice_ref(entry)),
             }
-            len += 1;
             pace.spend(LOOKUP + record.content.len().min(SHARED_BYTES) / BYTES_PER_UNIT)
                 .await;
         }
         if let Shown::Groups(..) = query.shown {
             groups.reply(&query, &mut out, pace).await?;
         } else {
-            begin_reply(&mut out, &query.shown, len);
+            begin_reply(&mut out, &query.shown, records.len());
             out.append(entries);
         }
         Ok(out)
@@ -124,7 +121,6 @@ async fn read_parts<'a>(parts: &'a [Bytes], pace: &mut Pace) -> Option<Vec<Recor
                 group: fields.next()?.bulk()?,
                 content: fields.next()?.bulk()?,
                 part,
-                number: records.len(),
             });
             pace.spend(LOOKUP).await;
         }
