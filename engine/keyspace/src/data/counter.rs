@@ -123,8 +123,8 @@ fn human(number: LongDouble) -> Vec<u8> {
 /// The arguments of INCREX, not parsed yet.
 #[derive(Default)]
 struct Words<'a> {
-    by_int: Option<&'a [u8]>,
-    by_float: Option<&'a [u8]>,
+    by_int: Option<i64>,
+    by_float: Option<LongDouble>,
     lower: Option<&'a [u8]>,
     upper: Option<&'a [u8]>,
     saturate: bool,
@@ -162,12 +162,19 @@ impl<'a> Words<'a> {
             rest = tail;
             let by_nothing = w.by_int.is_none() && w.by_float.is_none();
             let free = if is("byint") && by_nothing {
-                w.by_int.replace(*arg).is_none()
+                let by = parse_i64(arg).ok_or(CommandError::fixed(
+                    "ERR Increment is not an integer or out of range",
+                ))?;
+                w.by_int.replace(by).is_none()
             } else if is("byfloat") && by_nothing {
-                if LongDouble::parse(arg).is_none() {
-                    return Err(CommandError::fixed("ERR Increment is not a valid float"));
+                let by = LongDouble::parse(arg)
+                    .ok_or(CommandError::fixed("ERR Increment is not a valid float"))?;
+                if !by.is_finite() {
+                    return Err(CommandError::fixed(
+                        "ERR BYFLOAT increment cannot be Infinity",
+                    ));
                 }
-                w.by_float.replace(*arg).is_none()
+                w.by_float.replace(by).is_none()
             } else if is("lbound") {
                 w.lower.replace(*arg).is_none()
             } else if is("ubound") {
@@ -208,21 +215,21 @@ struct Step<N> {
 }
 
 impl<N: Copy + PartialOrd> Step<N> {
-    /// Parses the increment and the bounds; those that are not given are `default`'s.
+    /// Parses the bounds; those that are not given are `default`'s.
     fn parse(
-        (by, words): (Option<&[u8]>, &Words<'_>),
+        words: &Words<'_>,
         default: Step<N>,
         parse: impl Fn(&[u8]) -> Option<N>,
-        errors: [&'static str; 3],
+        errors: [&'static str; 2],
     ) -> Result<Step<N>, CommandError> {
         let one = |text: Option<&[u8]>, default: N, error: &'static str| match text {
             Some(text) => parse(text).ok_or(CommandError::fixed(error)),
             None => Ok(default),
         };
         let step = Step {
-            by: one(by, default.by, errors[0])?,
-            lower: one(words.lower, default.lower, errors[1])?,
-            upper: one(words.upper, default.upper, errors[2])?,
+            by: default.by,
+            lower: one(words.lower, default.lower, errors[0])?,
+            upper: one(words.upper, default.upper, errors[1])?,
         };
         if step.lower > step.upper {
             return Err(CommandError::fixed(
@@ -283,25 +290,23 @@ impl Step<LongDouble> {
 /// <https://redis.io/commands/increx/>
 pub fn increx(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let words = Words::parse(&args[2..])?;
-    if words.by_float.is_some() {
-        increx_float(d, args[1], &words)
-    } else {
-        increx_integer(d, args[1], &words)
+    match words.by_float {
+        Some(by) => increx_float(d, args[1], by, &words),
+        None => increx_integer(d, args[1], &words),
     }
 }
 
 fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
     let default = Step {
-        by: 1,
+        by: words.by_int.unwrap_or(1),
         lower: i64::MIN,
         upper: i64::MAX,
     };
     let errors = [
-        "ERR Increment is not an integer or out of range",
         "ERR LBOUND is not an integer or out of range",
         "ERR UBOUND is not an integer or out of range",
     ];
-    let step = Step::parse((words.by_int, words), default, parse_i64, errors)?;
+    let step = Step::parse(words, default, parse_i64, errors)?;
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
     let found = d.lookup_no_stats(key);
@@ -319,23 +324,17 @@ fn increx_integer(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
     Ok(())
 }
 
-fn increx_float(d: &mut Data<'_>, name: &[u8], words: &Words<'_>) -> Outcome {
+fn increx_float(d: &mut Data<'_>, name: &[u8], by: LongDouble, words: &Words<'_>) -> Outcome {
     let default = Step {
-        by: 1.into(),
+        by,
         lower: -LongDouble::MAX,
         upper: LongDouble::MAX,
     };
     let errors = [
-        "ERR Increment is not a valid float",
         "ERR LBOUND is not a valid float",
         "ERR UBOUND is not a valid float",
     ];
-    let step = Step::parse((words.by_float, words), default, LongDouble::parse, errors)?;
-    if !step.by.is_finite() {
-        return Err(CommandError::fixed(
-            "ERR BYFLOAT increment cannot be Infinity",
-        ));
-    }
+    let step = Step::parse(words, default, LongDouble::parse, errors)?;
     let deadline = words.deadline(d)?;
     let key = d.first_key(name);
     let found = d.lookup_no_stats(key);
