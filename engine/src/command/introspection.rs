@@ -82,12 +82,27 @@ fn legacy_range(command: &Command) -> (i64, i64, i64) {
     found.unwrap_or((0, 0, 0))
 }
 
+fn write_flags(out: &mut Output, command: &Command) {
+    // (Redis 7.0 does not show the flag `may_replicate`.)
+    let flags = command.flags & !flag::MAY_REPLICATE;
+    let module = crate::registry::find_command(command.name).map(|(module, _)| module.name);
+    let is_of_module = module.is_some_and(|name| super::module::named(name.as_bytes()).is_some());
+    let mut names = Vec::new();
+    for (bit, name) in flag::NAMES {
+        names.extend((flags & bit != 0).then_some(*name));
+        if *bit == flag::DENYOOM && is_of_module {
+            names.push("module");
+        }
+    }
+    out.set(names.len());
+    names.iter().for_each(|name| out.simple(name));
+}
+
 fn write_info(out: &mut Output, command: &Command) {
     out.array(10);
     out.bulk(command.name.as_bytes());
     out.int(i64::from(command.arity));
-    // (Redis 7.0 does not show the flag `may_replicate`.)
-    write_names(out, flag::NAMES, command.flags & !flag::MAY_REPLICATE, "");
+    write_flags(out, command);
     let (first, last, step) = legacy_range(command);
     out.int(first);
     out.int(last);
@@ -507,3 +522,16 @@ const HELP: &[&str] = &[
     "GETKEYSANDFLAGS <full-command>",
     "    Return the keys and the access flags from a full Redis command.",
 ];
+
+#[cfg(test)]
+mod tests {
+    use crate::testing::*;
+
+    #[test]
+    fn commands_that_are_a_modules_in_redis_have_its_flag() {
+        let e = &mut engine();
+        assert!(run(e, "COMMAND INFO vadd").contains(" *3 +write +denyoom +module :1 "));
+        assert!(run(e, "COMMAND INFO bf.exists").contains(" *3 +readonly +module +fast :1 "));
+        assert!(!run(e, "COMMAND INFO arset get").contains("+module"));
+    }
+}
