@@ -9,14 +9,9 @@ pub(crate) mod commands;
 mod logarithm;
 mod shape;
 
-use alloc::boxed::Box;
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 
-use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
-use reprise_keyspace::store::RegisteredCollection;
-
-use crate::command::{Figures, show_figures};
+use crate::command::Figures;
 use crate::filter::{self, Filter};
 use crate::murmur::{hash32, hash64};
 use crate::room::{Refusal, Room};
@@ -163,6 +158,11 @@ impl Filter for Bloom {
         codec::header(self)
     }
 
+    fn check_header(&self) {
+        assert!(Bloom::of_header(&self.header(), &mut Room::unlimited()).is_some());
+        assert!((self.filters.iter()).all(|it| it.bytes.len() == it.shape.bytes()));
+    }
+
     fn sub_filters(&self) -> &SubFilters<Shape> {
         &self.filters
     }
@@ -177,66 +177,7 @@ impl Filter for Bloom {
     }
 }
 
-impl RegisteredCollection for Bloom {}
-
-impl DataType for Bloom {
-    fn info(&self) -> &'static TypeInfo {
-        &TYPE
-    }
-
-    fn len(&self) -> usize {
-        filter::length(self.items)
-    }
-
-    fn is_empty(&self) -> bool {
-        false
-    }
-
-    fn memory(&self) -> usize {
-        self.filters.memory()
-    }
-
-    fn prefetch(&self) {
-        self.filters.prefetch();
-    }
-
-    fn copy(&self) -> Box<dyn DataType> {
-        Box::new(self.clone())
-    }
-
-    fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
-        add(&[&self.header()]);
-        self.filters.digest(add);
-    }
-
-    fn digest_structure(&self, _: &mut dyn FnMut(&[&[u8]])) {}
-
-    fn allocations(&self) -> usize {
-        self.filters.allocations()
-    }
-
-    fn free_step(&mut self, budget: usize) -> bool {
-        self.filters.free_step(budget)
-    }
-
-    fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
-        self.filters.defrag(from, mover)
-    }
-
-    fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {
-        codec::saver(self)
-    }
-
-    fn preview(&self, most: usize, show: &mut ShowElement<'_>) {
-        show_figures(&self.figures(), most, show);
-    }
-
-    fn invariants(&self) {
-        self.filters.invariants();
-        assert!(Bloom::of_header(&self.header(), &mut Room::unlimited()).is_some());
-        assert!((self.filters.iter()).all(|it| it.bytes.len() == it.shape.bytes()));
-    }
-}
+filter::data_type!(Bloom);
 
 #[cfg(test)]
 mod tests;

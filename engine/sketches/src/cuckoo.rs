@@ -7,16 +7,12 @@
 mod codec;
 pub(crate) mod commands;
 
-use alloc::boxed::Box;
-use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::ops::Range;
 
-use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
 use reprise_keyspace::data::pace::Pace;
-use reprise_keyspace::store::RegisteredCollection;
 
-use crate::command::{Figures, show_figures};
+use crate::command::Figures;
 use crate::filter::{self, Filter};
 use crate::murmur::hash64;
 use crate::paged::PAGE;
@@ -322,6 +318,12 @@ impl Filter for Cuckoo {
         codec::header(self)
     }
 
+    fn check_header(&self) {
+        let described = Cuckoo::of_header(&self.header(), &mut Room::unlimited());
+        let bytes = described.map(|cuckoo| cuckoo.filters.total_bytes());
+        assert_eq!(bytes, Some(self.filters.total_bytes()));
+    }
+
     fn sub_filters(&self) -> &SubFilters<Shape> {
         &self.filters
     }
@@ -335,67 +337,7 @@ impl Filter for Cuckoo {
     }
 }
 
-impl RegisteredCollection for Cuckoo {}
-
-impl DataType for Cuckoo {
-    fn info(&self) -> &'static TypeInfo {
-        &TYPE
-    }
-
-    fn len(&self) -> usize {
-        filter::length(self.items)
-    }
-
-    fn is_empty(&self) -> bool {
-        false
-    }
-
-    fn memory(&self) -> usize {
-        self.filters.memory()
-    }
-
-    fn prefetch(&self) {
-        self.filters.prefetch();
-    }
-
-    fn copy(&self) -> Box<dyn DataType> {
-        Box::new(self.clone())
-    }
-
-    fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
-        add(&[&self.header()]);
-        self.filters.digest(add);
-    }
-
-    fn digest_structure(&self, _: &mut dyn FnMut(&[&[u8]])) {}
-
-    fn allocations(&self) -> usize {
-        self.filters.allocations()
-    }
-
-    fn free_step(&mut self, budget: usize) -> bool {
-        self.filters.free_step(budget)
-    }
-
-    fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
-        self.filters.defrag(from, mover)
-    }
-
-    fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {
-        codec::saver(self)
-    }
-
-    fn preview(&self, most: usize, show: &mut ShowElement<'_>) {
-        show_figures(&self.figures(), most, show);
-    }
-
-    fn invariants(&self) {
-        self.filters.invariants();
-        let described = Cuckoo::of_header(&self.header(), &mut Room::unlimited());
-        let bytes = described.map(|cuckoo| cuckoo.filters.total_bytes());
-        assert_eq!(bytes, Some(self.filters.total_bytes()));
-    }
-}
+filter::data_type!(Cuckoo);
 
 #[cfg(test)]
 mod tests;

@@ -33,6 +33,9 @@ pub(crate) trait Filter: RegisteredCollection {
     /// The first chunk of SCANDUMP: all but the bytes of the sub-filters.
     fn header(&self) -> Vec<u8>;
 
+    /// Panics if the header does not describe its sub-filters.
+    fn check_header(&self);
+
     fn sub_filters(&self) -> &SubFilters<Self::Shape>;
 
     fn sub_filters_mut(&mut self) -> &mut SubFilters<Self::Shape>;
@@ -40,10 +43,78 @@ pub(crate) trait Filter: RegisteredCollection {
     fn contains(&self, item: &[u8]) -> bool;
 }
 
-/// The length of a filter with so many items. A header can claim any number, and lengths are added and multiplied.
-pub(crate) fn length(items: u64) -> usize {
-    items.min(1 << 40) as usize
+/// Makes a [`Filter`] a type of values. It has the fields `items` and `filters`, and the method `figures`; its module has
+/// `codec`. (A foreign trait cannot be implemented for all types with a trait of ours.)
+macro_rules! data_type {
+    ($filter:ty) => {
+        const _: () = {
+            use alloc::{boxed::Box, rc::Rc};
+            use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
+
+            impl reprise_keyspace::store::RegisteredCollection for $filter {}
+
+            impl DataType for $filter {
+                fn info(&self) -> &'static TypeInfo {
+                    &codec::TYPE
+                }
+
+                /// A header can claim any number of items, and lengths are added and multiplied.
+                fn len(&self) -> usize {
+                    self.items.min(1 << 40) as usize
+                }
+
+                fn is_empty(&self) -> bool {
+                    false
+                }
+
+                fn memory(&self) -> usize {
+                    self.filters.memory()
+                }
+
+                fn prefetch(&self) {
+                    self.filters.prefetch();
+                }
+
+                fn copy(&self) -> Box<dyn DataType> {
+                    Box::new(self.clone())
+                }
+
+                fn digest(&self, add: &mut dyn FnMut(&[&[u8]])) {
+                    add(&[&self.header()]);
+                    self.filters.digest(add);
+                }
+
+                fn digest_structure(&self, _: &mut dyn FnMut(&[&[u8]])) {}
+
+                fn allocations(&self) -> usize {
+                    self.filters.allocations()
+                }
+
+                fn free_step(&mut self, budget: usize) -> bool {
+                    self.filters.free_step(budget)
+                }
+
+                fn defrag(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
+                    self.filters.defrag(from, mover)
+                }
+
+                fn save(self: Rc<Self>, _: &[u8], _: Purpose) -> Box<dyn Saver> {
+                    codec::saver(self)
+                }
+
+                fn preview(&self, most: usize, show: &mut ShowElement<'_>) {
+                    crate::command::show_figures(&self.figures(), most, show);
+                }
+
+                fn invariants(&self) {
+                    self.filters.invariants();
+                    self.check_header();
+                }
+            }
+        };
+    };
 }
+pub(crate) use data_type;
 
 /// Stores an empty filter at a key that does not exist.
 ///
