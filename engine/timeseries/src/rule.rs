@@ -2,6 +2,8 @@
 
 use alloc::rc::Rc;
 
+use reprise_keyspace::data::pace::Pace;
+
 use crate::aggregator::{Accumulator, Aggregator};
 use crate::buckets::{Bucket, Buckets};
 use crate::samples::Sample;
@@ -28,6 +30,13 @@ pub struct Deletion {
     pub removed: Option<(u64, u64)>,
     /// The open bucket is empty now: the destination's last one has to be [opened again](Rule::reopen).
     pub is_emptied: bool,
+}
+
+impl Deletion {
+    /// Whether the destination stays as it is.
+    pub fn is_empty(&self) -> bool {
+        self.changed == [None; 2] && self.removed.is_none() && !self.is_emptied
+    }
 }
 
 impl Rule {
@@ -77,12 +86,18 @@ impl Rule {
     }
 
     /// A sample was inserted or replaced at this time. Returns its bucket, if that is a closed one.
-    pub fn on_upsert(&mut self, source: Retained<'_>, time: u64, last: u64) -> Option<Sample> {
+    pub async fn on_upsert(
+        &mut self,
+        source: Retained<'_>,
+        time: u64,
+        last: u64,
+        pace: &mut Pace,
+    ) -> Option<Sample> {
         let bucket = self.buckets.of(time);
         if bucket != self.buckets.of(last) {
-            return self.closed(source, bucket);
+            return self.closed(source, bucket, pace).await;
         }
-        self.recount(source, bucket);
+        self.recount(source, bucket, pace).await;
         if self.open.is_none() {
             (self.open, self.has_samples) = (Some(bucket.start), true);
         }
@@ -90,22 +105,25 @@ impl Rule {
     }
 
     /// The samples with these times were deleted, when the last one was at `last`.
-    pub fn on_delete(
+    pub async fn on_delete(
         &mut self,
         source: Retained<'_>,
         (from, to): (u64, u64),
         last: u64,
+        pace: &mut Pace,
     ) -> Deletion {
         let (open, mut deletion) = (self.buckets.of(last), Deletion::default());
         if to >= open.start {
-            deletion.is_emptied = !self.recount(source, open);
+            deletion.is_emptied = !self.recount(source, open, pace).await;
         }
         if from < open.start {
             let (first, last) = (self.buckets.of(from), self.buckets.of(to));
-            let left = self.closed(source, first);
-            let right = (to < open.start)
-                .then(|| self.closed(source, last))
-                .flatten();
+            let left = self.closed(source, first, pace).await;
+            let right = match to < open.start {
+                true if last == first => left,
+                true => self.closed(source, last, pace).await,
+                false => None,
+            };
             let from = if left.is_some() {
                 first.end
             } else {
@@ -121,21 +139,29 @@ impl Rule {
     }
 
     /// Makes the bucket with this time the open one, if it has samples.
-    pub fn reopen(&mut self, source: Retained<'_>, time: u64) {
+    pub async fn reopen(&mut self, source: Retained<'_>, time: u64, pace: &mut Pace) {
         let bucket = self.buckets.of(time);
-        self.open = self.recount(source, bucket).then_some(bucket.start);
+        self.open = self
+            .recount(source, bucket, pace)
+            .await
+            .then_some(bucket.start);
     }
 
     /// Aggregates the open bucket anew; returns whether it has samples.
-    fn recount(&mut self, source: Retained<'_>, bucket: Bucket) -> bool {
+    async fn recount(&mut self, source: Retained<'_>, bucket: Bucket, pace: &mut Pace) -> bool {
         let has_samples;
-        (self.accumulator, has_samples) = self.aggregate(source, bucket);
+        (self.accumulator, has_samples) = self.aggregate(source, bucket, pace).await;
         has_samples
     }
 
     /// The destination's sample for a bucket, if that has samples.
-    fn closed(&self, source: Retained<'_>, bucket: Bucket) -> Option<Sample> {
-        let (accumulator, has_samples) = self.aggregate(source, bucket);
+    async fn closed(
+        &self,
+        source: Retained<'_>,
+        bucket: Bucket,
+        pace: &mut Pace,
+    ) -> Option<Sample> {
+        let (accumulator, has_samples) = self.aggregate(source, bucket, pace).await;
         has_samples.then(|| Sample {
             time: bucket.start,
             value: accumulator.result().unwrap_or(f64::NAN),
@@ -143,7 +169,12 @@ impl Rule {
     }
 
     /// As in Redis, this takes every sample, also NaN: a replica of either has to come to the same values.
-    fn aggregate(&self, source: Retained<'_>, bucket: Bucket) -> (Accumulator, bool) {
+    async fn aggregate(
+        &self,
+        source: Retained<'_>,
+        bucket: Bucket,
+        pace: &mut Pace,
+    ) -> (Accumulator, bool) {
         let mut accumulator = Accumulator::new(self.accumulator.aggregator);
         if let Some(state) = accumulator.time_weighted() {
             state.begin(bucket.start, bucket.end, source.before(bucket.start));
@@ -152,6 +183,7 @@ impl Rule {
         while let Some(sample) = samples.next_if(|sample| sample.time < bucket.end) {
             accumulator.add(sample);
             has_samples = true;
+            pace.spend(1).await;
         }
         if let Some((state, next)) = accumulator.time_weighted().zip(samples.next()) {
             state.end(next);

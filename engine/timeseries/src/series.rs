@@ -10,6 +10,7 @@ use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, Type
 use reprise_base::value::copy_on_write::make_mut;
 use reprise_base::value::number::ItoaBuffer;
 use reprise_base::value::size_class::size_class;
+use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use reprise_keyspace::store::RegisteredCollection;
 
 use crate::labels::Labels;
@@ -121,10 +122,13 @@ impl Series {
     }
 
     /// Removes the samples with these times.
-    pub fn remove(&mut self, from: u64, to: u64) {
+    pub async fn remove(&mut self, from: u64, to: u64, pace: &mut Pace) {
+        /// Units of work to remove a chunk.
+        const REMOVED_CHUNK: usize = 2 * LOOKUP;
         let (mut next, capacity) = (Some(from), self.capacity());
         while let Some(from) = next {
             next = self.samples.remove_some(from, to, capacity);
+            pace.spend(REMOVED_CHUNK).await;
         }
     }
 
@@ -161,11 +165,12 @@ impl Series {
         });
     }
 
-    /// Calls `visit` with each rule and the samples.
-    pub fn each_rule(&mut self, mut visit: impl FnMut(&mut Rule, Retained<'_>)) {
+    /// Its rules to change them, with the samples that they aggregate.
+    #[inline]
+    pub fn rules_mut(&mut self) -> (&mut [Rule], Retained<'_>) {
         let (oldest, samples) = (self.retained().oldest, &self.samples);
-        let rules = (self.extras.iter_mut()).flat_map(|extras| &mut make_mut(extras).links.rules);
-        rules.for_each(|rule| visit(rule, Retained { samples, oldest }));
+        let rules = (self.extras.as_mut()).map(|extras| &mut make_mut(extras).links.rules[..]);
+        (rules.unwrap_or_default(), Retained { samples, oldest })
     }
 
     fn change_extras(&mut self, change: impl FnOnce(&mut Extras)) {

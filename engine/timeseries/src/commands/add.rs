@@ -9,9 +9,10 @@ use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::store::{Key, Place};
 
+use super::corrections::{Addition, Corrections, append};
 use super::create::{Options, create_with_policy, parse_policy};
 use super::words::{Words, error, wrong_arity};
-use super::{WRONG_TYPE, links, notify, series_at};
+use super::{WRONG_TYPE, links, notify, peek, series_at};
 use crate::aggregator::canonical;
 use crate::number::parse_value;
 use crate::samples::Sample;
@@ -89,44 +90,53 @@ pub fn merged(
 
 /// Carries out a decision, also in the destinations of rules. Returns the time for the reply.
 #[inline]
-fn apply(d: &mut Data<'_>, key: Key<'_>, place: Place, decision: Decision) -> u64 {
-    let (sample, is_appended) = match decision {
-        Decision::Append(sample) => (sample, true),
-        Decision::Upsert(sample) => (sample, false),
-        Decision::Ignore(last_time) => return last_time,
-    };
-    let mut buckets = Vec::new();
-    edit(d, key, Some(place), |series: &mut Series| {
-        series.put(sample);
-        let last = series.samples.last().map_or(0, |last| last.time);
-        series.each_rule(|rule, source| {
-            let bucket = match is_appended {
-                true => rule.on_append(sample),
-                false => rule.on_upsert(source, sample.time, last),
-            };
-            buckets.extend(bucket.map(|bucket| (rule.destination.clone(), bucket)));
-        });
-    });
-    for (destination, bucket) in buckets {
-        match is_appended {
-            true => links::add_bucket(d, key.bytes, &destination, bucket),
-            false => links::correct_bucket(d, key.bytes, &destination, bucket),
+fn apply(
+    d: &mut Data<'_>,
+    (key, place): (Key<'_>, Place),
+    decision: Decision,
+    corrections: &mut Corrections,
+) -> u64 {
+    match decision {
+        Decision::Append(sample) => {
+            let closed = edit(d, key, Some(place), |series| append(series, sample));
+            for (destination, bucket) in closed {
+                links::add_bucket(d, key.bytes, &destination, bucket);
+            }
+            sample.time
         }
+        Decision::Upsert(sample) => {
+            let changed = edit(d, key, Some(place), |series: &mut Series| {
+                series.put(sample);
+                corrections.apply(series, sample)
+            });
+            for (destination, bucket) in changed {
+                links::correct_bucket(d, key.bytes, &destination, bucket);
+            }
+            sample.time
+        }
+        Decision::Ignore(last_time) => last_time,
     }
-    sample.time
+}
+
+/// Whether adding a sample at this time may take steps, or has taken them.
+#[inline]
+fn may_correct(d: &Data<'_>, series: &Series, time: u64) -> bool {
+    !series.rules().is_empty()
+        && (d.keyspace.long.prepared.is_some()
+            || series.samples.last().is_some_and(|last| time <= last.time))
 }
 
 #[inline]
-fn parse_sample(d: &Data<'_>, time: &[u8], value: &[u8]) -> Result<Sample, CommandError> {
+fn parse_sample(now_ms: u64, time: &[u8], value: &[u8]) -> Result<Sample, CommandError> {
     let value = parse_value(value).ok_or(error!("invalid value"))?;
-    let time = parse_sample_time(d, time)?;
+    let time = parse_sample_time(now_ms, time)?;
     Ok(Sample { time, value })
 }
 
 #[inline]
-fn parse_sample_time(d: &Data<'_>, word: &[u8]) -> Result<u64, CommandError> {
+fn parse_sample_time(now_ms: u64, word: &[u8]) -> Result<u64, CommandError> {
     if word == b"*" {
-        return Ok(d.now.unix_ms());
+        return Ok(now_ms);
     }
     let time = parse_i64(word).ok_or(error!("invalid timestamp"))?;
     u64::try_from(time).map_err(|_| error!("invalid timestamp, must be a nonnegative integer"))
@@ -150,7 +160,8 @@ fn journal_add(d: &mut Data<'_>, [key, value]: [&[u8]; 2], time: u64, policy: Du
 /// `TS.ADD key timestamp value [options]`. <https://redis.io/commands/ts.add/>
 pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (key, words) = (d.first_key(args[1]), Words::new(args, 4));
-    let (sample, found) = (parse_sample(d, args[2], args[3])?, d.lookup_write(key));
+    let mut sample = parse_sample(d.now.unix_ms(), args[2], args[3])?;
+    let found = d.lookup_write(key);
     let place = found.map_or_else(|| create(d, key, words), Ok)?;
     let series: &Series = of(d.value(place)).map_err(|_| NO_SERIES)?;
     let policy = match found {
@@ -159,8 +170,22 @@ pub fn add(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     };
     let is_verbatim = found.is_some() && policy.is_some() && args[2] != b"*";
     let policy = policy.unwrap_or(d.config.ts_duplicate_policy);
-    let decision = decide(series, sample, policy)?;
-    let time = apply(d, key, place, decision);
+    let mut decision = decide(series, sample, policy)?;
+    let mut corrections = Corrections::none(d);
+    if may_correct(d, series, sample.time) {
+        let only = Vec::from([Addition {
+            key: key.bytes,
+            sample,
+            policy,
+        }]);
+        let Some(prepared) = Corrections::of(d, args, only) else {
+            return Ok(());
+        };
+        corrections = prepared;
+        sample.time = parse_sample_time(corrections.now_ms, args[2])?;
+        decision = decide(series_at(d, place), sample, policy)?;
+    }
+    let time = apply(d, (key, place), decision, &mut corrections);
     if !is_verbatim && !matches!(decision, Decision::Ignore(_)) && d.keyspace.effects.are_read() {
         journal_add(d, [args[1], args[3]], time, policy);
     }
@@ -174,8 +199,11 @@ pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let (triples, []) = args[1..].as_chunks::<3>() else {
         return Err(wrong_arity(args[0]));
     };
+    let Some(mut corrections) = Corrections::of(d, args, additions(d, triples)) else {
+        return Ok(());
+    };
     let (now, is_journalled) = (
-        ItoaBuffer::new(d.now.unix_ms() as i64),
+        ItoaBuffer::new(corrections.now_ms as i64),
         d.keyspace.effects.are_read(),
     );
     // The samples that were taken, and whether one of their series follows the directive.
@@ -183,7 +211,7 @@ pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     d.out.array(triples.len());
     for &[name, time, value] in triples {
         let key = d.key(name);
-        let decided = parse_sample(d, time, value).and_then(|sample| {
+        let decided = parse_sample(corrections.now_ms, time, value).and_then(|sample| {
             let place = d.lookup_write(key).ok_or(NO_SERIES)?;
             let series: &Series = of(d.value(place)).map_err(|_| NO_SERIES)?;
             needs_policy |= series.duplicate_policy.is_none();
@@ -194,7 +222,7 @@ pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         });
         match decided {
             Ok((place, policy, decision)) => {
-                let shown = apply(d, key, place, decision);
+                let shown = apply(d, (key, place), decision, &mut corrections);
                 if is_journalled && !matches!(decision, Decision::Ignore(_)) {
                     taken.push((
                         [name, if time == b"*" { &now } else { time }, value],
@@ -223,6 +251,21 @@ pub fn madd(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
+/// The valid samples of a `TS.MADD` whose series have rules.
+fn additions<'a>(d: &Data<'_>, triples: &[[&'a [u8]; 3]]) -> Vec<Addition<'a>> {
+    let addition = |&[key, time, value]: &[&'a [u8]; 3]| {
+        let series = peek(d, key).filter(|series| !series.rules().is_empty())?;
+        let sample = parse_sample(d.now.unix_ms(), time, value).ok()?;
+        let policy = (series.duplicate_policy).unwrap_or(d.config.ts_duplicate_policy);
+        Some(Addition {
+            key,
+            sample,
+            policy,
+        })
+    };
+    triples.iter().filter_map(addition).collect()
+}
+
 /// `TS.INCRBY key addend [TIMESTAMP timestamp] [options]`. <https://redis.io/commands/ts.incrby/>
 pub fn incrby(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     change_last(d, args, 1.0, "ts.incrby")
@@ -240,7 +283,8 @@ fn change_last(d: &mut Data<'_>, args: &[&[u8]], sign: f64, event: &'static str)
         return Err(WRONG_TYPE);
     }
     let change = parse_f64(args[2]).ok_or(error!("invalid increase/decrease value"))?;
-    let time = parse_sample_time(d, words.value("TIMESTAMP")?.unwrap_or(b"*"))?;
+    let time_word = words.value("TIMESTAMP")?.unwrap_or(b"*");
+    let mut time = parse_sample_time(d.now.unix_ms(), time_word)?;
     let place = found.map_or_else(|| create(d, key, words), Ok)?;
     let series = series_at(d, place);
     let last = series.samples.last().unwrap_or_default();
@@ -254,8 +298,22 @@ fn change_last(d: &mut Data<'_>, args: &[&[u8]], sign: f64, event: &'static str)
         return Err(error!("cannot increment/decrement NaN value"));
     }
     let value = canonical(last.value + sign * change);
-    let decision = decide(series, Sample { time, value }, DuplicatePolicy::Last)?;
-    let shown = apply(d, key, place, decision);
+    let (policy, mut corrections) = (DuplicatePolicy::Last, Corrections::none(d));
+    if may_correct(d, series, time) {
+        let sample = Sample { time, value };
+        let only = Vec::from([Addition {
+            key: key.bytes,
+            sample,
+            policy,
+        }]);
+        let Some(prepared) = Corrections::of(d, args, only) else {
+            return Ok(());
+        };
+        corrections = prepared;
+        time = parse_sample_time(corrections.now_ms, time_word)?;
+    }
+    let decision = decide(series_at(d, place), Sample { time, value }, policy)?;
+    let shown = apply(d, (key, place), decision, &mut corrections);
     if !matches!(decision, Decision::Ignore(_)) && d.keyspace.effects.are_read() {
         let time = ItoaBuffer::new(time as i64);
         (d.keyspace.effects).instead(d.db, &[args[0], args[1], args[2], b"TIMESTAMP", &time]);

@@ -124,7 +124,7 @@ fn after_rename(d: &mut Data<'_>, from: &[u8], to: Key<'_>) {
 }
 
 /// Looks up the destination of a rule to change it; `None` if the rule is not in force.
-pub fn find_destination<'k>(
+fn find_destination<'k>(
     d: &mut Data<'_>,
     source: &[u8],
     name: &'k [u8],
@@ -155,12 +155,15 @@ pub fn correct_bucket(d: &mut Data<'_>, source: &[u8], destination: &[u8], bucke
     let Some((key, place)) = find_destination(d, source, destination) else {
         return;
     };
-    let series = series_at(d, place);
-    if bucket.time >= series.retained().oldest
-        && let Ok(sample) = merged(series, bucket, DuplicatePolicy::Last)
-    {
+    if let Some(sample) = corrected(series_at(d, place), bucket) {
         edit(d, key, Some(place), |series: &mut Series| {
             series.put(sample)
         });
     }
+}
+
+/// What a destination stores for the new value of a bucket, if it still retains that.
+pub fn corrected(series: &Series, bucket: Sample) -> Option<Sample> {
+    let sample = merged(series, bucket, DuplicatePolicy::Last).ok();
+    sample.filter(|_| bucket.time >= series.retained().oldest)
 }

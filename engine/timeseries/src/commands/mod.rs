@@ -1,6 +1,7 @@
 //! The commands, and what they share: errors, and the ways to a series.
 
 mod add;
+mod corrections;
 mod create;
 mod delete;
 mod groups;

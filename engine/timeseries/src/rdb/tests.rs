@@ -86,7 +86,7 @@ proptest! {
         series.change_links(|links| links.rules.extend(rules));
         for sample in samples {
             series.put(sample);
-            series.each_rule(|rule, _| _ = rule.on_append(sample));
+            (series.rules_mut().0.iter_mut()).for_each(|rule| _ = rule.on_append(sample));
         }
         let loaded = restored(&payload(&series, Purpose::Keep)).unwrap();
         prop_assert_eq!(digests(&loaded), digests(&series));

@@ -15,7 +15,7 @@ pub mod tests;
 
 use alloc::rc::Rc;
 use alloc::vec::Vec;
-use core::ops::RangeInclusive;
+use core::ops::{Range, RangeInclusive};
 
 use reprise_base::data_type::Mover;
 use reprise_base::value::copy_on_write::make_mut;
@@ -84,6 +84,18 @@ impl Samples {
             }
         }
         (samples, chunks)
+    }
+
+    /// At least the number of samples with these times, or a number above `enough`.
+    pub fn estimate(&self, times: Range<u64>, enough: usize) -> usize {
+        let mut count = 0;
+        for chunk in self.chunks_from(times.start) {
+            if chunk.first >= times.end || count > enough {
+                break;
+            }
+            count += chunk.len();
+        }
+        count
     }
 
     /// The value at a time.
@@ -315,7 +327,9 @@ impl Samples {
         let closed = self.closed.as_mut().and_then(Rc::get_mut);
         let moved = closed.and_then(|closed| {
             let last = *closed.chunks.iter_from(&time).next()?.0;
-            mover.move_slice(&mut closed.chunks.get_mut(&last)?.words);
+            if let Some(chunk) = closed.chunks.defrag(&last, mover, &mut |_, _| {}) {
+                mover.move_slice(&mut chunk.words);
+            }
             Some(last + 1)
         });
         if moved.is_none() {

@@ -12,6 +12,7 @@
 //! order are compact. A node that shrinks is merged when it fits into a neighbour.
 
 use crate::value::copy_on_write::make_mut;
+use crate::value::mover::Mover;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::borrow::Borrow;
@@ -52,6 +53,12 @@ impl<K: Ord, V: Eq> Eq for Tree<K, V> {}
 impl<K, V> Default for Tree<K, V> {
     fn default() -> Self {
         Tree { root: None, len: 0 }
+    }
+}
+
+impl<K, V> Default for Node<K, V> {
+    fn default() -> Self {
+        Node::Leaf(Vec::new())
     }
 }
 
@@ -258,6 +265,48 @@ impl<K: Ord, V> Tree<K, V> {
         self.root.is_none()
     }
 
+    /// Moves the nodes that begin with this key, and has `move_key` see its copies and the bounds of these nodes. So a call
+    /// for each key moves each node once. Returns the key's value, unless a clone shares it.
+    #[doc(hidden)]
+    pub fn defrag(
+        &mut self,
+        key: &K,
+        mover: &mut Mover<'_>,
+        move_key: &mut dyn FnMut(&mut K, &mut Mover<'_>),
+    ) -> Option<&mut V> {
+        let mut node = self.root.as_mut()?;
+        let mut is_first = first_key(node) == key;
+        loop {
+            let own = match is_first {
+                true => mover.move_counted(node)?,
+                false => Rc::get_mut(node)?,
+            };
+            match own {
+                Node::Leaf(entries) => {
+                    if is_first {
+                        move_items(entries, mover);
+                    }
+                    let at = entries.binary_search_by(|(k, _)| k.cmp(key)).ok()?;
+                    let (key, value) = &mut entries[at];
+                    move_key(key, mover);
+                    return Some(value);
+                }
+                Node::Inner(children) => {
+                    if is_first {
+                        move_items(children, mover);
+                    }
+                    let at = child_of(children, key);
+                    let (bound, child) = &mut children[at];
+                    is_first = first_key(child) == key;
+                    if is_first {
+                        move_key(bound, mover);
+                    }
+                    node = child;
+                }
+            }
+        }
+    }
+
     /// Checks the consistency; O(n).
     pub fn invariants(&self)
     where
@@ -291,6 +340,23 @@ impl<K: Ord, V> Tree<K, V> {
         let len = self.root.as_ref().map_or(0, |root| check(root, None).0);
         assert_eq!(len, self.len);
         assert!(self.iter().map(|(k, _)| k).is_sorted_by(|a, b| a < b));
+    }
+}
+
+fn first_key<K, V>(mut node: &Node<K, V>) -> &K {
+    loop {
+        match node {
+            Node::Leaf(entries) => return &entries[0].0,
+            Node::Inner(children) => node = &children[0].1,
+        }
+    }
+}
+
+fn move_items<T>(items: &mut Vec<T>, mover: &mut Mover<'_>) {
+    if mover.wants(&items[..]) {
+        let mut moved = Vec::with_capacity(items.capacity());
+        moved.append(items);
+        *items = moved;
     }
 }
 

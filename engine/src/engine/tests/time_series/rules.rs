@@ -3,7 +3,7 @@
 use alloc::format;
 use alloc::string::String;
 
-use super::super::node::Node;
+use super::super::node::{Node, later};
 use super::{server, talk};
 
 fn linked(settings: &str) -> Node {
@@ -182,4 +182,68 @@ fn nobody_sees_a_destination_in_the_middle_of_a_script() {
     run(e, "PING");
     run(e, "PING");
     assert_eq!(collect(e, second), "*2 :10 +1");
+}
+
+#[test]
+fn long_corrections_and_deletions_go_in_steps_to_the_same_result() {
+    let filled = |step| {
+        let mut node = server(&format!(
+            "long-command-step {step}\nenable-debug-command yes"
+        ));
+        let samples = String::from_iter((0..900).map(|n| format!(" raw {n} {}", n % 17)));
+        let lines = format!(
+            "TS.CREATE raw DUPLICATE_POLICY SUM
+             TS.CREATE mean
+             TS.CREATE each CHUNK_SIZE 48 UNCOMPRESSED
+             TS.CREATERULE raw mean AGGREGATION twa 300
+             TS.CREATERULE raw each AGGREGATION max 1
+             TS.MADD{samples}"
+        );
+        talk(&mut node, &lines);
+        node.join(1);
+        node
+    };
+    for command in [
+        "TS.ADD raw 5 1.5",
+        "TS.ADD raw 899 1.5 ON_DUPLICATE LAST",
+        "TS.INCRBY raw 2 TIMESTAMP 899",
+        "TS.MADD raw 901 1 raw 7 2 raw x 1 none 1 1 raw 900 3 each 7 9 raw 7 nan raw 310 4",
+        "TS.DEL raw 10 10",
+        "TS.DEL raw 0 599",
+        "TS.DEL raw 600 +",
+    ] {
+        let (mut at_once, mut in_steps) = (filled(0), filled(100));
+        let before = in_steps.run("DEBUG DIGEST");
+        in_steps.hold = true;
+        assert_eq!(in_steps.run(command), "", "{command}");
+        assert_eq!(in_steps.send(1, "DEBUG DIGEST"), before);
+        assert_eq!(in_steps.send(1, "TS.ADD raw 950 1"), "");
+        in_steps.hold = false;
+        in_steps.settle();
+        assert_eq!(in_steps.heard(0), at_once.run(command), "{command}");
+        assert_eq!(in_steps.heard(1), at_once.run("TS.ADD raw 950 1"));
+        assert_eq!(in_steps.run("DEBUG DIGEST"), at_once.run("DEBUG DIGEST"));
+        in_steps.engine.invariants();
+    }
+}
+
+#[test]
+fn a_correction_in_steps_has_the_time_at_which_it_began() {
+    let mut node = server("long-command-step 100");
+    let now = node.now.unix_ms();
+    let samples = String::from_iter((now - 450..now + 450).map(|time| format!(" raw {time} 1")));
+    let lines = format!(
+        "TS.CREATE raw DUPLICATE_POLICY SUM
+         TS.CREATE sum
+         TS.CREATERULE raw sum AGGREGATION sum {}
+         TS.MADD{samples}",
+        2 * now
+    );
+    talk(&mut node, &lines);
+    node.hold = true;
+    assert_eq!(node.run("TS.ADD raw * 5"), "");
+    (node.now, node.hold) = (later(node.now, 1000), false);
+    node.settle();
+    assert_eq!(node.heard(0), format!(":{now}"));
+    talk(&mut node, "TS.GET sum LATEST => 0 905");
 }
