@@ -223,13 +223,41 @@ fn arrays_are_changed() {
         > JSON.GET k
         < $9 [0.3,0.7]
         > JSON.CLEAR k $[0]
-        < -ERR bad object type
+        < :1
+        ! JSON.SET k $[0] 0
         > JSON.ARRAPPEND k . null
         < :3
-        > JSON.CLEAR k $[0]
-        < :1
         > JSON.GET k
         < $21 [0,0.7001953125,null]
+    "#,
+    );
+}
+
+/// Redis refuses these commands, so its replicas must get others.
+#[test]
+fn numbers_in_arrays_are_cleared_and_merged() {
+    check(
+        2,
+        r#"
+        > JSON.SET k $ '[[1,2,3],[4],{"a":5}]'
+        < +OK
+        > JSON.CLEAR k $[1:].*
+        < :2
+        ! JSON.SET k $[1][0] 0
+        ! JSON.CLEAR k $[2]["a"]
+        > JSON.MERGE k $[0][0] 1.5
+        < +OK
+        ! JSON.SET k $[0][0] 1.5
+        > JSON.MERGE k $[0][1] '{"b":1,"c":null}'
+        < +OK
+        ! JSON.SET k $[0][1] null
+        ! JSON.MERGE k $[0][1] {"b":1,"c":null}
+        > JSON.GET k
+        < $29 [[1.5,{"b":1},3],[0],{"a":0}]
+        > JSON.DEBUG DEFRAG_INFO
+        < -ERR JSON.DEBUG DEFRAG_INFO is not supported: see the active_defrag fields of INFO stats
+        > JSON.SET k $ 1 FORMAT BSON
+        < -ERR FORMAT BSON is not supported
     "#,
     );
 }

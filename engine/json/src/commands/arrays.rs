@@ -130,7 +130,7 @@ pub(super) fn arrpop(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let rest = &args[path_at..];
         match paths {
             Some(paths) => (paths.iter())
-                .for_each(|path| run::journal(d, &[args[0], args[1], path], &rest[1..])),
+                .for_each(|it| run::journal(d, &[args[0], args[1], &it.path], &rest[1..])),
             None if path_at > 2 => run::journal(d, &args[..2], rest),
             None => {}
         }

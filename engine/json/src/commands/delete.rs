@@ -79,9 +79,14 @@ pub(super) fn clear(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         };
         let (path, root) = (call.optional_path(), call.slots[0].existing()?.root());
         let targets = Targets::find(&mut call, path, root).await?;
-        targets.refuse_in_number_arrays(applies, &mut call).await?;
-        let (plan, answers) =
-            change_targets(&mut call, targets, (applies, Order::OfMatches), change).await?;
+        let (plan, answers) = change_targets(
+            &mut call,
+            targets,
+            (applies, Order::OfMatches),
+            Some(b"0"),
+            change,
+        )
+        .await?;
         call.out.int(answers.all.iter().flatten().count() as i64);
         Ok(plan)
     })

@@ -19,7 +19,14 @@ use crate::work::{BYTES, LimitError};
 pub(super) struct Plan {
     pub change: Option<Change>,
     /// Unless the command is journalled as it came, it is once with each of these in place of its path.
-    pub paths: Option<Vec<Vec<u8>>>,
+    pub paths: Option<Vec<Spelled>>,
+}
+
+/// One of the commands that are journalled for a write.
+pub(super) struct Spelled {
+    pub path: Vec<u8>,
+    /// With this, it is a JSON.SET of that value.
+    pub value: Option<Vec<u8>>,
 }
 
 pub(super) enum Change {
@@ -134,7 +141,7 @@ impl<'a> Editor<'a> {
 }
 
 /// The paths with which a write is journalled, if Redis could take its own for another.
-pub(super) struct Spelling(pub Option<Vec<Vec<u8>>>);
+pub(super) struct Spelling(pub Option<Vec<Spelled>>);
 
 impl Spelling {
     pub(super) fn unless(is_portable: bool) -> Spelling {
@@ -148,12 +155,24 @@ impl Spelling {
         other_bytes: usize,
         call: &mut Call<'_>,
     ) -> Result<(), LimitError> {
+        self.note_as(steps, None, other_bytes, call).await
+    }
+
+    /// The same; with a `value`, as a JSON.SET of that.
+    pub(super) async fn note_as<'s>(
+        &mut self,
+        steps: impl IntoIterator<Item = Step<'s>>,
+        value: Option<&[u8]>,
+        other_bytes: usize,
+        call: &mut Call<'_>,
+    ) -> Result<(), LimitError> {
         let Some(paths) = &mut self.0 else {
             return Ok(());
         };
         let path = spelled_out(steps);
         call.work.write(4, path.len() + other_bytes).await?;
-        paths.push(path);
+        let value = value.map(<[u8]>::to_vec);
+        paths.push(Spelled { path, value });
         Ok(())
     }
 }

@@ -236,6 +236,11 @@ pub(super) fn debug(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         d.out.bulks(lines.iter());
         return Ok(());
     }
+    if args[1].eq_ignore_ascii_case(b"defrag_info") {
+        return Err(CommandError::fixed(
+            "ERR JSON.DEBUG DEFRAG_INFO is not supported: see the active_defrag fields of INFO stats",
+        ));
+    }
     if !args[1].eq_ignore_ascii_case(b"memory") {
         return Err(CommandError::fixed(
             "ERR unknown subcommand - try `JSON.DEBUG HELP`",

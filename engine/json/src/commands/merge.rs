@@ -11,6 +11,7 @@ use super::editor::{Editor, Plan, Spelling, other_bytes};
 use super::errors::{TOO_DEEP, wrong_arity};
 use super::run;
 use super::set::{Destination, Options, check_format};
+use super::targets::is_number_element;
 use crate::format::parse::Rounding;
 use crate::path::is_root;
 use crate::value::{Built, Edit, Kind, Node, Position, Step, Trash, Value};
@@ -31,23 +32,35 @@ async fn plan_merge(mut call: Call<'_>) -> Result<Plan, CommandError> {
     let (document, path) = (call.slots[0].optional()?, call.args[2]);
     let patch = call.json(call.args[3], Rounding::None).await?;
     let destination = Destination::find(&mut call, path, document, Options::default()).await?;
-    let mut spelling = Spelling::unless(destination.is_portable(&patch, &call));
+    let may_differ =
+        matches!(&destination, Destination::Existing(it) if it.may_have_number_element());
+    let mut spelling = Spelling::unless(destination.is_portable(&patch, &call) && !may_differ);
     let (mut editor, bytes) = (Editor::new(document, call.rules), other_bytes(call.args));
     let mut is_merged = false;
     match &destination {
         Destination::Existing(targets) => {
-            targets.refuse_in_number_arrays(|_| true, &mut call).await?;
+            let is_object = patch.node.value().kind() == Kind::Object;
             for steps in targets.list.iter().map(|target| targets.steps(target)) {
-                if merge_at(steps, &patch, &mut editor, &mut call).await? {
-                    spelling
-                        .note(steps.iter().copied(), bytes, &mut call)
-                        .await?;
-                    is_merged = true;
+                let Some(is_element) = merge_at(steps, &patch, &mut editor, &mut call).await?
+                else {
+                    continue;
+                };
+                let path = steps.iter().copied();
+                if is_element {
+                    // (An object is merged into the null that takes the number's place.)
+                    let value = if is_object { b"null" } else { call.args[3] };
+                    (spelling.note_as(path.clone(), Some(value), bytes, &mut call)).await?;
                 }
+                if is_object || !is_element {
+                    spelling.note(path, bytes, &mut call).await?;
+                }
+                is_merged = true;
             }
         }
         _ if document.is_some() && is_root(path) => {
-            is_merged = merge_at(&[], &patch, &mut editor, &mut call).await?
+            is_merged = merge_at(&[], &patch, &mut editor, &mut call)
+                .await?
+                .is_some()
         }
         _ if !destination.has_room(&patch, &call) => return Err(TOO_DEEP),
         // As in Redis, a new value keeps its members that are null.
@@ -67,23 +80,24 @@ async fn plan_merge(mut call: Call<'_>) -> Result<Plan, CommandError> {
     })
 }
 
-/// Returns false if the value is gone, or if the patch would be nested too deeply there.
+/// Returns whether the value was a [number in an array](is_number_element). `None` if it is gone, or if the patch would be nested too deeply there.
 async fn merge_at(
     steps: &[Step<'_>],
     patch: &Built,
     editor: &mut Editor<'_>,
     call: &mut Call<'_>,
-) -> Result<bool, CommandError> {
+) -> Result<Option<bool>, CommandError> {
     let at = editor.locate(steps, call).await?;
     let Some(at) = at.filter(|_| steps.len() + patch.depth < call.rules.depth_limit) else {
-        return Ok(false);
+        return Ok(None);
     };
+    let is_element = is_number_element(steps, at.value);
     let (merged, position) = (
         merged(Some(at.value), patch.node.value(), &mut call.work).await?,
         at.position,
     );
     editor.edit(position, Edit::Replace(merged));
-    Ok(true)
+    Ok(Some(is_element))
 }
 
 /// The result shares with `target` what the patch leaves as it is.

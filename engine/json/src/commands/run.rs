@@ -17,7 +17,7 @@ use reprise_keyspace::store::{Collection, Key, Place, Store};
 use smallvec::SmallVec;
 
 use super::call::{Call, Rules, Slot};
-use super::editor::{Change, Plan};
+use super::editor::{Change, Plan, Spelled};
 use crate::Document;
 use crate::path::Origin;
 use crate::value::Trash;
@@ -89,12 +89,15 @@ pub(super) fn write_found(
     {
         commit(d, (key, place), change);
         notify(d, event, key);
-        for path in paths.iter().flatten() {
-            journal(
-                d,
-                &[args[0], args[1], path],
-                args.get(3..).unwrap_or_default(),
-            );
+        for Spelled { path, value } in paths.iter().flatten() {
+            match value {
+                Some(value) => journal(d, &[b"JSON.SET", args[1], path, value], &[]),
+                None => journal(
+                    d,
+                    &[args[0], args[1], path],
+                    args.get(3..).unwrap_or_default(),
+                ),
+            }
         }
     }
     Ok(())

@@ -12,7 +12,7 @@ use reprise_keyspace::data::string_options::{TimeUnit, parse_deadline};
 use reprise_keyspace::store::Key;
 
 use super::call::Call;
-use super::editor::{Change, Editor, Plan, Spelling};
+use super::editor::{Change, Editor, Plan, Spelled, Spelling};
 use super::errors::{NOT_AT_ROOT, TOO_DEEP, wrong_arity};
 use super::run;
 use super::targets::Targets;
@@ -122,10 +122,11 @@ pub(super) fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         .find(is_chosen)
         .map(|it| [&b"FPHA"[..], it.0.as_bytes()]);
     let value = with_parents.as_deref().unwrap_or(args[3]);
-    for path in paths.unwrap_or_else(|| alloc::vec![args[2].to_vec()]) {
+    let spelled = (paths.iter().flatten()).map(|spelled| &spelled.path[..]);
+    for path in spelled.chain(paths.is_none().then_some(args[2])) {
         run::journal(
             d,
-            &[args[0], args[1], &path, value],
+            &[args[0], args[1], path, value],
             fpha.as_slice().as_flattened(),
         );
     }
@@ -409,7 +410,7 @@ struct Plans {
     /// For each key that changes, its first triple.
     changes: Vec<(usize, Change)>,
     /// Each triple that has put its value, with the paths to journal it with, unless the command is as it came.
-    put: Vec<(usize, Option<Vec<Vec<u8>>>)>,
+    put: Vec<(usize, Option<Vec<Spelled>>)>,
 }
 
 /// `JSON.MSET key path value [key path value …]`. <https://redis.io/commands/json.mset/>
@@ -436,7 +437,7 @@ pub(super) fn mset(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         let [key, _, value] = triples[triple];
         run::notify(d, "json.mset", d.key(key));
         (paths.iter().flatten())
-            .for_each(|path| run::journal(d, &[b"JSON.SET", key, path, value], &[]));
+            .for_each(|it| run::journal(d, &[b"JSON.SET", key, &it.path, value], &[]));
     }
     Ok(())
 }

@@ -1,15 +1,14 @@
 //! The values that a write is to change, and the order in which it does.
 
 use core::cmp::Ordering;
-use core::mem::discriminant;
 use core::ops::Range;
 
-use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::error::CommandError;
 use smallvec::{SmallVec, smallvec};
 
 use super::call::Call;
 use super::editor::{Editor, Located, Plan, Spelling, other_bytes};
-use crate::path::{Origin, simple};
+use crate::path::simple;
 use crate::value::{Edit, Scratch, Step, Value};
 
 pub(super) struct Targets<'a> {
@@ -77,43 +76,10 @@ impl<'a> Targets<'a> {
         &self.steps[target.steps.clone()]
     }
 
-    /// Refuses a target that the command `applies` to, if it is in an array of only integers or only floats.
-    ///
-    /// Redis keeps such an array in a form in which JSON.CLEAR and JSON.MERGE cannot change an element. It gives this
-    /// error, and as our replica it would lose the write.
-    pub(super) async fn refuse_in_number_arrays(
-        &self,
-        applies: fn(Value<'_>) -> bool,
-        call: &mut Call<'_>,
-    ) -> Outcome {
-        if call.rules.origin == Origin::Journal {
-            return Ok(());
-        }
-        let (root, mut last_mixed) = (call.slots[0].existing()?.root(), None);
-        let kind = |value: Value<'_>| value.number().as_ref().map(discriminant);
-        'targets: for target in &self.list {
-            call.work.pace.spend(1).await;
-            let [array @ .., Step::Index(_)] = self.steps(target) else {
-                continue;
-            };
-            if kind(target.value).is_none()
-                || !applies(target.value)
-                || last_mixed.replace(array) == Some(array)
-            {
-                continue;
-            }
-            let array = array
-                .iter()
-                .try_fold(root, |value, step| Some(value.follow(*step)?.1.value));
-            for element in array.expect("its element was found").items() {
-                call.work.spend(1).await?;
-                if kind(element.value) != kind(target.value) {
-                    continue 'targets;
-                }
-            }
-            return Err(CommandError::fixed("ERR bad object type"));
-        }
-        Ok(())
+    /// Whether a target is a number in an array, or may be one after an earlier edit. See [`is_number_element`].
+    pub(super) fn may_have_number_element(&self) -> bool {
+        let is_one = |target| is_number_element(self.steps(target), target.value);
+        self.may_nest || self.list.iter().any(is_one)
     }
 
     /// Brings them into an order in which no edit moves a later target: inner before outer, and high indexes first.
@@ -147,6 +113,12 @@ impl<'a> Targets<'a> {
         }
         self.list.drain(..first_kept);
     }
+}
+
+/// Redis keeps an array of numbers of one kind in a form in which JSON.CLEAR and JSON.MERGE cannot change an element. As our
+/// replica it would lose such a write, so that is journalled as JSON.SET.
+pub(super) fn is_number_element(steps: &[Step<'_>], value: Value<'_>) -> bool {
+    matches!(steps.last(), Some(Step::Index(_))) && value.number().is_some()
 }
 
 /// Names in ascending order; then indexes, and names that are numbers, in descending order.
@@ -202,14 +174,16 @@ pub(super) async fn change_each<A>(
     change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
 ) -> Result<(Plan, Answers<A>), CommandError> {
     let targets = Targets::find(call, path, call.slots[0].existing()?.root()).await?;
-    change_targets(call, targets, (applies, order), change).await
+    change_targets(call, targets, (applies, order), None, change).await
 }
 
-/// The same for matches that have been found.
+/// The same for matches that have been found. `element` is the text of what `change` makes of a
+/// [number in an array](is_number_element), if Redis cannot do that.
 pub(super) async fn change_targets<A>(
     call: &mut Call<'_>,
     mut targets: Targets<'_>,
     (applies, order): (fn(Value<'_>) -> bool, Order),
+    element: Option<&[u8]>,
     change: &mut dyn FnMut(&Located<'_>) -> Changed<A>,
 ) -> Result<(Plan, Answers<A>), CommandError> {
     let document = call.slots[0].existing()?;
@@ -223,7 +197,9 @@ pub(super) async fn change_targets<A>(
     answers.all.resize_with(targets.list.len(), || None);
     // Redis fails where an edit has removed a later target.
     let may_lose = targets.may_nest && order == Order::OfMatches;
-    let (mut spelling, mut has_lost) = (Spelling::unless(targets.is_portable && !may_lose), false);
+    let may_differ = may_lose || element.is_some() && targets.may_have_number_element();
+    let mut spelling = Spelling::unless(targets.is_portable && !may_differ);
+    let mut is_spelled = !targets.is_portable;
     let (mut editor, bytes) = (
         Editor::new(Some(document), call.rules),
         other_bytes(call.args),
@@ -234,7 +210,7 @@ pub(super) async fn change_targets<A>(
             continue;
         }
         let Some(at) = editor.locate(targets.steps(target), call).await? else {
-            has_lost = true;
+            is_spelled = true;
             continue;
         };
         let ((edit, answer), position) = (change(&at)?, at.position);
@@ -242,14 +218,15 @@ pub(super) async fn change_targets<A>(
         if let Some(edit) = edit {
             call.work.spend(edit.units()).await?;
             editor.edit(position, edit);
-            spelling
-                .note(targets.steps(target).iter().copied(), bytes, call)
-                .await?;
+            let steps = targets.steps(target);
+            let value = element.filter(|_| is_number_element(steps, target.value));
+            is_spelled |= value.is_some();
+            (spelling.note_as(steps.iter().copied(), value, bytes, call)).await?;
         }
     }
     let plan = Plan {
         change: editor.finish()?,
-        paths: spelling.0.filter(|_| has_lost || !targets.is_portable),
+        paths: spelling.0.filter(|_| is_spelled),
     };
     Ok((plan, answers))
 }
