@@ -103,6 +103,15 @@ pub trait RegisteredCollection: DataType + Clone + Default {}
 
 impl RegisteredCollection for VectorSet {}
 
+/// The memory of a registered value, with the block in which an [`Object`] holds it. Vector sets were released without that
+/// block in their figure, and recordings depend on it.
+fn registered_bytes(value: &AnyValue) -> usize {
+    match value.downcast::<VectorSet>() {
+        Some(_) => value.accounted_bytes(),
+        None => value.accounted_bytes() + size_of::<AnyValue>() + 16,
+    }
+}
+
 impl<T: RegisteredCollection> Collection for T {
     #[inline]
     fn of(object: &Object) -> Option<&T> {
@@ -160,7 +169,7 @@ impl Object {
             Object::Stream(s) => s.memory_bytes() + size_of::<Stream>() + 16,
             Object::ZSet(z) => z.memory_bytes(),
             Object::List(l) => l.memory_bytes() + size_of::<List>() + 16,
-            Registered(v) => v.accounted_bytes(),
+            Registered(v) => registered_bytes(v),
         }
     }
 
