@@ -6,6 +6,8 @@
 extern crate alloc;
 
 mod commands;
+mod expression;
+mod highlight;
 mod index;
 mod query;
 mod schema;
@@ -26,6 +28,6 @@ pub const MODULE: Module = Module {
     upper_case_errors: false,
     write_patterns: &[],
     read_patterns: &[],
-    fuzz_targets: &[],
+    fuzz_targets: &[("search-expression", expression::fuzz::evaluate)],
     web_view: "export default [];\n",
 };

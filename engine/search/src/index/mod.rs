@@ -124,7 +124,7 @@ impl SearchIndex {
             return 1;
         }
         let definition = Rc::clone(&self.definition);
-        let source = Source::of(value, 0).filter(|it| it.key_type() == definition.key_type);
+        let source = Source::of(value, 0).filter(|it| definition.accepts(key, *it));
         let mut extract = match source.map(|source| Extract::of(source, &definition)) {
             Some(Ok(extract)) => extract,
             Some(Err(reason)) => {

@@ -15,7 +15,8 @@ use alloc::vec::Vec;
 pub use field::{Field, FieldKind};
 pub use synonyms::Synonyms;
 
-use crate::source::Locator;
+use crate::expression::KeyFilter;
+use crate::source::{Locator, Source};
 use crate::text::{Language, StopWords};
 
 /// The most fields of an index.
@@ -49,7 +50,7 @@ pub struct Definition {
     /// At least one; the empty one covers all keys.
     pub prefixes: Vec<Box<[u8]>>,
     /// An expression that a key has to satisfy.
-    pub filter: Option<Box<[u8]>>,
+    pub filter: Option<KeyFilter>,
     pub language: Language,
     pub language_field: Option<Locator>,
     /// That of documents without a score of their own.
@@ -94,6 +95,13 @@ impl Definition {
         self.prefixes.iter().any(|prefix| key.starts_with(prefix))
     }
 
+    /// Whether the value of a key is of the right type, and satisfies the filter.
+    pub fn accepts(&self, key: &[u8], source: Source<'_>) -> bool {
+        let field = |name: &[u8]| source.get(&self.locator(name));
+        source.key_type() == self.key_type
+            && (self.filter.as_ref()).is_none_or(|it| it.accepts(key, &field))
+    }
+
     /// Where the value is that a client asks for by the name of a field, by a field of the hash, or by a path.
     pub fn locator(&self, name: &[u8]) -> Locator {
         match self.field(name) {
@@ -115,7 +123,8 @@ impl Definition {
         let locators = [&self.language_field, &self.score_field, &self.payload_field];
         let texts = (self.fields.iter())
             .flat_map(|field| [&field.name[..], &field.locator.text])
-            .chain(self.prefixes.iter().chain(&self.filter).map(|it| &it[..]))
+            .chain(self.prefixes.iter().map(|it| &it[..]))
+            .chain(self.filter.as_deref())
             .chain(locators.into_iter().flatten().map(|it| &it.text[..]))
             .chain(
                 self.stop_words

@@ -7,6 +7,7 @@ use reprise_base::value::number::write_f64;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 
 use super::{Definition, FIELDS_MAX, Field, KeyType};
+use crate::expression::KeyFilter;
 use crate::source::Locator;
 use crate::text::{Language, StopWords};
 use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is, quoting};
@@ -85,7 +86,7 @@ impl Definition {
                     return Err(bad_arguments("PREFIX", OUT_OF_BOUNDS));
                 }
             }
-            b"FILTER" => self.filter = Some(words.value("FILTER")?.into()),
+            b"FILTER" => self.filter = Some(KeyFilter::parse(words.value("FILTER")?)?),
             b"LANGUAGE" => self.language = Language::parse(words.value("LANGUAGE")?)?,
             b"LANGUAGE_FIELD" => self.language_field = locator(words.value("LANGUAGE_FIELD")?),
             b"SCORE" => {
