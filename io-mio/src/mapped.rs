@@ -163,6 +163,11 @@ impl Mapped {
                 unsafe { libc::munmap(place, to) };
                 return ptr::null_mut();
             }
+            // Valgrind 3.19 now and then gives the added part the rights of another mapping.
+            if cfg!(feature = "valgrind") {
+                // SAFETY: the mapping has these rights already.
+                unsafe { libc::mprotect(grown, to, libc::PROT_READ | libc::PROT_WRITE) };
+            }
         }
         self.bytes.fetch_add(to - from, Ordering::Relaxed);
         grown.cast()
