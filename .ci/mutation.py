@@ -120,16 +120,16 @@ def patch(file: str, changes: dict[int, Change]) -> dict[int, int]:
     return {line: int(match[1]) for line, match in enumerate(matches, 1) if match}
 
 
-def build(crate: str, changes: dict[int, Change], are_mutants: bool) -> str:
-    """Returns the program with the tests. Removes the mutants that do not compile."""
+def build(crate: str, changes: dict[int, Change], are_mutants: bool, what: list[str] | None = None) -> str:
+    """Returns the program with the crate's tests, or `what` these arguments of Cargo build. Removes the mutants that do not compile."""
     root, changed = f"engine/{crate}/src/lib.rs", {change.file for change in changes.values()}
     files = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, text=True)
     for file in files.splitlines():
         if file not in [*changed, root] and (ROOT / file).is_file():
             write(file, (ROOT / file).read_bytes())
     write(root, (source(root) + SWITCH).encode())
-    command = [CARGO, "test", "--quiet", f"--package=reprise-{crate}", "--lib", "--no-run"]
-    command += ["--message-format=json", f"--target-dir={WORK / 'target'}"]
+    command = [CARGO, *(what or ["test", f"--package=reprise-{crate}", "--lib", "--no-run"])]
+    command += ["--quiet", "--message-format=json", f"--target-dir={WORK / 'target'}"]
     while True:
         lines = {file: patch(file, changes) for file in changed}
         result = subprocess.run(command, cwd=COPY, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
@@ -146,17 +146,30 @@ def build(crate: str, changes: dict[int, Change], are_mutants: bool) -> str:
             del changes[number]
 
 
-def failure(program: str, number: int, tests: list[str], cpu_seconds: int) -> Failure | None:
-    """The first of these tests that fails with this change."""
-    result = subprocess.run(
-        [program, "--test-threads=1", "--nocapture", *tests],
+def run(command: list[str], number: int, cpu_seconds: int) -> subprocess.CompletedProcess[str]:
+    """Runs a program with this change."""
+    return subprocess.run(
+        command,
         env={**os.environ, "CHANGE": str(number), "RUST_BACKTRACE": "0"},
         preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds)),
         capture_output=True,
         text=True,
         check=False,
     )
+
+
+def failure(program: str, number: int, tests: list[str], cpu_seconds: int) -> Failure | None:
+    """The first of these tests that fails with this change."""
+    result = run([program, "--test-threads=1", "--nocapture", *tests], number, cpu_seconds)
     if result.returncode == 0:
         return None
     reason = re.search(r"panicked at .*\n(.*)", result.stderr)
     return Failure(re.findall(r"^test (\S+) \.\.\.", result.stdout, re.MULTILINE)[-1], reason[1] if reason else "it does not end")
+
+
+def excuse(change: Change, harmless: list[dict[str, str]]) -> str | None:
+    """Why no test has to notice a mutant. An entry has its function, a part of its name or changed line, and the reason."""
+    line = source(change.file)[: change.start].rpartition("\n")[2] + change.text
+    line += source(change.file)[change.end :].partition("\n")[0]
+    entries = (entry for entry in harmless if entry["in"] == change.function()[0])
+    return next((entry["why"] for entry in entries if entry["code"] in f"{change.name} {line}"), None)

@@ -256,7 +256,7 @@ fn directives(keeper: Keeper, rng: &mut Rng) -> Vec<(&'static str, String)> {
         directives.push(("group-shards", "yes"));
     }
     // (The checker knows a shard by its nodes, and a primary without replicas would become one.)
-    if keeper != Keeper::Replicas || rng.chance(500) {
+    if keeper != Keeper::GroupShards && (keeper != Keeper::Replicas || rng.chance(500)) {
         directives.push(("cluster-allow-replica-migration", "no"));
     }
     let options = [

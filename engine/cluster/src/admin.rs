@@ -256,11 +256,7 @@ impl Cluster {
         }
         // A primary that gives its last slot away follows the new owner at once. It cannot wait for the new owner's
         // packets: when they arrive it has no slot left to lose, and so no reason to change (KB-14).
-        if was_mine
-            && new != me
-            && self.nodes.me().slots.is_empty()
-            && self.settings.allow_replica_migration
-        {
+        if was_mine && new != me && self.nodes.me().slots.is_empty() && self.may_migrate() {
             let text = format!(
                 "Configuration change detected. Reconfiguring myself as a replica of {}",
                 self.nodes.node(new).id

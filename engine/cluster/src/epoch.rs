@@ -282,10 +282,9 @@ impl Cluster {
         // A node of an unknown shard that claims just what was ours may have been elected in our absence.
         let may_replace = node.shard.is_none() && claimed == ours.len();
         if !ours.is_empty() && emptied {
-            // A replica can wait for the shard's name. A primary would delete its keys meanwhile.
-            let leaves = self.settings.allow_replica_migration
-                || may_replace && !self.is_replica()
-                || self.has_successor();
+            // A replica can wait for the shard's name, and so can a member of a group. Other primaries cannot.
+            let can_wait = self.is_replica() || self.group.is_active();
+            let leaves = self.may_migrate() || may_replace && !can_wait || self.has_successor();
             if replaces {
                 self.follow_successor(claim.node);
                 return false;

@@ -16,12 +16,16 @@ const DELAY_MS: u64 = 5000;
 const FRESH_MS: u64 = 200;
 
 impl Cluster {
+    /// Whether we may go to another shard without an order. Not as a member of a group, which may need us for its majority.
+    pub(super) fn may_migrate(&self) -> bool {
+        self.settings.allow_replica_migration && !self.group.is_active()
+    }
+
     /// Follows an orphaned primary if we are the chosen replica: the one with the smallest name among the replicas of
     /// the primaries with the most working replicas.
     pub(super) fn migrate_to_orphan(&mut self, now: Now, shards: Shards) {
         let candidates = shards.orphans > 0 && shards.most >= 2 && shards.mine == shards.most;
-        if !candidates || !self.settings.allow_replica_migration || self.health.state() != State::Ok
-        {
+        if !candidates || !self.may_migrate() || self.health.state() != State::Ok {
             return;
         }
         let me = self.nodes.my_key();

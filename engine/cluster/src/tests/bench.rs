@@ -169,6 +169,11 @@ impl Bench {
         }
     }
 
+    /// Whether a request waits for the disk.
+    pub fn is_saving(&self) -> bool {
+        !self.requests.is_empty()
+    }
+
     /// Forgets what the node has done so far.
     pub fn forget(&mut self) {
         self.log.clear();

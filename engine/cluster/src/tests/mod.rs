@@ -8,6 +8,7 @@ mod elections;
 mod events;
 mod failover;
 mod faults;
+mod group_shard;
 mod handovers;
 mod known_failures;
 mod large;

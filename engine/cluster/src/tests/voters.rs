@@ -184,6 +184,25 @@ fn a_replica_votes_in_its_shard_unless_its_own_data_is_newer() {
 }
 
 #[test]
+fn a_replica_votes_in_its_shard_only_when_its_primary_can_have_no_lease_from_it() {
+    let lease_ms = TIMEOUT + 2 * state::LEASE_SLACK_MS;
+    for (silent_ms, is_granted) in [(lease_ms, false), (lease_ms + 1, true)] {
+        let mut bench = voter_of_a_shard();
+        bench.node(0).data_received = Some(bench.now.mono_ms() - silent_ms);
+        assert_eq!(grants(&mut bench, REPLICA, REAL), is_granted);
+    }
+}
+
+#[test]
+fn the_primary_of_a_shard_of_two_needs_no_lease_from_its_replica() {
+    let mut bench = Bench::with(0, 3, &[REPLICA]);
+    bench.c.settings.shard_failover = true;
+    bench.node(REPLICA).lease = None;
+    bench.run(Cluster::update_state);
+    assert!(bench.c.is_settled(bench.now));
+}
+
+#[test]
 fn a_replica_that_stands_in_its_shard_has_given_its_vote_to_itself() {
     let mut bench = voter_of_a_shard();
     bench.votes([REPLICA, THIRD], TRIAL);
