@@ -399,3 +399,23 @@ fn a_member_that_has_served_alone_does_not_return_with_its_writes() {
     assert!(!servers[0].run("INFO keyspace").text().contains("keys=2"));
     assert!(get(&servers, "own").is_null());
 }
+
+#[test]
+fn a_witness_lets_go_of_a_group_whose_disks_are_all_lost() {
+    let Some(mut servers) = plain::<3>(subject) else {
+        return;
+    };
+    configure(&mut servers[2], "group-witness yes");
+    declare(&mut servers);
+    is_whole(&servers);
+    servers[..2].iter_mut().for_each(wipe);
+    servers[0].restart();
+    has_problem(&servers[2], "majority");
+    assert!(servers[2].run("GROUP JOIN").is_error());
+    servers[1].restart();
+    until(SOON * 3, "it says what to do", || {
+        (servers[2].run("GROUP RECOVER").text()).contains("GROUP JOIN")
+    });
+    servers[2].ok("GROUP JOIN");
+    is_whole(&servers);
+}

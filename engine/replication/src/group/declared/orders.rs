@@ -1,5 +1,6 @@
 //! What operators order with `GROUP`, and when each order is done.
 
+use super::super::seats::Seat;
 use super::super::stamp::Stamp;
 use super::member::Member;
 use super::status::Fitness;
@@ -138,6 +139,9 @@ fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
             "ERR {place} has newer data: send GROUP RECOVER there"
         ));
     }
+    if is_last_witness(member) {
+        return Err("ERR All members have lost their data. GROUP JOIN on each witness lets them found a new group".into());
+    }
     if voter.is_witness() || voter.stamp().is_none() {
         return Err("ERR This server has no data of a group".into());
     }
@@ -163,14 +167,23 @@ fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
     Ok(())
 }
 
+/// Whether we are a witness, and an empty server answers at each seat that had data.
+fn is_last_witness(member: &Member) -> bool {
+    let is_empty = |seat: &Seat| {
+        let status = (member.peers.at(&seat.address)).and_then(|id| member.peers.get(id));
+        seat.is_witness || status.is_some_and(|status| status.ballot.stamp.is_none())
+    };
+    member.voter.is_witness()
+        && (member.seats()).is_some_and(|seats| seats.all.iter().all(is_empty))
+}
+
 fn join(member: &mut Member, cx: &mut Context<'_>) -> Outcome {
     let is_foreign = |stamp: &Stamp| !member.voter.may_take(stamp);
     let is_wanted_elsewhere = (member.peers.present())
         .any(|status| status.leads() && status.ballot.stamp.as_ref().is_some_and(is_foreign));
     let is_served = member.leadership.is_some() || member.other_leader().is_some();
-    if member.voter.stamp().is_some()
-        && (is_served || !is_wanted_elsewhere && member.shard.is_none())
-    {
+    let may_leave = is_wanted_elsewhere || member.shard.is_some() || is_last_witness(member);
+    if member.voter.stamp().is_some() && (is_served || !may_leave) {
         return Err("ERR This server has the data of its group".into());
     }
     cx.out
