@@ -235,7 +235,9 @@ impl World<'_> {
         };
         let has_data = |node: &u16| {
             let is_witness = self.nodes[usize::from(*node)].is_witness();
-            !is_witness && self.group.member(*node).is_some_and(|m| m.group.is_some())
+            // Until it is in a roster, it may have the data only in memory.
+            let is_member = |m: &GroupProbe| m.rosters.iter().flatten().any(|id| *id == m.name);
+            !is_witness && self.group.member(*node).is_some_and(is_member)
         };
         // Replicas that have restarted cannot tell that their data is the primary's: an operator would have to.
         let has_replicas = (self.plan.programs.iter()).any(|p| p.directive("replicaof").is_some());
