@@ -4,6 +4,7 @@ use super::super::seats::Seat;
 use super::super::stamp::Stamp;
 use super::member::Member;
 use super::status::Fitness;
+use super::voter::Ballot;
 use super::voter::Standing;
 use crate::Context;
 use crate::primary::Serving;
@@ -125,8 +126,8 @@ fn recover(member: &mut Member, force: bool, cx: &mut Context<'_>) -> Outcome {
         return Err("ERR The group has a leader".into());
     }
     let voter = &member.voter;
-    let others =
-        (member.peers.present()).filter(|s| voter.is_kin(&s.ballot) && !s.ballot.is_witness);
+    let has_data = |b: &Ballot| b.stamp.is_some() && voter.is_kin(b) && !b.is_witness;
+    let others = (member.peers.present()).filter(|status| has_data(&status.ballot));
     let newest = others.max_by_key(|status| status.ballot.position());
     if let Some(status) =
         newest.filter(|s| voter.is_witness() || s.ballot.position() > voter.position())
