@@ -1,21 +1,25 @@
 //! Search: indexes over hashes and JSON documents, by their text, tags, numbers, places and vectors.
 //!
-//! A definition (`schema`) says what an `index` covers, and a `query` finds its hits. `docs/search.md` is for users.
+//! A definition (`schema`) says what an `index` covers, and a `query` finds its hits. The `catalog` has those of a database.
+//! `docs/search.md` is for users.
 #![no_std]
 
 extern crate alloc;
 
+mod catalog;
 mod commands;
 mod expression;
 mod highlight;
 mod index;
 mod query;
+mod saved;
 mod schema;
 mod source;
 mod text;
 mod vector;
 mod words;
 
+use reprise_keyspace::module::definitions::Definitions;
 use reprise_keyspace::module::{AcrossKeys, Module};
 
 /// What the engine registers.
@@ -23,11 +27,29 @@ pub const MODULE: Module = Module {
     name: "search",
     types: &[],
     commands: commands::rows::COMMANDS,
-    across_keys: AcrossKeys::NONE,
+    across_keys: AcrossKeys {
+        index: Some(catalog::Catalog::boxed),
+        merge: Some(commands::merge),
+        links: None,
+        definitions: Some(&DEFINITIONS),
+    },
     group: "search",
     upper_case_errors: false,
     write_patterns: &[],
     read_patterns: &[],
     fuzz_targets: &[("search-expression", expression::fuzz::evaluate)],
     web_view: "export default [];\n",
+};
+
+const DEFINITIONS: Definitions = Definitions {
+    upkeep: catalog::upkeep,
+    due: catalog::due,
+    save: saved::save,
+    load: saved::load,
+    take_over: saved::take_over,
+    commands: saved::commands,
+    deletes_keys: commands::create::deletes_keys,
+    version: commands::sync::version,
+    question: commands::sync::question,
+    update: commands::sync::update,
 };

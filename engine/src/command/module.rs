@@ -14,7 +14,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::exec::parts::Server;
 use crate::face::LogLevel;
-use crate::registry::{MODULES, Module};
+use crate::registry::{self, MODULES, Module};
 use crate::resp::Output;
 
 /// Those that are modules in Redis, too. A type with an RDB type of its own is a part of its core.
@@ -134,6 +134,29 @@ fn configure<'a>(
     }
     let changed = s.parts.config.set_many(&settings, Access::default());
     let changed = changed.map_err(|why| failed(s, path, &String::from_utf8_lossy(&why.reply())))?;
+    config::apply_changes(s.parts, Some(&mut *s.session), changed, None);
+    s.session.out.ok();
+    Ok(())
+}
+
+/// The handler of a module's own command for its directives, such as FT.CONFIG.
+pub(super) fn configure_by_command(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let (module, own) = registry::find_command(command.name).expect("it is a module's");
+    if !args[1].eq_ignore_ascii_case(b"set") {
+        return (own.handler)(&mut s.parts.data(s.session, s.now, None), args);
+    }
+    let module = BuiltInModule::at(module.name.as_bytes()).expect("it has directives");
+    let directives = module.directives(&args[2..]);
+    let directives =
+        directives.map_err(|why| CommandError::text(format!("Invalid option: {why}")))?;
+    let settings = Vec::from_iter(
+        directives
+            .iter()
+            .map(|(name, value)| (name.as_bytes(), *value)),
+    );
+    let changed = s.parts.config.set_many(&settings, Access::default());
+    let changed = changed.map_err(|why| CommandError::text(why.reply()))?;
     config::apply_changes(s.parts, Some(&mut *s.session), changed, None);
     s.session.out.ok();
     Ok(())

@@ -1,4 +1,5 @@
 //! Runs the [queries](reprise_keyspace::module::query) of modules: here, with the keys that they may show, or on all shards.
+//! Commands that change definitions take the same way.
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
@@ -11,7 +12,9 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Work;
 use crate::data::pace::{Pace, at_once};
 use crate::exec::parts::Server;
+use crate::exec::table::{Command, tip};
 use crate::face::Now;
+use crate::forward::define::{self, CHECK, KEEP};
 use crate::forward::query::{Assignment, Coverage};
 use crate::forward::{self, query};
 use crate::registry;
@@ -31,9 +34,13 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     };
     let slots = answered_slots(cluster, &s.parts.keyspace.store, s.now);
     if let Some((words, assignment)) = Assignment::split(args)
-        && command.arity_ok(words.len())
+        && (command.arity_ok(words.len()) || is_check(command, words))
     {
-        let coverage = coverage(cluster, s.now, slots, &assignment);
+        let mut coverage = coverage(cluster, s.now, slots, &assignment);
+        let (module, _) = registry::find_command(command.name).expect("it is a module's");
+        if let Some(definitions) = module.across_keys.definitions {
+            coverage.version = (definitions.version)(&s.parts.keyspace.store, s.session.db);
+        }
         reply_part(s, words, &coverage, &assignment);
         return Ok(());
     }
@@ -44,7 +51,7 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         let share = Share::new(slots, SlotSet::new(), &[]);
         return run_here(s, args, Scope::of(Rc::new(share), false));
     }
-    if s.session.is(alert::MUTED) {
+    if s.session.is(alert::MUTED) && !command.may_write() {
         // Nobody would get the reply.
         return Ok(());
     }
@@ -54,14 +61,40 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     forward::begin(s.parts, s.session, s.now, command, args)
 }
 
+/// The handler of every command that only needs to know its user.
+pub(super) fn run_scoped(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    run_here(s, args, Scope::default())
+}
+
+/// The handler of every command that changes definitions.
+pub(super) fn define(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
+    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let Some(cluster) = (s.parts.cluster.as_deref()).filter(|_| !s.session.is(alert::TRUSTED))
+    else {
+        return run_scoped(s, args);
+    };
+    match args {
+        [words @ .., KEEP] if command.arity_ok(words.len()) => {
+            if define::keeper(cluster).is_none_or(|keeper| keeper.id != cluster.nodes().me().id) {
+                return Err(CommandError::fixed(
+                    "TRYAGAIN Another node keeps the definitions",
+                ));
+            }
+            run_scoped(s, words)
+        }
+        _ => run(s, args),
+    }
+}
+
+/// Whether a node is only asked for the version of its definitions.
+fn is_check(command: &Command, words: &[&[u8]]) -> bool {
+    command.has_tip(tip::DEFINES) && words.last() == Some(&CHECK)
+}
+
 /// Calls the module's handler.
 fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
     let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
-    if s.session.is(alert::LIMITED) {
-        let user = s.parts.acl.user(s.session.user);
-        let user = user.ok_or(CommandError::fixed("NOPERM The user is gone"))?;
-        scope.user = (!user.root().reads_all_keys()).then(|| Box::new(user.clone()));
-    }
+    query::add_user(&mut scope, &s.parts.acl, s.session, command)?;
     s.parts.keyspace.scope = Some(scope);
     let (_, own) = registry::find_command(command.name).expect("it is a module's");
     let outcome = (own.handler)(&mut s.parts.data(s.session, s.now, None), args);
@@ -71,11 +104,18 @@ fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
 
 /// Answers another node. An error of the module takes the place of its part.
 fn reply_part(s: &mut Server<'_>, args: &[&[u8]], coverage: &Coverage, asked: &Assignment<'_>) {
+    let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    let start = s.session.out.position();
     coverage.begin_reply(&mut s.session.out);
     let share = Share::new(coverage.settled.clone(), coverage.open(), asked.counted);
     let share = Rc::new(share);
-    if let Err(error) = run_here(s, args, Scope::of(Rc::clone(&share), true)) {
+    if is_check(command, args) {
+        s.session.out.ok();
+    } else if let Err(error) = run_here(s, args, Scope::of(Rc::clone(&share), true)) {
         s.session.out.error(&error.0);
+    }
+    if matches!(s.parts.keyspace.long.begun, Some(Work::Wait)) {
+        return s.session.out.truncate(start);
     }
     let (begun, mut out) = (s.parts.keyspace.long.begun.take(), s.session.out.blank());
     let Some(Work::Reply(views, task)) = begun else {

@@ -93,9 +93,12 @@ const fn row_of(command: &ModuleCommand) -> Command {
         keys: command.keys,
         key_parser: command.key_parser,
         tips: command.tips,
-        handler: match command.is_query() {
-            true => Server(super::query::run),
-            false => Data(command.handler),
+        handler: match () {
+            () if command.is_query() => Server(super::query::run),
+            () if command.has_tip(tip::SCOPED) => Server(super::query::run_scoped),
+            () if command.has_tip(tip::DEFINES) => Server(super::query::define),
+            () if command.has_tip(tip::CONFIGURES) => Server(super::module::configure_by_command),
+            () => Data(command.handler),
         },
         subcommands: &[],
     }

@@ -21,9 +21,8 @@ use crate::exec::evict;
 use crate::exec::evict::Room;
 use crate::exec::field_upkeep::expire_fields;
 use crate::exec::parts::{Conditions, Parts};
-use crate::exec::{own_keys, tracking};
+use crate::exec::{indexes, own_keys, tracking};
 use crate::face::Now;
-use reprise_keyspace::module::definitions;
 
 /// The base number of items per step: at first, and after steps have left work over for long.
 const BASE_ITEMS_MIN: u64 = 256;
@@ -112,13 +111,14 @@ impl Engine {
         let items = self.upkeep.items(now, &self.parts);
         let stats = &self.parts.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
+        let expires = self.expires();
         // Free memory last: the other kinds of work add to it.
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
             | own_keys::expire(&mut self.parts, now, items)
             | crate::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
-            | self.keep_up_indexes(now, items)
+            | indexes::keep_up(&mut self.parts, now, items * UNITS_PER_ITEM, expires)
             | tracking::upkeep(&mut self.parts, now, items)
             | !self.parts.keyspace.store.free_some(items);
         let stats = &mut self.parts.stats;
@@ -132,20 +132,6 @@ impl Engine {
         let next = (self.parts.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
         self.upkeep.end(now, &self.parts, left_over, next_ms);
-    }
-
-    /// Lets the indexes of modules do their background work; true if more is left.
-    fn keep_up_indexes(&mut self, now: Now, items: usize) -> bool {
-        if self.parts.is(Conditions::LOADING) {
-            return false;
-        }
-        let store = &mut self.parts.keyspace.store;
-        // One database at a time, so that a step stays short.
-        (0..store.databases().len()).any(|db| {
-            store.has_indexes(db)
-                && definitions::all(store)
-                    .any(|(_, it)| (it.upkeep)(store, db, now, items * UNITS_PER_ITEM))
-        })
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.

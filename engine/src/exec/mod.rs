@@ -22,6 +22,7 @@ pub(crate) mod field_upkeep;
 pub(crate) mod forwardable;
 pub mod gates;
 pub(crate) mod http;
+pub(crate) mod indexes;
 pub(crate) mod invariants;
 #[cfg(test)]
 mod key_tests;

@@ -110,7 +110,8 @@ impl Command {
     /// Whether it is a command on data, which leaves its connection and the server alone.
     #[inline]
     pub(crate) fn is_on_data(&self) -> bool {
-        matches!(self.handler, Handler::Data(_)) || self.has_tip(tip::QUERY)
+        let has_scope = |tip: &&str| [tip::QUERY, tip::SCOPED, tip::DEFINES].contains(tip);
+        matches!(self.handler, Handler::Data(_)) || self.tips.iter().any(has_scope)
     }
 
     /// Whether it may change keys itself. PFCOUNT does without being a write.

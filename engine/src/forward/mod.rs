@@ -7,10 +7,12 @@
 //! The members of a declared group send commands to their [`leader`], on connections of the same pool.
 
 mod blocked;
+pub(crate) mod define;
 pub(crate) mod leader;
 mod plan;
 pub(crate) mod query;
 mod request;
+mod spread;
 
 use alloc::boxed::Box;
 use bytes::Bytes;
@@ -89,6 +91,7 @@ pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnI
 
 /// Sends new requests, and handles what these connections have received.
 pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
+    spread::advance(parts, now);
     let forwarding = &mut parts.forwarding;
     let mut clients = core::mem::take(&mut forwarding.new);
     clients.extend(woken.iter().filter_map(|call| forwarding.owners.get(call)));
@@ -114,7 +117,7 @@ pub(crate) fn advance(parts: &mut Parts, now: Now, woken: &[ConnId]) {
             request.abandon(cx.forwarding, cx.calls);
             match ended {
                 Answer::Reply(reply) => answer(&mut parts.sessions.clients, conn, &reply),
-                Answer::Parts(gathering) => query::merge(parts, conn, *gathering),
+                Answer::Parts(gathering) => query::merge(parts, now, conn, *gathering),
             }
             continue;
         }

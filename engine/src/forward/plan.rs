@@ -7,7 +7,7 @@ use alloc::vec;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use super::query;
+use super::{define, query};
 use crate::client::{Multi, Session};
 use crate::cluster::{Cluster, slot_of};
 use crate::data::error::CommandError;
@@ -16,9 +16,9 @@ use crate::exec::parts::Parts;
 use crate::exec::table::{Command, flag, tip};
 use crate::random::Random;
 use crate::resp::{RawReply, write_command, write_word};
-use crate::script;
 use crate::state::cursors::Cursors;
-use crate::state::forwarding::{Gathering, Merge, Part, Target};
+use crate::state::forwarding::{Defining, Gathering, Merge, Part, Target};
+use crate::{registry, script};
 
 const DOWN: CommandError = CommandError::fixed("CLUSTERDOWN The cluster is down");
 
@@ -30,6 +30,8 @@ pub(super) struct Plan {
     pub writes: bool,
     /// Its reply may take any time.
     pub blocks: bool,
+    /// Further steps follow, for a command that changes definitions.
+    pub defining: Option<Defining>,
 }
 
 fn first_slot<'a>(
@@ -69,6 +71,7 @@ pub(super) fn of(
         merge: Merge::Same,
         writes: command.flags & (flag::WRITE | flag::MAY_REPLICATE) != 0,
         blocks: command.flags & flag::BLOCKING != 0,
+        defining: None,
     };
     let watched = parts
         .forwarding
@@ -103,12 +106,18 @@ pub(super) fn of(
                 .push(part(Target::Slot(slot_of(&cursor)), &words));
             plan.merge = Merge::Scan;
         }
-        _ if command.has_tip(tip::QUERY) => {
+        _ if command.has_tip(tip::QUERY) || command.has_tip(tip::DEFINES) => {
             let slots = query::served_slots(parts.in_cluster());
             if slots.is_empty() {
                 return Err(DOWN);
             }
-            plan.merge = Merge::Query(Box::new(Gathering::new(args, slots)));
+            let defines = command.has_tip(tip::DEFINES);
+            let gathering = match defines && !deletes_keys(parts, session, command, args) {
+                true => define::check(parts.in_cluster(), args),
+                false => Gathering::new(args, slots),
+            };
+            plan.merge = Merge::Query(Box::new(gathering));
+            plan.defining = defines.then(|| Defining::new(args));
         }
         _ if command.is(flag::ALL_SHARDS) => {
             plan.parts = for_all_shards(parts.in_cluster(), args)?;
@@ -133,6 +142,12 @@ pub(super) fn of(
         }
     }
     Ok(plan)
+}
+
+fn deletes_keys(parts: &Parts, session: &Session, command: &Command, args: &[&[u8]]) -> bool {
+    let (module, _) = registry::find_command(command.name).expect("it is a module's");
+    let definitions = module.across_keys.definitions.expect("it changes them");
+    (definitions.deletes_keys)(&parts.keyspace.store, session.db, args)
 }
 
 /// The same command for each shard that there is now.

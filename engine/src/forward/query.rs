@@ -3,31 +3,40 @@
 //! ```text
 //! request   the client's words, slots, those of them to answer also while importing, digests of keys to leave out, _PART
 //! reply     an array of three: the [`Coverage`], the module's part, the digests of its keys in open slots
-//! coverage  an array: config epoch, settled slots, importing slots, then each migrating slot and its target's name
+//! coverage  an array: config epoch, version of definitions, settled slots, importing slots, then each migrating slot and its target's name
 //! digests   a string: the digests in order; in a reply they are followed by their number, 8 bytes, little-endian
 //! ```
 //!
 //! The shards answer at different moments, and yet each key counts exactly once. A round asks one node for each slot, and
 //! the next round only for the slots that are left, such as one that has changed hands meanwhile.
 //!
+//! If two shards have different [definitions](reprise_keyspace::module::definitions), all are asked again.
+//!
 //! `MIGRATE` takes keys only from the source of an open slot to its target. So the source is asked first, and then the
 //! target for all keys but those that have counted. Then the source is asked once more: the same config epoch shows that the
 //! slot has not gone away and come back, with keys that neither had when it was asked.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::format;
+use alloc::string::ToString;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
-use reprise_keyspace::module::query::KeyDigest;
+use reprise_keyspace::module::definitions::Version;
+use reprise_keyspace::module::query::{KeyDigest, Scope};
 
 use super::plan;
+use crate::acl::Acl;
+use crate::client::{Session, alert};
 use crate::cluster::Cluster;
 use crate::cluster::node::NodeId;
+use crate::data::error::{CommandError, Outcome};
 use crate::data::pace::Pace;
 use crate::exec::long;
 use crate::exec::parts::Parts;
-use crate::face::ConnId;
+use crate::exec::table::Command;
+use crate::face::{ConnId, Now};
 use crate::registry;
 use crate::resp::{Output, RawReply, write_command};
 use crate::state::forwarding::{Gathering, OpenSlot, Part, State, Target};
@@ -72,6 +81,7 @@ impl<'a> Assignment<'a> {
 #[derive(Default)]
 pub(crate) struct Coverage {
     pub epoch: u64,
+    pub version: Version,
     /// It has all keys of these.
     pub settled: SlotSet,
     pub importing: SlotSet,
@@ -90,8 +100,9 @@ impl Coverage {
     /// Writes what precedes the module's part.
     pub fn begin_reply(&self, out: &mut Output) {
         out.array(3);
-        out.array(3 + 2 * self.migrating.len());
+        out.array(4 + 2 * self.migrating.len());
         out.int(self.epoch as i64);
+        out.bulk(self.version.to_string().as_bytes());
         out.bulk(self.settled.text().as_bytes());
         out.bulk(self.importing.text().as_bytes());
         for (slot, target) in &self.migrating {
@@ -101,7 +112,7 @@ impl Coverage {
     }
 
     fn parse(head: RawReply<'_>) -> Option<Coverage> {
-        let [epoch, settled, importing, migrating @ ..] = &head.elements()[..] else {
+        let [epoch, version, settled, importing, migrating @ ..] = &head.elements()[..] else {
             return None;
         };
         let pair = |[slot, target]: &[RawReply<'_>; 2]| {
@@ -111,6 +122,7 @@ impl Coverage {
         let migrating = migrating.as_chunks().0.iter().map(pair);
         Some(Coverage {
             epoch: epoch.integer()? as u64,
+            version: Version::parse(version.bulk()?)?,
             settled: SlotSet::parse(settled.bulk()?)?,
             importing: SlotSet::parse(importing.bulk()?)?,
             migrating: migrating.collect::<Option<_>>()?,
@@ -153,6 +165,8 @@ pub(super) enum Progress {
     Open,
     /// Some have not.
     Refused,
+    /// They have different definitions.
+    Disagreed,
     /// The reply for the client.
     Error(Bytes),
 }
@@ -163,7 +177,10 @@ impl Gathering {
         write_command(&mut request, args);
         Gathering {
             request,
-            left: slots,
+            left: slots.clone(),
+            slots,
+            skips_failed: false,
+            version: None,
             open: BTreeMap::new(),
             counted: Vec::new(),
             parts: Vec::new(),
@@ -205,7 +222,13 @@ impl Gathering {
     }
 
     /// Takes the replies of a round that is over.
-    pub(super) fn end_round(&mut self, states: Vec<State>) -> Progress {
+    pub(super) fn end_round(&mut self, cluster: &Cluster, states: Vec<State>) -> Progress {
+        if !self.agrees_with(&states) {
+            let (slots, skips_failed) = (self.slots.clone(), self.skips_failed);
+            *self = Gathering::new(&self.words(), slots);
+            self.skips_failed = skips_failed;
+            return Progress::Disagreed;
+        }
         let before = core::mem::take(&mut self.open);
         for state in states {
             if let (Target::Shard(node), Some(reply)) = (state.part.target, state.reply)
@@ -214,6 +237,12 @@ impl Gathering {
                 return Progress::Error(error);
             }
         }
+        if self.skips_failed {
+            // It needs no keys, so the owner of an open slot is enough.
+            let failed = cluster.nodes().by_name().filter(|node| node.failed());
+            failed.for_each(|node| self.left.subtract(&node.slots));
+            (core::mem::take(&mut self.open).keys()).for_each(|slot| _ = self.left.remove(*slot));
+        }
         // (It finds the runs that are in order.)
         self.counted.sort();
         match usize::from(self.left.len()) {
@@ -221,6 +250,16 @@ impl Gathering {
             left if left == self.open.len() => Progress::Open,
             _ => Progress::Refused,
         }
+    }
+
+    /// Whether all nodes that have answered for any slot have the same definitions.
+    fn agrees_with(&mut self, states: &[State]) -> bool {
+        let replies = states
+            .iter()
+            .filter_map(|state| split_reply(state.reply.as_ref()?));
+        (replies.map(|(coverage, ..)| coverage))
+            .filter(|it| !it.settled.is_empty() || !it.open().is_empty())
+            .all(|it| *self.version.get_or_insert(it.version) == it.version)
     }
 
     /// `before` has the slots that were open when the node was asked.
@@ -266,11 +305,28 @@ impl Gathering {
     }
 }
 
+/// Says in a scope who sends the command.
+pub(crate) fn add_user(
+    scope: &mut Scope,
+    acl: &Acl,
+    session: &Session,
+    command: &Command,
+) -> Outcome {
+    scope.user_name = acl.name(session.user).into();
+    if session.is(alert::LIMITED) {
+        let user = acl.user(session.user);
+        let user = user.ok_or(CommandError::fixed("NOPERM The user is gone"))?;
+        let is_limited = command.may_write() || !user.root().reads_all_keys();
+        scope.user = is_limited.then(|| Box::new(user.clone()));
+    }
+    Ok(())
+}
+
 /// Has the module make the reply of a waiting client, in steps.
-pub(super) fn merge(parts: &mut Parts, conn: ConnId, mut gathering: Gathering) {
+pub(super) fn merge(parts: &mut Parts, now: Now, conn: ConnId, mut gathering: Gathering) {
     let of_shards = core::mem::take(&mut gathering.parts);
     let args = &gathering.words();
-    let Some(session) = parts.sessions.clients.get(conn) else {
+    let Some(mut session) = parts.sessions.clients.take(conn) else {
         return;
     };
     let (number, command) = parts.index.find_original(args[0]).expect("it has run");
@@ -280,6 +336,21 @@ pub(super) fn merge(parts: &mut Parts, conn: ConnId, mut gathering: Gathering) {
         0 => Pace::endless(),
         units => Pace::new(units as usize),
     };
-    let reply = merge(args, of_shards, session.out.blank(), pace);
+    let (mut scope, out) = (Scope::default(), session.out.blank());
+    let reply = match add_user(&mut scope, &parts.acl, &session, command) {
+        Ok(()) => {
+            parts.keyspace.scope = Some(scope);
+            merge(
+                &mut parts.data(&mut session, now, None),
+                args,
+                of_shards,
+                out,
+                pace,
+            )
+        }
+        Err(error) => Box::pin(async { Err(error) }),
+    };
+    parts.keyspace.scope = None;
+    parts.sessions.clients.put(session);
     long::reply_in_steps(parts, conn, KeptRequest::new(number, args), reply);
 }

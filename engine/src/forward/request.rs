@@ -88,7 +88,9 @@ impl Request {
         Request {
             states: unsent(plan.parts),
             merge: plan.merge,
-            writes: plan.writes,
+            // (Its first step may be repeated.)
+            writes: plan.writes && plan.defining.is_none(),
+            defining: plan.defining,
             blocks: plan.blocks,
             identity: Identity::of(&parts.acl, session),
             legs: Vec::new(),
@@ -104,6 +106,19 @@ impl Request {
             watch: watch.and_then(|watch| watch.lease),
             obstacle: String::new(),
         }
+    }
+
+    /// Goes on as a new request with these parts.
+    pub(super) fn begin_again(
+        &mut self,
+        config: &Config,
+        now: Now,
+        parts: Vec<Part>,
+        merge: Merge,
+    ) {
+        (self.states, self.merge) = (unsent(parts), merge);
+        (self.rounds, self.quick_rounds, self.pause_us) = (0, QUICK_ROUNDS, FIRST_PAUSE_US);
+        (self.next_us, self.deadline_us) = (Some(0), deadline_us(config, now));
     }
 
     /// When its pause ends, if it has one.
@@ -127,7 +142,13 @@ impl Request {
         now: Now,
         client: ConnId,
     ) -> Option<Answer> {
-        let reply = match self.advance_parts(cx, now, client)? {
+        let answer = loop {
+            let answer = self.advance_parts(cx, now, client)?;
+            if let Some(answer) = self.after_step(cx, now, answer) {
+                break answer;
+            }
+        };
+        let reply = match answer {
             Answer::Reply(reply) => reply,
             parts => return Some(parts),
         };
@@ -191,10 +212,11 @@ impl Request {
             return None;
         }
         let have_all_replied = self.states.iter().all(|state| state.reply.is_some());
-        match gathering.end_round(core::mem::take(&mut self.states)) {
+        match gathering.end_round(cx.cluster, core::mem::take(&mut self.states)) {
             Progress::Complete => return Some(Answer::Parts(core::mem::take(gathering))),
             Progress::Error(reply) => return Some(Answer::Reply(reply)),
             Progress::Open => self.obstacle = "both sides of an open slot must answer".into(),
+            Progress::Disagreed => self.obstacle = "the shards have different definitions".into(),
             Progress::Refused => {
                 if have_all_replied {
                     self.obstacle = "no shard answers for some slots".into();
@@ -444,6 +466,7 @@ fn destination<'a>(cluster: &'a Cluster, state: &State) -> Option<&'a Node> {
         (Some((id, _)), _) => cluster.node_named(id),
         (None, Target::Slot(slot)) => cluster.nodes().get(cluster.nodes().slots.owner(slot)?),
         (None, Target::Shard(id)) => cluster.successor_of(id),
+        (None, Target::Keeper) => super::define::keeper(cluster),
     };
     node.filter(|node| !node.failed())
 }

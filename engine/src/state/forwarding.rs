@@ -6,12 +6,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
 
+use reprise_keyspace::module::definitions::{Command, Version};
 use reprise_keyspace::module::query::KeyDigest;
 
 use super::calls::Calls;
 use super::cursors::Cursors;
 use super::forwarding_pool::{Identity, Lease, Pool};
 use super::relays::Relays;
+use super::spreading::Spreading;
 use crate::cluster::node::NodeId;
 use crate::face::ConnId;
 use crate::value::slot_set::SlotSet;
@@ -31,6 +33,7 @@ pub struct Forwarding {
     pub(crate) watches: BTreeMap<ConnId, Watch>,
     pub(crate) pool: Pool,
     pub(crate) cursors: Cursors,
+    pub(crate) spreading: Spreading,
     /// When requests are next looked at, in monotonic microseconds.
     pub(crate) next_us: u64,
     /// Some request waits for its next round.
@@ -90,6 +93,7 @@ pub(crate) struct Request {
     pub merge: Merge,
     pub writes: bool,
     pub blocks: bool,
+    pub defining: Option<Defining>,
     pub identity: Identity,
     /// The connections of this round.
     pub legs: Vec<Leg>,
@@ -148,6 +152,8 @@ pub(crate) enum Target {
     Slot(u16),
     /// This primary, or its successor.
     Shard(NodeId),
+    /// The [keeper](crate::forward::define) of definitions.
+    Keeper,
 }
 
 /// Commands for one node, of which the last one has the reply.
@@ -167,6 +173,12 @@ pub(crate) struct Part {
 pub(crate) struct Gathering {
     /// The client's command.
     pub request: Vec<u8>,
+    /// The slots that it is about.
+    pub slots: SlotSet,
+    /// It is only about definitions, and does without failed shards.
+    pub skips_failed: bool,
+    /// That of the definitions from which the parts are made.
+    pub version: Option<Version>,
     /// The slots of which keys may be missing.
     pub left: SlotSet,
     /// Those of them that move key by key.
@@ -174,6 +186,21 @@ pub(crate) struct Gathering {
     /// The keys of open slots that have counted, in order.
     pub counted: Vec<KeyDigest>,
     pub parts: Vec<Bytes>,
+}
+
+/// How far a command that [changes definitions](crate::forward::define) has got.
+#[derive(Clone, Debug)]
+pub(crate) struct Defining {
+    pub words: Command,
+    pub step: DefiningStep,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum DefiningStep {
+    Before,
+    AtKeeper,
+    /// With the keeper's reply.
+    After(Bytes),
 }
 
 /// A slot that its owner was migrating when it answered a query.

@@ -27,6 +27,7 @@ pub mod script_cache;
 pub mod scripts;
 pub mod sessions;
 pub mod slowlog;
+pub(crate) mod spreading;
 pub mod suspended;
 pub mod transaction;
 pub mod transfers;

@@ -40,7 +40,7 @@ pub const MODULE: Module = Module {
     commands: commands::rows::COMMANDS,
     across_keys: AcrossKeys {
         index: Some(index::LabelIndex::boxed),
-        merge: Some(commands::merge::merge),
+        merge: Some(|_, args, parts, out, pace| commands::merge::merge(args, parts, out, pace)),
         links: Some(commands::links::LINKS),
         definitions: None,
     },

@@ -14,6 +14,7 @@ const NO_COLLECTOR: &str = "a deleted key leaves its indexes at once";
 const BUILT_IN_STEPS: &str = "indexes are always built in small steps";
 const OTHER_LAYOUT: &str = "indexes are laid out differently";
 const FIXED_TEXT_RULES: &str = "text is always indexed as with the default";
+const WHOLE_PREFIXES: &str = "a prefix of any length stands for all its words";
 const PLAIN_COMMANDS: &str = "shards are asked with plain commands";
 const FREED_IN_STEPS: &str = "large values and databases are always freed in small steps";
 
@@ -90,8 +91,10 @@ pub const WITHOUT_EFFECT: &[(&str, &str)] = &[
     ("search-indexer-yield-every-ops", BUILT_IN_STEPS),
     ("search-io-threads", ONE_THREAD),
     ("search-max-doctablesize", OTHER_LAYOUT),
+    ("search-max-prefix-expansions", WHOLE_PREFIXES),
     ("search-min-operation-workers", ONE_THREAD),
     ("search-min-phonetic-term-len", FIXED_TEXT_RULES),
+    ("search-min-prefix", WHOLE_PREFIXES),
     ("search-min-stem-len", FIXED_TEXT_RULES),
     ("search-multi-text-slop", FIXED_TEXT_RULES),
     ("search-no-gc", NO_COLLECTOR),

@@ -28,8 +28,8 @@ pub type Records = Box<dyn Iterator<Item = Vec<u8>>>;
 #[derive(Debug)]
 pub struct Definitions {
     /// Does about so many [units](crate::data::pace) of background work; returns whether more is left. Not called while
-    /// data is loaded.
-    pub upkeep: fn(&mut Store, usize, Now, usize) -> bool,
+    /// data is loaded. The flag says whether this server may delete what has expired.
+    pub upkeep: fn(&mut Store, usize, Now, usize, bool) -> bool,
     /// A command that is due, such as one that drops what has expired. A primary executes it; in a cluster, only one.
     pub due: fn(&Store, usize, Now) -> Option<Command>,
     /// Begins to save those of all databases.

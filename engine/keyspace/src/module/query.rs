@@ -34,8 +34,9 @@ use crate::value::slot_set::SlotSet;
 const PREFETCHED: usize = 16;
 
 /// Makes the client's reply in `out` from the words of a query and the shards' parts, none of which is an error. No key
-/// is in two of them.
-pub type Merge = fn(args: &[&[u8]], parts: Vec<Bytes>, out: Output, pace: Pace) -> Reply;
+/// is in two of them. It may take a [`Scope`], which says who the client is.
+pub type Merge =
+    fn(d: &mut Data<'_>, args: &[&[u8]], parts: Vec<Bytes>, out: Output, pace: Pace) -> Reply;
 
 /// A reply that is written in steps.
 pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
@@ -43,8 +44,10 @@ pub type Reply = Pin<Box<dyn Future<Output = Result<Output, CommandError>>>>;
 /// Which keys a query may show, and to whom. It holds for the values as they are when the handler is called.
 #[derive(Debug, Default)]
 pub struct Scope {
-    /// The client's user, if that may not read all keys.
+    /// The client's user, if that may not read all keys; for a command that writes, if it may not write all.
     pub user: Option<Box<User>>,
+    /// The name of the client's user, whatever its rights.
+    pub user_name: SmallVec<[u8; 24]>,
     /// In a cluster, the keys that count here.
     share: Option<Rc<Share>>,
     /// The reply is a part for [`Merge`].
@@ -55,9 +58,9 @@ impl Scope {
     /// That of a node in a cluster.
     pub fn of(share: Rc<Share>, is_part: bool) -> Scope {
         Scope {
-            user: None,
             share: Some(share),
             is_part,
+            ..Scope::default()
         }
     }
 
@@ -82,6 +85,11 @@ impl Scope {
     /// Whether the user may read a key.
     pub fn permits(&self, key: &[u8]) -> bool {
         self.user.as_ref().is_none_or(|user| user.may_read(key))
+    }
+
+    /// Whether the user may write all keys that begin with this.
+    pub fn may_write_all_with(&self, prefix: &[u8]) -> bool {
+        (self.user.as_ref()).is_none_or(|user| user.root().may_write_all_with(prefix))
     }
 }
 
@@ -144,12 +152,18 @@ pub struct Finder {
     old: Rc<RefCell<OldObjects>>,
     asked: Cell<Vec<Rc<[u8]>>>,
     answers: Cell<Option<Vec<Option<Object>>>>,
+    now_ms: Cell<u64>,
 }
 
 impl Finder {
     /// How many keys make a batch.
     pub fn batch(pace: &Pace) -> usize {
         (pace.step() / (2 * LOOKUP)).clamp(1, 256)
+    }
+
+    /// The time of the present step, in monotonic milliseconds.
+    pub fn now_ms(&self) -> u64 {
+        self.now_ms.get()
     }
 
     /// The values that keys had when the query began; `None` for those that had expired or are of another type. A key
@@ -166,6 +180,7 @@ impl Finder {
 
     /// Answers what was asked, and counts the uses of these keys. False if nothing was.
     pub fn answer(&self, d: &mut Data<'_>) -> bool {
+        self.now_ms.set(d.now.mono_ms());
         let (asked, old) = (self.asked.take(), self.old.borrow());
         if asked.is_empty() {
             return false;
@@ -218,6 +233,7 @@ pub fn reply(
         old: Rc::new(RefCell::new(old)),
         asked: Cell::default(),
         answers: Cell::default(),
+        now_ms: Cell::new(d.now.mono_ms()),
     });
     let (own, units, mut out) = (Rc::clone(&finder), d.read_units(), d.out.blank());
     let mut task: Reply = Box::pin(async move {

@@ -1,0 +1,127 @@
+//! How commands and the engine get at the catalog of a database.
+
+use alloc::rc::Rc;
+use core::future::{Future, poll_fn};
+use core::pin::pin;
+use core::task::Poll;
+
+use reprise_base::face::Now;
+use reprise_base::resp::Output;
+use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::long::Work;
+use reprise_keyspace::data::pace::Pace;
+use reprise_keyspace::module::definitions::Command;
+use reprise_keyspace::module::query::{self, Finder, Scope};
+use reprise_keyspace::store::Store;
+
+use super::{Catalog, Entry};
+use crate::query::View;
+use crate::schema::Definition;
+use crate::source::Source;
+use crate::words::quoting;
+
+const TIMED_OUT: CommandError = CommandError::fixed("Timeout limit was reached");
+
+/// `None` stands for an empty one.
+pub fn of<'a>(d: &'a Data<'_>) -> Option<&'a Catalog> {
+    d.keyspace.store.index(d.db)
+}
+
+/// Changes what is not saved.
+pub fn with<R>(d: &mut Data<'_>, change: impl FnOnce(&mut Catalog) -> R) -> R {
+    let result = (d.keyspace.store).edit_index(d.db, |catalog, _| change(catalog));
+    result.expect("the module is registered")
+}
+
+/// Changes definitions. Unless that fails, these words are journalled: they have to make the same change elsewhere.
+pub fn change<R>(
+    d: &mut Data<'_>,
+    words: &[&[u8]],
+    change: impl FnOnce(&mut Catalog) -> Result<R, CommandError>,
+) -> Result<R, CommandError> {
+    let result = with(d, |it| change(it).inspect(|_| it.note_change(words)))?;
+    d.keyspace.effects.dirty += 1;
+    d.keyspace.effects.instead(d.db, words);
+    Ok(result)
+}
+
+fn find<'a>(d: &'a Data<'_>, name: &[u8]) -> Result<&'a Entry, CommandError> {
+    let entry = of(d).and_then(|catalog| catalog.find(name));
+    entry.ok_or_else(|| quoting("No such index ", name, ""))
+}
+
+/// That of the index with this name or alias.
+pub fn definition(d: &Data<'_>, name: &[u8]) -> Result<Rc<Definition>, CommandError> {
+    find(d, name).map(|entry| Rc::clone(entry.definition()))
+}
+
+/// Goes on with the build of an index for about so many units; returns whether it is built.
+pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, CommandError> {
+    let entry = find(d, name)?;
+    if entry.is_built() {
+        return Ok(true);
+    }
+    let (name, hasher) = (Rc::clone(&entry.name), *d.keyspace.store.hasher());
+    let is_built = (d.keyspace.store).edit_index(d.db, |catalog: &mut Catalog, table| {
+        catalog.edit(&name, |entry| {
+            entry.scan_step(table, &hasher, units);
+            entry.is_built()
+        })
+    });
+    Ok(is_built == Some(true))
+}
+
+/// Has `write` reply from an index as it is now, in steps if that takes long. `timeout_ms` is the query's own; 0 is none.
+///
+/// While the index is being built, this does a step of that instead, and the command is executed again. So its handler
+/// must have had no effect before.
+pub fn query(
+    d: &mut Data<'_>,
+    name: &[u8],
+    timeout_ms: Option<u64>,
+    write: impl AsyncFnOnce(&View, &Finder, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
+    let units = if d.may_step {
+        d.read_units()
+    } else {
+        usize::MAX
+    };
+    if !build(d, name, units)? {
+        d.keyspace.long.begun = Some(Work::Wait);
+        return Ok(());
+    }
+    let (scope, now_ms) = (Scope::take(d), d.now.mono_ms());
+    let entry = find(d, name)?;
+    entry.uses.set(entry.uses.get() + 1);
+    entry.used_ms.set(now_ms);
+    let view = View::new(entry.index.clone(), scope, d.due_before());
+    let end_ms = match timeout_ms.unwrap_or(d.config.search_timeout) {
+        0 => u64::MAX,
+        timeout_ms => now_ms.saturating_add(timeout_ms),
+    };
+    query::reply(d, Source::is_one, async move |finder, out, pace| {
+        let outcome = {
+            let mut work = pin!(write(&view, finder, out, pace));
+            let in_time = poll_fn(|cx| match finder.now_ms() > end_ms {
+                true => Poll::Ready(Err(TIMED_OUT)),
+                false => work.as_mut().poll(cx),
+            });
+            in_time.await
+        };
+        view.end(pace).await;
+        outcome
+    })
+}
+
+/// See `Definitions::upkeep`.
+pub fn upkeep(store: &mut Store, db: usize, now: Now, units: usize, expires: bool) -> bool {
+    let step = |it: &mut Catalog, table: &_| it.upkeep(table, now.mono_ms(), units, expires);
+    store.edit_index(db, step) == Some(true)
+}
+
+/// The command that drops a temporary index which has expired, with its keys.
+pub fn due(store: &Store, db: usize, _: Now) -> Option<Command> {
+    let name = store.index::<Catalog>(db)?.expired()?;
+    Some(alloc::vec![b"FT.DROPINDEX".into(), name.to_vec()])
+}

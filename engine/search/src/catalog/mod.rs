@@ -1,0 +1,316 @@
+//! All indexes of a database, with their aliases. The store tells the catalog of each change of a key.
+//!
+//! Like the keys, it is emptied by FLUSHDB and goes along with SWAPDB.
+
+mod access;
+mod entry;
+mod expiry;
+mod prefixes;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::rc::Rc;
+use alloc::vec::Vec;
+
+use reprise_base::siphash::siphash;
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::pace::LOOKUP;
+use reprise_keyspace::module::definitions::{Command, Version};
+use reprise_keyspace::store::{Hasher, Index, Object, Table};
+
+pub use access::{build, change, definition, due, of, query, upkeep, with};
+pub use entry::Entry;
+
+use crate::schema::Definition;
+use crate::source::Source;
+use crate::words::quoting;
+use expiry::Expiry;
+use prefixes::Prefixes;
+
+/// The name of an index or an alias.
+pub type Name = Rc<[u8]>;
+
+/// What a name in a map takes beside its bytes.
+const NAME_BYTES: usize = 64;
+
+pub const UNKNOWN_INDEX: CommandError = CommandError::fixed("Unknown index name");
+
+/// See the module's documentation.
+pub struct Catalog {
+    hasher: Hasher,
+    entries: BTreeMap<Name, Entry>,
+    /// The name of the index for which each stands.
+    aliases: BTreeMap<Name, Name>,
+    prefixes: Prefixes,
+    /// Those with background work, in the order of their turns.
+    busy: VecDeque<Name>,
+    /// Dropped ones that are being freed. Their memory still counts.
+    dropped: Vec<Entry>,
+    expiry: Expiry,
+    /// The memory of all this.
+    bytes: usize,
+    /// Counts only in a cluster.
+    pub version: Version,
+    /// The command that has led to this version, and the version before.
+    last_change: Option<(Version, Command)>,
+}
+
+impl Catalog {
+    pub fn new(hasher: &Hasher) -> Catalog {
+        Catalog {
+            hasher: *hasher,
+            entries: BTreeMap::new(),
+            aliases: BTreeMap::new(),
+            prefixes: Prefixes::default(),
+            busy: VecDeque::new(),
+            dropped: Vec::new(),
+            expiry: Expiry::default(),
+            bytes: 0,
+            version: Version::default(),
+            last_change: None,
+        }
+    }
+
+    pub fn boxed(hasher: &Hasher) -> Box<dyn Index> {
+        Box::new(Catalog::new(hasher))
+    }
+
+    /// In the order of their names.
+    pub fn entries(&self) -> impl ExactSizeIterator<Item = &Entry> {
+        self.entries.values()
+    }
+
+    /// The index with this name, which is no alias.
+    pub fn named(&self, name: &[u8]) -> Option<&Entry> {
+        self.entries.get(name)
+    }
+
+    /// The index with this name or alias.
+    pub fn find(&self, name: &[u8]) -> Option<&Entry> {
+        (self.named(name)).or_else(|| self.named(self.aliases.get(name)?))
+    }
+
+    /// Each alias with the name of its index.
+    pub fn aliases(&self) -> impl Iterator<Item = (&Name, &Name)> {
+        self.aliases.iter()
+    }
+
+    /// Whether it has no definition of any kind.
+    fn is_blank(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Adds an index. With `scans` it will get the keys that exist, too.
+    pub fn create(&mut self, definition: Definition, scans: bool) -> Outcome {
+        if self.find(&definition.name).is_some() {
+            return Err(CommandError::fixed("Index already exists"));
+        }
+        let entry = Entry::new(definition, self.hasher.keys(), scans);
+        let name = Rc::clone(&entry.name);
+        self.prefixes.add(&name, entry.definition());
+        self.expiry.add(&entry);
+        self.entries.insert(Rc::clone(&name), entry);
+        self.edit(&name, |_| ());
+        Ok(())
+    }
+
+    /// Changes the definition of an index, by its name or alias: its synonyms, or further fields.
+    pub fn redefine(
+        &mut self,
+        name: &[u8],
+        change: impl FnOnce(&mut Definition) -> Outcome,
+    ) -> Outcome {
+        let entry = self.find(name).ok_or(UNKNOWN_INDEX)?;
+        let (name, mut definition) = (
+            Rc::clone(&entry.name),
+            Definition::clone(entry.definition()),
+        );
+        change(&mut definition)?;
+        self.edit(&name, |entry| entry.redefine(definition));
+        Ok(())
+    }
+
+    /// Drops an index, if there is one with this name, and its aliases.
+    pub fn drop_index(&mut self, name: &[u8]) {
+        let Some(entry) = self.entries.remove(name) else {
+            return;
+        };
+        let own = self.aliases().filter(|(_, index)| **index == entry.name);
+        for alias in Vec::from_iter(own.map(|(alias, _)| Rc::clone(alias))) {
+            self.remove_alias(&alias);
+        }
+        self.prefixes.remove(&entry.name, entry.definition());
+        self.busy.retain(|busy| *busy != entry.name);
+        self.expiry.remove(&entry);
+        self.dropped.push(entry);
+    }
+
+    /// Lets an alias stand for an index, whatever it stood for before.
+    pub fn set_alias(&mut self, alias: &[u8], index: &[u8]) -> Outcome {
+        let unknown = CommandError::fixed("Unknown index name (or name is an alias itself)");
+        let index = Rc::clone(&self.named(index).ok_or(unknown)?.name);
+        if self.named(alias).is_some() {
+            return Err(quoting("Alias conflicts with the index ", alias, ""));
+        }
+        if self.aliases.insert(alias.into(), index).is_none() {
+            self.bytes += NAME_BYTES + alias.len();
+        }
+        Ok(())
+    }
+
+    pub fn has_alias(&self, alias: &[u8]) -> bool {
+        self.aliases.contains_key(alias)
+    }
+
+    /// False if there is none.
+    pub fn remove_alias(&mut self, alias: &[u8]) -> bool {
+        let was_there = self.aliases.remove(alias).is_some();
+        self.bytes -= usize::from(was_there) * (NAME_BYTES + alias.len());
+        was_there
+    }
+
+    /// Adds an index for existing keys, in the place of any other with its name. An equal one stays.
+    pub fn restore(&mut self, definition: Definition) -> Outcome {
+        if (self.named(&definition.name)).is_some_and(|old| **old.definition() == definition) {
+            return Ok(());
+        }
+        self.drop_index(&definition.name);
+        self.remove_alias(&definition.name);
+        self.create(definition, true)
+    }
+
+    /// Takes the definitions of another catalog in the place of its own.
+    pub fn adopt(&mut self, other: Catalog) -> Outcome {
+        for alias in Vec::from_iter(self.aliases.keys().cloned()) {
+            self.remove_alias(&alias);
+        }
+        let gone = (self.entries.keys()).filter(|name| other.named(name).is_none());
+        for name in Vec::from_iter(gone.cloned()) {
+            self.drop_index(&name);
+        }
+        for entry in other.entries() {
+            self.restore(Definition::clone(entry.definition()))?;
+        }
+        (other.aliases()).try_for_each(|(alias, index)| self.set_alias(alias, index))
+    }
+
+    /// Advances the version by a command that has changed the definitions.
+    pub fn note_change(&mut self, words: &[&[u8]]) {
+        if !self.hasher.by_slot() {
+            return;
+        }
+        let before = self.version;
+        let changes = before.changes.saturating_add(1);
+        let mix = |digest, word: &&[u8]| siphash((digest, changes), word);
+        let digest = words.iter().fold(before.digest, mix);
+        self.version = Version { changes, digest };
+        self.last_change = Some((before, words.iter().map(|it| it.to_vec()).collect()));
+    }
+
+    pub fn set_version(&mut self, version: Version) {
+        if self.hasher.by_slot() {
+            (self.version, self.last_change) = (version, None);
+        }
+    }
+
+    /// The one command that leads from a version to the present one, if that is known.
+    pub fn change_since(&self, version: Version) -> Option<&Command> {
+        let (before, command) = self.last_change.as_ref()?;
+        (*before == version).then_some(command)
+    }
+
+    /// Changes an index that exists.
+    pub fn edit<R>(&mut self, name: &[u8], change: impl FnOnce(&mut Entry) -> R) -> R {
+        let entry = self.entries.get_mut(name).expect("it was found before");
+        let result = change(entry);
+        entry.settle(&mut self.bytes, &mut self.busy);
+        result
+    }
+
+    /// Does about so many units of background work; returns whether more is left. `expires`: whether this server may drop
+    /// temporary indexes.
+    pub fn upkeep(&mut self, table: &Table, now_ms: u64, units: usize, expires: bool) -> bool {
+        (self.expiry).advance(&mut self.entries, now_ms, expires, self.hasher.by_slot());
+        if let Some(name) = self.busy.pop_front() {
+            let hasher = self.hasher;
+            self.edit(&name, |entry| entry.upkeep(table, &hasher, units));
+        }
+        let has_garbage = !self.free_dropped(units / LOOKUP);
+        has_garbage || !self.busy.is_empty()
+    }
+
+    /// Frees about `budget` allocations of dropped indexes; returns whether none is left.
+    fn free_dropped(&mut self, budget: usize) -> bool {
+        if let Some(freed) = self.dropped.pop_if(|entry| entry.free_step(budget.max(1))) {
+            self.bytes -= freed.accounted();
+        }
+        self.dropped.is_empty()
+    }
+
+    /// Calls `tell` for each index that has to hear of a change of this key.
+    #[inline]
+    fn each_covering(&mut self, key: &[u8], mut tell: impl FnMut(&mut Entry)) {
+        for name in self.prefixes.covering(key) {
+            let entry = self.entries.get_mut(name).expect("it has prefixes");
+            if !entry.will_scan(key, &self.hasher) {
+                tell(entry);
+                entry.settle(&mut self.bytes, &mut self.busy);
+            }
+        }
+    }
+}
+
+impl Index for Catalog {
+    fn follows_core_types(&self) -> bool {
+        !self.entries.is_empty()
+    }
+
+    fn before_change(&mut self, _: &[u8], _: &Object) {}
+
+    fn after_change(&mut self, key: &[u8], value: Option<&Object>, deadline: Option<u64>) {
+        let now_ms = self.expiry.now_ms;
+        match value.filter(|value| Source::is_one(value)) {
+            Some(value) => self.each_covering(key, |it| it.put(key, value, deadline, now_ms)),
+            None => self.each_covering(key, |it| it.remove(key)),
+        }
+    }
+
+    fn after_new_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
+        self.each_covering(key, |entry| entry.set_deadline(key, deadline));
+    }
+
+    /// A flush is a change like any other, or the other shards would give the definitions back.
+    fn after_flush(&self) -> Option<Box<dyn Index>> {
+        let mut next = Catalog::new(&self.hasher);
+        next.version = self.version;
+        if !self.is_blank() {
+            next.note_change(&[b"FLUSHDB"]);
+            next.last_change = None;
+        }
+        (next.version != Version::default()).then(|| Box::new(next) as _)
+    }
+
+    fn memory(&self) -> usize {
+        self.bytes
+    }
+
+    fn free_step(&mut self, budget: usize) -> bool {
+        if self.dropped.is_empty() {
+            (self.dropped).extend(self.entries.pop_first().map(|(_, entry)| entry));
+        }
+        self.free_dropped(budget) && self.entries.is_empty()
+    }
+
+    fn invariants(&self, table: &Table) {
+        let entries = self.entries().chain(&self.dropped).map(Entry::accounted);
+        let aliases = self.aliases.keys().map(|alias| NAME_BYTES + alias.len());
+        assert_eq!(self.bytes, entries.chain(aliases).sum());
+        for (alias, index) in &self.aliases {
+            assert!(self.named(alias).is_none() && self.named(index).is_some());
+        }
+        for entry in self.entries() {
+            assert!(!entry.needs_upkeep() || self.busy.contains(&entry.name));
+            entry.invariants(table, &self.hasher);
+        }
+    }
+}

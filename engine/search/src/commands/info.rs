@@ -1,0 +1,371 @@
+//! FT.INFO. In a cluster, a shard's part is an array of bulk strings:
+//!
+//! ```text
+//! figures  reason of the last failure  its key  word …     figures: u64 LE each; the words are those of the definition
+//! ```
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use reprise_base::resp::{Output, RawReply};
+use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::pace::Pace;
+use reprise_keyspace::module::query::{self, Reply, Scope};
+
+use crate::catalog::{self, Entry, UNKNOWN_INDEX};
+use crate::query::View;
+use crate::schema::{Definition, Field, FieldKind};
+use crate::vector::InfoValue;
+
+/// All of an index, as a share.
+const WHOLE: u64 = 1 << 32;
+
+/// What shards add up.
+#[derive(Clone, Copy)]
+enum Figure {
+    Parts,
+    Documents,
+    Numbers,
+    Terms,
+    Records,
+    Failures,
+    Unscanned,
+    Unlinked,
+    Uses,
+    Bytes,
+    PostingBytes,
+    TagBytes,
+    VectorBytes,
+    DocumentBytes,
+}
+
+const FIGURES: usize = Figure::DocumentBytes as usize + 1;
+
+#[derive(Default)]
+struct Report {
+    figures: [u64; FIGURES],
+    /// The reason and the key; empty if there is none.
+    last_failure: [Vec<u8>; 2],
+}
+
+/// `FT.INFO index`. <https://redis.io/commands/ft.info/>
+pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
+    let scope = Scope::take(d);
+    let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
+    let entry = entry.ok_or(UNKNOWN_INDEX)?;
+    let mut report = Report::of(entry, &scope);
+    let view = View::new(entry.index.clone(), scope, d.due_before());
+    let write = async move |_: &_, out: &mut Output, pace: &mut Pace| {
+        report.figures[Figure::Documents as usize] = count(&view, pace).await;
+        match view.scope.is_part {
+            true => report.write_part(view.index.definition(), out),
+            false => report.write(view.index.definition(), out),
+        }
+        view.end(pace).await;
+        Ok(())
+    };
+    query::reply(d, |_| false, write)
+}
+
+/// The number of documents that a query could find.
+async fn count(view: &View, pace: &mut Pace) -> u64 {
+    if view.shows_all() {
+        return view.index.len() as u64;
+    }
+    let mut count = 0;
+    for page in view.index.documents.pages() {
+        let mut units = 1;
+        for (id, _) in page {
+            (count, units) = (count + u64::from(view.shows(id)), units + 3);
+        }
+        pace.spend(units).await;
+    }
+    count
+}
+
+/// See [`query::Merge`].
+pub fn merge(_: &mut Data<'_>, _: &[&[u8]], parts: Vec<Bytes>, mut out: Output, _: Pace) -> Reply {
+    const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
+    Box::pin(async move {
+        let (mut report, mut definition) = (Report::default(), Vec::new());
+        for part in &parts {
+            definition = report.add_part(part).ok_or(INVALID)?;
+        }
+        report.write(&Definition::parse(&definition)?, &mut out);
+        Ok(out)
+    })
+}
+
+/// Writes the pairs of a map, and counts them.
+struct Pairs {
+    out: Output,
+    len: usize,
+}
+
+impl Pairs {
+    /// Writes a map with the pairs that `write` adds.
+    fn map(out: &mut Output, write: impl FnOnce(&mut Pairs)) {
+        let pairs = Pairs::collect(out, write);
+        out.map(pairs.len);
+        out.append(pairs.out);
+    }
+
+    fn collect(like: &Output, write: impl FnOnce(&mut Pairs)) -> Pairs {
+        let (out, len) = (like.blank(), 0);
+        let mut pairs = Pairs { out, len };
+        write(&mut pairs);
+        pairs
+    }
+
+    /// Begins a pair, whose value has to follow.
+    fn key(&mut self, name: &str) -> &mut Output {
+        self.len += 1;
+        self.out.simple(name);
+        &mut self.out
+    }
+}
+
+fn write_flags(out: &mut Output, flags: &[(bool, &str)]) {
+    (flags.iter().filter(|it| it.0)).for_each(|(_, word)| out.simple(word));
+}
+
+fn count_flags(flags: &[(bool, &str)]) -> usize {
+    flags.iter().filter(|it| it.0).count()
+}
+
+impl Report {
+    fn of(entry: &Entry, scope: &Scope) -> Report {
+        let (index, mut report) = (&entry.index, Report::default());
+        let it = index.statistics();
+        let unscanned = ((1.0 - entry.progress()) * WHOLE as f64) as usize;
+        for (figure, value) in [
+            (Figure::Parts, 1),
+            (Figure::Numbers, index.documents.end()),
+            (Figure::Terms, it.terms),
+            (Figure::Records, it.records),
+            (Figure::Failures, index.failures().count as usize),
+            (Figure::Unscanned, unscanned),
+            (Figure::Unlinked, entry.unlinked()),
+            (Figure::Uses, entry.uses.get() as usize),
+            (Figure::Bytes, entry.accounted()),
+            (
+                Figure::PostingBytes,
+                it.text_bytes + it.tag_bytes + it.number_bytes,
+            ),
+            (Figure::TagBytes, it.tag_bytes),
+            (Figure::VectorBytes, it.vector_bytes),
+            (Figure::DocumentBytes, it.document_bytes),
+        ] {
+            report.figures[figure as usize] = value as u64;
+        }
+        let last = (index.failures().last.clone()).filter(|(_, key)| scope.permits(key));
+        let of_graph = |why| {
+            (
+                alloc::format!("A saved graph was built again: {why}"),
+                Vec::new(),
+            )
+        };
+        if let Some((reason, key)) = last.or(entry.graph_error.map(of_graph)) {
+            report.last_failure = [reason.into(), key];
+        }
+        report
+    }
+
+    fn write_part(&self, definition: &Definition, out: &mut Output) {
+        let (figures, words) = (self.figures.map(u64::to_le_bytes), definition.words());
+        out.array(3 + words.len());
+        out.bulk(figures.as_flattened());
+        (self.last_failure.iter().chain(&words)).for_each(|word| out.bulk(word));
+    }
+
+    /// Returns the words of its definition.
+    fn add_part<'a>(&mut self, part: &'a [u8]) -> Option<Vec<&'a [u8]>> {
+        let words = RawReply(part).array()?.into_iter().map(RawReply::bulk);
+        let [figures, reason, key, definition @ ..] = &words.collect::<Option<Vec<_>>>()?[..]
+        else {
+            return None;
+        };
+        for (sum, figure) in self.figures.iter_mut().zip(figures.as_chunks().0) {
+            *sum = sum.saturating_add(u64::from_le_bytes(*figure));
+        }
+        if !reason.is_empty() {
+            self.last_failure = [reason.to_vec(), key.to_vec()];
+        }
+        Some(definition.to_vec())
+    }
+
+    fn write(&self, definition: &Definition, out: &mut Output) {
+        Pairs::map(out, |pairs| {
+            pairs.key("index_name").bulk(&definition.name);
+            write_options(pairs.key("index_options"), definition);
+            Pairs::map(pairs.key("index_definition"), |it| {
+                write_rule(it, definition)
+            });
+            let out = pairs.key("attributes");
+            out.array(definition.fields.len());
+            (definition.fields.iter()).for_each(|field| write_attribute(out, field));
+            self.write_figures(pairs);
+            if let Some(words) = definition.stop_words.own() {
+                let out = pairs.key("stopwords_list");
+                out.array(words.len());
+                words.iter().for_each(|word| out.bulk(word));
+            }
+            Pairs::map(pairs.key("Index Errors"), |it| {
+                it.key("indexing failures").int(self.get(Figure::Failures));
+                let names = ["last indexing error", "last indexing error key"];
+                for (name, text) in names.into_iter().zip(&self.last_failure) {
+                    it.key(name)
+                        .bulk(if text.is_empty() { b"N/A" } else { text });
+                }
+                it.key("background indexing status").simple("OK");
+            });
+        });
+    }
+
+    fn get(&self, figure: Figure) -> i64 {
+        self.figures[figure as usize] as i64
+    }
+
+    fn write_figures(&self, pairs: &mut Pairs) {
+        let ratio = |a, b| self.get(a) as f64 / self.get(b).max(1) as f64;
+        let megabytes = |figure| self.get(figure) as f64 / f64::from(1 << 20);
+        for (name, figure) in [
+            ("num_docs", Figure::Documents),
+            ("max_doc_id", Figure::Numbers),
+            ("num_terms", Figure::Terms),
+            ("num_records", Figure::Records),
+        ] {
+            pairs.key(name).int(self.get(figure));
+        }
+        // The zeros are for clients that expect these names: such parts do not exist, or are counted with the documents.
+        for (name, value) in [
+            ("inverted_sz_mb", megabytes(Figure::PostingBytes)),
+            ("vector_index_sz_mb", megabytes(Figure::VectorBytes)),
+            ("total_inverted_index_blocks", 0.0),
+            ("offset_vectors_sz_mb", 0.0),
+            ("doc_table_size_mb", megabytes(Figure::DocumentBytes)),
+            ("sortable_values_size_mb", 0.0),
+            ("key_table_size_mb", 0.0),
+            ("tag_overhead_sz_mb", megabytes(Figure::TagBytes)),
+            ("text_overhead_sz_mb", 0.0),
+            ("total_index_memory_sz_mb", megabytes(Figure::Bytes)),
+            ("geoshapes_sz_mb", 0.0),
+            (
+                "records_per_doc_avg",
+                ratio(Figure::Records, Figure::Documents),
+            ),
+            (
+                "bytes_per_record_avg",
+                ratio(Figure::PostingBytes, Figure::Records),
+            ),
+            ("offsets_per_term_avg", 0.0),
+            ("offset_bits_per_record_avg", 0.0),
+            ("total_indexing_time", 0.0),
+        ] {
+            pairs.key(name).double(value);
+        }
+        let unscanned = ratio(Figure::Unscanned, Figure::Parts) / WHOLE as f64;
+        (pairs.key("hash_indexing_failures")).int(self.get(Figure::Failures));
+        pairs.key("indexing").int((unscanned > 0.0).into());
+        pairs.key("percent_indexed").double(1.0 - unscanned);
+        pairs
+            .key("unlinked_vectors")
+            .int(self.get(Figure::Unlinked));
+        (pairs.key("number_of_uses")).int(ratio(Figure::Uses, Figure::Parts) as i64);
+        pairs.key("cleaning").int(0);
+    }
+}
+
+fn write_options(out: &mut Output, it: &Definition) {
+    let options = [
+        (it.no_frequencies, "NOFREQS"),
+        (it.no_field_flags, "NOFIELDS"),
+        (it.no_offsets, "NOOFFSETS"),
+        (it.no_highlights || it.no_offsets, "NOHL"),
+        (it.max_text_fields, "MAXTEXTFIELDS"),
+    ];
+    out.array(count_flags(&options));
+    write_flags(out, &options);
+}
+
+fn write_rule(pairs: &mut Pairs, it: &Definition) {
+    pairs.key("key_type").simple(it.key_type.name());
+    let out = pairs.key("prefixes");
+    out.array(it.prefixes.len());
+    it.prefixes.iter().for_each(|prefix| out.bulk(prefix));
+    if let Some(filter) = &it.filter {
+        pairs.key("filter").bulk(filter);
+    }
+    if it.language != Default::default() {
+        pairs.key("default_language").simple(it.language.name());
+    }
+    pairs.key("default_score").double(it.score);
+    for (name, locator) in [
+        ("language_field", &it.language_field),
+        ("score_field", &it.score_field),
+        ("payload_field", &it.payload_field),
+    ] {
+        if let Some(locator) = locator {
+            pairs.key(name).bulk(&locator.text);
+        }
+    }
+    pairs.key("indexes_all").simple("false");
+}
+
+/// Libraries read these by their positions.
+fn write_attribute(out: &mut Output, field: &Field) {
+    let kind = &field.kind;
+    let mut pairs = Pairs::collect(out, |pairs| {
+        pairs.key("identifier").bulk(&field.locator.text);
+        pairs.key("attribute").bulk(&field.name);
+        pairs.key("type").simple(kind.name());
+        match kind {
+            FieldKind::Text { weight, .. } => pairs.key("WEIGHT").double(*weight),
+            FieldKind::Tag { separator, .. } => pairs.key("SEPARATOR").bulk(separator.as_slice()),
+            FieldKind::Numeric | FieldKind::Geo => {}
+            FieldKind::Vector(options) => {
+                for (name, value) in options.info() {
+                    match value {
+                        InfoValue::Text(text) => pairs.key(name).simple(text),
+                        InfoValue::Integer(number) => pairs.key(name).int(number as i64),
+                    }
+                }
+            }
+        }
+    });
+    let is_case_sensitive = matches!(
+        kind,
+        FieldKind::Tag {
+            is_case_sensitive: true,
+            ..
+        }
+    );
+    let is_unstemmed = matches!(
+        kind,
+        FieldKind::Text {
+            is_stemmed: false,
+            ..
+        }
+    );
+    let is_raw = field.is_unnormalized || *kind == FieldKind::Numeric;
+    let flags = [
+        (is_case_sensitive, "CASESENSITIVE"),
+        (field.is_sortable, "SORTABLE"),
+        (field.is_sortable && is_raw, "UNF"),
+        (is_unstemmed, "NOSTEM"),
+        (!field.is_indexed, "NOINDEX"),
+        (field.has_suffix_trie, "WITHSUFFIXTRIE"),
+        (field.indexes_empty, "INDEXEMPTY"),
+        (field.indexes_missing, "INDEXMISSING"),
+    ];
+    if out.resp3 {
+        pairs.key("flags").array(count_flags(&flags));
+        out.map(pairs.len);
+    } else {
+        out.array(2 * pairs.len + count_flags(&flags));
+    }
+    out.append(pairs.out);
+    write_flags(out, &flags);
+}
