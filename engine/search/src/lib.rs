@@ -9,6 +9,7 @@ extern crate alloc;
 mod catalog;
 mod commands;
 mod expression;
+mod fuzz;
 mod highlight;
 mod index;
 mod query;
@@ -37,7 +38,7 @@ pub const MODULE: Module = Module {
     upper_case_errors: false,
     write_patterns: &[],
     read_patterns: &[],
-    fuzz_targets: &[("search-expression", expression::fuzz::evaluate)],
+    fuzz_targets: fuzz::TARGETS,
     web_view: "export default [];\n",
 };
 

@@ -2,17 +2,25 @@
 
 mod config;
 pub mod create;
+mod explain;
 mod info;
+mod profile;
 pub mod rows;
+pub mod search;
 pub mod sync;
+mod tagvals;
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
+use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::query::Reply;
+
+const INVALID_PART: CommandError = CommandError::fixed("ERR A node's reply is not valid");
 
 /// Makes a query's reply from the parts of all shards.
 pub fn merge(
@@ -24,6 +32,9 @@ pub fn merge(
 ) -> Reply {
     match &args[0].to_ascii_uppercase()[..] {
         b"FT.INFO" => info::merge(d, args, parts, out, pace),
+        b"FT.PROFILE" => profile::merge(d, args, parts, out, pace),
+        b"FT.SEARCH" => search::merge(&args[2..], parts, out, pace),
+        b"FT.TAGVALS" => Box::pin(tagvals::merge(parts, out, pace)),
         _ => unreachable!("it is no query"),
     }
 }

@@ -4,7 +4,7 @@ use reprise_keyspace::command_spec::tip;
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
 
-use super::{config, create, info, sync};
+use super::{config, create, explain, info, profile, search, sync, tagvals};
 
 pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._aliasaddifnx" 3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] create::alias_add_if_absent
@@ -58,7 +58,22 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.dropindex" -2 [WRITE] [WRITE SLOW DANGEROUS "search"] [] [tip::DEFINES, tip::WRITES_DATABASE] create::drop_index
         => "FT.DROPINDEX" "2.0.0" "O(N) with N keys deleted." "Drops an index; with DD, deletes its keys, too."
         "index=string [DD]";
+    "ft.explain" -3 [READONLY] [READ "search"] [] [] explain::explain
+        => "FT.EXPLAIN" "1.0.0" "O(N) with N the length of the query." "Shows how a query is understood."
+        "index=string query [DIALECT dialect=integer]";
+    "ft.explaincli" -3 [READONLY] [READ "search"] [] [] explain::explain_cli
+        => "FT.EXPLAINCLI" "1.0.0" "O(N) with N the length of the query." "Like FT.EXPLAIN, line by line."
+        "index=string query [DIALECT dialect=integer]";
     "ft.info" 2 [READONLY] [READ "search"] [] [tip::QUERY] info::info
         => "FT.INFO" "1.0.0" "O(1), or O(N) with N documents if some may be hidden." "Describes an index."
         "index=string";
+    "ft.profile" -5 [READONLY] [READ "search"] [] [tip::QUERY] profile::profile
+        => "FT.PROFILE" "2.2.0" "That of the query." "Runs a query, and shows how many documents each of its parts has matched."
+        "index=string <kind: SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]";
+    "ft.search" -3 [READONLY] [READ "search"] [] [tip::QUERY] search::search
+        => "FT.SEARCH" "1.0.0" "O(N) with N documents that have the query's terms." "Finds keys by their text, tags, numbers, places and vectors."
+        "index=string query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] [filter: FILTER numeric-field min max] [geo-filter: GEOFILTER geo-field longitude=double latitude=double radius=double unit] [in-keys: INKEYS count name [name ...]] [in-fields: INFIELDS count field [field ...]] [return: RETURN count identifier [identifier ...]] [summarize: SUMMARIZE [fields: FIELDS count field [field ...]] [FRAGS fragments=integer] [LEN words=integer] [SEPARATOR separator]] [highlight: HIGHLIGHT [fields: FIELDS count field [field ...]] [tags: TAGS open close]] [SLOP slop=integer] [TIMEOUT timeout=integer] [INORDER] [LANGUAGE language] [SCORER scorer] [EXPLAINSCORE] [PAYLOAD payload] [sort-by: SORTBY field [order: ASC | DESC]] [limit: LIMIT offset=integer count] [params: PARAMS count name value [name value ...]] [DIALECT dialect=integer]";
+    "ft.tagvals" 3 [READONLY] [READ SLOW DANGEROUS "search"] [] [tip::QUERY] tagvals::tagvals
+        => "FT.TAGVALS" "1.0.0" "O(N) with N tags." "Lists the tags of a field."
+        "index=string field";
 };

@@ -1,6 +1,5 @@
 //! Finds the matches of each kind of node.
 
-use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 
@@ -8,6 +7,7 @@ use reprise_base::value::geohash::{self, Area};
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use smallvec::SmallVec;
 
+use super::boxed;
 use super::matches::{CHUNK, Lookup, Match, Union, merge_by_max, retain};
 use super::plan::{List, Plan, Step, Term};
 use super::positions::Positions;
@@ -40,11 +40,11 @@ impl Evaluator<'_> {
         let mut matches = match &plan.step {
             Step::Term(term) => self.term(term, among, pace).await,
             Step::And(parts, proximity) => {
-                Box::pin(self.intersection(parts, *proximity, among, pace)).await
+                boxed(|| self.intersection(parts, *proximity, among, pace)).await
             }
-            Step::Or(parts) => Box::pin(self.union(parts, among, pace)).await,
+            Step::Or(parts) => boxed(|| self.union(parts, among, pace)).await,
             Step::Not(part) | Step::Optional(part) => {
-                let found = Box::pin(self.matches(part, among, pace)).await;
+                let found = boxed(|| self.matches(part, among, pace)).await;
                 let (mut found, mut all) = (Lookup(&found), self.all(among, pace).await);
                 let is_negated = matches!(plan.step, Step::Not(_));
                 let keep = |it: Match| match found.score(it.document) {
@@ -54,7 +54,7 @@ impl Evaluator<'_> {
                 retain(&mut all, 1, pace, keep).await;
                 all
             }
-            Step::Leaf(kind) => Box::pin(self.leaf(kind, plan.estimate, among, pace)).await,
+            Step::Leaf(kind) => boxed(|| self.leaf(kind, plan.estimate, among, pace)).await,
         };
         if plan.weight != 1.0 {
             retain(&mut matches, 1, pace, |it| {
@@ -157,9 +157,8 @@ impl Evaluator<'_> {
             let mut found = postings(list, among, pace).await;
             let shares_bit = !matches!(list.fields >> Posting::OWN_FIELDS, 0 | ALL_OTHER_FIELDS);
             if shares_bit || self.view.index.has_timed_fields() {
-                found = self
-                    .confirmed(found, list, (term.tag_field, shares_bit), pace)
-                    .await;
+                found =
+                    boxed(|| self.confirmed(found, list, (term.tag_field, shares_bit), pace)).await;
             }
             matches = merge_by_max(matches, found, pace).await;
         }

@@ -27,7 +27,7 @@ impl Lookup<'_> {
     }
 }
 
-/// Keeps the matches for which `keep` gives a score. Each takes `units` quarters of a unit.
+/// Keeps the matches for which `keep` gives a score. Each takes so many quarters of a unit.
 pub(super) async fn retain(
     matches: &mut Vec<Match>,
     quarters: usize,
@@ -143,23 +143,28 @@ impl Union {
             pace.spend(chunk.len() / 4).await;
         }
         for (chunk, first) in self.dense.chunks(CHUNK).zip((0..).step_by(CHUNK)) {
-            // Without a branch, which would often be mispredicted.
-            let (mut found, mut len) = (
-                [Match {
-                    document: 0,
-                    score: 0.0,
-                }; CHUNK],
-                0,
-            );
-            for (&score, document) in chunk.iter().zip(first..) {
-                found[len % CHUNK] = Match { document, score };
-                len += usize::from(score >= 0.0);
-            }
-            matches.extend_from_slice(&found[..len]);
-            pace.spend(CHUNK / 8).await;
+            push_scored(&mut matches, chunk, first);
+            pace.spend(chunk.len() / 8).await;
         }
         matches
     }
+}
+
+/// Appends the matches among the scores of a chunk of documents.
+fn push_scored(matches: &mut Vec<Match>, chunk: &[f64], first: DocumentId) {
+    // Without a branch, which would often be mispredicted.
+    let (mut found, mut len) = (
+        [Match {
+            document: 0,
+            score: 0.0,
+        }; CHUNK],
+        0,
+    );
+    for (&score, document) in chunk.iter().zip(first..) {
+        found[len % CHUNK] = Match { document, score };
+        len += usize::from(score >= 0.0);
+    }
+    matches.extend_from_slice(&found[..len]);
 }
 
 #[inline]

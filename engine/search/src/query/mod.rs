@@ -10,20 +10,28 @@
 //! shortest part, and the others look only at the documents that are left.
 
 mod evaluate;
+mod explain;
+mod explain_score;
 mod matches;
 mod parse;
 mod plan;
 mod positions;
+mod profile;
 mod request;
 mod score;
+#[cfg(test)]
+mod tests;
 mod tree;
 mod view;
 
+use alloc::boxed::Box;
 use core::cmp::Ordering;
+use core::pin::Pin;
 
 pub use matches::Match;
 pub use parse::circle;
 pub use plan::{MatchedTerms, Plan, Step};
+pub use profile::Profile;
 pub use request::Request;
 pub use score::Scorer;
 pub use tree::{Kind, Nearest, Node, Proximity, Query, Range};
@@ -32,4 +40,9 @@ pub use view::{Hits, View};
 /// The order of hits that are equal otherwise. It is the same on every node, and has `doc:9` before `doc:10`.
 pub fn key_order(a: &[u8], b: &[u8]) -> Ordering {
     (a.len(), a).cmp(&(b.len(), b))
+}
+
+/// Like `Box::pin`, but the future is never in the caller's frame, which is on the stack once for each level of a query.
+fn boxed<F: Future>(make: impl FnOnce() -> F) -> Pin<Box<F>> {
+    Box::pin(make())
 }

@@ -8,6 +8,7 @@ use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 use smallvec::{SmallVec, smallvec};
 
+use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
 use crate::index::{Contents, Dictionary, Postings, TermId, stem_term};
 use crate::schema::{FieldKind, TextFields};
@@ -135,7 +136,7 @@ impl<'a> Planner<'a> {
     async fn plan(&mut self, node: &'a Node, pace: &mut Pace) -> Result<Plan<'a>, CommandError> {
         let (index, mut children) = (self.index, Vec::with_capacity(node.children().len()));
         for child in node.children() {
-            children.push(Box::pin(self.plan(child, pace)).await?);
+            children.push(boxed(|| self.plan(child, pace)).await?);
         }
         pace.spend(3 * LOOKUP).await;
         let leaf = |estimate| Plan::of(Step::Leaf(&node.kind), estimate);

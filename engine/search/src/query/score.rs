@@ -4,8 +4,8 @@ use crate::index::{Contents, Document};
 use crate::words::is;
 
 /// BM25's saturation of frequencies, and how much the length of a document counts.
-const K1: f64 = 1.2;
-const B: f64 = 0.75;
+pub(super) const K1: f64 = 1.2;
+pub(super) const B: f64 = 0.75;
 
 /// The same in the scorer `BM25`, which is older than `BM25STD`, and has them as floats of 32 bits.
 const OLD_K1: f64 = 1.2f32 as f64;

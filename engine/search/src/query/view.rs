@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::cell::OnceCell;
 use core::cmp::Ordering;
 
 use reprise_keyspace::data::error::CommandError;
@@ -13,6 +14,7 @@ use super::key_order;
 use super::matches::{Lookup, Match, Union, retain};
 use super::plan::{Plan, Step};
 use super::positions::Positions;
+use super::profile::Profile;
 use super::score::{Scorer, Scoring};
 use super::tree::{Kind, Nearest, Query};
 use crate::index::{DocumentId, SearchIndex, Stored};
@@ -24,19 +26,28 @@ pub struct View {
     pub scope: Scope,
     /// Keys and fields that expire before this time, in Unix milliseconds, do not exist.
     pub due_before: u64,
+    /// Set by FT.PROFILE.
+    pub profile: OnceCell<Profile>,
 }
 
 /// All that a query has found.
 pub struct Hits {
     /// In no order that is the same on all nodes; with KNN, the nearest first.
     pub matches: Vec<Match>,
-    /// What BM25STD.NORM has divided the scores by; else 1.
-    pub norm: f64,
+    /// What BM25STD.NORM has divided the scores by.
+    pub norm: Option<f64>,
+    has_knn: bool,
     /// For each of [`Query::yields`], in the order of the documents.
     distances: Vec<Vec<Neighbour>>,
 }
 
 impl Hits {
+    /// A hit's distance if the query has KNN.
+    #[inline]
+    pub fn knn_distance(&self, document: DocumentId) -> Option<f64> {
+        (self.has_knn).then(|| self.distance(document, self.distances.len() - 1))?
+    }
+
     /// A hit's distance with this index in [`Query::yields`]. It has none if it matched another part of a union.
     pub fn distance(&self, document: DocumentId, yielded: usize) -> Option<f64> {
         let all = &self.distances[yielded];
@@ -50,6 +61,7 @@ impl View {
             index,
             scope,
             due_before,
+            profile: OnceCell::new(),
         }
     }
 
@@ -127,11 +139,16 @@ impl View {
                 self.finish_scores(&mut matches, (query, plan), scoring, pace)
                     .await
             }
-            None => 1.0,
+            None => None,
         };
+        let has_knn = query.nearest.is_some();
+        if let Some(profile) = self.profile.get() {
+            Box::pin(profile.note(plan, has_knn.then_some(matches.len()), pace)).await;
+        }
         Hits {
             matches,
             norm,
+            has_knn,
             distances,
         }
     }
@@ -236,7 +253,7 @@ impl View {
         (query, plan): (&Query, &Plan<'_>),
         scoring: Scoring,
         pace: &mut Pace,
-    ) -> f64 {
+    ) -> Option<f64> {
         let (index, payload) = (&*self.index, query.payload.as_deref());
         let score =
             |it: Match| Some(scoring.of_document(it.score, index.document(it.document), payload));
@@ -276,11 +293,11 @@ impl View {
                 retain(matches, 1, pace, note).await;
                 if highest > 0.0 {
                     retain(matches, 1, pace, |it| Some(it.score / highest)).await;
-                    return highest;
+                    return Some(highest);
                 }
             }
             _ => {}
         }
-        1.0
+        None
     }
 }

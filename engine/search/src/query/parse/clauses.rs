@@ -22,6 +22,9 @@ pub(super) struct Named {
     number: Option<usize>,
 }
 
+/// With their lengths in metres.
+const UNITS: [(&str, f64); 4] = [("m", 1.0), ("km", 1000.0), ("ft", 0.3048), ("mi", 1609.34)];
+
 const BELOW_ALL: (f64, bool) = (f64::NEG_INFINITY, true);
 const ABOVE_ALL: (f64, bool) = (f64::INFINITY, true);
 
@@ -237,13 +240,8 @@ impl Range {
 
 /// The area within a radius of a longitude and a latitude.
 pub fn circle([longitude, latitude, radius]: [f64; 3], unit: &[u8]) -> Result<Area, CommandError> {
-    let unit = match &unit.to_ascii_lowercase()[..] {
-        b"m" => 1.0,
-        b"km" => 1000.0,
-        b"ft" => 0.3048,
-        b"mi" => 1609.34,
-        _ => return Err(CommandError::fixed("Invalid GeoFilter unit")),
-    };
+    let unit = UNITS.iter().find(|it| is(unit, it.0)).map(|it| it.1);
+    let unit = unit.ok_or(CommandError::fixed("Invalid GeoFilter unit"))?;
     if radius <= 0.0 {
         return Err(CommandError::fixed("Invalid GeoFilter radius"));
     }
@@ -251,4 +249,8 @@ pub fn circle([longitude, latitude, radius]: [f64; 3], unit: &[u8]) -> Result<Ar
         position(longitude, latitude).ok_or(CommandError::fixed("Invalid GeoFilter lat/lon"))?;
     let form = Form::Circle { radius };
     Ok(Area { centre, form, unit })
+}
+
+pub(in crate::query) fn unit_name(metres: f64) -> &'static str {
+    (UNITS.iter().find(|it| it.1 == metres)).map_or("m", |it| it.0)
 }

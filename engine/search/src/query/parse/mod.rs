@@ -26,6 +26,7 @@ use alloc::vec::Vec;
 use reprise_keyspace::data::error::CommandError;
 
 pub use clauses::circle;
+pub(super) use clauses::unit_name;
 
 use super::request::{Request, slop};
 use super::tree::{Kind, Nearest, Node, Proximity, Query};

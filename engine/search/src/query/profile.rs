@@ -1,0 +1,108 @@
+//! What FT.PROFILE shows of a query that has run: its plan, and how many documents each node has matched.
+
+use alloc::format;
+use alloc::vec::Vec;
+use core::cell::RefCell;
+
+use reprise_base::resp::Output;
+use reprise_keyspace::data::pace::Pace;
+
+use super::plan::{Plan, Step};
+use super::tree::Kind;
+
+/// Collects the plans of the queries that run in a [view](super::View).
+pub struct Profile {
+    /// LIMITED: a union of terms shows only their number.
+    pub is_limited: bool,
+    pub resp3: bool,
+    /// One map for each query.
+    pub plans: RefCell<Vec<Output>>,
+}
+
+impl Profile {
+    /// `nearest` is the number of hits of KNN.
+    pub(super) async fn note(&self, plan: &Plan<'_>, nearest: Option<usize>, pace: &mut Pace) {
+        let mut out = Output::default();
+        out.resp3 = self.resp3;
+        let is_filtered = !matches!(plan.step, Step::Leaf(Kind::All));
+        if let Some(hits) = nearest {
+            begin_node(&mut out, "VECTOR", hits, usize::from(is_filtered));
+            if is_filtered {
+                out.simple("Child iterator");
+            }
+        }
+        let mut open = Vec::from_iter((nearest.is_none() || is_filtered).then_some(plan));
+        while let Some(plan) = open.pop() {
+            let start = out.position();
+            open.extend(self.node(plan, &mut out).iter().rev());
+            pace.spend(8 + (out.position() - start) as usize / 64).await;
+        }
+        self.plans.borrow_mut().push(out);
+    }
+
+    /// Writes a node; returns the children that have to follow.
+    fn node<'p, 'a>(&self, plan: &'p Plan<'a>, out: &mut Output) -> &'p [Plan<'a>] {
+        let (matched, children) = (plan.matched.get(), plan.children());
+        begin_node(
+            out,
+            kind_name(&plan.step),
+            matched,
+            match plan.step {
+                Step::Term(_) => 2,
+                _ => usize::from(!children.is_empty()),
+            },
+        );
+        match &plan.step {
+            Step::Term(term) => {
+                out.simple("Term");
+                out.bulk(term.word);
+                out.simple("Estimated number of matches");
+                out.int(term.documents as i64);
+            }
+            Step::Or(_)
+                if self.is_limited
+                    && children.iter().all(|it| matches!(it.step, Step::Term(_))) =>
+            {
+                out.simple("Child iterators");
+                out.simple(&format!(
+                    "The number of iterators in the union is {}",
+                    children.len()
+                ));
+                return &[];
+            }
+            Step::And(..) | Step::Or(_) => {
+                out.simple("Child iterators");
+                out.array(children.len());
+            }
+            Step::Not(_) | Step::Optional(_) => out.simple("Child iterator"),
+            Step::Leaf(_) => {}
+        }
+        children
+    }
+}
+
+/// A map with so many further entries.
+fn begin_node(out: &mut Output, kind: &str, matched: usize, further: usize) {
+    out.map(2 + further);
+    out.simple("Type");
+    out.simple(kind);
+    out.simple("Number of reading operations");
+    out.int(matched as i64);
+}
+
+fn kind_name(step: &Step<'_>) -> &'static str {
+    match step {
+        Step::Term(term) if term.tag_field.is_some() => "TAG",
+        Step::Term(_) => "TEXT",
+        Step::And(..) => "INTERSECT",
+        Step::Or(_) => "UNION",
+        Step::Not(_) => "NOT",
+        Step::Optional(_) => "OPTIONAL",
+        Step::Leaf(Kind::All) => "WILDCARD",
+        Step::Leaf(Kind::Numbers(..)) => "NUMERIC",
+        Step::Leaf(Kind::Places(..)) => "GEO",
+        Step::Leaf(Kind::Missing(_)) => "MISSING",
+        Step::Leaf(Kind::Vectors { .. }) => "VECTOR",
+        Step::Leaf(_) => "EMPTY",
+    }
+}

@@ -1,0 +1,269 @@
+//! The grammar by examples, and the scores by their formulas. `scan` compares random queries with a plain scan.
+
+mod scan;
+
+use alloc::format;
+use alloc::rc::Rc;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use reprise_keyspace::data::pace::{Pace, at_once, step};
+use reprise_keyspace::module::query::Scope;
+
+use super::{Query, Request, View};
+use crate::fuzz::hash;
+use crate::index::SearchIndex;
+use crate::schema::Definition;
+use crate::words::Words;
+
+const SCHEMA: &str = "SCHEMA a TEXT b TEXT t TAG n NUMERIC g GEO m TAG INDEXMISSING INDEXEMPTY \
+    v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2";
+
+fn words(line: &str) -> Vec<&[u8]> {
+    line.split_whitespace().map(str::as_bytes).collect()
+}
+
+/// A document is names and values with `|` between them. Its key is its number.
+fn index_of(schema: &str, documents: &[&str]) -> SearchIndex {
+    let definition = Definition::parse(&words(&format!("i {schema}"))).unwrap();
+    let mut index = SearchIndex::new(Rc::new(definition), (1, 2));
+    for (at, document) in documents.iter().enumerate() {
+        let items = Vec::from_iter(document.split('|').map(str::as_bytes));
+        index.put(format!("{at}").as_bytes(), &hash(items.as_chunks().0), None);
+    }
+    index
+}
+
+fn parse(index: &SearchIndex, text: &str, options: &str) -> Result<Query, String> {
+    let (options, mut request) = (words(options), Request::plain(text.as_bytes()));
+    let options = &mut Words(&options);
+    while request.take_option(options).unwrap() {}
+    assert!(options.is_empty());
+    Query::parse(&request, &index.definition).map_err(|it| String::from_utf8_lossy(&it.0).into())
+}
+
+/// The keys with their scores, in the order of the keys.
+fn scores_in(view: &View, text: &str, options: &str) -> Vec<(usize, f64)> {
+    let query = parse(&view.index, text, options).unwrap_or_else(|it| panic!("{text}: {it}"));
+    let hits = at_once(view.run(&query, &mut Pace::new(50))).unwrap();
+    let key = |id| str::from_utf8(view.index.key(id)).unwrap().parse().unwrap();
+    let mut scores = Vec::from_iter(hits.matches.iter().map(|it| (key(it.document), it.score)));
+    scores.sort_by_key(|it| it.0);
+    scores
+}
+
+fn scores(index: &SearchIndex, text: &str, options: &str) -> Vec<(usize, f64)> {
+    scores_in(
+        &View::new(index.clone(), Scope::default(), 0),
+        text,
+        options,
+    )
+}
+
+fn keys(index: &SearchIndex, text: &str, options: &str) -> Vec<usize> {
+    scores(index, text, options).iter().map(|it| it.0).collect()
+}
+
+/// FT.EXPLAIN on one line.
+fn tree(text: &str, dialect: u8) -> String {
+    let index = index_of(SCHEMA, &[]);
+    let options = format!("VERBATIM DIALECT {dialect} PARAMS 6 v ab n 5 w Dog");
+    let text = parse(&index, text, &options).map(|it| it.explain(&index.definition).unwrap());
+    let text = text.map_or_else(|error| error, |it| String::from_utf8(it).unwrap());
+    Vec::from_iter(text.split_whitespace()).join(" ")
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_dialects_bind_differently() {
+    for (text, first, second) in [
+        ("x y | z", "UNION { INTERSECT { x y } z }", "UNION { INTERSECT { x y } z }"),
+        ("x | \"y\" z", "INTERSECT { UNION { x y } z }", "UNION { x INTERSECT { y z } }"),
+        ("-x y", "NOT { INTERSECT { x y } }", "INTERSECT { NOT { x } y }"),
+        ("-x -y", "INTERSECT { NOT { x } NOT { y } }", "INTERSECT { NOT { x } NOT { y } }"),
+        ("~x y", "OPTIONAL { INTERSECT { x y } }", "INTERSECT { OPTIONAL { x } y }"),
+        ("@a:x y", "@a:INTERSECT { @a:x @a:y }", "INTERSECT { @a:x y }"),
+        ("@a:x @b:y", "INTERSECT { @a:x @b:y }", "INTERSECT { @a:x @b:y }"),
+        ("@z:x", "@NULL:x", "Unknown field at offset 0 near z"),
+        ("@a:[1 2]", "<empty>", "Expected a NUMERIC field at offset 0 near a"),
+        ("$w", "Syntax error at offset 0 near", "dog"),
+    ] {
+        assert_eq!((&tree(text, 1)[..], &tree(text, 2)[..]), (first, second), "{text}");
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn each_clause_is_understood() {
+    const KNN: &str = "{K=5 nearest vectors in vector index associated with field @v, yields distance as";
+    for (text, expected) in [
+        ("", "<empty>"),
+        ("the", "<empty>"),
+        ("(*)", "<WILDCARD>"),
+        (r"x.y a\.b covid-19 dog's", "INTERSECT { x y a.b covid 19 dog s }"),
+        (r#"@a|b:("X\-1 of y")"#, "@a|b:EXACT { @a|b:x-1 @a|b:y }"),
+        ("ab* *ab *$w* %%ab%% w'a?*'", "INTERSECT { PREFIX{ab*} SUFFIX{*ab} INFIX{*dog*} FUZZY{ab} WILDCARD{a?*} }"),
+        (r#"@t:{ A\-b | x y|"p|q" | me@x.org | $w* | w'a*' }"#, "TAG:@t { a-b x y p|q me@x.org PREFIX{dog*} WILDCARD{a*} }"),
+        ("@n:[(1 +inf]", "NUMERIC {1.000000 < @n <= inf}"),
+        ("@n:[-$n, ($n]", "NUMERIC {-5.000000 <= @n < 5.000000}"),
+        ("@n:[2]", "NUMERIC {2.000000 <= @n <= 2.000000}"),
+        ("(@n>=-1.5e1)", "NUMERIC {-15.000000 <= @n <= inf}"),
+        ("@n != $n", "UNION { NUMERIC {-inf <= @n < 5.000000} NUMERIC {5.000000 < @n <= inf} }"),
+        ("@g:[-1.5 2 $n KM]", "GEO g:{-1.500000,2.000000 --> 5.000000 km}"),
+        ("-ismissing(@m)", "NOT { ISMISSING{m} }"),
+        ("(x y)=>{$weight: 2; $slop:1;$inorder: true;}", "INTERSECT { x y } => { $weight: 2; $slop: 1; $inorder: true; }"),
+        ("*=>[KNN $n @v $v]", &format!("VECTOR {KNN} `__v_score`}}")),
+        ("((x) => [knn 5 @v $v AS d])", &format!("VECTOR {{ x }} => {KNN} `d`}}")),
+        ("*=>[KNN 5 @v $v]=>{$YIELD_DISTANCE_AS: d}", &format!("VECTOR {KNN} `d`}}")),
+    ] {
+        assert_eq!(tree(text, 2), expected, "{text}");
+    }
+}
+
+#[test]
+fn bad_queries_are_refused_with_the_reason() {
+    for (text, reason) in [
+        ("(x", "Syntax error at offset 2 near x"),
+        ("x)", "Syntax error"),
+        ("x |", "Syntax error"),
+        ("()", "Syntax error"),
+        ("\"x", "Syntax error"),
+        ("%x", "Syntax error"),
+        ("@t:{}", "Syntax error"),
+        ("@n:[1 x]", "Syntax error"),
+        ("@n:[$w 1]", "Invalid numeric value"),
+        ("@g:[0 99 1 km]", "lat/lon"),
+        ("@g:[0 0 1 ly]", "unit"),
+        ("@g:[WITHIN $w]", "GEOSHAPE"),
+        ("@t:{\"\"}", "INDEXEMPTY"),
+        ("ismissing(@t)", "INDEXMISSING"),
+        ("$x", "No such parameter `x`"),
+        ("x=>{$weight: -1}", "Invalid value (-1) for `weight`"),
+        ("x=>{$colour: 1}", "Invalid attribute colour"),
+        ("y (x=>[KNN 1 @v $v])", "Syntax error"),
+        ("(x=>[KNN 1 @v $v]) y", "Syntax error"),
+        ("*=>[KNN 1 @v $v AS n]", "already exists in schema"),
+        ("*=>[KNN 1 @n $v]", "Expected a VECTOR field"),
+        ("@v:[VECTOR_RANGE -1 $v]", "negative radius"),
+        (&"(".repeat(129), "nested more than 128 deep"),
+        (&"-".repeat(100_000), "nested more than 128 deep"),
+        (&"x ".repeat(65_537), "more than 65536 terms"),
+        (&"x".repeat((1 << 20) + 1), "longer than 1 MiB"),
+        (&format!("%{}%", "x".repeat(257)), "longer than 256 bytes"),
+    ] {
+        let error = tree(text, 2);
+        assert!(error.contains(reason), "{text:.40}: {error}");
+    }
+}
+
+#[test]
+fn the_deepest_query_runs() {
+    let text = format!("{}x{}", "(x|x ".repeat(127), ")".repeat(127));
+    assert_eq!(keys(&index_of(SCHEMA, &["a|x"]), &text, "DIALECT 2"), [0]);
+}
+
+#[test]
+fn words_are_found_by_their_stems_and_synonyms() {
+    let schema = "LANGUAGE_FIELD l SYNONYMS 4 jog 1 run 1 SCHEMA a TEXT b TEXT NOSTEM";
+    let documents = [
+        "a|running",
+        "a|run",
+        "b|running",
+        "b|run",
+        "a|jog",
+        "a|Häuser|l|german",
+    ];
+    let index = index_of(schema, &documents);
+    for (text, options, expected) in [
+        ("runs", "", &[0, 1][..]),
+        ("running", "", &[0, 1, 2]),
+        ("run", "", &[0, 1, 3, 4]),
+        ("running", "VERBATIM", &[0, 2]),
+        ("\"run\"", "", &[1, 3]),
+        ("@b:running", "", &[2]),
+        ("run", "INFIELDS 1 b", &[3]),
+        ("run", "INKEYS 3 4 9 0", &[0, 4]),
+        ("häuser", "", &[5]),
+        ("hauses", "LANGUAGE german", &[5]),
+    ] {
+        assert_eq!(keys(&index, text, options), expected, "{text} {options}");
+    }
+}
+
+#[test]
+fn scores_follow_their_formulas() {
+    let schema = "SCORE_FIELD s PAYLOAD_FIELD p SCHEMA a TEXT WEIGHT 2 b TEXT";
+    let documents = ["a|cats|b|cat one two dog|s|0.5|p|a", "b|dog dog", "b|bird"];
+    let index = index_of(schema, &documents);
+    // The first has `cat` 3 times by weight and `dog` once, 3 positions apart, in a length of 6. The mean is 3.
+    let term = |n: f64, f: f64| {
+        libm::log(1.0 + (3.0 - n + 0.5) / (n + 0.5)) * f * 2.2 / (f + 1.2 * (0.25 + 0.75 * 2.0))
+    };
+    let bm25 = 0.5 * (term(1.0, 3.0) + term(2.0, 1.0));
+    let old = |f: f64| f / (f + 1.2 * (0.5 + 0.5 * 3.0));
+    for (options, expected) in [
+        ("", bm25),
+        (
+            "SCORER BM25STD.TANH BM25STD_TANH_FACTOR 2",
+            libm::tanh(bm25 / 2.0),
+        ),
+        ("SCORER BM25STD.NORM", 1.0),
+        ("SCORER BM25", 0.5 * (2.0 * old(3.0) + old(1.0)) / 3.0),
+        ("SCORER TFIDF", 0.5 * (2.0 * 3.0 + 1.0) / 3.0 / 3.0),
+        ("SCORER TFIDF.DOCNORM", 0.5 * (2.0 * 3.0 + 1.0) / 6.0 / 3.0),
+        ("SCORER DISMAX", 4.0),
+        ("SCORER DOCSCORE", 0.5),
+        ("SCORER HAMMING PAYLOAD b", 1.0 / 3.0),
+    ] {
+        let found = scores(&index, "cat dog", options);
+        assert!(
+            found.len() == 1 && (found[0].1 - expected).abs() < 1e-7,
+            "{options}: {found:?} {expected}"
+        );
+    }
+    assert_eq!(
+        scores(&index, "cat|dog", "SCORER DISMAX"),
+        [(0, 3.0), (1, 2.0)]
+    );
+    assert_eq!(
+        scores(&index, "dog ~(cat)=>{$weight: 5}", "SCORER DISMAX"),
+        [(0, 16.0), (1, 2.0)]
+    );
+}
+
+#[test]
+fn vectors_are_found_within_a_filter() {
+    let index = index_of(
+        SCHEMA,
+        &["v|aa|t|x", "v|ab|t|y", "v|ad|t|x", "v|az|t|x", "t|x"],
+    );
+    for (text, expected) in [
+        ("*=>[KNN 2 @v $v]", &[0, 1][..]),
+        ("@t:{x}=>[KNN 2 @v $v]", &[0, 2]),
+        ("@t:{z}=>[KNN 2 @v $v]", &[]),
+        ("@v:[VECTOR_RANGE 4 $v] -@t:{y}", &[0, 2]),
+        ("-@v:[VECTOR_RANGE 4 $v]", &[3, 4]),
+    ] {
+        assert_eq!(
+            keys(&index, text, "DIALECT 2 PARAMS 2 v ab"),
+            expected,
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_long_query_goes_in_steps() {
+    let documents = Vec::from_iter((0..3000).map(|n| format!("a|x y w{n}|n|{n}|t|t{n}")));
+    let index = index_of(
+        SCHEMA,
+        &Vec::from_iter(documents.iter().map(String::as_str)),
+    );
+    let view = View::new(index, Scope::default(), 0);
+    for text in ["*", "x|y", "\"x y\"", "*9", "-x", "@n:[0 inf]", "@t:{t*}"] {
+        let (query, mut pace) = (parse(&view.index, text, "").unwrap(), Pace::new(200));
+        let mut work = core::pin::pin!(view.run(&query, &mut pace));
+        let steps = (0..).take_while(|_| step(work.as_mut()).is_none()).count();
+        assert!(steps >= 5, "{text}: {steps}");
+    }
+}
