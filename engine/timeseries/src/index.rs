@@ -9,6 +9,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
+use reprise_base::data_type::Mover;
 use reprise_base::siphash::siphash;
 use reprise_base::value::size_class::size_class;
 use reprise_base::value::stream::tree::Tree;
@@ -94,6 +95,26 @@ impl Index for LabelIndex {
 
     fn free_step(&mut self, budget: usize) -> bool {
         self.postings.free_step(budget / LEAF_POSTINGS)
+    }
+
+    fn defrag_key(&mut self, key: &[u8], value: &Object, mover: &mut Mover<'_>) {
+        let Some(Series { labels, .. }) = Series::of(value) else {
+            return;
+        };
+        // What all its postings are to share.
+        let (copy, mut chosen) = (Name::from(key), None);
+        let mut move_name = |(_, name): &mut Posting, mover: &mut Mover<'_>| match **name == *key {
+            true => {
+                let choose = || Rc::clone(if mover.wants(&**name) { &copy } else { name });
+                *name = Rc::clone(chosen.get_or_insert_with(choose));
+            }
+            // A bound that is left of a posting that has gone.
+            false => mover.move_slice(name),
+        };
+        for (name, value) in labels.iter() {
+            let posting = (self.hash(name, value), Rc::clone(&copy));
+            self.postings.defrag(&posting, mover, &mut move_name);
+        }
     }
 
     fn invariants(&self, table: &Table) {

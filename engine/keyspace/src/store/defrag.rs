@@ -1,6 +1,6 @@
 //! A pass of defragmentation over all databases, in steps: see [`Mover`].
 //!
-//! It moves entries, the buckets of the table, strings, hashes, lists, sets, sorted sets, and the indexes of expiry.
+//! It moves entries, the buckets of the table, strings, hashes, lists, sets, sorted sets, and the indexes of expiry and of modules.
 //! Like SCAN it keeps only a position, so keys that change meanwhile may be missed, or visited twice.
 
 use alloc::boxed::Box;
@@ -62,6 +62,7 @@ impl Store {
                     if let Some(next) = entry.defrag_value(0, mover) {
                         pass.large.push_back((entry.key().into(), next));
                     }
+                    (database.indexes).defrag_key(database.table.entry(place), mover);
                     pass.key_hits += u64::from(mover.hits > hits);
                     pass.key_misses += u64::from(mover.hits == hits);
                 }

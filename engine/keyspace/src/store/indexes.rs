@@ -13,6 +13,7 @@ use super::entry::{EntryRef, Object, Registered};
 use super::key::Hasher;
 use super::table::{Place, Table};
 use crate::module::Module;
+use crate::value::mover::Mover;
 
 /// What a module derives from the values of one database. It includes keys that have expired but are still there.
 pub trait Index: Any {
@@ -38,6 +39,9 @@ pub trait Index: Any {
 
     /// Frees about `budget` allocations of a flushed index; returns whether the rest can be dropped at once.
     fn free_step(&mut self, budget: usize) -> bool;
+
+    /// A pass of defragmentation has come to this key: moves what the index has for it. An index may leave that out.
+    fn defrag_key(&mut self, _key: &[u8], _value: &Object, _mover: &mut Mover<'_>) {}
 
     /// Panics if it does not agree with the keys of its database.
     fn invariants(&self, table: &Table);
@@ -105,6 +109,12 @@ impl Indexes {
             }
         }
         next
+    }
+
+    pub fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {
+        if let Some(value) = entry.object().filter(|value| self.follow(value)) {
+            (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
+        }
     }
 
     fn account(&mut self, accounted: &mut usize) {

@@ -187,3 +187,20 @@ fn long_ranges_and_deletions_take_steps() {
     }
     assert_eq!(plain(&run(e, "TS.RANGE k - +")), "0 1 599 1");
 }
+
+#[test]
+fn defragmentation_moves_the_index() {
+    let moved = |labels: &str| {
+        let mut node = server("");
+        let lines = (0..300).map(|n| format!("TS.CREATE k{n} LABELS {labels}\n"));
+        talk(&mut node, &String::from_iter(lines));
+        let mut report = crate::DefragReport::default();
+        while !node.engine.defragment(10, &|_| true, &mut report) {}
+        talk(&mut node, "TS.QUERYINDEX a=b => k0 k1 k10 …");
+        report.blocks.0
+    };
+    // Each series has its entry, its labels and its name; a leaf has 16 to 32 postings, and two blocks.
+    let (few, more) = (moved("a b"), moved("a b c d e f"));
+    assert!(few > 3 * 300, "{few}");
+    assert!((few + 30..few + 90).contains(&more), "{few} {more}");
+}
