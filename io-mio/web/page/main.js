@@ -6,6 +6,7 @@ import { Session } from "./client/session.js";
 import { keysView } from "./keys/view.js";
 import { nowView } from "./now/view.js";
 import { promptView } from "./prompt/view.js";
+import { searchView } from "./search/view.js";
 import { topologyView } from "./topology/view.js";
 import { ask, form, submitButton } from "./ui/dialog.js";
 import { h, note, patch, setChildren } from "./ui/dom.js";
@@ -15,6 +16,7 @@ import { setUpTheme } from "./ui/theme.js";
 const VIEWS = [
   { name: "now", title: "Now", create: nowView },
   { name: "keys", title: "Keys", create: keysView, needsData: true },
+  { name: "search", title: "Search", create: searchView, needsData: true },
   { name: "topology", title: "Topology", create: topologyView },
   { name: "prompt", title: "Prompt", create: promptView },
 ];

@@ -1,16 +1,12 @@
 // The view "Keys": a database, its keys on one side, and the chosen one on the other.
 
-import { toText, typedPattern } from "../client/bytes.js";
-import { keyCounts, readInfo } from "../client/info.js";
-import { button, h, note, patch, setChildren } from "../ui/dom.js";
+import { typedPattern } from "../client/bytes.js";
+import { button, h, note, setChildren } from "../ui/dom.js";
 import { labelled, textField } from "../ui/fields.js";
-import { counted } from "../ui/format.js";
 import { KeyBrowser } from "./browser.js";
+import { listDatabases } from "./databases.js";
 import { KeyDetail } from "./detail.js";
 import { createKey } from "./dialogs.js";
-
-/** Empty databases with a higher number are not offered. */
-const DATABASES_LISTED = 256;
 
 export const keysView = (session) => new KeysView(session);
 
@@ -98,28 +94,7 @@ class KeysView {
   #search() {
     const text = this.#pattern.read();
     this.#browser.search(text ? typedPattern(text) : null);
-    this.#listDatabases();
-  }
-
-  /** A user who may read neither the configuration nor INFO is offered the usual databases. */
-  async #listDatabases() {
-    const [directive, usual] = this.#session.mode === "cluster" ? ["cluster-databases", 1] : ["databases", 16];
-    const [configured, counts] = await Promise.all([
-      this.#session
-        .call("CONFIG", "GET", directive)
-        .then(([[, value]]) => Number(toText(value)))
-        .catch(() => usual),
-      readInfo(this.#session, "keyspace").then(keyCounts, () => new Map()),
-    ]);
-    const numbers = new Set([
-      ...Array(Math.min(configured, DATABASES_LISTED)).keys(),
-      ...counts.keys(),
-      this.#database,
-    ]);
-    const option = (value) =>
-      h("option", { value }, value, counts.has(value) && ` (${counted(counts.get(value), "key")})`);
-    patch(this.#select, [...numbers].map(option));
-    this.#select.value = this.#database;
+    listDatabases(this.#session, this.#select);
   }
 
   #key(name) {
