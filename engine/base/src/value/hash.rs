@@ -130,6 +130,11 @@ impl Hash {
         self.times().and_then(Times::next)
     }
 
+    /// The latest one.
+    pub fn last_time(&self) -> Option<u64> {
+        self.times().and_then(Times::last)
+    }
+
     /// A field's expiry in Unix milliseconds.
     pub fn time(&self, field: &[u8]) -> Option<u64> {
         self.times()?.get(field)

@@ -166,6 +166,20 @@ impl HashTable {
         }
     }
 
+    /// The last field in hash order.
+    pub fn last(&self) -> Option<&[u8]> {
+        let root = self.root.as_ref()?;
+        let mut from = u64::MAX;
+        loop {
+            let found = root.locate(from);
+            let fields = found.leaf.iter().map(|place| found.leaf.pair(&place).0);
+            if let Some(last) = fields.max_by_key(|field| self.hash(field)) {
+                return Some(last);
+            }
+            from = found.range.first.checked_sub(1)?;
+        }
+    }
+
     /// Entries leaf by leaf in hash order: all with hashes below `end`, and a few others.
     pub fn iter_until(&self, end: u64) -> impl Iterator<Item = (&[u8], &[u8])> {
         let mut from = Some(0);

@@ -92,6 +92,11 @@ impl Times {
         self.by_time.first().map(|place| split(place).0)
     }
 
+    /// The latest expiry.
+    pub(super) fn last(&self) -> Option<u64> {
+        self.by_time.last().map(|place| split(place).0)
+    }
+
     /// Up to `limit` fields that expire before `before`, from the table's earliest leaves.
     pub(super) fn due(&self, before: u64, limit: usize) -> Vec<Vec<u8>> {
         let mut due = Vec::new();
