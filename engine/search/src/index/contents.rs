@@ -24,7 +24,7 @@ const LENGTH_UNIT: f64 = 1.0 / 65536.0;
 pub struct Contents {
     pub definition: Rc<Definition>,
     pub documents: Slots<Document>,
-    /// The words of all TEXT fields, and after them their stems.
+    /// The words of all TEXT fields, and after them their stems and sounds.
     pub text: Dictionary,
     pub(super) fields: Vec<FieldIndex>,
     /// The documents by the hashes of their keys.

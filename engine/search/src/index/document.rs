@@ -125,7 +125,7 @@ impl Stored {
 /// ```text
 /// fingerprint   8 bytes: a hash of what they were made from
 /// sort text     a varint: 0 for none, else its length + 1; its bytes
-/// items         a varint each: 0 between two values, 2 × term + 1 for a word, 2 × term + 2 for its stem
+/// items         a varint each: 0 between two values, 2 × term + 1 for a word, 2 × term + 2 for its stem or sound
 /// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct Terms(Box<[u8]>);

@@ -79,8 +79,7 @@ fn note_field_deadlines(hash: &Hash, definition: &Definition, extras: &mut Extra
         extras.field_deadlines = deadlines.collect();
     }
     if hash.timed_len() == hash.len() {
-        let all = hash.iter().filter_map(|(name, _)| hash.time(&name.text()));
-        extras.last_field_deadline = all.max();
+        extras.last_field_deadline = hash.last_time();
     }
 }
 

@@ -33,7 +33,7 @@ pub use document::{Document, Item, Stored};
 pub use extract::position;
 use extract::{Extract, Extracted};
 pub use postings::{Posting, Postings, gallop};
-pub use terms::{sort_text, stem_term};
+pub use terms::{sort_text, sound_term, stem_term};
 
 use crate::schema::{Definition, FieldKind};
 use crate::source::Source;

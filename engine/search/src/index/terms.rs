@@ -8,13 +8,18 @@ use super::document::{Item, Stored, Terms};
 use super::extract::Strings;
 use super::postings::Posting;
 use crate::schema::{Definition, Field, FieldKind, TextFields};
-use crate::text::{DERIVED, Language, StopWords, Word, lower_case, tokens};
+use crate::text::{DERIVED, Language, StopWords, Word, lower_case, sound, tokens};
 
 /// The term of the words with this stem, other than the stem itself.
 pub fn stem_term(stem: &[u8]) -> Word {
     let mut term = Word::from_slice(&[DERIVED]);
     term.extend_from_slice(stem);
     term
+}
+
+/// The term of the words that sound like this one.
+pub fn sound_term(word: &[u8]) -> Option<Word> {
+    Some(stem_term(&stem_term(&sound(word)?)))
 }
 
 /// Adds the words or tags of a field to the dictionary.
@@ -52,6 +57,8 @@ pub(super) fn intern(
                     {
                         items.push(Item::Derived(dictionary.intern(&stem_term(&stem))));
                     }
+                    let sound = field.phonetic.and_then(|_| sound_term(&token.word));
+                    items.extend(sound.map(|it| Item::Derived(dictionary.intern(&it))));
                 }
             }
             _ => unreachable!("only these have strings"),

@@ -8,7 +8,7 @@ use reprise_keyspace::data::error::{CommandError, Outcome};
 
 use super::tree::{Kind, Node, Proximity, Query};
 use crate::schema::{Definition, FieldKind, TextFields};
-use crate::text::Pattern;
+use crate::text::{Pattern, sound};
 
 /// Each line may repeat the names of fields, so the text can be far longer than the query.
 const TEXT_MAX: usize = 16 << 20;
@@ -110,8 +110,11 @@ impl<'a> Printer<'a> {
                 ..
             } => self.put(&[&fields, word]),
             Kind::Word {
-                word, fields: bits, ..
-            } => self.word(word, *bits, &fields)?,
+                word,
+                fields: bits,
+                is_phonetic,
+                ..
+            } => self.word(word, (*bits, *is_phonetic), &fields)?,
             Kind::Words(pattern, _) => self.put(&[&fields, &pattern_text(pattern)]),
             Kind::Tags(field, patterns) => {
                 let body = |printer: &mut Self| {
@@ -155,7 +158,14 @@ impl<'a> Printer<'a> {
         self.attributes(node)
     }
 
-    fn word(&mut self, word: &[u8], bits: TextFields, fields: &[u8]) -> Outcome {
+    fn word(
+        &mut self,
+        word: &[u8],
+        (bits, is_phonetic): (TextFields, bool),
+        fields: &[u8],
+    ) -> Outcome {
+        let phonetic = self.definition.text_fields(|it| it.phonetic.is_some());
+        let sound = sound(word).filter(|_| is_phonetic && bits & phonetic != 0);
         let is_stemmed =
             bits & self.definition.text_fields(|it| {
                 matches!(
@@ -170,12 +180,15 @@ impl<'a> Printer<'a> {
             self.query.language.stem(word),
             self.definition.synonyms.of(word),
         );
-        if !is_stemmed && synonyms.is_empty() {
+        if !is_stemmed && synonyms.is_empty() && sound.is_none() {
             self.put(&[fields, word]);
             return Ok(());
         }
         self.block(&[fields, b"UNION"], |printer| {
             printer.line(&[fields, word])?;
+            if let Some(sound) = &sound {
+                printer.line(&[fields, b"<", sound, b"(expanded)"])?;
+            }
             if is_stemmed {
                 printer.line(&[fields, b"+", stem.as_deref().unwrap_or(word), b"(expanded)"])?;
             }

@@ -10,7 +10,7 @@ use smallvec::{SmallVec, smallvec};
 
 use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
-use crate::index::{Contents, Dictionary, Postings, TermId, stem_term};
+use crate::index::{Contents, Dictionary, Postings, TermId, sound_term, stem_term};
 use crate::schema::{FieldKind, TextFields};
 use crate::text::{DERIVED, Language, Pattern};
 
@@ -73,6 +73,8 @@ impl<'a> Plan<'a> {
             index,
             language: query.language,
             unstemmed,
+            stemmed: definition.text_fields(|_| true) & !unstemmed,
+            phonetic: definition.text_fields(|field| field.phonetic.is_some()),
             has_one_language: definition.language_field.is_none()
                 && definition.language == query.language,
             expanded: 0,
@@ -106,6 +108,19 @@ impl<'a> Plan<'a> {
         }
     }
 
+    fn of_list(word: &'a [u8], list: List<'a>, tag_field: Option<usize>) -> Plan<'a> {
+        let (lists, documents) = (smallvec![list], list.postings.len());
+        Plan::of(
+            Step::Term(Term {
+                word,
+                lists,
+                documents,
+                tag_field,
+            }),
+            documents,
+        )
+    }
+
     fn union(mut children: Vec<Plan<'a>>) -> Plan<'a> {
         children.retain(|child| !matches!(child.step, Step::Leaf(Kind::Nothing)));
         match children.len() {
@@ -125,8 +140,10 @@ impl<'a> Plan<'a> {
 struct Planner<'a> {
     index: &'a Contents,
     language: Language,
-    /// The fields with NOSTEM.
+    /// The fields with NOSTEM, those without, and those with PHONETIC.
     unstemmed: TextFields,
+    stemmed: TextFields,
+    phonetic: TextFields,
     /// Whether all documents were stemmed in the query's language.
     has_one_language: bool,
     expanded: usize,
@@ -144,14 +161,19 @@ impl<'a> Planner<'a> {
             Kind::Word {
                 word,
                 fields,
-                is_verbatim: true,
-            } => Plan::union(Vec::from_iter(self.word(word, *fields, false))),
-            Kind::Word { word, fields, .. } => {
-                children.extend(self.word(word, *fields, true));
-                for synonym in index.definition.synonyms.of(word) {
-                    children.extend(self.word(synonym, *fields, false));
-                    self.count_term()?;
-                    pace.spend(LOOKUP).await;
+                is_verbatim,
+                is_phonetic,
+            } => {
+                children.extend(self.word(word, *fields, !is_verbatim));
+                if *is_phonetic && fields & self.phonetic != 0 {
+                    children.extend(self.sound(word, *fields));
+                }
+                if !is_verbatim {
+                    for synonym in index.definition.synonyms.of(word) {
+                        children.extend(self.word(synonym, *fields, false));
+                        self.count_term()?;
+                        pace.spend(LOOKUP).await;
+                    }
                 }
                 Plan::union(children)
             }
@@ -203,8 +225,7 @@ impl<'a> Planner<'a> {
         let text = &self.index.text;
         let list = |term: &[u8], fields| Some(list_of(text, text.find(term)?, fields));
         let len = |list: Option<List<'_>>| list.map_or(0, |it| it.postings.len());
-        let is_stemmed = is_stemmed
-            && fields & self.index.definition.text_fields(|_| true) & !self.unstemmed != 0;
+        let is_stemmed = is_stemmed && fields & self.stemmed != 0;
         let stem = is_stemmed.then(|| self.language.stem(word)).flatten();
         let derived = is_stemmed
             .then(|| list(&stem_term(stem.as_deref().unwrap_or(word)), fields))
@@ -215,13 +236,9 @@ impl<'a> Planner<'a> {
                 let is_covered = self.has_one_language
                     && self.unstemmed == 0
                     && word.len() >= Language::STEMMED_MIN;
-                let stemmed = if self.unstemmed == 0 {
-                    fields
-                } else {
-                    fields & !self.unstemmed
-                };
+
                 (
-                    list(stem, stemmed),
+                    list(stem, fields & !self.unstemmed),
                     (!is_covered).then(|| list(word, fields)).flatten(),
                 )
             }
@@ -235,6 +252,16 @@ impl<'a> Planner<'a> {
         };
         let estimate = term.documents;
         (estimate > 0).then(|| Plan::of(Step::Term(term), estimate))
+    }
+
+    /// The words that sound like this one.
+    fn sound(&self, word: &'a [u8], fields: TextFields) -> Option<Plan<'a>> {
+        let text = &self.index.text;
+        Some(Plan::of_list(
+            word,
+            list_of(text, text.find(&sound_term(word)?)?, fields),
+            None,
+        ))
     }
 
     /// Adds a plan for each word or tag that matches a pattern.
@@ -255,16 +282,10 @@ impl<'a> Planner<'a> {
             }
             if pattern.matches(word) {
                 self.count_term()?;
-                let list = list_of(dictionary, id, fields);
-                let (lists, documents) = (smallvec![list], list.postings.len());
-                plans.push(Plan::of(
-                    Step::Term(Term {
-                        word,
-                        lists,
-                        documents,
-                        tag_field,
-                    }),
-                    documents,
+                plans.push(Plan::of_list(
+                    word,
+                    list_of(dictionary, id, fields),
+                    tag_field,
                 ));
             }
             if is_exact {
@@ -299,6 +320,7 @@ fn list_of(dictionary: &Dictionary, id: TermId, fields: TextFields) -> List<'_> 
 pub struct MatchedTerms<'a> {
     index: &'a Contents,
     language: Language,
+    phonetic: TextFields,
     /// In order.
     terms: Vec<(TermId, TextFields)>,
 }
@@ -312,6 +334,9 @@ impl<'a> MatchedTerms<'a> {
         MatchedTerms {
             index,
             language,
+            phonetic: index
+                .definition
+                .text_fields(|field| field.phonetic.is_some()),
             terms,
         }
     }
@@ -324,7 +349,9 @@ impl<'a> MatchedTerms<'a> {
                 (from.iter().take_while(|it| it.0 == id)).any(|it| it.1 & fields != 0)
             })
         };
+        let has_sounds = self.phonetic & fields != 0;
         has(word)
+            || has_sounds && sound_term(word).is_some_and(|it| has(&it))
             || word.len() >= Language::STEMMED_MIN
                 && (self.language.stem(word)).is_some_and(|stem| has(&stem_term(&stem)))
     }

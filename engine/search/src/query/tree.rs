@@ -49,6 +49,8 @@ pub enum Kind {
         word: Word,
         fields: TextFields,
         is_verbatim: bool,
+        /// Whether it also stands for those that sound like it, in PHONETIC fields.
+        is_phonetic: bool,
     },
     Words(Pattern, TextFields),
     Tags(usize, Vec<Pattern>),
@@ -113,6 +115,30 @@ impl From<Kind> for Node {
 }
 
 impl Node {
+    /// Its plain words in their order, also negated ones, each with the fields in which it is looked for.
+    pub fn words(&self) -> Vec<(&[u8], TextFields)> {
+        let (mut words, mut open) = (Vec::new(), alloc::vec![self]);
+        while let Some(node) = open.pop() {
+            if let Kind::Word { word, fields, .. } = &node.kind {
+                words.push((&word[..], *fields));
+            }
+            open.extend(node.children().iter().rev());
+        }
+        words
+    }
+
+    /// For the attribute `$phonetic`.
+    pub(super) fn set_phonetic(&mut self, wanted: bool) {
+        match &mut self.kind {
+            Kind::Word { is_phonetic, .. } => *is_phonetic = wanted,
+            Kind::And(children, _) | Kind::Or(children) => {
+                children.iter_mut().for_each(|it| it.set_phonetic(wanted))
+            }
+            Kind::Not(child) | Kind::Optional(child) => child.set_phonetic(wanted),
+            _ => {}
+        }
+    }
+
     pub fn children(&self) -> &[Node] {
         match &self.kind {
             Kind::And(children, _) | Kind::Or(children) => children,
@@ -123,16 +149,9 @@ impl Node {
 }
 
 impl Query {
-    /// Its plain words in their order, also negated ones, each with the fields in which it is looked for.
+    /// See [`Node::words`].
     pub fn words(&self) -> Vec<(&[u8], TextFields)> {
-        let (mut words, mut open) = (Vec::new(), alloc::vec![&self.root]);
-        while let Some(node) = open.pop() {
-            if let Kind::Word { word, fields, .. } = &node.kind {
-                words.push((&word[..], *fields));
-            }
-            open.extend(node.children().iter().rev());
-        }
-        words
+        self.root.words()
     }
 
     /// Lets only those documents match that another node matches, too.

@@ -9,10 +9,12 @@ use super::parse::number_word;
 use super::{KeyType, TextFields};
 use crate::source::Locator;
 use crate::vector::VectorOptions;
-use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, quoting};
+use crate::words::{OUT_OF_BOUNDS, Words, bad_arguments, is, quoting};
 
 /// Sums of weights must fit a float of 32 bits.
 const WEIGHT_MAX: f64 = 1e9;
+
+const MATCHERS: [&str; 4] = ["dm:en", "dm:fr", "dm:pt", "dm:es"];
 
 /// A field of a schema.
 #[derive(Clone, Debug)]
@@ -32,6 +34,8 @@ pub struct Field {
     pub indexes_empty: bool,
     /// WITHSUFFIXTRIE, which changes no results; FT.INFO shows it.
     pub has_suffix_trie: bool,
+    /// The matcher of PHONETIC. All of them give the same sounds.
+    pub phonetic: Option<&'static str>,
 }
 
 /// The type of a field, with the options that only it has.
@@ -96,6 +100,7 @@ impl Field {
             indexes_missing: false,
             indexes_empty: false,
             has_suffix_trie: false,
+            phonetic: None,
         };
         while field.take_own_option(words)? || field.take_general_option(words) {}
         if field.indexes_missing && !field.is_indexed {
@@ -114,7 +119,11 @@ impl Field {
             }
             FieldKind::Text { is_stemmed, .. } if words.take("NOSTEM") => *is_stemmed = false,
             FieldKind::Text { .. } if words.take("PHONETIC") => {
-                return Err(CommandError::fixed("PHONETIC is not supported"));
+                let name = words.value("PHONETIC")?;
+                let matcher = MATCHERS.into_iter().find(|it| is(name, it));
+                self.phonetic = Some(matcher.ok_or(CommandError::fixed(
+                    "Matcher Format: dm:en, dm:fr, dm:pt or dm:es",
+                ))?);
             }
             FieldKind::Tag { separator, .. } if words.take("SEPARATOR") => {
                 *separator = match words.value("SEPARATOR")? {
@@ -169,6 +178,9 @@ impl Field {
             } => {
                 words.extend([b"WEIGHT".into(), number_word(*weight)]);
                 words.extend((!is_stemmed).then(|| b"NOSTEM".into()));
+                words.extend(
+                    (self.phonetic.into_iter()).flat_map(|it| ["PHONETIC", it].map(Vec::from)),
+                );
             }
             FieldKind::Tag {
                 separator,

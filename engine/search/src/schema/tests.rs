@@ -12,7 +12,7 @@ fn parse(line: &str) -> Result<Definition, String> {
 fn a_definition_is_turned_back_into_its_words() {
     let line = "i ON JSON FILTER @n>1 LANGUAGE german LANGUAGE_FIELD $.l SCORE 0.5 SCORE_FIELD $.s PAYLOAD_FIELD $.p \
         TEMPORARY 9 PREFIX 2 a b STOPWORDS 1 der SYNONYMS 4 auto 1 wagen 1 SKIPINITIALSCAN NOFREQS NOOFFSETS NOHL NOFIELDS \
-        MAXTEXTFIELDS SCHEMA $.t AS t TEXT WEIGHT 2.5 NOSTEM WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF \
+        MAXTEXTFIELDS SCHEMA $.t AS t TEXT WEIGHT 2.5 NOSTEM PHONETIC dm:fr WITHSUFFIXTRIE INDEXEMPTY INDEXMISSING SORTABLE UNF \
         $.g AS g TAG SEPARATOR ; CASESENSITIVE $.n AS n NUMERIC SORTABLE NOINDEX $.p AS p GEO";
     assert_eq!(parse(line).unwrap().words().join(&b' '), line.as_bytes());
 }

@@ -2,6 +2,7 @@
 
 mod language;
 mod pattern;
+mod phonetic;
 mod stop_words;
 
 use core::ops::Range;
@@ -10,12 +11,13 @@ use smallvec::SmallVec;
 
 pub use language::Language;
 pub use pattern::{Pattern, edit_distance};
+pub use phonetic::sound;
 pub use stop_words::StopWords;
 
 /// A word or a tag. Most need no allocation.
 pub type Word = SmallVec<[u8; 16]>;
 
-/// No word has this byte, and no UTF-8. In a dictionary, stems begin with it.
+/// No word has this byte, and no UTF-8. In a dictionary, stems begin with it, and sounds with two of it.
 pub const DERIVED: u8 = 0xff;
 
 /// A word of a text.

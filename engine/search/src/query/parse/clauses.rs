@@ -4,9 +4,10 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use reprise_base::value::geohash::{Area, Form};
+use reprise_base::value::number::parse_f64;
 use reprise_keyspace::data::error::CommandError;
 
-use super::scanner::{number, unescaped};
+use super::scanner::unescaped;
 use super::terms::{EMPTY_IS_NOT_INDEXED, affixed, checked};
 use super::{Parsed, Parser};
 use crate::index::position;
@@ -141,7 +142,7 @@ impl<'a> Parser<'a> {
         }
         let is_suffix = self.take_here(b"*");
         let tag = match self.rest() {
-            [b'$', ..] => normalize(self.parameter()?),
+            [b'$', ..] => normalize(&unescaped(self.parameter()?)),
             [b'"', ..] => normalize(&unescaped(self.quoted()?)),
             [b'\'', ..] if !self.is_dialect_1() => normalize(&unescaped(self.quoted()?)),
             _ => normalize(&unescaped(self.bare_tag()?)),
@@ -228,7 +229,7 @@ impl Range {
     pub fn parse(min: &[u8], max: &[u8]) -> Result<Range, CommandError> {
         let end = |word: &[u8], which: &str| {
             let excluded = word.strip_prefix(b"(");
-            let value = number(excluded.unwrap_or(word)).ok_or_else(|| quoting(which, word, ""));
+            let value = parse_f64(excluded.unwrap_or(word)).ok_or_else(|| quoting(which, word, ""));
             value.map(|value| (value, excluded.is_none()))
         };
         Ok(Range {

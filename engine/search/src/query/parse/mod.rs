@@ -23,6 +23,8 @@ mod vectors;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
+use reprise_base::resp::shown;
+use reprise_base::value::number::{parse_f64, parse_i64};
 use reprise_keyspace::data::error::CommandError;
 
 pub use clauses::circle;
@@ -91,15 +93,11 @@ impl Query {
         if parser.peek().is_some() {
             return Err(parser.syntax_error());
         }
-        let mut root = root.unwrap_or(Kind::Nothing.into());
-        if let Kind::And(_, proximity) = &mut root.kind {
-            proximity.slop = proximity.slop.or(request.slop);
-            proximity.in_order |= request.in_order;
-        }
+
         let (nearest, name) = parser.nearest.take().unzip();
         name.map(|name| parser.add_yield(&name)).transpose()?;
         Ok(Query {
-            root,
+            root: root.unwrap_or(Kind::Nothing.into()),
             nearest,
             yields: parser.yields,
             dialect: request.dialect,
@@ -152,9 +150,16 @@ impl Parser<'_> {
             nodes.extend(node);
             let next = self.peek();
             if next.is_none_or(|it| b")=".contains(&it) || ends.contains(&it)) {
-                return Ok(joined(nodes, and));
+                return Ok(self.all_of(nodes));
             }
         }
+    }
+
+    fn all_of(&self, nodes: Vec<Node>) -> Option<Node> {
+        let (slop, in_order) = (self.request.slop, self.request.in_order);
+        joined(nodes, |nodes| {
+            Kind::And(nodes, Proximity { slop, in_order })
+        })
     }
 
     fn unary(&mut self) -> Parsed {
@@ -172,7 +177,7 @@ impl Parser<'_> {
             Some(b'(') => self.bracketed()?,
             _ => self.terms()?,
         };
-        while self.take_attributes_start() {
+        if self.take_attributes_start() {
             for (name, value) in self.attributes()? {
                 self.apply(node.as_mut(), name, &value)?;
             }
@@ -216,10 +221,7 @@ impl Parser<'_> {
     ) -> Result<(), CommandError> {
         let Some(node) = node else { return Ok(()) };
         let invalid = || {
-            let (name, value) = (
-                reprise_base::resp::shown(name),
-                reprise_base::resp::shown(value),
-            );
+            let (name, value) = (shown(name), shown(value));
             CommandError::showing(&[b"Invalid value (", value, b") for `", name, b"`"])
         };
         let boolean = || match &value.to_ascii_lowercase()[..] {
@@ -228,10 +230,10 @@ impl Parser<'_> {
             _ => Err(invalid()),
         };
         if is(name, "weight") {
-            let weight = scanner::number(value).filter(|it| *it >= 0.0 && it.is_finite());
+            let weight = parse_f64(value).filter(|it| *it >= 0.0 && it.is_finite());
             node.weight = weight.ok_or_else(invalid)?;
         } else if is(name, "slop") {
-            let number = reprise_base::value::number::parse_i64(value).filter(|it| *it >= -1);
+            let number = parse_i64(value).filter(|it| *it >= -1);
             let number = number.ok_or_else(invalid)?;
             if let Kind::And(_, proximity) = &mut node.kind {
                 proximity.slop = slop(number);
@@ -242,9 +244,17 @@ impl Parser<'_> {
                 proximity.in_order = in_order;
             }
         } else if is(name, "phonetic") {
-            if boolean()? {
-                return Err(CommandError::fixed("PHONETIC is not supported"));
+            let phonetic = self.definition.text_fields(|it| it.phonetic.is_some());
+            let is_wanted = boolean()?;
+            if is_wanted
+                && node
+                    .words()
+                    .iter()
+                    .any(|(_, fields)| fields & phonetic == 0)
+            {
+                return Err(CommandError::fixed("field does not support phonetics"));
             }
+            node.set_phonetic(is_wanted);
         } else if let Kind::Vectors {
             vector, yielded, ..
         } = &mut node.kind
@@ -259,10 +269,6 @@ impl Parser<'_> {
         }
         Ok(())
     }
-}
-
-fn and(nodes: Vec<Node>) -> Kind {
-    Kind::And(nodes, Proximity::default())
 }
 
 /// One node stands for itself.

@@ -11,6 +11,9 @@ use super::{Parser, SUBSTITUTED_MAX};
 use crate::text::{begins_word, word_len};
 use crate::words::quoting;
 
+/// More than there are.
+const ATTRIBUTES_MAX: usize = 16;
+
 /// A name without its `$`, and a value.
 pub(super) type Attribute<'a> = (&'a [u8], Cow<'a, [u8]>);
 
@@ -132,7 +135,7 @@ impl<'a> Parser<'a> {
         self.at += usize::from(is_negated || self.rest().starts_with(b"+$"));
         let is_parameter = self.rest().starts_with(b"$");
         let text = self.argument()?;
-        match number(&text) {
+        match parse_f64(&text) {
             Some(number) => Ok(if is_negated { -number } else { number }),
             None if is_parameter => Err(quoting(
                 "Invalid numeric value (",
@@ -156,9 +159,11 @@ impl<'a> Parser<'a> {
     pub(super) fn attributes(&mut self) -> Result<Vec<Attribute<'a>>, CommandError> {
         let mut attributes = Vec::new();
         while !self.take(b"}") {
-            self.count_node()?;
             self.expect(b"$")?;
             let name = self.word()?;
+            if attributes.len() == ATTRIBUTES_MAX {
+                return Err(self.syntax_error());
+            }
             self.expect(b":")?;
             attributes.push((name, self.argument()?));
             if !self.take(b";") && self.peek() != Some(b'}') {
@@ -192,10 +197,6 @@ fn quoted(text: &[u8]) -> Option<&[u8]> {
         at += if text[at] == b'\\' { 2 } else { 1 };
     }
     Some(&text[1..at])
-}
-
-pub(super) fn number(text: &[u8]) -> Option<f64> {
-    parse_f64(text)
 }
 
 /// Without the backslashes before punctuation and blanks.

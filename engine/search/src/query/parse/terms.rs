@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use reprise_keyspace::data::error::CommandError;
 
-use super::{Parsed, Parser, and, joined};
+use super::{Parsed, Parser, joined};
 use crate::query::tree::{Kind, Node, Proximity};
 use crate::text::{Pattern, Word, begins_word, lower_case, normalized, tokens, word_len};
 
@@ -41,7 +41,7 @@ impl<'a> Parser<'a> {
                     self.count_node()?;
                     nodes.extend(self.affixed()?);
                 }
-                Ok(joined(nodes, and))
+                Ok(self.all_of(nodes))
             }
             _ if !self.is_dialect_1() && self.take_ismissing() => self.missing(),
             _ => self.affixed(),
@@ -82,10 +82,12 @@ impl<'a> Parser<'a> {
     fn word_node(&self, word: Word, is_verbatim: bool) -> Option<Node> {
         let is_left_out =
             !self.request.keeps_stop_words && self.definition.stop_words.contains(&word);
+        let is_verbatim = is_verbatim || self.request.is_verbatim;
         let kind = Kind::Word {
             word,
             fields: self.fields,
-            is_verbatim: is_verbatim || self.request.is_verbatim,
+            is_verbatim,
+            is_phonetic: !is_verbatim,
         };
         (!is_left_out).then(|| kind.into())
     }

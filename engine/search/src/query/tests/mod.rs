@@ -7,8 +7,10 @@ use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use reprise_base::value::hash::Hash;
 use reprise_keyspace::data::pace::{Pace, at_once, step};
 use reprise_keyspace::module::query::Scope;
+use reprise_keyspace::store::Collection;
 
 use super::{Query, Request, View};
 use crate::fuzz::hash;
@@ -188,6 +190,49 @@ fn words_are_found_by_their_stems_and_synonyms() {
     ] {
         assert_eq!(keys(&index, text, options), expected, "{text} {options}");
     }
+}
+
+#[test]
+fn words_are_found_by_their_sound_in_phonetic_fields() {
+    let index = index_of(
+        "SCHEMA a TEXT PHONETIC dm:en b TEXT",
+        &["a|John", "a|Jon", "b|John", "a|Jim"],
+    );
+    index.invariants();
+    assert_eq!(keys(&index, "jon", ""), [0, 1]);
+    assert_eq!(keys(&index, "jon=>{$phonetic: false}", ""), [1]);
+    assert_eq!(
+        keys(&index, "@a:jon=>{$phonetic: true}", "VERBATIM"),
+        [0, 1]
+    );
+    assert!(parse(&index, "@b:jon=>{$phonetic: true}", "").is_err());
+    let found = scores(&index, "jon", "");
+    assert!(found[1].1 > found[0].1);
+}
+
+#[test]
+fn slop_and_order_hold_in_each_intersection() {
+    let index = index_of(
+        SCHEMA,
+        &["a|x y|t|t", "a|y x|t|t", "a|x z y|t|t", "a|x|b|y|t|t"],
+    );
+    assert_eq!(keys(&index, "@t:{t} (x y)", ""), [0, 1, 2, 3]);
+    assert_eq!(keys(&index, "@t:{t} (x y)", "SLOP 0"), [0, 1]);
+    assert_eq!(keys(&index, "x y", "SLOP 1 INORDER"), [0, 2]);
+}
+
+#[test]
+fn a_hash_is_gone_when_its_last_field_has_expired() {
+    let (mut index, names) = (
+        index_of(SCHEMA, &[]),
+        Vec::from_iter((1..=500u64).map(u64::to_be_bytes)),
+    );
+    let mut object = hash(&Vec::from_iter(names.iter().map(|name| [&name[..], b"x"])));
+    let hash = Hash::of_mut(&mut object).unwrap();
+    (names.iter()).for_each(|name| hash.set_time(name, Some(u64::from_be_bytes(*name)), (1, 2)));
+    index.put(b"0", &object, None);
+    let hits = |now| scores_in(&View::new(index.clone(), Scope::default(), now), "*", "").len();
+    assert_eq!([500, 501].map(hits), [1, 0]);
 }
 
 #[test]
