@@ -442,3 +442,11 @@ fn a_long_command_lets_others_pass_and_shows_the_document_as_it_was() {
     assert_eq!(run(e, "JSON.GET k"), "$3 [1]");
     e.invariants();
 }
+
+/// Besides its entry and its packed value, a key has two counted blocks of 32 bytes around the document.
+#[test]
+fn all_blocks_of_a_key_are_accounted() {
+    let e = &mut engine();
+    run(e, "JSON.SET k $ [1,2,3]");
+    assert_eq!(run(e, "MEMORY USAGE k"), ":121");
+}
