@@ -18,6 +18,7 @@ use crate::schema::Definition;
 
 pub const TARGETS: &[FuzzTarget] = &[
     ("search-expression", crate::expression::fuzz::evaluate),
+    ("search-steps", crate::aggregate::fuzz::steps),
     ("search-query", query),
     ("search-schema", schema),
     ("search-part", part),

@@ -6,6 +6,7 @@
 
 extern crate alloc;
 
+mod aggregate;
 mod catalog;
 mod commands;
 mod expression;
@@ -16,6 +17,9 @@ mod query;
 mod saved;
 mod schema;
 mod source;
+mod spelling;
+mod suggest;
+mod synonyms;
 mod text;
 mod vector;
 mod words;
@@ -26,7 +30,7 @@ use reprise_keyspace::module::{AcrossKeys, Module};
 /// What the engine registers.
 pub const MODULE: Module = Module {
     name: "search",
-    types: &[],
+    types: &[suggest::TYPE],
     commands: commands::rows::COMMANDS,
     across_keys: AcrossKeys {
         index: Some(catalog::Catalog::boxed),
@@ -36,10 +40,13 @@ pub const MODULE: Module = Module {
     },
     group: "search",
     upper_case_errors: false,
-    write_patterns: &[],
-    read_patterns: &[],
+    write_patterns: &[
+        "FT.SUGADD @U (word|Word|other)<0..30> $float (INCR|) (PAYLOAD $value|)",
+        "FT.SUGDEL @U (word|Word|other)<0..30>",
+    ],
+    read_patterns: &["FT.SUGGET @U (w|word1|ot) (FUZZY|) (WITHSCORES|) (MAX <1..50>|)"],
     fuzz_targets: fuzz::TARGETS,
-    web_view: "export default [];\n",
+    web_view: include_str!("suggest/view.js"),
 };
 
 const DEFINITIONS: Definitions = Definitions {

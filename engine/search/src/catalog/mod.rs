@@ -21,8 +21,10 @@ use reprise_keyspace::store::{Hasher, Index, Object, Table};
 pub use access::{build, change, definition, due, of, query, upkeep, with};
 pub use entry::Entry;
 
+use crate::aggregate::Cursors;
 use crate::schema::Definition;
 use crate::source::Source;
+use crate::spelling::Dictionaries;
 use crate::words::quoting;
 use expiry::Expiry;
 use prefixes::Prefixes;
@@ -49,6 +51,9 @@ pub struct Catalog {
     expiry: Expiry,
     /// The memory of all this.
     bytes: usize,
+    pub dictionaries: Dictionaries,
+    /// They are not saved.
+    pub cursors: Cursors,
     /// Counts only in a cluster.
     pub version: Version,
     /// The command that has led to this version, and the version before.
@@ -66,6 +71,8 @@ impl Catalog {
             dropped: Vec::new(),
             expiry: Expiry::default(),
             bytes: 0,
+            dictionaries: Dictionaries::default(),
+            cursors: Cursors::default(),
             version: Version::default(),
             last_change: None,
         }
@@ -97,7 +104,7 @@ impl Catalog {
 
     /// Whether it has no definition of any kind.
     fn is_blank(&self) -> bool {
-        self.entries.is_empty()
+        self.entries.is_empty() && self.dictionaries.is_empty()
     }
 
     /// Adds an index. With `scans` it will get the keys that exist, too.
@@ -142,6 +149,7 @@ impl Catalog {
         self.prefixes.remove(&entry.name, entry.definition());
         self.busy.retain(|busy| *busy != entry.name);
         self.expiry.remove(&entry);
+        self.cursors.drop_index(name);
         self.dropped.push(entry);
     }
 
@@ -188,6 +196,7 @@ impl Catalog {
         for name in Vec::from_iter(gone.cloned()) {
             self.drop_index(&name);
         }
+        self.dictionaries = other.dictionaries.clone();
         for entry in other.entries() {
             self.restore(Definition::clone(entry.definition()))?;
         }
@@ -236,7 +245,8 @@ impl Catalog {
             self.edit(&name, |entry| entry.upkeep(table, &hasher, units));
         }
         let has_garbage = !self.free_dropped(units / LOOKUP);
-        has_garbage || !self.busy.is_empty()
+        self.cursors.upkeep(now_ms, units);
+        has_garbage || self.cursors.has_upkeep() || !self.busy.is_empty()
     }
 
     /// Frees about `budget` allocations of dropped indexes; returns whether none is left.
@@ -291,14 +301,17 @@ impl Index for Catalog {
     }
 
     fn memory(&self) -> usize {
-        self.bytes
+        self.bytes + self.dictionaries.memory() + self.cursors.memory()
     }
 
     fn free_step(&mut self, budget: usize) -> bool {
         if self.dropped.is_empty() {
             (self.dropped).extend(self.entries.pop_first().map(|(_, entry)| entry));
         }
-        self.free_dropped(budget) && self.entries.is_empty()
+        self.free_dropped(budget)
+            && self.entries.is_empty()
+            && self.dictionaries.free_step(budget)
+            && self.cursors.free_step(budget)
     }
 
     fn invariants(&self, table: &Table) {

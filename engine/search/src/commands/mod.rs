@@ -20,6 +20,8 @@ use reprise_keyspace::data::error::CommandError;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::query::Reply;
 
+use crate::{aggregate, spelling};
+
 const INVALID_PART: CommandError = CommandError::fixed("ERR A node's reply is not valid");
 
 /// Makes a query's reply from the parts of all shards.
@@ -31,9 +33,12 @@ pub fn merge(
     pace: Pace,
 ) -> Reply {
     match &args[0].to_ascii_uppercase()[..] {
+        b"FT.AGGREGATE" => aggregate::merge(d, args, parts, out, pace),
+        b"FT.HYBRID" => aggregate::hybrid::merge(d, args, parts, out, pace),
         b"FT.INFO" => info::merge(d, args, parts, out, pace),
         b"FT.PROFILE" => profile::merge(d, args, parts, out, pace),
         b"FT.SEARCH" => search::merge(&args[2..], parts, out, pace),
+        b"FT.SPELLCHECK" => spelling::merge(d, args, parts, out, pace),
         b"FT.TAGVALS" => Box::pin(tagvals::merge(parts, out, pace)),
         _ => unreachable!("it is no query"),
     }

@@ -1,10 +1,13 @@
 //! The commands: name, arity, flags, ACL categories, keys, tips and handler; then their documentation.
 
-use reprise_keyspace::command_spec::tip;
+use reprise_keyspace::command_spec::key::{ACCESS, DELETE, INSERT, RO, RW, UPDATE};
+use reprise_keyspace::command_spec::{at, tip};
 use reprise_keyspace::module::ModuleCommand;
 use reprise_keyspace::module_commands;
 
 use super::{config, create, explain, info, profile, search, sync, tagvals};
+use crate::spelling::{self, dictionaries};
+use crate::{aggregate, suggest, synonyms};
 
 pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._aliasaddifnx" 3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] create::alias_add_if_absent
@@ -31,6 +34,9 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft._sync" -2 [WRITE ADMIN NOSCRIPT] [WRITE ADMIN DANGEROUS SLOW "search"] [] [tip::BOUND_TO_NODE] sync::sync
         => "FT._SYNC" "8.8.0" "O(N) with N definitions." "Gives a node of a cluster the definitions of another. Of Reprise."
         "action [argument [argument ...]]";
+    "ft.aggregate" -3 [READONLY] [READ FAST "search"] [] [tip::QUERY] aggregate::aggregate
+        => "FT.AGGREGATE" "1.1.0" "O(N log M) with N hits, and M groups or sorted rows." "Computes, filters, groups and sorts the hits of a query."
+        "index=string query [VERBATIM] [SCORER scorer] [ADDSCORES] [load: LOAD count field [field ...]] [groupby: GROUPBY count [property [property ...]] [reduce: REDUCE function count [argument [argument ...]] [AS name]]] [sortby: SORTBY count property [property ...] [MAX num=integer]] [apply: APPLY expression AS name] [FILTER filter] [limit: LIMIT offset=integer num=integer] [cursor: WITHCURSOR [COUNT read-size=integer] [MAXIDLE idle-time=integer]] [params: PARAMS count name value [name value ...]] [TIMEOUT timeout=integer] [DIALECT dialect=integer]";
     "ft.aliasadd" 3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] create::alias_add
         => "FT.ALIASADD" "1.0.0" "O(1)" "Gives an index a further name."
         "alias index=string";
@@ -52,6 +58,18 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.create" -3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] create::create
         => "FT.CREATE" "1.0.0" "O(N) with N keys, in the background." "Creates an index of hashes or JSON documents."
         "index=string [on: ON <data-type: HASH | JSON>] [prefixes: PREFIX count prefix [prefix ...]] [FILTER filter] [LANGUAGE language] [LANGUAGE_FIELD language-field] [SCORE score=double] [SCORE_FIELD score-field] [PAYLOAD_FIELD payload-field] [MAXTEXTFIELDS] [TEMPORARY seconds=integer] [NOOFFSETS] [NOHL] [NOFIELDS] [NOFREQS] [stop-words: STOPWORDS count [word [word ...]]] [SKIPINITIALSCAN] SCHEMA field [field ...]";
+    "ft.cursor" -4 [READONLY] [READ "search"] [] [tip::SCOPED] aggregate::cursor
+        => "FT.CURSOR" "1.1.0" "O(N) with N rows read." "Reads the next rows of an aggregation, or closes its cursor."
+        "<action: READ | DEL | GC> index=string cursor-id=integer [COUNT read-size=integer]";
+    "ft.dictadd" -3 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] dictionaries::add
+        => "FT.DICTADD" "1.4.0" "O(log N) for each word, with N words in the dictionary." "Adds words to a dictionary for FT.SPELLCHECK."
+        "dict term [term ...]";
+    "ft.dictdel" -3 [WRITE] [WRITE "search"] [] [tip::DEFINES] dictionaries::delete
+        => "FT.DICTDEL" "1.4.0" "O(log N) for each word, with N words in the dictionary." "Deletes words from a dictionary."
+        "dict term [term ...]";
+    "ft.dictdump" 2 [READONLY] [READ "search"] [] [] dictionaries::dump
+        => "FT.DICTDUMP" "1.4.0" "O(N) with N words." "Lists the words of a dictionary."
+        "dict";
     "ft.drop" -2 [WRITE] [WRITE SLOW DANGEROUS "search"] [] [tip::DEFINES, tip::WRITES_DATABASE] create::drop_index
         => "FT.DROP" "1.0.0" "O(N) with N keys deleted." "Drops an index and deletes its keys."
         "index=string [KEEPDOCS]" deprecated "2.0.0" "`FT.DROPINDEX`";
@@ -64,6 +82,9 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.explaincli" -3 [READONLY] [READ "search"] [] [] explain::explain_cli
         => "FT.EXPLAINCLI" "1.0.0" "O(N) with N the length of the query." "Like FT.EXPLAIN, line by line."
         "index=string query [DIALECT dialect=integer]";
+    "ft.hybrid" -4 [READONLY] [READ "search"] [] [tip::QUERY] aggregate::hybrid::hybrid
+        => "FT.HYBRID" "8.4.0" "O(N + M) with N the work of the query, and M that of the search for the vector." "Ranks documents by a query and by a vector together."
+        "index=string <search: SEARCH query [SCORER scorer] [YIELD_SCORE_AS name]> <vsim: VSIM field vector [knn: KNN count K k=integer [EF_RUNTIME ef-runtime=integer]] [range: RANGE count RADIUS radius=double [EPSILON epsilon=double]] [FILTER query] [YIELD_SCORE_AS name]> [combine: COMBINE <method: RRF | LINEAR> count [CONSTANT constant=double] [ALPHA alpha=double] [BETA beta=double] [WINDOW window=integer] [YIELD_SCORE_AS name]] [load: LOAD count field [field ...]] [groupby: GROUPBY count [property [property ...]] [reduce: REDUCE function count [argument [argument ...]] [AS name]]] [sortby: SORTBY count property [property ...] [MAX num=integer]] [apply: APPLY expression AS name] [FILTER filter] [limit: LIMIT offset=integer num=integer] [params: PARAMS count name value [name value ...]] [TIMEOUT timeout=integer]";
     "ft.info" 2 [READONLY] [READ "search"] [] [tip::QUERY] info::info
         => "FT.INFO" "1.0.0" "O(1), or O(N) with N documents if some may be hidden." "Describes an index."
         "index=string";
@@ -73,6 +94,27 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
     "ft.search" -3 [READONLY] [READ "search"] [] [tip::QUERY] search::search
         => "FT.SEARCH" "1.0.0" "O(N) with N documents that have the query's terms." "Finds keys by their text, tags, numbers, places and vectors."
         "index=string query [NOCONTENT] [VERBATIM] [NOSTOPWORDS] [WITHSCORES] [WITHPAYLOADS] [WITHSORTKEYS] [filter: FILTER numeric-field min max] [geo-filter: GEOFILTER geo-field longitude=double latitude=double radius=double unit] [in-keys: INKEYS count name [name ...]] [in-fields: INFIELDS count field [field ...]] [return: RETURN count identifier [identifier ...]] [summarize: SUMMARIZE [fields: FIELDS count field [field ...]] [FRAGS fragments=integer] [LEN words=integer] [SEPARATOR separator]] [highlight: HIGHLIGHT [fields: FIELDS count field [field ...]] [tags: TAGS open close]] [SLOP slop=integer] [TIMEOUT timeout=integer] [INORDER] [LANGUAGE language] [SCORER scorer] [EXPLAINSCORE] [PAYLOAD payload] [sort-by: SORTBY field [order: ASC | DESC]] [limit: LIMIT offset=integer count] [params: PARAMS count name value [name value ...]] [DIALECT dialect=integer]";
+    "ft.spellcheck" -3 [READONLY] [READ "search"] [] [tip::QUERY] spelling::spellcheck
+        => "FT.SPELLCHECK" "1.4.0" "O(N) for each unknown word, with N words in the index." "Suggests words for those of a query that no document has."
+        "index=string query [DISTANCE distance=integer] [terms: TERMS <inclusion: INCLUDE | EXCLUDE> dictionary] [DIALECT dialect=integer]";
+    "ft.sugadd" -4 [WRITE DENYOOM] [WRITE "search"] [at(1, RW | INSERT | UPDATE)] [] suggest::commands::add
+        => "FT.SUGADD" "1.0.0" "O(log N) with N suggestions." "Adds a suggestion, or changes its score."
+        "key string score=double [INCR] [PAYLOAD payload]";
+    "ft.sugdel" 3 [WRITE] [WRITE "search"] [at(1, RW | DELETE)] [] suggest::commands::delete
+        => "FT.SUGDEL" "1.0.0" "O(log N) with N suggestions." "Deletes a suggestion."
+        "key string";
+    "ft.sugget" -3 [READONLY] [READ "search"] [at(1, RO | ACCESS)] [] suggest::commands::get
+        => "FT.SUGGET" "1.0.0" "O(log N + M) with N suggestions, of which M have the prefix." "Finds the best suggestions for a prefix."
+        "key prefix [FUZZY] [WITHSCORES] [WITHPAYLOADS] [MAX max=integer]";
+    "ft.suglen" 2 [READONLY] [READ "search"] [at(1, RO)] [] suggest::commands::len
+        => "FT.SUGLEN" "1.0.0" "O(1)" "Counts suggestions."
+        "key";
+    "ft.syndump" 2 [READONLY] [READ "search"] [] [] synonyms::dump
+        => "FT.SYNDUMP" "1.2.0" "O(N) with N synonyms." "Lists the synonyms of an index, with their groups."
+        "index=string";
+    "ft.synupdate" -4 [WRITE DENYOOM] [WRITE "search"] [] [tip::DEFINES] synonyms::update
+        => "FT.SYNUPDATE" "1.2.0" "O(log N) for each word, with N synonyms." "Adds words to a group of synonyms."
+        "index=string group [SKIPINITIALSCAN] term [term ...]";
     "ft.tagvals" 3 [READONLY] [READ SLOW DANGEROUS "search"] [] [tip::QUERY] tagvals::tagvals
         => "FT.TAGVALS" "1.0.0" "O(N) with N tags." "Lists the tags of a field."
         "index=string field";

@@ -58,7 +58,9 @@ pub fn definitions(catalog: &Catalog) -> impl Iterator<Item = Command> {
     let alias = |(alias, index): (&Rc<[u8]>, &Rc<[u8]>)| {
         [b"FT.ALIASADD", &alias[..], index].map(Vec::from).to_vec()
     };
-    (catalog.entries().map(create)).chain(catalog.aliases().map(alias))
+    (catalog.entries().map(create))
+        .chain(catalog.aliases().map(alias))
+        .chain(catalog.dictionaries.commands())
 }
 
 /// The same, and its version.
@@ -133,6 +135,11 @@ pub fn restore(catalog: &mut Catalog, words: &[&[u8]]) -> Outcome {
             terms.iter().for_each(|term| it.synonyms.add(group, term));
             Ok(())
         })?,
+        [b"FT.DICTADD", name, ref words @ ..] => {
+            words
+                .iter()
+                .for_each(|word| _ = catalog.dictionaries.add(name, word));
+        }
         [b"FT._SYNC", b"SET", version] => {
             catalog.set_version(Version::parse(version).ok_or(CommandError::SYNTAX)?);
             return Ok(());

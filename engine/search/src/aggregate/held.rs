@@ -1,0 +1,58 @@
+//! The limit on the memory of one aggregation.
+
+use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::pace::{BYTES_PER_UNIT, Pace};
+
+use crate::expression::Value;
+
+/// An aggregation may hold so much in groups, in rows to be sorted, and in its results.
+pub const HELD_BYTES_MAX: usize = 1 << 30;
+
+const TOO_LARGE: CommandError =
+    CommandError::fixed("The aggregation needs more than 1 GB of memory");
+
+/// The values of a row, by slot.
+pub type Row = alloc::vec::Vec<Value>;
+
+/// Counts what an aggregation holds.
+#[derive(Default)]
+pub struct Held(usize);
+
+impl Held {
+    pub fn bytes(&self) -> usize {
+        self.0
+    }
+
+    pub fn add(&mut self, bytes: usize) -> Outcome {
+        self.0 = self.0.saturating_add(bytes);
+        match self.0 > HELD_BYTES_MAX {
+            true => Err(TOO_LARGE),
+            false => Ok(()),
+        }
+    }
+
+    pub fn remove(&mut self, bytes: usize) {
+        self.0 -= bytes;
+    }
+}
+
+pub fn memory_of(values: &[Value]) -> usize {
+    (values.iter().map(Value::memory)).fold(size_of::<Row>(), usize::saturating_add)
+}
+
+/// Counts so many units, and the work of copying or comparing so many bytes.
+pub async fn spend(pace: &mut Pace, units: usize, bytes: usize) {
+    pace.spend(units + bytes / BYTES_PER_UNIT).await;
+}
+
+/// Frees a row, whose lists may be long.
+pub async fn free(mut values: Row, pace: &mut Pace) {
+    while let Some(value) = values.pop() {
+        if let Value::List(list) = value
+            && let Some(list) = alloc::rc::Rc::into_inner(list)
+        {
+            values.extend(list.items);
+        }
+        pace.spend(1).await;
+    }
+}
