@@ -24,6 +24,7 @@ mod replica;
 mod role_changes;
 mod routed_transactions;
 mod saves;
+mod search;
 mod sentinel_start;
 mod series;
 mod signals;

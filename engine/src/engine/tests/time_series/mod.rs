@@ -12,12 +12,12 @@ use alloc::vec::Vec;
 use super::node::{Node, config};
 use reprise_test_disk::Disk;
 
-fn server(settings: &str) -> Node {
+pub(super) fn server(settings: &str) -> Node {
     Node::start(config(settings), Disk::default())
 }
 
 /// A reply without its lengths and marks of types.
-fn plain(reply: &str) -> String {
+pub(super) fn plain(reply: &str) -> String {
     let words = reply.split(' ').filter_map(|word| match word {
         "$-1" | "_" => Some("nil"),
         _ if word.starts_with(['*', '$', '%', '~']) => None,
@@ -29,7 +29,7 @@ fn plain(reply: &str) -> String {
 /// Each line is a command that succeeds, or `command => reply` with the [`plain`] reply. `…` at its start or end stands for
 /// more words.
 #[track_caller]
-fn talk(node: &mut Node, lines: &str) {
+pub(super) fn talk(node: &mut Node, lines: &str) {
     for line in lines.lines().map(str::trim).filter(|line| !line.is_empty()) {
         let (command, expected) = line.split_once(" =>").unzip();
         let reply = plain(&node.run(command.unwrap_or(line)));

@@ -1,0 +1,7 @@
+//! Search in a whole engine.
+
+mod aggregations;
+mod hybrid;
+mod words;
+
+use super::time_series::{plain, server, talk};
