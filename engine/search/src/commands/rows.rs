@@ -89,7 +89,7 @@ pub const COMMANDS: &[ModuleCommand] = module_commands! {
         => "FT.INFO" "1.0.0" "O(1), or O(N) with N documents if some may be hidden." "Describes an index."
         "index=string";
     "ft.profile" -5 [READONLY] [READ "search"] [] [tip::QUERY] profile::profile
-        => "FT.PROFILE" "2.2.0" "That of the query." "Runs a query, and shows how many documents each of its parts has matched."
+        => "FT.PROFILE" "2.2.0" "O(N) with N the work of the query." "Runs a query, and shows how many documents each of its parts has matched."
         "index=string <kind: SEARCH | AGGREGATE> [LIMITED] QUERY query [option [option ...]]";
     "ft.search" -3 [READONLY] [READ "search"] [] [tip::QUERY] search::search
         => "FT.SEARCH" "1.0.0" "O(N) with N documents that have the query's terms." "Finds keys by their text, tags, numbers, places and vectors."
