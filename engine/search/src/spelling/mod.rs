@@ -181,6 +181,7 @@ impl Check {
                 word: word.into(),
                 fields: *fields,
                 is_verbatim: true,
+                is_phonetic: false,
             };
             if let documents @ 1.. = count(verbatim(word), pace).await? {
                 self.found.add(at, word, documents)?;
