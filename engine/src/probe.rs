@@ -4,6 +4,7 @@ mod mirror;
 
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use reprise_keyspace::module::definitions;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 use crate::data::item::HASHED_VERSION;
@@ -243,6 +244,18 @@ impl Engine {
     /// The code of its function libraries.
     pub fn libraries(&self) -> impl Iterator<Item = &[u8]> {
         self.parts.keyspace.store.functions()
+    }
+
+    /// The commands that make the definitions of its indexes, each after the number of its database.
+    pub fn definitions(&self) -> Vec<Vec<u8>> {
+        let (store, mut all) = (&self.parts.keyspace.store, Vec::new());
+        for db in (0..store.databases().len()).filter(|db| store.has_indexes(*db)) {
+            let commands = definitions::all(store).flat_map(|(_, it)| (it.commands)(store, db));
+            all.extend(
+                commands.map(|words| [db.to_string().into(), words.join(&b' ')].join(&b' ')),
+            );
+        }
+        all
     }
 
     /// When the first field of a hash expires, in Unix milliseconds.

@@ -183,6 +183,8 @@ const COUNTED: &[&str] = &[
     "script.killed",
     "script.unkillable",
     "seals.audited",
+    "search.all-shards",
+    "search.scanned",
     "sentinel.failover",
     "stream.compared",
     "tickets.audited",

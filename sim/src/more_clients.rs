@@ -1,4 +1,4 @@
-//! Draws clients that worlds of any kind may have: those with random commands, and a publisher with its subscribers.
+//! Draws clients that worlds of any kind may have: those with random commands, a publisher with its subscribers, and one that searches.
 
 use crate::apps::{AppPlan, Job};
 use crate::node::Program;
@@ -21,10 +21,11 @@ pub(crate) const ENCODINGS: [(&str, &str); 11] = [
     ("zset-max-listpack-value", "4"),
 ];
 
-/// Adds either, both or none.
+/// Adds any of them, or none.
 pub fn add(mut plan: Plan) -> Plan {
     add_random_commands(&mut plan);
     add_messages(&mut plan);
+    add_search(&mut plan);
     plan
 }
 
@@ -58,6 +59,14 @@ fn add_messages(plan: &mut Plan) {
     let has_witness = (plan.programs.iter()).any(|one| one.directive("group-witness").is_some());
     if rng.chance(100) && plan.servers() > 1 && !has_witness {
         let (job, pause_us) = (Job::Messages, rng.log_range(30 * MS, 500 * MS));
+        plan.apps.push(AppPlan { job, pause_us });
+    }
+}
+
+fn add_search(plan: &mut Plan) {
+    let rng = &mut Rng::new(plan.seed, Concern::Search);
+    if rng.chance(150) {
+        let (job, pause_us) = (Job::Search, rng.log_range(20 * MS, 200 * MS));
         plan.apps.push(AppPlan { job, pause_us });
     }
 }

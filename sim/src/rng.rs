@@ -90,6 +90,8 @@ pub enum Concern {
     GroupTuning(u16),
     /// Which of its members stay away after the faults, and how.
     Absence,
+    /// Whether there is a client that searches.
+    Search,
 }
 
 impl Concern {
@@ -133,6 +135,7 @@ impl Concern {
             Concern::GroupVariation(n) => (36, n),
             Concern::GroupTuning(n) => (37, n),
             Concern::Absence => (38, 0),
+            Concern::Search => (39, 0),
         };
         kind << 32 | u64::from(index)
     }

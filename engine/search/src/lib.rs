@@ -13,6 +13,7 @@ mod expression;
 mod fuzz;
 mod highlight;
 mod index;
+mod patterns;
 mod query;
 mod saved;
 mod schema;
@@ -40,11 +41,8 @@ pub const MODULE: Module = Module {
     },
     group: "search",
     upper_case_errors: false,
-    write_patterns: &[
-        "FT.SUGADD @U (word|Word|other)<0..30> $float (INCR|) (PAYLOAD $value|)",
-        "FT.SUGDEL @U (word|Word|other)<0..30>",
-    ],
-    read_patterns: &["FT.SUGGET @U (w|word1|ot) (FUZZY|) (WITHSCORES|) (MAX <1..50>|)"],
+    write_patterns: patterns::WRITES,
+    read_patterns: patterns::READS,
     fuzz_targets: fuzz::TARGETS,
     web_view: include_str!("suggest/view.js"),
 };

@@ -313,14 +313,16 @@ fn every_command_has_its_documentation_categories_and_patterns() {
             } else {
                 name
             };
-            assert!(run(e, name).contains(&format!("for \\'{shown}\\' command")));
+            let wrong = format!("{name}{}", if command.arity == 1 { " x" } else { "" });
+            assert!(run(e, &wrong).contains(&format!("for \\'{shown}\\' command")));
             if let Some(category) = command.own_category {
                 assert!(run(e, "ACL CAT").contains(category));
                 assert!(run(e, &format!("ACL CAT {category}")).contains(name));
                 assert!(run(e, &format!("COMMAND INFO {name}")).contains(&format!("@{category}")));
             }
             let is_drawn = module.write_patterns.iter().any(|it| it.contains(upper));
-            assert!(is_drawn || command.flags & flag::WRITE == 0, "{name}");
+            let is_clients_write = command.flags & (flag::WRITE | flag::ADMIN) == flag::WRITE;
+            assert!(is_drawn || !is_clients_write, "{name}");
         }
     }
     let names = BTreeSet::from_iter(TYPES.iter().map(|info| info.name));

@@ -6,6 +6,7 @@ use super::durable::DurableWriter;
 use super::intruder::Intruder;
 use super::messages::Messages;
 use super::random::RandomClient;
+use super::search::SearchClient;
 use super::slot_mover::SlotMover;
 use super::{App, AppPlan, Context, Job};
 use crate::history::Op;
@@ -56,6 +57,7 @@ pub fn start(plan: AppPlan, world: &Plan, host: Host, rng: Rng) -> Box<dyn Appli
         Job::RandomCommands | Job::SealedCommands => {
             Box::new(RandomClient::new(plan, world, host, rng))
         }
+        Job::Search => Box::new(SearchClient::new(plan, world, host, rng)),
         Job::WaitForDisks => Box::new(DurableWriter::new(plan, world, host, rng)),
         _ => Box::new(App::new(plan, world, host, rng)),
     }

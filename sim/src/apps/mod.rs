@@ -14,6 +14,7 @@ mod intruder;
 mod messages;
 mod queue;
 mod random;
+mod search;
 mod slot_mover;
 mod tickets;
 
@@ -68,6 +69,8 @@ pub enum Job {
     SealedCommands,
     /// Publishes numbers, and subscribes to them on any nodes.
     Messages,
+    /// Writes hashes, and checks the hits of queries on them.
+    Search,
     /// Has no password, and floods the servers.
     Intrude,
     /// Sends the plan's blunders.

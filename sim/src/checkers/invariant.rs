@@ -129,6 +129,8 @@ invariants! {
     Seals = "A5" "seals" Safety,
     /// No subscriber gets a message twice.
     Messages = "A6" "messages" Safety,
+    /// A query finds exactly the keys that match it.
+    ExactSearch = "A7" "exact-search" Safety,
     /// After the faults the rest serves every key.
     CoreServes = "L1" "core-serves" Liveness,
     /// All servers converge.

@@ -87,6 +87,11 @@ impl Node {
         self.whole_data().map(content_of)
     }
 
+    /// The definitions of its indexes; `None` like its [keys](Node::dump).
+    pub fn definitions(&self) -> Option<Vec<Vec<u8>>> {
+        self.whole_data().map(Engine::definitions)
+    }
+
     fn whole_data(&self) -> Option<&Engine> {
         match &self.process {
             Some(Process::Engine(engine)) if !self.is_sentinel() && !engine.is_suspended() => {
@@ -198,7 +203,7 @@ impl Node {
     }
 }
 
-/// An engine's keys, and its function libraries as keys of one more database. A hash counts as expiring with its first field.
+/// An engine's keys, and its function libraries and definitions as keys of one more database. A hash counts as expiring with its first field.
 pub(crate) fn content_of(engine: &Engine) -> Vec<DumpedKey> {
     let mut keys = engine.dump();
     for key in &mut keys {
@@ -211,9 +216,19 @@ pub(crate) fn content_of(engine: &Engine) -> Vec<DumpedKey> {
             key.expires_ms = Some(first.min(own));
         }
     }
-    keys.extend(engine.libraries().map(|code| DumpedKey {
+    let mut others = Vec::from_iter(engine.libraries().map(Vec::from));
+    // (A recording is played outside of the cluster, where definitions have no version.)
+    let is_version = |line: &Vec<u8>| line.split(|byte| *byte == b' ').nth(1) == Some(b"FT._SYNC");
+    others.extend(
+        engine
+            .definitions()
+            .into_iter()
+            .filter(|it| !is_version(it)),
+    );
+    others.sort();
+    keys.extend(others.into_iter().map(|key| DumpedKey {
         db: u32::MAX,
-        key: code.into(),
+        key,
         digest: Default::default(),
         expires_ms: None,
     }));

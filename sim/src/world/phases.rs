@@ -409,6 +409,9 @@ impl World<'_> {
         if !followed || (!views.is_empty() && !Cluster::converged(&views)) {
             return false;
         }
+        if !views.is_empty() && !self.definitions_agree() {
+            return false;
+        }
         // A cluster has no chains of replicas.
         let follows = |id: u16| self.nodes.get(usize::from(id))?.follows(&self.net);
         if !views.is_empty()
@@ -441,6 +444,13 @@ impl World<'_> {
             }
         }
         true
+    }
+
+    /// Whether all nodes of a cluster have the same indexes. After blunders, they may have no way to tell each other.
+    fn definitions_agree(&self) -> bool {
+        let servers = &self.nodes[..usize::from(self.plan.servers())];
+        let all = Vec::from_iter(servers.iter().filter_map(Node::definitions));
+        self.plan.has_careless_operator() || all.windows(2).all(|pair| pair[0] == pair[1])
     }
 
     /// Whether every Sentinel names the only primary, if there are Sentinels.

@@ -14,13 +14,14 @@ use reprise_engine::{
 use std::collections::BTreeSet;
 
 /// Scripts of the patterns call the first two. Only operators and the nodes themselves send the others.
-const NOT_SENT: [&str; 10] = [
+const NOT_SENT: [&str; 11] = [
     "flushdb",
     "restore",
     "cluster|flushslot",
     "cluster|import-from",
     "cluster|transfer",
     "flushall",
+    "ft._sync",
     "function|restore",
     "migrate",
     "restore-asking",
