@@ -366,6 +366,23 @@ fn vectors_of_one_direction_do_not_cut_the_graph() {
 }
 
 #[test]
+fn vectors_on_a_line_are_found_after_most_are_removed() {
+    let mut bench = Bench::graph("L2", 0);
+    (0..3000).for_each(|doc| bench.put(doc, vec![vec![f64::from(doc); 6]]));
+    bench.index.upkeep(usize::MAX);
+    (0..3000)
+        .filter(|doc| doc % 500 > 100)
+        .for_each(|doc| bench.remove(doc));
+    for at in (0..3000).step_by(70) {
+        let query = [f64::from(at); 6];
+        assert_eq!(
+            bench.nearest(&query, 5, None),
+            bench.expected(&query, None)[..5]
+        );
+    }
+}
+
+#[test]
 fn ranges_have_what_is_within_them() {
     let mut bench = Bench::graph("L2", 2000);
     for count in [1, 20, 100, 1500] {

@@ -1,5 +1,7 @@
 //! How the graph compares its elements, which it knows only by number.
 
+use alloc::vec::Vec;
+
 use smallvec::SmallVec;
 
 use super::paged::Paged;
@@ -26,6 +28,29 @@ pub trait Metric {
     /// The one of some elements that is nearest to another.
     fn nearest(&self, to: u32, others: impl Iterator<Item = u32>) -> Option<Found> {
         self.measured(to, others).into_iter().min()
+    }
+
+    /// Chooses the links of a new element on a level from `near`, which is sorted; no more than the level's capacity.
+    ///
+    /// By default `m`: first those that are nearer to the new one than to each other, so that the links lead into all
+    /// directions, then the nearest of the rest.
+    fn choose(&self, near: &[Found], _level: usize, m: usize) -> Vec<Found> {
+        let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
+        for found in near {
+            if chosen.len() == m {
+                return chosen;
+            }
+            let apart =
+                |other: &Found| self.between(found.element(), other.element()) > found.distance();
+            if chosen.iter().all(apart) {
+                chosen.push(*found);
+            } else {
+                rest.push(*found);
+            }
+        }
+        rest.truncate(m - chosen.len());
+        chosen.extend(rest);
+        chosen
     }
 }
 

@@ -76,7 +76,7 @@ impl Graph {
         }
         self.raise(new, level);
         for (level, near) in levels {
-            for found in choose(&near, m, metric) {
+            for found in metric.choose(&near, level, m) {
                 self.offer(new, found, level, m, metric);
             }
             if self.links(new, level).is_empty() {
@@ -275,25 +275,4 @@ impl Graph {
             served.push(nearest.element());
         }
     }
-}
-
-/// Chooses up to `count` of near elements: first those that are nearer to the new one than to each other, so that the
-/// links lead into all directions, then the nearest of the rest.
-fn choose(near: &[Found], count: usize, metric: &impl Metric) -> Vec<Found> {
-    let (mut chosen, mut rest): (Vec<Found>, Vec<Found>) = (Vec::new(), Vec::new());
-    for found in near {
-        if chosen.len() == count {
-            return chosen;
-        }
-        let apart =
-            |other: &Found| metric.between(found.element(), other.element()) > found.distance();
-        if chosen.iter().all(apart) {
-            chosen.push(*found);
-        } else {
-            rest.push(*found);
-        }
-    }
-    rest.truncate(count - chosen.len());
-    chosen.extend(rest);
-    chosen
 }
