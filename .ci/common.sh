@@ -10,6 +10,7 @@ for tool in redis-server valkey-server kubernetes-helm docker-compose cargo-audi
     PATH=$PATH:$tools/$tool/bin
 done
 export REPRISE_PYTHON=$tools/python/bin/python NODE_PATH=$tools/node/node_modules
+export REPRISE_PYTHON_SEARCH=$tools/python-search/bin/python REPRISE_PYTHON_LLAMA_INDEX=$tools/python-llama-index/bin/python
 
 # skip WHAT: a check is left out for want of WHAT. Fails unless .ci/allowed-skips lists it.
 skip() {

@@ -51,7 +51,13 @@ pub fn interpreter(program: &str, libraries: &str, probe: &[&str]) -> Option<Com
 /// The Python in `REPRISE_PYTHON`, or the one on the path, with these modules.
 #[track_caller]
 pub fn python(modules: &[&str]) -> Option<Command> {
-    let python = env::var("REPRISE_PYTHON").unwrap_or_else(|_| "python3".into());
+    python_in("REPRISE_PYTHON", modules)
+}
+
+/// The same for the Python that another variable names.
+#[track_caller]
+pub fn python_in(variable: &str, modules: &[&str]) -> Option<Command> {
+    let python = env::var(variable).unwrap_or_else(|_| "python3".into());
     let modules = modules.join(", ");
     let probe = ["-c", &format!("import {modules}")];
     interpreter(&python, &format!("Python's {modules}"), &probe)

@@ -1,7 +1,7 @@
 //! Popular clients: redis-cli, redis-benchmark, the `redis` crate, those of other languages; and applications that use them.
 
 use redis::{Commands, Connection, RedisResult};
-use reprise_tests::clients::{self, Program, go, interpreter, node, python};
+use reprise_tests::clients::{self, Program, go, interpreter, node, python, python_in};
 use reprise_tests::skip::installed;
 use reprise_tests::{Server, oracle, subject};
 use std::collections::{BTreeSet, HashMap};
@@ -245,6 +245,39 @@ fn redis_py_works() {
 fn python_applications_work() {
     let modules = ["celery", "django", "flask_session", "redis", "rq"];
     run(python(&modules), "applications.py");
+}
+
+/// Runs a program of `clients/search/`, which needs this module.
+#[track_caller]
+fn run_search(module: &str, file: &str) {
+    run(python_in("REPRISE_PYTHON_SEARCH", &[module]), file);
+}
+
+#[test]
+fn langchain_works() {
+    run_search("langchain_redis", "search/with_langchain.py");
+}
+
+#[test]
+fn langgraph_works() {
+    run_search("langgraph.store.redis", "search/with_langgraph.py");
+}
+
+#[test]
+fn redis_om_works() {
+    run_search("redis_om", "search/with_redis_om.py");
+}
+
+#[test]
+fn redisvl_works() {
+    run_search("redisvl", "search/with_redisvl.py");
+}
+
+#[test]
+fn llama_index_works() {
+    let modules = ["llama_index.vector_stores.redis"];
+    let python = python_in("REPRISE_PYTHON_LLAMA_INDEX", &modules);
+    run(python, "search/with_llama_index.py");
 }
 
 #[test]
