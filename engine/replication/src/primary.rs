@@ -774,3 +774,26 @@ fn count_servers<'a>(mut links: impl Iterator<Item = &'a Link> + Clone) -> usize
 pub(super) fn lag_s(now: Now, since_us: u64) -> u64 {
     now.mono_us.saturating_sub(since_us) / 1_000_000
 }
+
+#[cfg(test)]
+impl Serving {
+    /// As if a replica with this report had synchronised over connection `number`, and acknowledged this offset.
+    pub(crate) fn pretend_link(&mut self, now: Now, number: u64, report: Report, offset: u64) {
+        let request = SyncRequest {
+            conn: ConnId::from_bits(number),
+            peer: &Address::Unix(String::new()),
+            args: &[],
+            output_pending: false,
+            client: number,
+            client_info: "",
+        };
+        let replconf = ReplconfOptions {
+            report: Some(report),
+            ..ReplconfOptions::default()
+        };
+        let mut link = Link::new(&request, replconf, now);
+        (link.state, link.confirmed_offset) = (LinkState::Online, offset);
+        self.links.retain(|old| old.client != number);
+        self.links.push(link);
+    }
+}

@@ -30,6 +30,8 @@ mod record;
 mod seating;
 mod shard;
 mod status;
+#[cfg(test)]
+mod tests;
 mod view;
 mod voter;
 mod witnesses;
