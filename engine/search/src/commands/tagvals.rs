@@ -19,7 +19,7 @@ pub fn tagvals(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     catalog::query(d, args[1], None, async move |view, _, out, pace| {
         let tags = (view.index.tags(field)).ok_or(CommandError::fixed("Not a tag field"))?;
         let (mut shown, mut len) = (out.blank(), 0);
-        for (tag, id) in tags.with_prefix(b"") {
+        for (tag, id) in tags.iter_from(b"") {
             if is_shown(view, field, &tags.term(id).postings, pace).await {
                 shown.bulk(tag);
                 len += 1;

@@ -151,7 +151,7 @@ impl Contents {
 
     /// The words of all TEXT fields in order, each with the number of its documents.
     pub fn words(&self) -> impl Iterator<Item = (&[u8], usize)> {
-        (self.text.with_prefix(b""))
+        (self.text.iter_from(b""))
             .take_while(|(word, _)| word.first() != Some(&DERIVED))
             .map(|(word, id)| (word, self.text.term(id).postings.len()))
     }
@@ -210,7 +210,7 @@ impl Contents {
         let document = Document {
             key: key.into(),
             order: u64::from_be_bytes(order),
-            values: Rc::default(),
+            values: None,
             extras: None,
             score: 0.0,
             length: 0.0,
@@ -225,9 +225,11 @@ impl Contents {
     /// Gives a document other values. Only the fields that differ are indexed anew.
     pub(super) fn update(&mut self, id: DocumentId, extract: &Extract<'_>) {
         let (definition, old) = (Rc::clone(&self.definition), self.document(id).clone());
+        let is_stored =
+            |it: &Extracted<'_>| matches!(it, Extracted::Numbers(_) | Extracted::Strings(_));
+        let last = extract.values.iter().rposition(is_stored);
         let values = (extract.values.iter().enumerate()).map(|(field, value)| match value {
-            Extracted::Missing => Stored::Missing,
-            Extracted::Vectors(_) => Stored::Vector,
+            Extracted::Missing | Extracted::Vectors(_) => Stored::Missing,
             Extracted::Numbers(numbers) => match numbers[..] {
                 [only] => Stored::Number(only),
                 _ => Stored::Numbers(numbers[..].into()),
@@ -237,7 +239,7 @@ impl Contents {
             }
         });
         let mut new = Document {
-            values: values.collect(),
+            values: last.map(|last| values.take(last + 1).collect()),
             extras: shared(extract.extras.clone()),
             score: extract.score,
             ..old.clone()
@@ -258,7 +260,7 @@ impl Contents {
         self.totals.count(&old, -1);
         self.keys.remove(&(siphash(self.secret, &old.key), id));
         let mut empty = Document {
-            values: Rc::default(),
+            values: None,
             ..old.clone()
         };
         self.reindex(id, &Rc::clone(&self.definition), &old, &mut empty);
@@ -323,8 +325,8 @@ impl Contents {
             self.field_bytes += index.memory();
         }
         if has_other_text {
-            let text = Text::of((id, &new.values), definition, &self.text);
-            let old = (definition.fields.iter().zip(old.values.iter()))
+            let text = Text::of((id, new.values()), definition, &self.text);
+            let old = (definition.fields.iter().zip(old.values()))
                 .filter_map(|(field, value)| (field.text_bit() != 0).then_some(value));
             (self.text).replace(id, terms::distinct(old).into_iter(), &text.postings);
             (new.length, new.max_frequency) = (text.length, text.max_frequency);
@@ -335,7 +337,7 @@ impl Contents {
     pub fn free_step(&mut self, budget: usize) -> bool {
         let budget = &mut budget.max(1);
         let free_document = |document: &mut Document, budget: &mut usize| {
-            *budget = budget.saturating_sub(1 + document.values.len());
+            *budget = budget.saturating_sub(1 + document.values().len());
             true
         };
         let is_freed = self.documents.free_step(budget, free_document)
@@ -363,7 +365,7 @@ impl Contents {
         for (id, document) in self.documents.iter() {
             assert_eq!(self.find(&document.key), Some(id));
             totals.count(document, 1);
-            let text = Text::of((id, &document.values), &self.definition, &self.text);
+            let text = Text::of((id, document.values()), &self.definition, &self.text);
             assert!(text.length == document.length && text.max_frequency == document.max_frequency);
             postings += has(&self.text, &text.postings);
         }

@@ -52,10 +52,9 @@ impl Dictionary {
         self.terms.at(id)
     }
 
-    /// The terms that begin so, in order.
-    pub fn with_prefix<'a>(&'a self, prefix: &[u8]) -> impl Iterator<Item = (&'a [u8], TermId)> {
-        (self.numbers.iter_from(&Word::from_slice(prefix)))
-            .map_while(move |(word, id)| word.starts_with(prefix).then_some((&word[..], *id)))
+    /// The terms from this one on, in order.
+    pub fn iter_from(&self, first: &[u8]) -> impl Iterator<Item = (&[u8], TermId)> + use<'_> {
+        (self.numbers.iter_from(&Word::from_slice(first))).map(|(word, id)| (&word[..], *id))
     }
 
     /// The number of a term, which is added if it is new. Then it has to get a posting.

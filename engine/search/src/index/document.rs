@@ -14,8 +14,8 @@ pub struct Document {
     pub key: Rc<[u8]>,
     /// Where these differ, they order two keys as [`key_order`](crate::query::key_order) does.
     pub order: u64,
-    /// One for each field that the index had when the key was put.
-    pub(super) values: Rc<[Stored]>,
+    /// For each field, up to the last that has one here. Vectors are only in their own index.
+    pub(super) values: Option<Rc<[Stored]>>,
     pub(super) extras: Option<Rc<Extras>>,
     pub score: f32,
     /// The sum of the weights of its words.
@@ -40,8 +40,7 @@ pub(super) struct Extras {
 pub enum Stored {
     #[default]
     Missing,
-    /// A vector, which its own index has.
-    Vector,
+
     /// A number, or the geohash of a place.
     Number(f64),
     Numbers(Box<[f64]>),
@@ -49,8 +48,12 @@ pub enum Stored {
 }
 
 impl Document {
+    pub(super) fn values(&self) -> &[Stored] {
+        self.values.as_deref().unwrap_or_default()
+    }
+
     pub fn value(&self, field: usize) -> &Stored {
-        self.values.get(field).unwrap_or(&Stored::Missing)
+        self.values().get(field).unwrap_or(&Stored::Missing)
     }
 
     pub fn payload(&self) -> Option<&[u8]> {
@@ -66,10 +69,15 @@ impl Document {
         })
     }
 
+    /// Whether a field expires before this time.
+    pub fn is_field_due(&self, field: usize, before: u64) -> bool {
+        let deadline = (self.extras.as_ref()).and_then(|it| *it.field_deadlines.get(field)?);
+        deadline.is_some_and(|at| at < before)
+    }
+
     /// The value of a field, unless that expires before this time.
     pub fn live_value(&self, field: usize, before: u64) -> &Stored {
-        let deadline = (self.extras.as_ref()).and_then(|it| *it.field_deadlines.get(field)?);
-        match deadline.is_some_and(|at| at < before) {
+        match self.is_field_due(field, before) {
             true => &Stored::Missing,
             false => self.value(field),
         }
@@ -86,13 +94,13 @@ impl Document {
                 + size_of_val(&*extras.field_deadlines)
                 + self.payload().map_or(0, <[u8]>::len)
         });
-        let owned = self.values.iter().map(|value| match value {
+        let owned = self.values().iter().map(|value| match value {
             Stored::Numbers(numbers) => size_of_val(&**numbers),
             Stored::Terms(terms) => size_class(terms.0.len()),
-            Stored::Missing | Stored::Vector | Stored::Number(_) => 0,
+            Stored::Missing | Stored::Number(_) => 0,
         });
         counted(self.key.len())
-            + counted(size_of_val(&*self.values))
+            + (self.values.as_deref()).map_or(0, |it| counted(size_of_val(it)))
             + extras
             + owned.sum::<usize>()
     }

@@ -160,7 +160,7 @@ impl SearchIndex {
     }
 
     fn units_of(&self, id: DocumentId) -> usize {
-        let values = self.document(id).values.iter();
+        let values = self.document(id).values().iter();
         let items = values.map(|it| 2 + it.numbers().len() + it.terms().map_or(0, |it| it.size()));
         LOOKUP * (2 + items.sum::<usize>())
     }
@@ -242,12 +242,10 @@ impl SearchIndex {
     /// Checks the consistency; O(n).
     pub fn invariants(&self) {
         self.contents.invariants();
-        for (field, index) in &self.vectors {
+        for (_, index) in &self.vectors {
             index.invariants();
-            for (id, document) in self.documents.iter() {
-                let has_vector = *document.value(*field) == Stored::Vector;
-                assert_eq!(index.contains(id), has_vector);
-            }
+            let mut numbers = 0..=self.documents.end() as DocumentId;
+            assert!(numbers.all(|id| self.documents.get(id).is_some() || !index.contains(id)));
         }
     }
 }

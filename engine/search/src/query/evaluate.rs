@@ -216,9 +216,16 @@ impl Evaluator<'_> {
                 all
             }
             Kind::Missing(field) => {
-                let mut all = self.all(among, pace).await;
-                self.keep(&mut all, 2, pace, |it| {
-                    *it.live_value(*field, due_before) == Stored::Missing
+                let (mut all, vectors) = (self.all(among, pace).await, view.index.vector(*field));
+                let is_missing = |id| {
+                    let document = view.index.document(id);
+                    document.is_field_due(*field, due_before)
+                        || vectors.map_or(*document.value(*field) == Stored::Missing, |it| {
+                            !it.contains(id)
+                        })
+                };
+                retain(&mut all, 8, pace, |it| {
+                    is_missing(it.document).then_some(score)
                 })
                 .await;
                 all

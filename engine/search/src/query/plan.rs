@@ -276,11 +276,16 @@ impl<'a> Planner<'a> {
         let dictionary = tags.unwrap_or(&self.index.text);
         let is_exact = matches!(pattern, Pattern::Exact(_));
         pace.spend(LOOKUP).await;
-        for (word, id) in dictionary.with_prefix(pattern.prefix()) {
+        let prefix = pattern.prefix();
+        let mut words = dictionary.iter_from(prefix);
+        while let Some((word, id)) = words.next().filter(|it| it.0.starts_with(prefix)) {
             if tags.is_none() && word.first() == Some(&DERIVED) {
                 break;
             }
-            if pattern.matches(word) {
+            if let Some(next) = pattern.leap(word) {
+                words = dictionary.iter_from(&next);
+                pace.spend(LOOKUP).await;
+            } else if pattern.matches(word) {
                 self.count_term()?;
                 plans.push(Plan::of_list(
                     word,

@@ -17,7 +17,7 @@ use super::positions::Positions;
 use super::profile::Profile;
 use super::score::{Scorer, Scoring};
 use super::tree::{Kind, Nearest, Query};
-use crate::index::{DocumentId, SearchIndex, Stored};
+use crate::index::{DocumentId, SearchIndex};
 use crate::vector::{Candidates, Neighbour, VectorQuery};
 
 /// An index as it was when a command began, without the keys that the command may not show.
@@ -234,13 +234,10 @@ impl View {
             None => None,
         };
         let shows_all = self.shows_all();
-        let has_vector =
-            |id| *self.index.document(id).live_value(field, self.due_before) == Stored::Vector;
+        let is_due = |id| self.index.document(id).is_field_due(field, self.due_before);
         let candidates = Candidates {
             among: among.as_deref(),
-            accepts: &|id| {
-                shows_all || self.shows(id) && (!self.index.has_timed_fields() || has_vector(id))
-            },
+            accepts: &|id| shows_all || self.shows(id) && !is_due(id),
             order: &|a, b| self.order(a, b),
         };
         search(&candidates, pace).await

@@ -2,7 +2,7 @@
 
 use smallvec::SmallVec;
 
-use super::Word;
+use super::{DERIVED, Word};
 
 /// What a word has to be like.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +40,17 @@ impl Pattern {
             }
             Pattern::Suffix(_) | Pattern::Infix(_) | Pattern::Fuzzy(..) => &[],
         }
+    }
+
+    /// A word above this one, such that none from here up to there matches. So a walk through sorted words can leap.
+    pub fn leap(&self, word: &[u8]) -> Option<Word> {
+        let Pattern::Fuzzy(text, most) = self else {
+            return None;
+        };
+        let prefix = &word[..edits(text, word, usize::from(*most)).err()?];
+        // Otherwise further bytes could complete its last letter.
+        let is_text = str::from_utf8(text).is_ok() && str::from_utf8(prefix).is_ok();
+        is_text.then(|| prefix.iter().copied().chain([DERIVED]).collect())
     }
 
     pub fn matches(&self, word: &[u8]) -> bool {
@@ -94,11 +105,15 @@ fn matches_wildcard(mut pattern: &[u8], mut word: &[u8]) -> bool {
 
 /// The Levenshtein distance of two words in letters, unless it is above `most`.
 pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
-    let len = letters(a).count();
-    if len.abs_diff(letters(b).count()) > most {
-        return None;
-    }
-    let mut row: SmallVec<[usize; 32]> = (0..=len).collect();
+    let is_possible = letters(a).count().abs_diff(letters(b).count()) <= most;
+    let distance = is_possible.then(|| edits(a, b, most).ok())??;
+    (distance <= most).then_some(distance)
+}
+
+/// The same; or the length of a prefix of `b` with which every word needs more than `most` edits.
+fn edits(a: &[u8], b: &[u8], most: usize) -> Result<usize, usize> {
+    let mut row: SmallVec<[usize; 32]> = (0..=letters(a).count()).collect();
+    let mut prefix = 0;
     for letter in letters(b) {
         let mut diagonal = row[0];
         row[0] += 1;
@@ -107,11 +122,12 @@ pub fn edit_distance(a: &[u8], b: &[u8], most: usize) -> Option<usize> {
             diagonal = row[at + 1];
             row[at + 1] = replaced.min(diagonal + 1).min(row[at] + 1);
         }
+        prefix += letter.len();
         if row.iter().all(|it| *it > most) {
-            return None;
+            return Err(prefix);
         }
     }
-    Some(row[len]).filter(|it| *it <= most)
+    Ok(row[row.len() - 1])
 }
 
 #[cfg(test)]

@@ -16,10 +16,11 @@ use super::{Query, Request, View};
 use crate::fuzz::hash;
 use crate::index::SearchIndex;
 use crate::schema::Definition;
+use crate::text::{Pattern, edit_distance};
 use crate::words::Words;
 
 const SCHEMA: &str = "SCHEMA a TEXT b TEXT t TAG n NUMERIC g GEO m TAG INDEXMISSING INDEXEMPTY \
-    v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2";
+    v VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2 INDEXMISSING";
 
 fn words(line: &str) -> Vec<&[u8]> {
     line.split_whitespace().map(str::as_bytes).collect()
@@ -211,6 +212,34 @@ fn words_are_found_by_their_sound_in_phonetic_fields() {
 }
 
 #[test]
+fn a_fuzzy_term_finds_all_near_words_without_a_look_at_each() {
+    let word = |n: usize| {
+        String::from_iter([1, 6, 36, 216].map(|unit| ["a", "b", "c", "ä", "z", ""][n / unit % 6]))
+    };
+    let documents = Vec::from_iter((0..1295).map(|n| format!("a|{}", word(n))));
+    let index = index_of(
+        "STOPWORDS 0 SCHEMA a TEXT NOSTEM",
+        &Vec::from_iter(documents.iter().map(String::as_str)),
+    );
+    for (text, most) in [("%bäz%", 1), ("%%abcz%%", 2), ("%z%", 1)] {
+        let is_near = |n: &usize| {
+            edit_distance(text.trim_matches('%').as_bytes(), word(*n).as_bytes(), most).is_some()
+        };
+        assert_eq!(
+            keys(&index, text, ""),
+            Vec::from_iter((0..1295).filter(is_near)),
+            "{text}"
+        );
+    }
+    assert_eq!(
+        Pattern::Fuzzy(b"abc"[..].into(), 1)
+            .leap(b"zzab")
+            .as_deref(),
+        Some(&b"zz\xff"[..])
+    );
+}
+
+#[test]
 fn slop_and_order_hold_in_each_intersection() {
     let index = index_of(
         SCHEMA,
@@ -288,6 +317,7 @@ fn vectors_are_found_within_a_filter() {
         ("@t:{z}=>[KNN 2 @v $v]", &[]),
         ("@v:[VECTOR_RANGE 4 $v] -@t:{y}", &[0, 2]),
         ("-@v:[VECTOR_RANGE 4 $v]", &[3, 4]),
+        ("ismissing(@v)", &[4]),
     ] {
         assert_eq!(
             keys(&index, text, "DIALECT 2 PARAMS 2 v ab"),
