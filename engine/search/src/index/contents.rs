@@ -294,7 +294,7 @@ impl Contents {
             _ => &mut self.text,
         };
         let value = (&self.definition.fields[at], strings, fingerprint);
-        let terms = terms::intern(dictionary, value, (language, &self.definition.stop_words));
+        let terms = terms::intern(dictionary, value, (language, &self.definition));
         self.field_bytes += self.fields[at].memory();
         Stored::Terms(terms)
     }

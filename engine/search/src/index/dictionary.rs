@@ -30,6 +30,8 @@ pub struct Term {
     pub postings: Postings,
     /// For a stem, how many of its documents also have it as a word.
     pub with_stem: u32,
+    /// For a word, the term of its stem: see [`Dictionary::intern_stemmed`].
+    stem: Option<TermId>,
 }
 
 impl Dictionary {
@@ -59,16 +61,33 @@ impl Dictionary {
 
     /// The number of a term, which is added if it is new. Then it has to get a posting.
     pub(super) fn intern(&mut self, word: &[u8]) -> TermId {
-        self.find(word).unwrap_or_else(|| {
-            self.bytes += word_bytes(word);
-            let id = self.terms.insert(Term {
-                word: Word::from_slice(word),
-                postings: Postings::default(),
-                with_stem: 0,
-            });
-            self.numbers.insert(Word::from_slice(word), id);
-            id
-        })
+        self.find(word).unwrap_or_else(|| self.add(word, None))
+    }
+
+    /// The same for a word and its stem, which `stem` is asked for only if the word is new. So all documents that have
+    /// the word must have had it stemmed alike.
+    pub(super) fn intern_stemmed(
+        &mut self,
+        word: &[u8],
+        stem: impl FnOnce() -> Option<Word>,
+    ) -> (TermId, Option<TermId>) {
+        if let Some(id) = self.find(word) {
+            return (id, self.term(id).stem);
+        }
+        let stem = stem().map(|stem| self.intern(&stem));
+        (self.add(word, stem), stem)
+    }
+
+    fn add(&mut self, word: &[u8], stem: Option<TermId>) -> TermId {
+        self.bytes += word_bytes(word);
+        let id = self.terms.insert(Term {
+            word: Word::from_slice(word),
+            postings: Postings::default(),
+            with_stem: 0,
+            stem,
+        });
+        self.numbers.insert(Word::from_slice(word), id);
+        id
     }
 
     /// Gives a document the `new` postings instead of those for the `old` terms. Both are in the order of the terms.

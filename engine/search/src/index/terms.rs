@@ -8,7 +8,7 @@ use super::document::{Item, Stored, Terms};
 use super::extract::Strings;
 use super::postings::Posting;
 use crate::schema::{Definition, Field, FieldKind, TextFields};
-use crate::text::{DERIVED, Language, StopWords, Word, lower_case, sound, tokens};
+use crate::text::{DERIVED, Language, Word, lower_case, sound, tokens};
 
 /// The term of the words with this stem, other than the stem itself.
 pub fn stem_term(stem: &[u8]) -> Word {
@@ -26,9 +26,13 @@ pub fn sound_term(word: &[u8]) -> Option<Word> {
 pub(super) fn intern(
     dictionary: &mut Dictionary,
     (field, strings, fingerprint): (&Field, &Strings<'_>, u64),
-    (language, stop_words): (Language, &StopWords),
+    (language, definition): (Language, &Definition),
 ) -> Terms {
     let mut items = Vec::new();
+    // Once this is false it stays so, because fields are only added.
+    let stems_all_alike = field.text_bit() != 0
+        && definition.language_field.is_none()
+        && definition.unstemmed_fields() == 0;
     for (at, text) in strings.iter().enumerate().filter(|_| field.is_indexed) {
         match field.kind {
             FieldKind::Tag {
@@ -49,14 +53,19 @@ pub(super) fn intern(
                 if text.is_empty() && field.indexes_empty {
                     items.push(Item::Word(dictionary.intern(b"")));
                 }
-                for token in tokens(text).filter(|it| !stop_words.contains(&it.word)) {
-                    items.push(Item::Word(dictionary.intern(&token.word)));
-                    if is_stemmed
-                        && token.word.len() >= Language::STEMMED_MIN
-                        && let Some(stem) = language.stem(&token.word)
-                    {
-                        items.push(Item::Derived(dictionary.intern(&stem_term(&stem))));
-                    }
+                for token in tokens(text).filter(|it| !definition.stop_words.contains(&it.word)) {
+                    let is_stemmed = is_stemmed && token.word.len() >= Language::STEMMED_MIN;
+                    let stem =
+                        || Some(stem_term(&is_stemmed.then(|| language.stem(&token.word))??));
+                    let (word, stem) = match stems_all_alike {
+                        true => dictionary.intern_stemmed(&token.word, stem),
+                        false => (
+                            dictionary.intern(&token.word),
+                            stem().map(|it| dictionary.intern(&it)),
+                        ),
+                    };
+                    items.push(Item::Word(word));
+                    items.extend(stem.map(Item::Derived));
                     let sound = field.phonetic.and_then(|_| sound_term(&token.word));
                     items.extend(sound.map(|it| Item::Derived(dictionary.intern(&it))));
                 }

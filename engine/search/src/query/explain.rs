@@ -7,7 +7,7 @@ use reprise_base::value::geohash::Form;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 
 use super::tree::{Kind, Node, Proximity, Query};
-use crate::schema::{Definition, FieldKind, TextFields};
+use crate::schema::{Definition, TextFields};
 use crate::text::{Pattern, sound};
 
 /// Each line may repeat the names of fields, so the text can be far longer than the query.
@@ -166,16 +166,7 @@ impl<'a> Printer<'a> {
     ) -> Outcome {
         let phonetic = self.definition.text_fields(|it| it.phonetic.is_some());
         let sound = sound(word).filter(|_| is_phonetic && bits & phonetic != 0);
-        let is_stemmed =
-            bits & self.definition.text_fields(|it| {
-                matches!(
-                    it.kind,
-                    FieldKind::Text {
-                        is_stemmed: true,
-                        ..
-                    }
-                )
-            }) != 0;
+        let is_stemmed = bits & self.definition.text_fields(|_| true) & !self.definition.unstemmed_fields() != 0;
         let (stem, synonyms) = (
             self.query.language.stem(word),
             self.definition.synonyms.of(word),

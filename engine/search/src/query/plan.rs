@@ -11,7 +11,7 @@ use smallvec::{SmallVec, smallvec};
 use super::boxed;
 use super::tree::{Kind, Node, Proximity, Query};
 use crate::index::{Contents, Dictionary, Postings, TermId, sound_term, stem_term};
-use crate::schema::{FieldKind, TextFields};
+use crate::schema::TextFields;
 use crate::text::{DERIVED, Language, Pattern};
 
 /// The most terms that all patterns and synonyms of a query may stand for.
@@ -66,9 +66,7 @@ impl<'a> Plan<'a> {
         pace: &mut Pace,
     ) -> Result<Plan<'a>, CommandError> {
         let definition = &index.definition;
-        let unstemmed = definition.text_fields(
-            |field| matches!(field.kind, FieldKind::Text { is_stemmed, .. } if !is_stemmed),
-        );
+        let unstemmed = definition.unstemmed_fields();
         let mut planner = Planner {
             index,
             language: query.language,

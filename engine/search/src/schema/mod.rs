@@ -117,6 +117,19 @@ impl Definition {
         wanted.fold(0, |all, field| all | field.text_bit())
     }
 
+    /// The TEXT fields with NOSTEM.
+    pub fn unstemmed_fields(&self) -> TextFields {
+        self.text_fields(|field| {
+            matches!(
+                field.kind,
+                FieldKind::Text {
+                    is_stemmed: false,
+                    ..
+                }
+            )
+        })
+    }
+
     /// About the heap memory that it owns. It takes time for each field and prefix.
     pub fn memory(&self) -> usize {
         const BLOCK: usize = 32;
