@@ -2,19 +2,20 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
-use core::cell::RefCell;
+use core::cell::Cell;
 
 use bytes::Bytes;
 use reprise_base::resp::{Output, RawReply};
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::Pace;
-use reprise_keyspace::module::query::Reply;
+use reprise_keyspace::module::query::{Finder, Reply};
 
 use super::INVALID_PART;
 use super::search::{self, Search};
+use crate::aggregate::{self, Aggregation};
 use crate::catalog;
-use crate::query::Profile;
+use crate::query::{Profile, View};
 use crate::words::Words;
 
 /// The words after the index.
@@ -45,26 +46,51 @@ impl<'a> Profiled<'a> {
 }
 
 pub fn profile(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
-    let (profiled, definition) = (Profiled::parse(args)?, catalog::definition(d, args[1])?);
-    let search = Search::parse(profiled.words, &definition, d.config)?;
+    let profiled = Profiled::parse(args)?;
+    if profiled.is_search {
+        let search = Search::parse(profiled.words, &*catalog::definition(d, args[1])?, d.config)?;
+        let timeout_ms = search.timeout_ms;
+        return run(
+            d,
+            (args[1], timeout_ms),
+            &profiled,
+            async move |view, finder, out, pace| search.run(view, finder, out, pace).await,
+        );
+    }
+    let aggregation = Aggregation::begin(d, args[1], profiled.words)?;
+    run(
+        d,
+        (args[1], aggregation.timeout_ms),
+        &profiled,
+        async move |view, finder, out, pace| aggregation.reply(view, finder, out, pace).await,
+    )
+}
+
+/// Like [`catalog::query`], with the profile.
+fn run(
+    d: &mut Data<'_>,
+    (index, timeout_ms): (&[u8], Option<u64>),
+    profiled: &Profiled<'_>,
+    write: impl AsyncFnOnce(&View, &Finder, &mut Output, &mut Pace) -> Outcome + 'static,
+) -> Outcome {
     let profile = Profile {
         is_limited: profiled.is_limited,
         resp3: d.out.resp3,
-        plans: RefCell::default(),
+        plan: Cell::default(),
     };
     catalog::query(
         d,
-        args[1],
-        search.timeout_ms,
+        index,
+        timeout_ms,
         async move |view, finder, out, pace| {
             let (start_ms, profile) = (finder.now_ms(), view.profile.get_or_init(|| profile));
             let (mut results, mut shard) = (out.blank(), out.blank());
-            search.run(view, finder, &mut results, pace).await?;
+            write(view, finder, &mut results, pace).await?;
             shard.map(2);
             shard.simple("Total profile time");
             shard.double(finder.now_ms().saturating_sub(start_ms) as f64);
             shard.simple("Iterators profile");
-            match profile.plans.take().pop() {
+            match profile.plan.take() {
                 Some(plan) => shard.append(plan),
                 None => shard.map(0),
             }
@@ -81,7 +107,7 @@ pub fn profile(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 }
 
 pub fn merge(
-    _: &mut Data<'_>,
+    d: &mut Data<'_>,
     args: &[&[u8]],
     parts: Vec<Bytes>,
     mut out: Output,
@@ -98,7 +124,16 @@ pub fn merge(
             results.push(part.slice_ref(own.0));
             shards.1.raw(profile.0);
         }
-        Ok(search::merge(profiled.words, results, out.blank(), pace))
+        Ok(match profiled.is_search {
+            true => search::merge(profiled.words, results, out.blank(), pace),
+            false => aggregate::merge(
+                d,
+                &[&args[..2], profiled.words].concat(),
+                results,
+                out.blank(),
+                pace,
+            ),
+        })
     });
     Box::pin(async move {
         reply(&mut out, results?.await?, shards);

@@ -166,7 +166,8 @@ impl<'a> Printer<'a> {
     ) -> Outcome {
         let phonetic = self.definition.text_fields(|it| it.phonetic.is_some());
         let sound = sound(word).filter(|_| is_phonetic && bits & phonetic != 0);
-        let is_stemmed = bits & self.definition.text_fields(|_| true) & !self.definition.unstemmed_fields() != 0;
+        let is_stemmed =
+            bits & self.definition.text_fields(|_| true) & !self.definition.unstemmed_fields() != 0;
         let (stem, synonyms) = (
             self.query.language.stem(word),
             self.definition.synonyms.of(word),

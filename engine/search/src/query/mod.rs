@@ -34,7 +34,7 @@ pub use plan::{MatchedTerms, Plan, Step};
 pub use profile::Profile;
 pub use request::Request;
 pub use score::Scorer;
-pub use tree::{Kind, Nearest, Node, Proximity, Query, Range};
+pub use tree::{Kind, Nearest, Query, Range};
 pub use view::{Hits, View};
 
 /// The order of hits that are equal otherwise. It is the same on every node, and has `doc:9` before `doc:10`.

@@ -2,7 +2,7 @@
 
 use alloc::format;
 use alloc::vec::Vec;
-use core::cell::RefCell;
+use core::cell::Cell;
 
 use reprise_base::resp::Output;
 use reprise_keyspace::data::pace::Pace;
@@ -10,13 +10,13 @@ use reprise_keyspace::data::pace::Pace;
 use super::plan::{Plan, Step};
 use super::tree::Kind;
 
-/// Collects the plans of the queries that run in a [view](super::View).
+/// Gets the plan of the query that runs in a [view](super::View).
 pub struct Profile {
     /// LIMITED: a union of terms shows only their number.
     pub is_limited: bool,
     pub resp3: bool,
-    /// One map for each query.
-    pub plans: RefCell<Vec<Output>>,
+    /// A map, once the query has run.
+    pub plan: Cell<Option<Output>>,
 }
 
 impl Profile {
@@ -37,7 +37,7 @@ impl Profile {
             open.extend(self.node(plan, &mut out).iter().rev());
             pace.spend(8 + (out.position() - start) as usize / 64).await;
         }
-        self.plans.borrow_mut().push(out);
+        self.plan.set(Some(out));
     }
 
     /// Writes a node; returns the children that have to follow.

@@ -31,11 +31,6 @@ impl Synonyms {
         (self.by_word.iter()).map(|((word, group), ())| (&word[..], &group[..]))
     }
 
-    /// The number of such pairs.
-    pub fn len(&self) -> usize {
-        self.by_word.len()
-    }
-
     pub fn is_empty(&self) -> bool {
         self.by_word.is_empty()
     }

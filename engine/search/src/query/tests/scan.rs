@@ -17,7 +17,7 @@ use crate::index::SearchIndex;
 use crate::query::View;
 
 /// Each with its stem.
-const WORDS: [(&str, &str); 8] = [
+const WORDS: [WordAndStem; 8] = [
     ("run", "run"),
     ("runs", "run"),
     ("running", "run"),
@@ -45,7 +45,8 @@ struct Document {
     deadline: Option<u64>,
 }
 
-type Test = Box<dyn Fn(&Document) -> bool>;
+type Test<T = Document> = Box<dyn Fn(&T) -> bool>;
+type WordAndStem = (&'static str, &'static str);
 
 struct Dice(Random);
 
@@ -108,8 +109,8 @@ impl Dice {
 
     fn text(&mut self) -> (String, Test) {
         let ((a, stem), (b, other_stem)) = (WORDS[self.below(8)], WORDS[self.word()]);
-        let any = |test: Box<dyn Fn((&str, &str)) -> bool>| -> Box<dyn Fn(&[usize]) -> bool> {
-            Box::new(move |words| words.iter().any(|it| test(WORDS[*it])))
+        let any = |test: Test<WordAndStem>| -> Test<[usize]> {
+            Box::new(move |words| words.iter().any(|it| test(&WORDS[*it])))
         };
         let (text, test) = match self.below(7) {
             0 => (

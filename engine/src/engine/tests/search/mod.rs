@@ -2,6 +2,7 @@
 
 mod aggregations;
 mod hybrid;
+mod queries;
 mod words;
 
 use super::time_series::{plain, server, talk};
