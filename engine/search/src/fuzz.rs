@@ -35,11 +35,15 @@ const DOCUMENTS: [&[u8]; 3] = [
 
 /// A query is parsed in each dialect, explained, and run in one step and in many, with the same result.
 fn query(text: &[u8]) {
-    let view = View::new(
-        index(SCHEMA, &DOCUMENTS).expect("it is valid"),
-        Scope::default(),
-        0,
-    );
+    run(&example(), text);
+}
+
+fn example() -> View {
+    let index = index(SCHEMA, &DOCUMENTS).expect("the schema is valid");
+    View::new(index, Scope::default(), 0)
+}
+
+fn run(view: &View, text: &[u8]) {
     for dialect in 1..=2 {
         let params: [(&[u8], &[u8]); 3] = [(b"v", b"ab"), (b"n", b"1"), (b"w", b"dog")];
         let request = Request {
@@ -106,4 +110,25 @@ pub(crate) fn hash(pairs: &[[&[u8]; 2]]) -> Object {
     let mut hash = Hash::new();
     (pairs.iter()).for_each(|[name, value]| _ = hash.set(name, value, &LIMITS));
     Object::Hash(hash)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use reprise_base::random::Random;
+
+    #[test]
+    fn any_pieces_of_queries_are_refused_or_run() {
+        const PIECES: &str = r#"( ) ( ) { } [ ] | - ~ * % " ' \ $ @ : ; , = => w' ä 1 -1 1e999 inf km dog cats the @a: @b: @t:{ @n:[ @n
+            @g:[ @v:[ @v @z: != <= $v $w $n KNN AS VECTOR_RANGE ismissing( @b) =>{ $weight: $slop: $inorder: $phonetic: true
+            $yield_distance_as: *=>[KNN (dog|run) 1e300"#;
+        let pieces = Vec::from_iter(PIECES.split_whitespace().chain([" "; 12]));
+        let random = &mut Random::new([1; 32], "queries");
+        let view = example();
+        for _ in 0..20_000 {
+            let piece = |random: &mut Random| pieces[random.below(pieces.len() as u64) as usize];
+            let text = Vec::from_iter((0..random.below(9)).flat_map(|_| piece(random).bytes()));
+            run(&view, &text);
+        }
+    }
 }

@@ -196,3 +196,73 @@ impl<'a> Reader<'a> {
         Some(row)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use alloc::string::String;
+    use reprise_keyspace::data::pace::at_once;
+
+    /// Each hit is its key, its score, its distance and its number to sort by.
+    fn part(summary: Summary, hits: &[(&str, f64, f64, f64)]) -> Bytes {
+        let (mut out, mut rows) = (Output::default(), Output::default());
+        for &(key, score, distance, number) in hits {
+            let row = Row {
+                key: key.as_bytes().into(),
+                score,
+                distance: summary.k.map(|_| distance),
+                sort_key: SortKey::Number(number),
+                payload: None,
+                explanation: None,
+                fields: Vec::new(),
+            };
+            write_row(&row, &mut rows);
+        }
+        reply(&mut out, summary, (hits.len(), rows));
+        out.take_back(0).into()
+    }
+
+    fn merged(words: &str, parts: &[Bytes]) -> String {
+        let words = Vec::from_iter(words.split(' ').map(str::as_bytes));
+        let mut out =
+            at_once(merge(&words, parts.into(), Output::default(), Pace::new(5))).unwrap();
+        let text = String::from_utf8(out.take_back(0)).unwrap();
+        Vec::from_iter(text.lines().filter(|line| !line.starts_with(['*', '$']))).join(" ")
+    }
+
+    #[test]
+    fn the_nearest_of_all_shards_are_sorted() {
+        let summary = Summary {
+            total: 2,
+            k: Some(2),
+            ..Summary::default()
+        };
+        let parts = [
+            part(summary, &[("far", 0.0, 5.0, 9.0), ("a", 0.0, 1.0, 1.0)]),
+            part(summary, &[("tied", 0.0, 2.0, 8.0), ("b", 0.0, 2.0, 2.0)]),
+        ];
+        assert_eq!(merged("q NOCONTENT SORTBY n DESC", &parts), ":2 b a");
+    }
+
+    #[test]
+    fn scores_are_divided_by_the_highest_of_all_shards() {
+        let summary = |norm| Summary {
+            total: 10,
+            k: None,
+            norm,
+            is_by_score: true,
+        };
+        let parts = [
+            part(summary(Some(2.0)), &[("a", 1.0, 0.0, 0.0)]),
+            part(
+                summary(Some(8.0)),
+                &[("b", 1.0, 0.0, 0.0), ("c", 0.5, 0.0, 0.0)],
+            ),
+            part(summary(None), &[("d", 0.0, 0.0, 0.0)]),
+        ];
+        assert_eq!(
+            merged("q NOCONTENT WITHSCORES LIMIT 1 2", &parts),
+            ":30 c 0.5 a 0.25"
+        );
+    }
+}
