@@ -69,8 +69,7 @@ impl<'a> Groups<'a> {
             spend(pace, LOOKUP, memory_of(&key)).await;
             let states = states_of(&mut self.all, key, reducers, self.most, held)?;
             for (reducer, state) in reducers.iter().zip(states) {
-                let bytes = reducer.add(state, row, &mut self.draws, held)?;
-                spend(pace, 4, 4 * bytes).await;
+                reducer.add(state, row, &mut self.draws, held, pace).await?;
             }
         }
         self.bytes = self.bytes + held.bytes() - before;

@@ -205,11 +205,14 @@ impl<'a> Pipeline<'a> {
         while !self.stages.is_empty() {
             self.finish_stage(pace).await?;
         }
+        let memory = self.held.bytes();
+        self.held
+            .add(self.plan.name_bytes().saturating_mul(self.rows.len()))?;
         Ok(Results {
             columns: Vec::clone(&self.plan.columns),
             rows: self.rows,
             total: self.total,
-            memory: self.held.bytes(),
+            memory,
         })
     }
 

@@ -139,6 +139,11 @@ impl Plan {
         Ok(planner.plan)
     }
 
+    /// What the names of the columns add to each row of a reply.
+    pub fn name_bytes(&self) -> usize {
+        self.columns.iter().map(|it| it.name.memory()).sum()
+    }
+
     pub fn draws_samples(&self) -> bool {
         let is_sample = |reducer: &Reducer| matches!(reducer, Reducer::RandomSample(..));
         (self.steps.iter())

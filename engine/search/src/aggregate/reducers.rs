@@ -8,10 +8,10 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use reprise_base::siphash::siphash;
-use reprise_keyspace::data::error::{CommandError, Outcome};
+use reprise_keyspace::data::error::Outcome;
 use reprise_keyspace::data::pace::{LOOKUP, Pace};
 
-use super::held::{Held, memory_of};
+use super::held::{Held, memory_of, spend};
 use super::order::{Directed, First, SortBy, SortKey, sort_key};
 use super::part::{INVALID, PartReader, PartWriter};
 use super::plan::{Column, shown_values};
@@ -83,22 +83,29 @@ impl Reducer {
         }
     }
 
-    /// Adds a row to a state. Returns how many bytes of it were handled.
-    pub fn add(
+    /// Adds a row to a state.
+    pub async fn add(
         &self,
         state: &mut State,
         row: &[Value],
         draws: &mut Draws,
         held: &mut Held,
-    ) -> Result<usize, CommandError> {
+        pace: &mut Pace,
+    ) -> Outcome {
         let (key, value) = match self {
             Reducer::Count => (SortKey::new(), Value::Number(0.0)),
-            Reducer::Statistic(_, slot)
-            | Reducer::CountDistinct(slot)
-            | Reducer::ToList(slot)
-            | Reducer::Quantile(slot, _) => (SortKey::new(), row[*slot].clone()),
+            Reducer::Statistic(_, slot) | Reducer::Quantile(slot, _) => {
+                (SortKey::new(), row[*slot].clone())
+            }
+            Reducer::CountDistinct(slot) | Reducer::ToList(slot) => {
+                for item in row[*slot].items().iter().filter(|item| !item.is_null()) {
+                    state.add(SortKey::new(), item.clone(), held)?;
+                    spend(pace, LOOKUP, item.memory()).await;
+                }
+                return Ok(());
+            }
             Reducer::FirstValue(slot, order) => (sort_key(order, row), row[*slot].clone()),
-            Reducer::RandomSample(slot, _) if row[*slot].is_null() => return Ok(0),
+            Reducer::RandomSample(slot, _) if row[*slot].is_null() => return Ok(()),
             Reducer::RandomSample(slot, _) => (self.key_of([draws.next()]), row[*slot].clone()),
             Reducer::Collect(it) => {
                 let present = shown_values(&it.columns, row).filter(|(_, value)| !value.is_null());
@@ -106,8 +113,8 @@ impl Reducer {
                 (sort_key(&it.order, row), Value::map(pairs.collect()))
             }
         };
-        let bytes = value.memory();
-        state.add(key, value, held).map(|()| bytes)
+        spend(pace, 4 + key.len(), value.memory()).await;
+        state.add(key, value, held)
     }
 
     /// Gives the values of a key their directions.
@@ -202,12 +209,11 @@ impl State {
                 moments.merge(value.to_number().map_or(Moments::NONE, Moments::of))
             }
             State::Distinct(all) => {
-                for item in value.items().iter().filter(|item| !item.is_null()) {
-                    if all.insert(item.clone()) {
-                        // The nodes of the tree are half full, and the first has room for eleven.
-                        let room = if all.len() == 1 { 10 } else { 1 };
-                        held.add(item.memory() + room * size_of::<Value>())?;
-                    }
+                let bytes = value.memory();
+                if all.insert(value) {
+                    // The nodes of the tree are half full, and the first has room for eleven.
+                    let room = if all.len() == 1 { 10 } else { 1 };
+                    held.add(bytes.saturating_add(room * size_of::<Value>()))?;
                 }
             }
             State::Numbers(numbers) => {

@@ -56,7 +56,12 @@ impl Results {
     /// Replies the next row as a map.
     pub async fn reply_row(&mut self, out: &mut Output, pace: &mut Pace) {
         let row = self.pop().unwrap_or_default();
-        out.map(shown_values(&self.columns, &row).count());
+        let mut count = 0;
+        for _ in shown_values(&self.columns, &row) {
+            count += 1;
+            pace.spend(1 + self.columns.len() / 4).await;
+        }
+        out.map(count);
         for (name, value) in shown_values(&self.columns, &row) {
             for value in [name].into_iter().chain(value.walk()) {
                 let start = out.position();

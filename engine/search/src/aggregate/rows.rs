@@ -146,11 +146,12 @@ impl<'a, D: Iterator<Item = DocumentId>> Rows<'a, D> {
                     text(source.load(locator, self.dialect, pace).await?)
                 }
                 (Origin::AllFields, Some(source)) => {
-                    let all = source.load_all(self.dialect, pace).await.into_iter();
-                    Value::map(
-                        all.flat_map(|(name, value)| [Value::text(&name), Value::text(&value)])
-                            .collect(),
-                    )
+                    let mut items = Vec::new();
+                    for (name, value) in source.load_all(self.dialect, pace).await {
+                        items.extend([Value::text(&name), Value::text(&value)]);
+                        pace.spend_on(4, &value).await;
+                    }
+                    Value::map(items)
                 }
                 (Origin::MatchedTerms, _) => self.matched_terms(document, pace).await,
                 _ => self.of_index(origin, document),

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use proptest::prelude::*;
-use reprise_keyspace::data::pace::at_once;
+use reprise_keyspace::data::pace::{at_once, step};
 
 use super::fuzz::{bytes_of, parse};
 use super::held::Row;
@@ -234,6 +234,24 @@ fn a_sample_favours_no_shard_and_no_position() {
             );
         }
     }
+}
+
+#[test]
+fn the_items_of_a_long_list_are_reduced_in_steps() {
+    let items = Value::list((0..5000).map(|n| f64::from(n).into()).collect());
+    let words = [
+        "LOAD", "1", "t", "GROUPBY", "0", "REDUCE", "TOLIST", "1", "t",
+    ]
+    .map(str::as_bytes);
+    let Aggregation { plan, settings, .. } = parse(b"*", &words).unwrap();
+    let (mut pipeline, pace) = (Pipeline::new(&plan, settings), &mut Pace::new(1000));
+    let mut work = core::pin::pin!(pipeline.add([items].into(), pace));
+    assert!(
+        core::iter::repeat_with(|| step(work.as_mut()))
+            .take_while(Option::is_none)
+            .count()
+            > 20
+    );
 }
 
 #[test]

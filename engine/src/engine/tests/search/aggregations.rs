@@ -164,6 +164,37 @@ fn a_cursor_gives_the_rows_of_its_beginning_to_its_user() {
 }
 
 #[test]
+fn a_cursor_shows_nothing_after_its_user_has_lost_keys() {
+    let node = &mut shop();
+    talk(
+        node,
+        "ACL SETUSER second on nopass +@all ~*\nAUTH second any",
+    );
+    let id = open(node, "");
+    let lines = format!(
+        "ACL SETUSER second resetkeys ~a
+         FT.CURSOR READ i {id} => -Cursor not found…"
+    );
+    talk(node, &lines);
+}
+
+#[test]
+fn long_names_count_for_each_row() {
+    let node = &mut server("");
+    node.run("FT.CREATE i SCHEMA n NUMERIC");
+    (0..33).for_each(|n| drop(node.run(&format!("HSET k{n} n {n}"))));
+    let items = Vec::from_iter((0..33).map(|n| format!("{n}"))).join(",");
+    let steps = format!(
+        "APPLY split($items) AS item GROUPBY 2 @n @item APPLY 1 AS {}",
+        "x".repeat(1 << 20)
+    );
+    let reply = node.run(&format!(
+        "FT.AGGREGATE i * {steps} WITHCURSOR COUNT 1 PARAMS 2 items {items}"
+    ));
+    assert!(reply.starts_with("-The aggregation needs more than 1 GB"));
+}
+
+#[test]
 fn a_cursor_ends_when_it_is_idle_deleted_or_without_its_index() {
     let node = &mut shop();
     node.run("CONFIG SET search-index-cursor-limit 3");
