@@ -202,6 +202,7 @@ shared_environment() {
         printf 'include %s\n' "$(quote "$value")"
     fi
     module_arguments REDISBLOOM_ARGS redisbloom "${REDISBLOOM_ARGS-}"
+    module_arguments REDISEARCH_ARGS redisearch "${REDISEARCH_ARGS-}"
     module_arguments REDISTIMESERIES_ARGS redistimeseries "${REDISTIMESERIES_ARGS-}"
     for name in ARGS EXTRA_FLAGS; do
         if get $name; then options_as_lines "$variable" "$value"; fi

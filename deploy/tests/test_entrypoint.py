@@ -94,6 +94,7 @@ class Arguments(Case):
     def test_variables_of_redis_stacks_modules(self) -> None:
         server = serve(REDISBLOOM_ARGS="INITIAL_SIZE 400", REDISTIMESERIES_ARGS="COMPACTION_POLICY max:1M:1h;min:2M:1h")
         assert_config(server.client(), {"bf-initial-size": "400", "ts-compaction-policy": "max:1M:1h;min:2M:1h"})
+        assert_config(serve(REDISEARCH_ARGS="DEFAULT_DIALECT 2").client(), {"search-default-dialect": "2"})
 
     def test_variables_of_bitnamis_cluster(self) -> None:
         env = {"REDIS_NODES": "a;b;c", "REDIS_CLUSTER_ANNOUNCE_TLS_PORT": "7001", "REDIS_TLS_PORT": "7000"}

@@ -27,6 +27,7 @@ mod record;
 mod released;
 mod replication;
 mod resharding;
+mod search;
 mod sentinel;
 mod sentinel_commands;
 mod server;

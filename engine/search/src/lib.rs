@@ -28,6 +28,8 @@ mod words;
 use reprise_keyspace::module::definitions::Definitions;
 use reprise_keyspace::module::{AcrossKeys, Module};
 
+pub use catalog::info;
+
 /// What the engine registers.
 pub const MODULE: Module = Module {
     name: "search",

@@ -62,6 +62,9 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("latencystats", "Latencystats", Shown::WithAll, latencystats),
     ("waitstats", "Waitstats", Shown::Never, waitstats),
     ("recording", "Recording", Shown::Never, recording),
+    ("search", "Search", Shown::Never, |s, out| {
+        reprise_search::info(&s.parts.keyspace.store, out)
+    }),
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
     ("keysizes", "Keysizes", Shown::Always, keysizes),

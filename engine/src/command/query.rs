@@ -12,6 +12,7 @@ use crate::data::error::{CommandError, Outcome};
 use crate::data::long::Work;
 use crate::data::pace::{Pace, at_once};
 use crate::exec::parts::Server;
+use crate::exec::request::wrong_arity;
 use crate::exec::table::{Command, tip};
 use crate::face::Now;
 use crate::forward::define::{self, CHECK, KEEP};
@@ -43,6 +44,9 @@ pub(super) fn run(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
         }
         reply_part(s, words, &coverage, &assignment);
         return Ok(());
+    }
+    if !command.arity_ok(args.len()) {
+        return Err(wrong_arity(command));
     }
     let has_all_keys = !slots.is_empty()
         && query::served_slots(cluster).is_subset(&slots)
@@ -94,6 +98,9 @@ fn is_check(command: &Command, words: &[&[u8]]) -> bool {
 /// Calls the module's handler.
 fn run_here(s: &mut Server<'_>, args: &[&[u8]], mut scope: Scope) -> Outcome {
     let (_, command) = s.parts.index.find_original(args[0]).expect("it is running");
+    if !command.arity_ok(args.len()) {
+        return Err(wrong_arity(command));
+    }
     query::add_user(&mut scope, &s.parts.acl, s.session, command)?;
     s.parts.keyspace.scope = Some(scope);
     let (_, own) = registry::find_command(command.name).expect("it is a module's");

@@ -104,10 +104,17 @@ pub fn resolve(
         }
     }
 
-    if !command.arity_ok(args.len()) {
+    if !command.arity_ok(args.len()) && !may_be_from_node(command, args.len()) {
         return Err(wrong_arity(command));
     }
     Ok((number, command))
+}
+
+/// Whether a node of the cluster may have added words to a command. Its handler checks the number of the others.
+#[cold]
+fn may_be_from_node(command: &Command, words: usize) -> bool {
+    let is_for_shards = command.has_tip(tip::QUERY) || command.has_tip(tip::DEFINES);
+    is_for_shards && words > command.arity.unsigned_abs() as usize
 }
 
 /// The error for a wrong number of arguments.

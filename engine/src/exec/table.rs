@@ -419,12 +419,13 @@ impl Index {
     }
 
     /// Finds a command from a file or from our primary's stream: by its original name, which Reprise writes, or else
-    /// by its new one, which Redis writes.
+    /// by its new one, which Redis writes. Its search module puts `_` before the names of commands.
     pub fn find_original(&self, name: &[u8]) -> Option<(usize, &'static Command)> {
-        match &self.original {
+        let find = |name| match &self.original {
             None => self.find(name),
             Some(original) => original.find(name).or_else(|| self.find_renamed(name)),
-        }
+        };
+        find(name).or_else(|| name.starts_with(b"_FT.").then(|| find(&name[1..]))?)
     }
 
     /// Whether a command was called by its new name, which must not be propagated.

@@ -68,7 +68,8 @@ pub(crate) fn begin(
     if command.is(flag::EXEC) {
         execute::discard(parts, session);
     }
-    session.has_forwarded_writes |= plan.writes;
+    // (A client that knows slots gets this far, too, and its later writes must remain such that WAIT can count them.)
+    session.has_forwarded_writes |= plan.writes && plan.defining.is_none();
     let request = Request::new(parts, session, now, plan, watch);
     session.blocked = Some(Box::new(Blocked::Forwarded));
     let forwarding = &mut parts.forwarding;

@@ -1,11 +1,13 @@
 //! How commands and the engine get at the catalog of a database.
 
 use alloc::rc::Rc;
+use core::fmt::{self, Write};
 use core::future::{Future, poll_fn};
 use core::pin::pin;
 use core::task::Poll;
 
 use reprise_base::face::Now;
+use reprise_base::info_lines;
 use reprise_base::resp::Output;
 use reprise_keyspace::data::context::Data;
 use reprise_keyspace::data::error::{CommandError, Outcome};
@@ -13,7 +15,7 @@ use reprise_keyspace::data::long::Work;
 use reprise_keyspace::data::pace::Pace;
 use reprise_keyspace::module::definitions::Command;
 use reprise_keyspace::module::query::{self, Finder, Scope};
-use reprise_keyspace::store::Store;
+use reprise_keyspace::store::{Index, Store};
 
 use super::{Catalog, Entry};
 use crate::query::View;
@@ -62,13 +64,9 @@ pub fn build(d: &mut Data<'_>, name: &[u8], units: usize) -> Result<bool, Comman
     if entry.is_built() {
         return Ok(true);
     }
-    let (name, hasher) = (Rc::clone(&entry.name), *d.keyspace.store.hasher());
-    let is_built = (d.keyspace.store).edit_index(d.db, |catalog: &mut Catalog, table| {
-        catalog.edit(&name, |entry| {
-            entry.scan_step(table, &hasher, units);
-            entry.is_built()
-        })
-    });
+    let name = Rc::clone(&entry.name);
+    let step = |catalog: &mut Catalog, table: &_| catalog.scan(&name, table, units);
+    let is_built = d.keyspace.store.edit_index(d.db, step);
     Ok(is_built == Some(true))
 }
 
@@ -124,4 +122,21 @@ pub fn upkeep(store: &mut Store, db: usize, now: Now, units: usize, expires: boo
 pub fn due(store: &Store, db: usize, _: Now) -> Option<Command> {
     let name = store.index::<Catalog>(db)?.expired()?;
     Some(alloc::vec![b"FT.DROPINDEX".into(), name.to_vec()])
+}
+
+/// Writes the section of INFO: sums over all databases.
+pub fn info(store: &Store, out: &mut impl Write) -> fmt::Result {
+    let catalogs = (0..store.databases().len()).filter_map(|db| store.index::<Catalog>(db));
+    let entries = || catalogs.clone().flat_map(Catalog::entries);
+    let sum = |figure: fn(&Entry) -> usize| entries().map(figure).sum::<usize>();
+    info_lines! { out;
+        "search_number_of_indexes:{}", entries().count();
+        "search_number_of_active_indexes_indexing:{}", sum(|it| usize::from(!it.is_built()));
+        "search_total_num_docs_in_indexes:{}", sum(|it| it.index.len());
+        "search_used_memory_indexes:{}", catalogs.clone().map(Index::memory).sum::<usize>();
+        "search_used_memory_vector_index:{}", sum(|it| it.index.statistics().vector_bytes);
+        "search_unlinked_vectors:{}", sum(Entry::unlinked);
+        "search_errors_indexing_failures:{}", sum(|it| it.index.failures().count as usize);
+        "search_global_total_user:{}", catalogs.clone().map(|it| it.cursors.len()).sum::<usize>();
+    }
 }

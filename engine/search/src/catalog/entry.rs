@@ -8,7 +8,6 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::cell::Cell;
 
-use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::store::{EntryRef, Hasher, Object, Table};
 
 use super::{NAME_BYTES, Name};
@@ -149,16 +148,14 @@ impl Entry {
         self.index.set_deadline(key, deadline);
     }
 
-    /// Scans keys for about so many units.
-    pub fn scan_step(&mut self, table: &Table, hasher: &Hasher, units: usize) {
-        let mut spent = 0;
-        while let Some(scan) = self.scan.filter(|_| spent < units) {
-            let visit =
-                |_, entry: EntryRef<'_>| spent += LOOKUP + put_covered(&mut self.index, entry);
-            let next = table.walk_once(scan.position, |key| hasher.hash(key), visit);
-            self.scan = next.map(|position| Scan { position, ..scan });
-            spent += 1;
-        }
+    /// The hash of the keys that its scan comes to next.
+    pub(super) fn scan_position(&self) -> Option<u64> {
+        self.scan.map(|scan| scan.position)
+    }
+
+    /// Its scan has come to this position, or to its end.
+    pub(super) fn advance_scan(&mut self, next: Option<u64>) {
+        self.scan = (self.scan.zip(next)).map(|(scan, position)| Scan { position, ..scan });
     }
 
     /// Keeps a chunk of a field's graph until the keys are there.
@@ -190,12 +187,13 @@ impl Entry {
         !self.is_built() || !self.graphs.is_empty() || self.index.needs_upkeep()
     }
 
-    /// Its turn among the busy ones.
-    pub(super) fn upkeep(&mut self, table: &Table, hasher: &Hasher, units: usize) {
+    /// It is taken from the busy ones, to have its turn.
+    pub(super) fn dequeue(&mut self) {
         self.is_queued = false;
-        if !self.is_built() {
-            return self.scan_step(table, hasher, units);
-        }
+    }
+
+    /// The work that follows the scan.
+    pub(super) fn upkeep(&mut self, units: usize) {
         let Some(graph) = self.graphs.last_mut() else {
             self.index.upkeep(units);
             return;
@@ -250,6 +248,6 @@ impl Entry {
 }
 
 /// Gives an index a key, if that is one of its own; returns the units of work.
-fn put_covered(index: &mut SearchIndex, entry: EntryRef<'_>) -> usize {
+pub(super) fn put_covered(index: &mut SearchIndex, entry: EntryRef<'_>) -> usize {
     (entry.object()).map_or(0, |value| index.put(entry.key(), value, entry.deadline()))
 }

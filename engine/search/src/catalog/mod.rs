@@ -6,6 +6,7 @@ mod access;
 mod entry;
 mod expiry;
 mod prefixes;
+mod scan;
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -18,7 +19,7 @@ use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::module::definitions::{Command, Version};
 use reprise_keyspace::store::{Hasher, Index, Object, Table};
 
-pub use access::{build, change, definition, due, of, query, upkeep, with};
+pub use access::{build, change, definition, due, info, of, query, upkeep, with};
 pub use entry::Entry;
 
 use crate::aggregate::Cursors;
@@ -241,8 +242,13 @@ impl Catalog {
     pub fn upkeep(&mut self, table: &Table, now_ms: u64, units: usize, expires: bool) -> bool {
         (self.expiry).advance(&mut self.entries, now_ms, expires, self.hasher.by_slot());
         if let Some(name) = self.busy.pop_front() {
-            let hasher = self.hasher;
-            self.edit(&name, |entry| entry.upkeep(table, &hasher, units));
+            self.edit(&name, |entry| {
+                entry.dequeue();
+                if entry.is_built() {
+                    entry.upkeep(units);
+                }
+            });
+            self.scan(&name, table, units);
         }
         let has_garbage = !self.free_dropped(units / LOOKUP);
         self.cursors.upkeep(now_ms, units);

@@ -36,6 +36,11 @@ fn has_alias(d: &Data<'_>, alias: &[u8]) -> bool {
     catalog::of(d).is_some_and(|catalog| catalog.has_alias(alias))
 }
 
+/// A command's name without the `_` that it may have in the stream or the file of a Redis.
+pub fn public_name(name: &[u8]) -> &[u8] {
+    name.strip_prefix(b"_").unwrap_or(name)
+}
+
 fn ok(d: &mut Data<'_>) -> Outcome {
     d.out.ok();
     Ok(())
@@ -104,8 +109,9 @@ pub fn list(d: &mut Data<'_>, _: &[&[u8]]) -> Outcome {
 /// For a command that drops an index: whether it deletes the keys, too. `None` for other commands, and wrong options.
 fn takes_keys_along(entry: Option<&Entry>, args: &[&[u8]]) -> Option<bool> {
     let is_temporary = entry.is_some_and(|entry| entry.definition().temporary_s.is_some());
-    let is_old = is(args[0], "FT.DROP") || is(args[0], "FT._DROPIFX");
-    if !is_old && !is(args[0], "FT.DROPINDEX") && !is(args[0], "FT._DROPINDEXIFX") {
+    let name = public_name(args[0]);
+    let is_old = is(name, "FT.DROP") || is(name, "FT._DROPIFX");
+    if !is_old && !is(name, "FT.DROPINDEX") && !is(name, "FT._DROPINDEXIFX") {
         return None;
     }
     match args[2..] {

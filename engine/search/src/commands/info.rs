@@ -55,13 +55,13 @@ pub fn info(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let scope = Scope::take(d);
     let entry = catalog::of(d).and_then(|catalog| catalog.find(args[1]));
     let entry = entry.ok_or(UNKNOWN_INDEX)?;
-    let mut report = Report::of(entry, &scope);
+    let (mut report, cursors) = (Report::of(entry, &scope), Cursors::of(d, &entry.name));
     let view = View::new(entry.index.clone(), scope, d.due_before());
     let write = async move |_: &_, out: &mut Output, pace: &mut Pace| {
         report.figures[Figure::Documents as usize] = count(&view, pace).await;
         match view.scope.is_part {
             true => report.write_part(view.index.definition(), out),
-            false => report.write(view.index.definition(), out),
+            false => report.write(view.index.definition(), cursors, out),
         }
         view.end(pace).await;
         Ok(())
@@ -86,16 +86,43 @@ async fn count(view: &View, pace: &mut Pace) -> u64 {
 }
 
 /// See [`query::Merge`].
-pub fn merge(_: &mut Data<'_>, _: &[&[u8]], parts: Vec<Bytes>, mut out: Output, _: Pace) -> Reply {
+pub fn merge(
+    d: &mut Data<'_>,
+    args: &[&[u8]],
+    parts: Vec<Bytes>,
+    mut out: Output,
+    _: Pace,
+) -> Reply {
     const INVALID: CommandError = CommandError::fixed("ERR A node's reply is not valid");
+    let name = catalog::of(d).and_then(|it| Some(&it.find(args[1])?.name[..]));
+    let cursors = Cursors::of(d, name.unwrap_or(args[1]));
     Box::pin(async move {
         let (mut report, mut definition) = (Report::default(), Vec::new());
         for part in &parts {
             definition = report.add_part(part).ok_or(INVALID)?;
         }
-        report.write(&Definition::parse(&definition)?, &mut out);
+        report.write(&Definition::parse(&definition)?, cursors, &mut out);
         Ok(out)
     })
+}
+
+/// Cursors stay on the node that a client has asked.
+#[derive(Clone, Copy)]
+struct Cursors {
+    all: usize,
+    limit: u64,
+    of_index: usize,
+}
+
+impl Cursors {
+    fn of(d: &Data<'_>, index: &[u8]) -> Cursors {
+        let cursors = catalog::of(d).map(|catalog| &catalog.cursors);
+        Cursors {
+            all: cursors.map_or(0, |it| it.len()),
+            limit: d.config.search_index_cursor_limit,
+            of_index: cursors.map_or(0, |it| it.of_index(index)),
+        }
+    }
 }
 
 /// Writes the pairs of a map, and counts them.
@@ -196,7 +223,7 @@ impl Report {
         Some(definition.to_vec())
     }
 
-    fn write(&self, definition: &Definition, out: &mut Output) {
+    fn write(&self, definition: &Definition, cursors: Cursors, out: &mut Output) {
         Pairs::map(out, |pairs| {
             pairs.key("index_name").bulk(&definition.name);
             write_options(pairs.key("index_options"), definition);
@@ -207,6 +234,12 @@ impl Report {
             out.array(definition.fields.len());
             (definition.fields.iter()).for_each(|field| write_attribute(out, field));
             self.write_figures(pairs);
+            Pairs::map(pairs.key("cursor_stats"), |it| {
+                it.key("global_idle").int(cursors.all as i64);
+                it.key("global_total").int(cursors.all as i64);
+                it.key("index_capacity").int(cursors.limit as i64);
+                it.key("index_total").int(cursors.of_index as i64);
+            });
             if let Some(words) = definition.stop_words.own() {
                 let out = pairs.key("stopwords_list");
                 out.array(words.len());

@@ -21,6 +21,7 @@ use reprise_keyspace::module::definitions::{Command, Version};
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Store;
 
+use super::create::{deletes_keys, public_name};
 use crate::catalog::{self, Catalog};
 use crate::saved;
 use crate::words::is;
@@ -100,11 +101,11 @@ pub fn sync(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 
 /// Executes a command that changes definitions, without its reply.
 fn execute(d: &mut Data<'_>, words: &[&[u8]]) -> Outcome {
-    let name = words.first().ok_or(CommandError::SYNTAX)?;
+    let name = public_name(words.first().ok_or(CommandError::SYNTAX)?);
     let row = (crate::MODULE.commands.iter())
         .find(|row| is(name, row.name) && row.has_tip(tip::DEFINES))
         .filter(|row| words.len() >= row.arity.unsigned_abs() as usize)
-        .filter(|_| !super::create::deletes_keys(&d.keyspace.store, d.db, words));
+        .filter(|_| !deletes_keys(&d.keyspace.store, d.db, words));
     let (row, start) = (row.ok_or(CommandError::SYNTAX)?, d.out.position());
     d.keyspace.scope = Some(Scope::default());
     let outcome = (row.handler)(d, words);

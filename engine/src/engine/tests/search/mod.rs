@@ -1,6 +1,8 @@
 //! Search in a whole engine.
 
 mod aggregations;
+mod catalog;
+mod files;
 mod hybrid;
 mod queries;
 mod words;
