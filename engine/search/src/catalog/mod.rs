@@ -14,6 +14,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::siphash::siphash;
+use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::error::{CommandError, Outcome};
 use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::module::definitions::{Command, Version};
@@ -293,6 +294,10 @@ impl Index for Catalog {
 
     fn after_new_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
         self.each_covering(key, |entry| entry.set_deadline(key, deadline));
+    }
+
+    fn defrag_key(&mut self, key: &[u8], _: &Object, mover: &mut Mover<'_>) {
+        self.each_covering(key, |entry| entry.index.defrag_key(key, mover));
     }
 
     /// A flush is a change like any other, or the other shards would give the definitions back.

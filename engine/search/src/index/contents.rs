@@ -4,6 +4,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::siphash::siphash;
+use reprise_base::value::mover::Mover;
 use reprise_base::value::stream::tree::Tree;
 
 use super::DocumentId;
@@ -330,6 +331,26 @@ impl Contents {
                 .filter_map(|(field, value)| (field.text_bit() != 0).then_some(value));
             (self.text).replace(id, terms::distinct(old).into_iter(), &text.postings);
             (new.length, new.max_frequency) = (text.length, text.max_frequency);
+        }
+    }
+
+    /// Moves the blocks of a document, and those that begin with it.
+    pub(super) fn defrag(&mut self, id: DocumentId, mover: &mut Mover<'_>) {
+        let Some(document) = self.documents.defrag(id, mover) else {
+            return;
+        };
+        document.defrag(mover);
+        (self.keys).defrag(
+            &(siphash(self.secret, &document.key), id),
+            mover,
+            &mut |_, _| {},
+        );
+        for (index, value) in self.fields.iter_mut().zip(document.values()) {
+            match index {
+                FieldIndex::Elsewhere => self.text.defrag(id, &terms::distinct([value]), mover),
+                FieldIndex::Tags(tags) => tags.defrag(id, &terms::distinct([value]), mover),
+                FieldIndex::Numbers(numbers) => numbers.defrag(id, value.numbers(), mover),
+            }
         }
     }
 

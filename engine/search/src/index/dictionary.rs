@@ -1,5 +1,6 @@
 //! The terms of an index's text, or the tags of one field, each with a number and its postings.
 
+use reprise_base::value::mover::Mover;
 use reprise_base::value::size_class::size_class;
 use reprise_base::value::stream::tree::Tree;
 
@@ -124,6 +125,34 @@ impl Dictionary {
             let word = self.terms.remove(id).word;
             self.numbers.remove(&word);
             self.bytes -= word_bytes(&word);
+        }
+    }
+
+    /// Moves the blocks that begin with a document, and the terms whose first document it is.
+    pub(super) fn defrag(&mut self, document: DocumentId, terms: &[TermId], mover: &mut Mover<'_>) {
+        let move_word = &mut |word: &mut Word, mover: &mut Mover<'_>| {
+            if word.spilled() && mover.wants(&word[..]) {
+                *word = word.clone();
+            }
+        };
+        for &id in terms {
+            let is_first = self
+                .term(id)
+                .postings
+                .iter()
+                .next()
+                .is_some_and(|it| it.document == document);
+            let term = if is_first {
+                self.terms.defrag(id, mover)
+            } else {
+                self.terms.unshared(id)
+            };
+            let Some(term) = term else { continue };
+            term.postings.defrag(document, mover);
+            if is_first {
+                move_word(&mut term.word, mover);
+                self.numbers.defrag(&term.word, mover, move_word);
+            }
         }
     }
 

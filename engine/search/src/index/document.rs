@@ -4,6 +4,7 @@ use alloc::boxed::Box;
 use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use reprise_base::value::mover::Mover;
 use reprise_base::value::size_class::size_class;
 
 use super::dictionary::TermId;
@@ -85,6 +86,30 @@ impl Document {
 
     pub fn has_timed_fields(&self) -> bool {
         (self.extras.as_ref()).is_some_and(|it| !it.field_deadlines.is_empty())
+    }
+
+    /// Moves its blocks, unless they are shared.
+    pub(super) fn defrag(&mut self, mover: &mut Mover<'_>) {
+        mover.move_slice(&mut self.key);
+        if let Some(extras) = &mut self.extras {
+            mover.move_counted(extras);
+        }
+        let Some(values) = self.values.as_mut().and_then(Rc::get_mut) else {
+            return;
+        };
+        for value in &mut *values {
+            let is_moved = match value {
+                Stored::Numbers(numbers) => mover.wants(&**numbers),
+                Stored::Terms(terms) => mover.wants(&*terms.0),
+                Stored::Missing | Stored::Number(_) => false,
+            };
+            if is_moved {
+                *value = value.clone();
+            }
+        }
+        if mover.wants(values) {
+            self.values = Some(values.iter_mut().map(core::mem::take).collect());
+        }
     }
 
     pub(super) fn memory(&self) -> usize {

@@ -24,6 +24,7 @@ use core::ops::Deref;
 
 use reprise_base::resp::shown;
 use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::mover::Mover;
 use reprise_keyspace::data::pace::LOOKUP;
 use reprise_keyspace::store::Object;
 
@@ -169,6 +170,13 @@ impl SearchIndex {
     pub fn set_deadline(&mut self, key: &[u8], deadline: Option<u64>) {
         if let Some(id) = (self.definition.covers(key).then(|| self.find(key))).flatten() {
             make_mut(&mut self.contents).set_deadline(id, deadline);
+        }
+    }
+
+    /// Defragmentation has come to a key. While a query holds a clone, nothing moves.
+    pub fn defrag_key(&mut self, key: &[u8], mover: &mut Mover<'_>) {
+        if let Some((id, contents)) = self.find(key).zip(Rc::get_mut(&mut self.contents)) {
+            contents.defrag(id, mover);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use core::ops::RangeInclusive;
 
+use reprise_base::value::mover::Mover;
 use reprise_base::value::stream::tree::Tree;
 
 use super::DocumentId;
@@ -35,6 +36,12 @@ impl Numbers {
         }
         for number in new {
             self.0.insert((ordered(*number), document), ());
+        }
+    }
+
+    pub(super) fn defrag(&mut self, document: DocumentId, numbers: &[f64], mover: &mut Mover<'_>) {
+        for number in numbers {
+            (self.0).defrag(&(ordered(*number), document), mover, &mut |_, _| {});
         }
     }
 

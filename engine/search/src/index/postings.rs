@@ -7,6 +7,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::mover::Mover;
 
 use super::DocumentId;
 use crate::schema::TextFields;
@@ -174,6 +175,24 @@ impl Postings {
             _ => {}
         }
         removed
+    }
+
+    /// Moves the block that begins with a document, if there is one.
+    pub fn defrag(&mut self, document: DocumentId, mover: &mut Mover<'_>) {
+        let block = match &mut self.form {
+            Form::Empty | Form::One(_) => None,
+            Form::Few(block) => Some(block),
+            Form::Many(blocks) => {
+                let at = block_of(blocks, document);
+                Rc::get_mut(blocks).map(|blocks| &mut blocks[at].1)
+            }
+        };
+        if let Some(block) = block.filter(|block| block[0].document == document)
+            && let Some(block) = mover.move_counted(block)
+            && mover.wants(&block[..])
+        {
+            *block = block.clone();
+        }
     }
 
     /// It follows from the length alone, with the room that blocks have on average.

@@ -6,6 +6,7 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 
 use reprise_base::value::copy_on_write::make_mut;
+use reprise_base::value::mover::Mover;
 use reprise_base::value::stream::tree::Tree;
 
 const PAGE: usize = 256;
@@ -64,6 +65,24 @@ impl<T: Clone> Slots<T> {
     pub fn at_mut(&mut self, number: u32) -> &mut T {
         let page = make_mut(&mut self.pages[number as usize / PAGE]);
         (page.slots[number as usize % PAGE].as_mut()).expect("the number is taken")
+    }
+
+    /// An item, to move its blocks; `None` if its page is shared.
+    pub fn unshared(&mut self, number: u32) -> Option<&mut T> {
+        let page = Rc::get_mut(&mut self.pages[number as usize / PAGE])?;
+        page.slots[number as usize % PAGE].as_mut()
+    }
+
+    /// The same, and moves the page if it is its first item.
+    pub fn defrag(&mut self, number: u32, mover: &mut Mover<'_>) -> Option<&mut T> {
+        let (page, at) = (
+            Rc::get_mut(&mut self.pages[number as usize / PAGE])?,
+            number as usize % PAGE,
+        );
+        if page.slots[..at].iter().all(Option::is_none) && mover.wants(&page.slots[..]) {
+            page.slots = page.slots.drain(..).collect();
+        }
+        page.slots[at].as_mut()
     }
 
     /// The items of each page, with their numbers.

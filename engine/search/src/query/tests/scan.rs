@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use reprise_base::random::Random;
 use reprise_base::value::geohash::{self, Position};
+use reprise_base::value::mover::Mover;
 use reprise_keyspace::module::query::Scope;
 use reprise_keyspace::store::Object;
 
@@ -305,6 +306,9 @@ fn queries_agree_with_a_scan_and_a_clone_stays_as_it_was() {
                 documents.insert(key, new);
             }
             compare(before.0, &before.1, dice);
+            let (memory, mover) = (index.memory(), &mut Mover::new(&|_| true));
+            (documents.keys()).for_each(|key| index.defrag_key(key.to_string().as_bytes(), mover));
+            assert!(index.memory() == memory && mover.hits >= 2 * documents.len() as u64);
         }
         compare(index.clone(), &documents, dice);
         (documents.keys()).for_each(|key| _ = index.remove(key.to_string().as_bytes()));
