@@ -20,6 +20,12 @@ use crate::source::Source;
 use crate::text::Language;
 use crate::vector::Vectors;
 
+/// A write indexes its key at once, so this bounds how long others wait: the bytes of all its text and tags.
+const BYTES_MAX: usize = 4 << 20;
+
+/// What each string, number or place counts for besides.
+const VALUE_BYTES: usize = 16;
+
 pub(super) type Strings<'a> = SmallVec<[Cow<'a, [u8]>; 1]>;
 
 /// The value of a field.
@@ -42,9 +48,10 @@ impl<'a> Extract<'a> {
     /// # Errors
     /// Says which value does not fit its field.
     pub fn of(source: Source<'a>, definition: &Definition) -> Result<Extract<'a>, String> {
+        let room = &mut Room(BYTES_MAX);
         let values = definition.fields.iter().map(|field| match source {
-            Source::Hash(hash) => of_hash(hash.whole(), field),
-            Source::Json(root) => of_json(root, field),
+            Source::Hash(hash) => of_hash(hash.whole(), field, room),
+            Source::Json(root) => of_json(root, field, room),
         });
         let [language, score, payload] = [
             &definition.language_field,
@@ -70,6 +77,17 @@ impl<'a> Extract<'a> {
     }
 }
 
+/// What is left of [`BYTES_MAX`].
+struct Room(usize);
+
+impl Room {
+    fn take(&mut self, bytes: usize) -> Result<(), String> {
+        self.0 = (self.0.checked_sub(bytes))
+            .ok_or("The indexed values of the key are longer than 4 MiB")?;
+        Ok(())
+    }
+}
+
 fn note_field_deadlines(hash: &Hash, definition: &Definition, extras: &mut Extras) {
     if hash.timed_len() == 0 {
         return;
@@ -83,7 +101,7 @@ fn note_field_deadlines(hash: &Hash, definition: &Definition, extras: &mut Extra
     }
 }
 
-fn of_hash<'a>(hash: &'a Hash, field: &Field) -> Result<Extracted<'a>, String> {
+fn of_hash<'a>(hash: &'a Hash, field: &Field, room: &mut Room) -> Result<Extracted<'a>, String> {
     if let FieldKind::Vector(options) = &field.kind {
         return options.from_hash(hash, &field.locator.text).map(vectors);
     }
@@ -92,6 +110,7 @@ fn of_hash<'a>(hash: &'a Hash, field: &Field) -> Result<Extracted<'a>, String> {
         Some(Entry::Str(text)) => Cow::Borrowed(text),
         Some(other) => Cow::Owned(other.text().to_vec()),
     };
+    room.take(VALUE_BYTES + text.len())?;
     Ok(match field.kind {
         FieldKind::Numeric => {
             let number = parse_f64(&text).ok_or_else(|| invalid("numeric value", &text))?;
@@ -102,7 +121,7 @@ fn of_hash<'a>(hash: &'a Hash, field: &Field) -> Result<Extracted<'a>, String> {
     })
 }
 
-fn of_json<'a>(root: Value<'a>, field: &Field) -> Result<Extracted<'a>, String> {
+fn of_json<'a>(root: Value<'a>, field: &Field, room: &mut Room) -> Result<Extracted<'a>, String> {
     let matches = field.locator.select(root).map_err(|it| it.to_string())?;
     if let FieldKind::Vector(options) = &field.kind {
         return options.from_json(&matches).map(vectors);
@@ -112,12 +131,15 @@ fn of_json<'a>(root: Value<'a>, field: &Field) -> Result<Extracted<'a>, String> 
     }
     let (mut strings, mut numbers) = (Strings::new(), SmallVec::new());
     let mut add = |value: Value<'a>| {
+        room.take(VALUE_BYTES)?;
         match (value.view(), &field.kind) {
             (View::Null, _) => {}
             (View::Number(number), FieldKind::Numeric) => numbers.push(number.to_f64()),
             (View::String(text), FieldKind::Geo) => numbers.push(place(text.to_str().as_bytes())?),
             (View::String(text), FieldKind::Text { .. } | FieldKind::Tag { .. }) => {
-                strings.push(match text.to_str() {
+                let text = text.to_str();
+                room.take(text.len())?;
+                strings.push(match text {
                     Cow::Borrowed(text) => Cow::Borrowed(text.as_bytes()),
                     Cow::Owned(text) => Cow::Owned(text.into_bytes()),
                 });

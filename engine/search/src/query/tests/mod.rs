@@ -240,6 +240,21 @@ fn a_fuzzy_term_finds_all_near_words_without_a_look_at_each() {
 }
 
 #[test]
+fn a_key_with_too_much_text_is_left_out_as_a_failure() {
+    let half = "x".repeat(2 << 20);
+    let index = index_of(
+        SCHEMA,
+        &[
+            &format!("a|{half}|t|{half}"),
+            &format!("a|{half}|other|{half}"),
+        ],
+    );
+    assert_eq!(keys(&index, "*", ""), [1]);
+    let (reason, key) = index.failures().last.as_ref().unwrap();
+    assert!(reason.contains("4 MiB") && key == b"0");
+}
+
+#[test]
 fn slop_and_order_hold_in_each_intersection() {
     let index = index_of(
         SCHEMA,
