@@ -112,8 +112,8 @@ def filters() -> None:
 
 
 def text_and_hybrid_queries() -> None:
-    for protocol in [2, 3]:
-        index = menu("hybrid", algorithm="hnsw", protocol=protocol)
+    for algorithm, protocol in [("flat", 2), ("hnsw", 3)]:
+        index = menu("hybrid", "hash", algorithm, protocol)
         shown: dict[str, Any] = {"return_fields": ["name"], "stopwords": None, "num_results": 2}
         found = index.query(TextQuery("smoked onion", "text", **shown))
         same(names(found), ["stew", "salad"])

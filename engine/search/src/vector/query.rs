@@ -15,7 +15,6 @@ pub struct VectorQuery {
     pub(super) epsilon: f64,
     /// Every candidate is compared, even if there is a graph.
     pub(super) is_exact: bool,
-    has_graph: bool,
 }
 
 impl VectorQuery {
@@ -38,7 +37,6 @@ impl VectorQuery {
             effort: options.hnsw.map_or(0, |hnsw| hnsw.ef_runtime),
             epsilon: options.hnsw.map_or(0.0, |hnsw| hnsw.epsilon),
             is_exact: false,
-            has_graph: options.hnsw.is_some(),
         })
     }
 
@@ -51,10 +49,9 @@ impl VectorQuery {
         let error = |why| format!("Error parsing vector similarity parameters: {why} ({name})");
         let invalid = || error("Invalid value was given");
         match name.as_str() {
-            "EF_RUNTIME" if self.has_graph => {
-                self.effort = integer(value, POSITIVE).map_err(|_| invalid())?;
-            }
-            "EPSILON" if self.has_graph => self.epsilon = positive(value).map_err(|_| invalid())?,
+            // FLAT needs neither, but RedisVL's hybrid queries have them whatever the field is.
+            "EF_RUNTIME" => self.effort = integer(value, POSITIVE).map_err(|_| invalid())?,
+            "EPSILON" => self.epsilon = positive(value).map_err(|_| invalid())?,
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"ADHOC_BF") => self.is_exact = true,
             "HYBRID_POLICY" if value.eq_ignore_ascii_case(b"BATCHES") => self.is_exact = false,
             "HYBRID_POLICY" => return Err(error("invalid hybrid policy was given")),
