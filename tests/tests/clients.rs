@@ -2,6 +2,7 @@
 
 use redis::{Commands, Connection, RedisResult};
 use reprise_tests::clients::{self, Program, go, interpreter, node, python, python_in};
+use reprise_tests::cluster::Cluster;
 use reprise_tests::skip::installed;
 use reprise_tests::{Server, oracle, subject};
 use std::collections::{BTreeSet, HashMap};
@@ -271,6 +272,17 @@ fn redis_om_works() {
 #[test]
 fn redisvl_works() {
     run_search("redisvl", "search/with_redisvl.py");
+}
+
+#[test]
+fn redisvl_and_langgraph_work_in_a_cluster() {
+    let modules = ["langgraph.checkpoint.redis"];
+    let (Some(_), Some(python)) = (oracle(), python_in("REPRISE_PYTHON_SEARCH", &modules)) else {
+        return;
+    };
+    let cluster = Cluster::create((0..3).map(|_| subject()).collect(), 0);
+    let port = cluster.running().next().expect("a node").port();
+    Program::start(python, "search/in_cluster.py", &[port]).succeeds();
 }
 
 #[test]
