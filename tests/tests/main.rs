@@ -2,6 +2,7 @@
 //! a module.
 
 mod access;
+mod aggregations;
 mod certificates;
 mod clients;
 mod cluster;
