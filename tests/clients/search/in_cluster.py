@@ -11,7 +11,7 @@ from redisvl.index import SearchIndex
 from redisvl.query import AggregateHybridQuery, CountQuery, VectorQuery
 from redisvl.query.filter import Num
 
-CLUSTER = RedisCluster("127.0.0.1", int(sys.argv[1]), protocol=2)
+CLUSTER: Any = RedisCluster("127.0.0.1", int(sys.argv[1]), protocol=2)
 
 
 def an_index_covers_all_shards() -> None:
