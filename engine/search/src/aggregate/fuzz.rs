@@ -26,7 +26,7 @@ pub fn steps(input: &[u8]) {
             .split(|byte| *byte == b' '),
     );
     let (mut part, pace) = (Output::default(), &mut Pace::new(50));
-    part.bulks([pieces.next().unwrap_or_default()].into_iter());
+    part.bulks([pieces.next().unwrap_or_default()]);
     let parts = [bytes_of(part)];
     if let Ok(hybrid) = Hybrid::parse(Request::plain(b""), &mut Words(&words), &definition()) {
         check(async |out| hybrid.merge(&parts, out, pace).await);

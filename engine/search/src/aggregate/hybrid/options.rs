@@ -336,6 +336,6 @@ impl<'a> Similarity<'a> {
                 })
             }
         }
-        Ok((query, options.clone()))
+        Ok((query, *options))
     }
 }
