@@ -103,7 +103,7 @@ fn note_field_deadlines(hash: &Hash, definition: &Definition, extras: &mut Extra
 
 fn of_hash<'a>(hash: &'a Hash, field: &Field, room: &mut Room) -> Result<Extracted<'a>, String> {
     if let FieldKind::Vector(options) = &field.kind {
-        return options.from_hash(hash, &field.locator.text).map(vectors);
+        return options.read_hash(hash, &field.locator.text).map(vectors);
     }
     let text = match hash.get(&field.locator.text) {
         None => return Ok(Extracted::Missing),
@@ -124,7 +124,7 @@ fn of_hash<'a>(hash: &'a Hash, field: &Field, room: &mut Room) -> Result<Extract
 fn of_json<'a>(root: Value<'a>, field: &Field, room: &mut Room) -> Result<Extracted<'a>, String> {
     let matches = field.locator.select(root).map_err(|it| it.to_string())?;
     if let FieldKind::Vector(options) = &field.kind {
-        return options.from_json(&matches).map(vectors);
+        return options.read_json(&matches).map(vectors);
     }
     if matches.iter().all(|it| it.view() == View::Null) {
         return Ok(Extracted::Missing);

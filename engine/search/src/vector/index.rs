@@ -42,11 +42,6 @@ impl VectorIndex {
         State::new(*options).into()
     }
 
-    /// Whether there are no vectors.
-    pub fn is_empty(&self) -> bool {
-        self.state.vectors.is_empty()
-    }
-
     /// The number of vectors.
     pub fn len(&self) -> usize {
         self.state.vectors.len()

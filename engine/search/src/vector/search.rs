@@ -98,12 +98,6 @@ impl VectorIndex {
         }
         search().scan(pace).await
     }
-
-    /// The distance of a document's nearest vector, if it has one.
-    pub fn distance(&self, query: &VectorQuery, doc: u32) -> Option<f64> {
-        let distance = |vector| self.state.options.space.between(&query.vector, vector);
-        self.state.vectors_of(doc).map(distance).reduce(f64::min)
-    }
 }
 
 struct Search<'a> {

@@ -89,7 +89,7 @@ impl Bench {
     fn read(&self, blob: &[u8]) -> Result<Vectors, String> {
         let mut hash = Hash::new();
         hash.set(b"v", blob, &LIMITS);
-        self.options.from_hash(&hash, b"v")
+        self.options.read_hash(&hash, b"v")
     }
 
     fn put(&mut self, doc: u32, vectors: Vec<Vec<f64>>) {
@@ -393,10 +393,6 @@ fn ranges_have_what_is_within_them() {
         let (index, query) = (bench.index.clone(), bench.query(&vector));
         let found = at_once(index.within(&query, radius, &among(None), &mut Pace::new(100)));
         assert_eq!(found, expected);
-        assert_eq!(
-            index.distance(&query, found[0].doc),
-            Some(found[0].distance)
-        );
     }
 }
 

@@ -84,7 +84,7 @@ impl VectorOptions {
     ///
     /// # Errors
     /// Why the key cannot be indexed.
-    pub fn from_hash(&self, hash: &Hash, field: &[u8]) -> Result<Vectors, String> {
+    pub fn read_hash(&self, hash: &Hash, field: &[u8]) -> Result<Vectors, String> {
         let Some(value) = hash.get(field) else {
             return Ok(Vectors::new());
         };
@@ -105,7 +105,7 @@ impl VectorOptions {
     ///
     /// # Errors
     /// Why the key cannot be indexed.
-    pub fn from_json(&self, matches: &[Value<'_>]) -> Result<Vectors, String> {
+    pub fn read_json(&self, matches: &[Value<'_>]) -> Result<Vectors, String> {
         let mut vectors = Vectors::new();
         for value in matches {
             match value.view() {
