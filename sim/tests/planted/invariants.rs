@@ -62,7 +62,7 @@ fn case(invariant: Invariant) -> (Bug, Kind, Stage) {
         Tickets => ("ForgetsDraftedEffect", Kind::Always, with_tickets_alone),
         Seals => ("MovesWithoutDeadline", Kind::Resharding, with_seals_alone),
         Messages => ("JournalsBusMessages", Kind::Cluster, with_messages_alone),
-        ExactSearch => ("QueriesUnbuiltIndex", Kind::Always, with_search_alone),
+        ExactSearch => ("FindsExpiredKeys", Kind::Replicated, with_search_alone),
         CoreServes => ("WantsAllVotes", Kind::Cluster, unchanged),
         Convergence => ("LeavesOldPrimary", Kind::Sentinel, unchanged),
         RequestsEnd => ("KeepsBlockedAtDemotion", Kind::VariedReplicated, unchanged),

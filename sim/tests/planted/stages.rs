@@ -503,11 +503,10 @@ pub fn with_messages_alone(plan: &mut Plan) {
     plan.apps[0].job = Job::Messages;
 }
 
-/// The only client searches, and indexes are built in the smallest steps.
+/// The only client searches.
 pub fn with_search_alone(plan: &mut Plan) {
     with_seals_alone(plan);
     plan.apps[0].job = Job::Search;
-    plan.configure("long-command-step", "1");
 }
 
 /// The only client has no password, and the first server is paused for a while.
