@@ -197,7 +197,7 @@ impl Partner {
                 self.has_failed = false;
             }
         }
-        let is_late = cx.now.mono_us > self.sent_us + reply_timeout_us(cx.config);
+        let is_late = cx.now.mono_us.saturating_sub(self.sent_us) > reply_timeout_us(cx.config);
         match is_late && !self.is_myself && !self.awaited.is_empty() {
             true => Err("it does not answer".into()),
             false => Ok(()),
