@@ -33,6 +33,8 @@ pub struct Entry {
     accounted: usize,
     /// It is among the catalog's busy ones.
     is_queued: bool,
+    /// It has linked vectors in the background, so the data is loaded: until then, many of them may go again.
+    has_linked: bool,
     /// Queries so far.
     pub uses: Cell<u64>,
     /// While its keys are being deleted: how many were written since the last step of that.
@@ -87,6 +89,7 @@ impl Entry {
             graph_error: None,
             accounted: 0,
             is_queued: false,
+            has_linked: false,
             uses: Cell::new(0),
             writes_since_deletion: None,
             used_ms: Cell::new(0),
@@ -135,7 +138,7 @@ impl Entry {
         self.writes_since_deletion = self.writes_since_deletion.map(|writes| writes + 1);
         self.written_ms = Some(now_ms);
         self.used_ms.set(self.used_ms.get().max(now_ms));
-        if self.is_built() && self.graphs.is_empty() && self.unlinked() > UNLINKED_MAX {
+        if self.has_linked && self.is_built() && self.unlinked() > UNLINKED_MAX {
             self.index.upkeep(1);
         }
     }
@@ -196,6 +199,7 @@ impl Entry {
     pub(super) fn upkeep(&mut self, units: usize) {
         let Some(graph) = self.graphs.last_mut() else {
             self.index.upkeep(units);
+            self.has_linked = true;
             return;
         };
         let vectors = (self.index.vectors_mut()).find(|(name, _)| **name == *graph.field);

@@ -46,13 +46,20 @@ fn ok(d: &mut Data<'_>) -> Outcome {
     Ok(())
 }
 
+/// Only for a client that waits. While a file is loaded, an index that is not built leaves all keys to one scan afterwards.
+fn begin_scan(d: &mut Data<'_>, name: &[u8]) -> Outcome {
+    if d.may_block {
+        catalog::build(d, name, FIRST_SCAN_UNITS)?;
+    }
+    ok(d)
+}
+
 /// `FT.CREATE index [option …] SCHEMA field …`. <https://redis.io/commands/ft.create/>
 pub fn create(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     let definition = Definition::parse(&args[1..])?;
     let scans = !definition.skips_initial_scan;
     catalog::change(d, args, |catalog| catalog.create(definition, scans))?;
-    catalog::build(d, args[1], FIRST_SCAN_UNITS)?;
-    ok(d)
+    begin_scan(d, args[1])
 }
 
 pub fn create_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
@@ -68,8 +75,7 @@ pub fn alter(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
     catalog::change(d, args, |catalog| {
         catalog.redefine(args[1], |definition| definition.add_fields(fields))
     })?;
-    catalog::build(d, args[1], FIRST_SCAN_UNITS)?;
-    ok(d)
+    begin_scan(d, args[1])
 }
 
 pub fn alter_if_absent(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {

@@ -239,3 +239,38 @@ fn after_a_start_the_keys_are_scanned_once_for_all_indexes() {
          INFO search => … search_number_of_active_indexes_indexing:0 search_total_num_docs_in_indexes:20",
     );
 }
+
+#[test]
+fn the_writes_of_an_append_only_file_are_not_indexed_one_by_one() {
+    let mut node = server("appendonly yes");
+    talk(
+        &mut node,
+        "FT.CREATE i SCHEMA n NUMERIC
+         HSET k n wrong
+         HSET k n 1
+         FT.INFO i => … hash_indexing_failures 1 ",
+    );
+    node.advance(200);
+    talk(
+        &mut node.restart(Loss::Nothing, 1),
+        "FT.SEARCH i '@n:[1 1]' NOCONTENT => 1 k
+         FT.INFO i => … hash_indexing_failures 0 ",
+    );
+}
+
+#[test]
+fn no_vector_is_linked_while_an_append_only_file_is_loaded() {
+    let mut node = server("appendonly yes");
+    let script = "for n = 1, 8300 do redis.call('HSET', n, 'v', struct.pack('<H', n)) end";
+    talk(
+        &mut node,
+        &format!(
+            "FT.CREATE i SKIPINITIALSCAN SCHEMA v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2
+             EVAL \"{script}\" 0"
+        ),
+    );
+    talk(
+        &mut node.restart(Loss::Nothing, 1),
+        "FT.INFO i => … unlinked_vectors 8300 ",
+    );
+}
