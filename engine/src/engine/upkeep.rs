@@ -53,6 +53,8 @@ pub(super) struct Upkeep {
     next_us: u64,
     /// When the last step was, in monotonic microseconds.
     last_us: u64,
+    /// When indexes last had their turn, in monotonic microseconds.
+    indexed_us: u64,
     /// Since when steps have left something over, in monotonic microseconds.
     behind_since_us: Option<u64>,
     /// Commands executed, and their changes (`capped_changes`), when the last step ended.
@@ -111,14 +113,13 @@ impl Engine {
         let items = self.upkeep.items(now, &self.parts);
         let stats = &self.parts.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
-        let expires = self.expires();
         // Free memory last: the other kinds of work add to it.
         let left_over = self.expire_keys(now, items)
             | self.expire_fields(now, items)
             | own_keys::expire(&mut self.parts, now, items)
             | crate::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
-            | indexes::keep_up(&mut self.parts, now, items * UNITS_PER_ITEM, expires)
+            | self.keep_up_indexes(now, items)
             | tracking::upkeep(&mut self.parts, now, items)
             | !self.parts.keyspace.store.free_some(items);
         let stats = &mut self.parts.stats;
@@ -132,6 +133,17 @@ impl Engine {
         let next = (self.parts.keyspace.store.next_deadline()).filter(|_| self.expires());
         let next_ms = next.map(|at| (at + 1).saturating_sub(now.unix_ms()));
         self.upkeep.end(now, &self.parts, left_over, next_ms);
+    }
+
+    /// True if the next step is due at once. Never beside a snapshot: its steps, one in a turn, are far shorter.
+    fn keep_up_indexes(&mut self, now: Now, items: usize) -> bool {
+        let gives_way = self.snapshot_can_continue();
+        if gives_way && now.mono_us < self.upkeep.indexed_us + BUSY_US {
+            return false;
+        }
+        self.upkeep.indexed_us = now.mono_us;
+        let expires = self.expires();
+        indexes::keep_up(&mut self.parts, now, items * UNITS_PER_ITEM, expires) && !gives_way
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.

@@ -72,14 +72,18 @@ fn with_saved_graph() -> Node {
     node
 }
 
+fn unlinked(node: &mut Node) -> u32 {
+    let info = plain(&node.run("FT.INFO i"));
+    let (_, rest) = info.split_once("unlinked_vectors ").unwrap();
+    rest.split(' ').next().unwrap().parse().unwrap()
+}
+
 /// The numbers of unlinked vectors that FT.INFO shows after a restart, until none is left.
 fn unlinked_after_restart(node: &mut Node) -> Vec<u32> {
     talk(node, NEAREST);
     let mut seen = Vec::new();
     while seen.last() != Some(&0) {
-        let info = plain(&node.run("FT.INFO i"));
-        let (_, rest) = info.split_once("unlinked_vectors ").unwrap();
-        seen.push(rest.split(' ').next().unwrap().parse().unwrap());
+        seen.push(unlinked(node));
         node.now.mono_us = node.engine.deadline().unwrap().max(node.now.mono_us);
         node.turn();
     }
@@ -273,4 +277,37 @@ fn no_vector_is_linked_while_an_append_only_file_is_loaded() {
         &mut node.restart(Loss::Nothing, 1),
         "FT.INFO i => … unlinked_vectors 8300 ",
     );
+}
+
+#[test]
+fn a_snapshot_does_not_wait_for_vectors_that_are_being_linked() {
+    let mut node = server("");
+    let script = "for n = 1, 3000 do redis.call('HSET', n, 'v', struct.pack('<H', n)) end";
+    talk(
+        &mut node,
+        &format!(
+            "FT.CREATE i SCHEMA v VECTOR HNSW 6 TYPE INT8 DIM 2 DISTANCE_METRIC L2
+             EVAL \"{script}\" 0"
+        ),
+    );
+    talk(&mut node, "DEBUG POPULATE 60000");
+    let before = unlinked(&mut node);
+    node.now.mono_us += 100_000;
+    node.hold = true;
+    talk(&mut node, "BGSAVE");
+    let mut turns = 0;
+    while node.logged("DB saved on disk") == 0 {
+        node.now.mono_us += 10;
+        node.turn();
+        node.settle();
+        while node.answer_one() {
+            node.settle();
+        }
+        turns += 1;
+    }
+    node.hold = false;
+    let linked = before - unlinked(&mut node);
+    assert!(linked < 250 && turns > 80, "{linked} in {turns} turns");
+    node.advance(200);
+    assert_eq!(unlinked(&mut node), 0);
 }
