@@ -71,9 +71,11 @@ impl Member {
     /// Why the cluster keeps us from standing.
     pub fn reason_not_to_stand(&self) -> Option<&'static str> {
         let shard = self.shard.as_ref()?;
+        // Our own marks may be on no other node, which then cannot be elected.
+        let has_led_last = self.voter.position().term.leader == self.voter.name();
         if self.has_left_shard() {
             Some("this node's data may be that of another shard")
-        } else if !(shard.is_primary() || shard.may_take_over || shard.is_ordered) {
+        } else if !(shard.is_primary() || shard.may_take_over || shard.is_ordered || has_led_last) {
             Some("this node has cluster-replica-no-failover, and waits for CLUSTER FAILOVER")
         } else {
             None

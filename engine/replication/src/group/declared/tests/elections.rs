@@ -1,5 +1,6 @@
 //! Whom a member supports, and when it stands.
 
+use super::super::Shard;
 use super::*;
 
 fn standing(bench: &mut Bench) -> (Standing, u64) {
@@ -153,4 +154,25 @@ fn a_member_that_recovers_its_group_follows_no_leader_that_returns() {
     member.update(now, &mut Default::default());
     assert_eq!(member.voter.term(), term(2, A));
     assert_eq!(member.voter.standing(), Standing::Candidate);
+}
+
+#[test]
+fn a_node_that_may_not_take_over_stands_again_if_it_has_led_last() {
+    for has_led in [false, true] {
+        let mut bench = Bench::idle();
+        if has_led {
+            bench = bench.elected();
+        }
+        bench.member().shard = Some(Shard {
+            me: "a:1".parse().unwrap(),
+            primary: "b:2".parse().ok(),
+            nodes: Default::default(),
+            has_outsiders: false,
+            witnesses: Vec::new(),
+            has_shard_data: true,
+            may_take_over: false,
+            is_ordered: false,
+        });
+        assert_eq!(bench.member().reason_not_to_stand().is_none(), has_led);
+    }
 }
