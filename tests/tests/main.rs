@@ -72,11 +72,13 @@ fn each_client_program_is_run() {
         .iter()
         .map(|path| fs::read_to_string(path).unwrap())
         .collect();
-    for path in files(&reprise_tests::clients::path("")) {
-        let name = path.file_name().unwrap().to_str().unwrap();
-        let lists_libraries = ["package.json", "requirements.txt"].contains(&name);
+    let folder = reprise_tests::clients::path("");
+    for path in files(&folder) {
+        let name = path.strip_prefix(&folder).unwrap().to_str().unwrap();
+        let lists_libraries = name == "package.json" || name.contains("requirements");
+        let is_imported = name == "search/common.py" || name.contains("__pycache__");
         assert!(
-            lists_libraries || tests.contains(&format!("{name:?}")),
+            lists_libraries || is_imported || tests.contains(&format!("{name:?}")),
             "no test runs {name}"
         );
     }
