@@ -1,5 +1,5 @@
 # shellcheck shell=sh disable=SC2154 # Other scripts set some of its variables.
-# Turns environment variables into configuration lines. docs/containers.md lists them.
+# Turns environment variables into configuration lines. docs/reference/containers.md lists them.
 
 # checked KIND NAME: like `get`, but a value of another kind is an error. A flag becomes yes or no.
 checked() {

@@ -1,4 +1,4 @@
-//! The kinds of faults, with the codes and names under which `docs/simulation.md` explains them, and how each is taken
+//! The kinds of faults, with the codes and names under which `docs/internals/simulation.md` explains them, and how each is taken
 //! out of a plan. Some are events ([`Fault`]); others are properties of the network, the disks or the clients.
 
 use crate::apps::Job;
@@ -266,7 +266,7 @@ mod tests {
 
     #[test]
     fn the_manual_explains_each_kind() {
-        let manual = include_str!("../../docs/simulation.md");
+        let manual = include_str!("../../docs/internals/simulation.md");
         for kind in FaultKind::ALL {
             let row = format!("| {} | `{}` |", kind.codes(), kind.name());
             assert!(manual.contains(&row), "{row}");

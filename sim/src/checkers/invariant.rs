@@ -1,4 +1,4 @@
-//! The invariants, with the codes and names under which `docs/simulation.md` explains them.
+//! The invariants, with the codes and names under which `docs/internals/simulation.md` explains them.
 
 use std::fmt;
 
@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn the_manual_explains_each_invariant() {
-        let manual = include_str!("../../../docs/simulation.md");
+        let manual = include_str!("../../../docs/internals/simulation.md");
         for invariant in Invariant::ALL {
             let row = format!("| {} | `{}` |", invariant.code(), invariant.name());
             assert!(manual.contains(&row), "{row}");

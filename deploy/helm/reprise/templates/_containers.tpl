@@ -1,4 +1,4 @@
-{{/* These take a group with `root` and `values`. The image's entrypoint does the rest: see docs/containers.md. */}}
+{{/* These take a group with `root` and `values`. The image's entrypoint does the rest: see docs/reference/containers.md. */}}
 
 {{- define "reprise.server" -}}
 name: reprise

@@ -69,7 +69,7 @@ fn printed_words(lines: &[&str]) -> String {
 
 #[test]
 fn the_example_of_the_manual_gives_its_replies() {
-    let manual = include_str!("../../../../../docs/search.md");
+    let manual = include_str!("../../../../../docs/reference/search.md");
     let example = manual
         .split("\n## ")
         .find(|it| it.starts_with("An example"))
