@@ -169,7 +169,9 @@ class ChartGroupChangesSize(Case):
 
     def order(self, pods: list[Pod], verb: str, index: int) -> None:
         address = f"r-reprise-member-{index}.r-reprise-headless.default.svc.cluster.local:6379"
-        self.assertEqual(pods[0].main.exec("reprise-cli", "GROUP", verb, address).stdout, "OK\n")
+        # On a busy machine the change before may outlast `group-command-timeout`.
+        replies = (pods[0].main.exec("reprise-cli", "GROUP", verb, address).stdout for _ in range(10))
+        self.assertEqual(next(reply for reply in replies if not reply.startswith("TRYAGAIN")), "OK\n")
 
     def test_grows_and_shrinks(self) -> None:
         pods = ready(install(**CHART))

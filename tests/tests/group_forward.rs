@@ -609,3 +609,24 @@ fn long_scripts_and_transactions_do_not_cost_the_leader_its_office() {
     other.ok("SCRIPT KILL");
     assert!(caller.reply().text().contains("killed"));
 }
+
+/// The second order reaches a leader that is about to hand over, and then one that the others do not follow yet.
+#[test]
+fn an_order_that_outlasts_its_leader_goes_to_the_next() {
+    let Some(servers) = group(member) else {
+        return;
+    };
+    // The handover waits for a successor that lacks a write.
+    set_everywhere(&servers, "group-timeout 60000");
+    is_whole(&servers);
+    servers[2].signal("STOP");
+    servers[0].ok("SET key 1");
+    let (mut first, mut second) = (servers[0].conn(), servers[1].conn());
+    first.send(&["GROUP", "HANDOVER", &address(&servers[2])]);
+    has_blocked(&servers[0], 1);
+    second.send(&["GROUP", "REMOVE", &address(&servers[0])]);
+    has_blocked(&servers[0], 2);
+    servers[2].signal("CONT");
+    let ok = || Value::simple("OK");
+    assert_eq!([first.reply(), second.reply()], [ok(), ok()]);
+}

@@ -16,6 +16,7 @@ use crate::exec::{execute, leader_gate, tracking};
 use crate::face::Now;
 use crate::forward::plan::{self, error};
 use crate::forward::write_reply;
+use crate::replication::NOT_LEADER;
 use crate::resp::{Decoded, Limits, Partial, RawReply, decode, write_command};
 use crate::state::calls::{Ended, Peer};
 use crate::state::forwarding::Watch;
@@ -213,6 +214,10 @@ impl Exchange<'_> {
         let failure = RawReply(&reply).error();
         if self.is_exec() {
             return self.on_reply_in_transaction(reply);
+        }
+        if failure == Some(NOT_LEADER.as_bytes()) && self.first_is(|it| it.is(flag::ADMIN)) {
+            // The order has waited for a handover. It was not begun, and no request follows it.
+            return Err(Ended::Unreachable("it does not lead".into()));
         }
         if self.is_watch() && failure.is_none() {
             let watch = Watch {

@@ -20,6 +20,7 @@ const HANDOVER_PAUSE: u64 = 10;
 /// The state of a term of office. Times are monotonic microseconds.
 #[derive(Debug)]
 pub struct Leadership {
+    since_us: u64,
     /// When a mark was last committed, or none was waiting.
     progress_us: u64,
     /// A server has caught up if it has this offset, which was the last mark one or two heartbeats ago.
@@ -42,6 +43,7 @@ pub struct Resignation {
 impl Leadership {
     pub fn new(now_us: u64, first_mark: u64) -> Leadership {
         Leadership {
+            since_us: now_us,
             progress_us: now_us,
             recent: first_mark,
             sampled: (first_mark, now_us),
@@ -150,6 +152,15 @@ impl Member {
     /// Whether a leader has more to do than [`Member::commit`], even if no status has come.
     pub fn has_duties(&self) -> bool {
         (self.leadership.as_ref()).is_some_and(|o| o.is_handing_over() || !self.voter.is_settled())
+    }
+
+    /// Whether a new leader still waits for members that are there to follow it. Until then it would take them for unfit.
+    pub fn is_gathering(&self, now_us: u64, serving: &Serving) -> bool {
+        let is_new = |office: &Leadership| now_us < office.since_us + self.settings.timeout_us;
+        self.leadership.as_ref().is_some_and(is_new)
+            && (self.peers.present().map(Status::member)).any(|id| {
+                self.all_rosters(|roster| roster.contains(id)) && !self.is_ready(id, serving)
+            })
     }
 
     /// The rest of a leader's work.

@@ -101,7 +101,9 @@ impl Pending {
             GroupOrder::Recover { force } => recover(member, *force, cx)?,
             GroupOrder::Join => join(member, cx)?,
             _ if member.leadership.is_none() => return Err(NOT_LEADER.into()),
-            _ if member.has_duties() => return Ok(false),
+            _ if member.has_duties() || member.is_gathering(cx.now.mono_us, serving) => {
+                return Ok(false);
+            }
             GroupOrder::Restore(_) => unreachable!("it has begun when its file is loaded"),
             GroupOrder::Add(address) => member.change_seats(cx, serving, (address, false))?,
             GroupOrder::Remove(address) => member.change_seats(cx, serving, (address, true))?,
