@@ -10,7 +10,8 @@
 //! The shards answer at different moments, and yet each key counts exactly once. A round asks one node for each slot, and
 //! the next round only for the slots that are left, such as one that has changed hands meanwhile.
 //!
-//! If two shards have different [definitions](reprise_keyspace::module::definitions), all are asked again.
+//! If two shards have different [definitions](reprise_keyspace::module::definitions), all are asked again. So a shard's error,
+//! such as `No such index`, counts only when all have answered.
 //!
 //! `MIGRATE` takes keys only from the source of an open slot to its target. So the source is asked first, and then the
 //! target for all keys but those that have counted. Then the source is asked once more: the same config epoch shows that the
@@ -184,6 +185,7 @@ impl Gathering {
             open: BTreeMap::new(),
             counted: Vec::new(),
             parts: Vec::new(),
+            error: None,
         }
     }
 
@@ -246,7 +248,7 @@ impl Gathering {
         // (It finds the runs that are in order.)
         self.counted.sort();
         match usize::from(self.left.len()) {
-            0 => Progress::Complete,
+            0 => (self.error.take()).map_or(Progress::Complete, Progress::Error),
             left if left == self.open.len() => Progress::Open,
             _ => Progress::Refused,
         }
@@ -278,9 +280,10 @@ impl Gathering {
         }
         let part = reply.slice_ref(part);
         if RawReply(&part).error().is_some() {
-            return Err(part);
+            self.error.get_or_insert(part);
+        } else {
+            self.parts.push(part);
         }
-        self.parts.push(part);
         self.counted.extend(counted);
         self.left.subtract(&coverage.settled);
         for slot in coverage.importing.iter() {

@@ -186,6 +186,8 @@ pub(crate) struct Gathering {
     /// The keys of open slots that have counted, in order.
     pub counted: Vec<KeyDigest>,
     pub parts: Vec<Bytes>,
+    /// The first error that a module has given in place of its part.
+    pub error: Option<Bytes>,
 }
 
 /// How far a command that [changes definitions](crate::forward::define) has got.

@@ -5,6 +5,9 @@ use alloc::vec::Vec;
 use super::migration::node;
 use super::node::{Node, client};
 use crate::face::ConnId;
+use crate::forward::query::{Coverage, end_reply};
+use crate::resp::Output;
+use crate::value::slot_set::SlotSet;
 
 const MOVED: &[u8] = b"-MOVED 15495 127.0.0.1:1\r\n";
 const ASK: &[u8] = b"-ASK 15495 127.0.0.1:1\r\n";
@@ -225,4 +228,26 @@ fn a_transaction_is_not_sent_on_a_connection_that_no_longer_fits_its_client() {
         assert_eq!(node.run("EXEC"), reply, "{change}");
         assert_eq!(node.sent(call).is_empty(), !reply.is_empty(), "{change}");
     }
+}
+
+/// The other node has the index, but does not serve its slots yet. This one has not got the definition yet.
+#[test]
+fn an_error_of_one_shard_waits_until_all_have_answered_with_the_same_definitions() {
+    let answer = |other_slots| {
+        let (mut node, calls) = divided("FT.SEARCH index *");
+        for (call, slots) in calls.into_iter().zip([other_slots, "0"]) {
+            let mut out = Output::default();
+            let coverage = Coverage {
+                settled: SlotSet::parse(str::as_bytes(slots)).unwrap_or_default(),
+                ..Coverage::default()
+            };
+            coverage.begin_reply(&mut out);
+            out.error(b"No such index index");
+            end_reply(&mut out, &[]);
+            node.receive(call, &out.take_back(0));
+        }
+        node.heard(0)
+    };
+    assert_eq!(answer("1-16383"), "-No such index index");
+    assert_eq!(answer(""), "");
 }
