@@ -124,6 +124,41 @@ fn a_damaged_graph_is_built_again_but_a_damaged_definition_stops_the_start() {
     );
 }
 
+#[test]
+fn no_damage_to_the_records_of_an_index_makes_a_server_panic() {
+    let mut node = server("rdbchecksum no\nrdbcompression no");
+    talk(
+        &mut node,
+        "FT.CREATE i FILTER '@n < 9' SCHEMA t TEXT WEIGHT 2 n NUMERIC v VECTOR HNSW 8 TYPE INT8 DIM 2 DISTANCE_METRIC L2 M 2
+         FT.SYNUPDATE i group boy child
+         FT.DICTADD words one
+         FT.ALIASADD a i
+         HSET a t boy n 1 v ab
+         HSET b t girl n 2 v cd",
+    );
+    node.advance(1000);
+    talk(&mut node, "SAVE");
+    let file = node.disk.content("dump.rdb").unwrap().to_vec();
+    let first = file.windows(9).position(|it| it == b"FT.CREATE").unwrap();
+    let mut starts = 0;
+    for at in first - 16..file.len() {
+        let (mut file, mut disk) = (file.clone(), Disk::default());
+        file[at] ^= 1 << (at % 8);
+        disk.put("dump.rdb", &file);
+        let mut node = Node::start(config("rdbchecksum no"), disk);
+        if node.exited.is_none() {
+            starts += 1;
+            node.advance(20);
+            talk(
+                &mut node,
+                "FT.SEARCH a 'child=>[KNN 1 @v $v]' PARAMS 2 v dd DIALECT 2 => …",
+            );
+            assert_eq!(node.run("PING"), "+PONG");
+        }
+    }
+    assert!(starts > 10, "{starts}");
+}
+
 /// A module's data in a snapshot. Each word is a number, a `double` with a point, or a text that gets a zero byte unless it
 /// follows a colon.
 fn module_aux(name: &str, version: u64, words: &str) -> Vec<u8> {
