@@ -439,3 +439,29 @@ fn a_failover_is_shown_on_one_time_line() {
     assert!(page.contains("+switch-master") && page.contains("SET k 2"));
     assert!(!page.contains("SET </script>"));
 }
+
+#[test]
+fn the_page_draws_a_server_as_down_only_if_it_has_ended_before_another() {
+    if subject_is_oracle() {
+        return;
+    }
+    let [mut first, second] = [(); 2].map(|()| subject().set("record", "yes").start());
+    for server in [&first, &second] {
+        server.ok("SET k 1");
+        until(SOON, "it is recorded", || {
+            replay(server.dir(), &["recording", "--changes"], "")
+                .1
+                .contains("SET k 1")
+        });
+    }
+    let other = first.path("recording").display().to_string();
+    let has_gap = || {
+        played(&second, &[&other, "--html", "story.html"]);
+        let page = fs::read_to_string(second.path("story.html")).unwrap();
+        page.contains("not recorded")
+    };
+    assert!(!has_gap());
+    first.kill();
+    second.ok("SET k 2");
+    until(SOON, "the first is down", has_gap);
+}

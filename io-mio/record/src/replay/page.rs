@@ -6,6 +6,8 @@ use crate::file::{Content, Noted};
 use crate::player::{Recording, Stop};
 use reprise_timeline::{Clock, Lane, Mark, Operation, Outcome, Role, State, Timeline};
 use std::collections::VecDeque;
+use std::fs::{File, TryLockError};
+use std::path::Path;
 
 /// The most changes and lines of the log on a page: the last ones.
 const OPERATIONS: usize = 50_000;
@@ -24,6 +26,7 @@ pub(super) fn timeline(
         clock: Clock::Unix,
         ..Timeline::default()
     };
+    let (mut last_ends, mut latest_us) = (Vec::new(), 0);
     for (lane, (name, recording)) in recordings.iter().enumerate() {
         let (mut operations, mut count) = (VecDeque::new(), 0);
         let ends = filter.visit(recording, stop, &mut |part, entry| {
@@ -88,9 +91,16 @@ pub(super) fn timeline(
                     }),
                 }
             }
-            if part.successor.is_none() {
+            let is_last = recording
+                .parts
+                .last()
+                .is_some_and(|it| it.number == part.number);
+            if is_last && !is_being_written(&part.path) {
+                last_ends.push((lane, end_us));
+            } else if !is_last && part.successor.is_none() {
                 states.push(state(end_us, Role::Down, "not recorded"));
             }
+            latest_us = latest_us.max(end_us);
         }
         let left_out = marks.len().saturating_sub(MARKS / recordings.len());
         if left_out > 0 {
@@ -102,7 +112,17 @@ pub(super) fn timeline(
         let name = format!("{name}, port {}", recording.parts[0].header.port);
         timeline.lanes.push(Lane { name, states });
     }
+    // The latest may be a copy from a server that still runs.
+    for (lane, end_us) in last_ends.into_iter().filter(|(_, us)| *us < latest_us) {
+        (timeline.lanes[lane].states).push(state(end_us, Role::Down, "not recorded"));
+    }
     Ok(timeline)
+}
+
+/// Whether a server has locked the directory of this file.
+fn is_being_written(file: &Path) -> bool {
+    let dir = file.parent().and_then(|dir| File::open(dir).ok());
+    dir.is_some_and(|dir| matches!(dir.try_lock_shared(), Err(TryLockError::WouldBlock)))
 }
 
 fn role(letter: char) -> Role {
