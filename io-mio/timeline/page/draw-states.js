@@ -16,7 +16,6 @@ export function drawStateBars({ pen, layout, scale, view }, states) {
   }
 }
 
-/** Drawn after the messages, which would cross them out. */
 export function drawStateLabels({ pen, layout, scale, view }, states) {
   for (const state of states) {
     const { x, width } = stateExtent(scale, state);
@@ -27,7 +26,7 @@ export function drawStateLabels({ pen, layout, scale, view }, states) {
     const room = width - 8;
     const texts = [sentence(state), sentence({ ...state, text: "" }), ROLE_LETTERS[state.role] + (state.epoch ?? "")];
     const text = room > 200 ? texts[0] : texts.find((candidate) => pen.measure(candidate, isPrimary) <= room);
-    const style = { isBold: isPrimary, halo: state.color };
+    const style = { isBold: isPrimary, plate: state.color };
     if (text) pen.label(text, x + 5, y + BAR_HEIGHT / 2, room, isPrimary ? "surface" : "text", style);
   }
 }

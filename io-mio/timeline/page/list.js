@@ -13,6 +13,8 @@ const ROUTINE = [
   { noun: "failed operation", test: ({ type }) => type === "operation" },
   { noun: "rare message", test: ({ type }) => type === "message" },
 ];
+/** The story of a recording is its changes. */
+const ROUTINE_OF_RECORDING = [{ noun: "log line", test: ({ type }) => type === "mark" }];
 const TYPE_COLORS = { state: "accent", fault: "fault-edge", "fault-end": "fault-edge", violation: "violation" };
 
 export class EventList {
@@ -70,7 +72,7 @@ export class EventList {
   }
 
   #omitRoutine() {
-    for (const { noun, test } of ROUTINE) {
+    for (const { noun, test } of this.#view.model.isRecording ? ROUTINE_OF_RECORDING : ROUTINE) {
       if (this.#events.length <= PAGE_ROWS) return;
       const kept = this.#events.filter((event) => !test(event) || event === this.#view.selected);
       if (kept.length < this.#events.length) this.#omitted.push(counted(this.#events.length - kept.length, noun));

@@ -51,6 +51,7 @@ export function readModel(data) {
     title: data.title,
     notes: data.notes,
     clock: new Clock(data.origin, data.clock === "unix"),
+    isRecording: data.clock === "unix",
     lengthUs: data.length,
     lanes: data.lanes.map((name) => data.texts[name]),
     events,

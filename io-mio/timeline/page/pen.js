@@ -15,6 +15,8 @@ export class Pen {
   #targets = [];
   /** Where captions are. */
   #captions = [];
+  /** Labels that wait for `paintPlates`. */
+  #plates = [];
 
   constructor(canvas) {
     this.#canvas = canvas;
@@ -76,8 +78,8 @@ export class Pen {
     return this.#context.measureText(text).width;
   }
 
-  /** Shortens the text to fit `room`. `halo` is a colour that keeps it readable on lines. Returns the width that it took. */
-  label(text, x, y, room, color, { isBold = false, halo } = {}) {
+  /** Shortens the text to fit `room`. With the colour `plate` it waits for `paintPlates`. Returns the width that it takes. */
+  label(text, x, y, room, color, { isBold = false, plate } = {}) {
     if (room < 5 || (room < LEAST_LABEL_WIDTH && text.length > 6)) return 0;
     let width = this.measure(text, isBold);
     if (width > room && room < LEAST_LABEL_WIDTH) return 0;
@@ -85,14 +87,20 @@ export class Pen {
       text = `${text.slice(0, length - 1)}…`;
       width = this.measure(text, isBold);
     }
-    if (halo) {
-      this.#context.strokeStyle = this.#color(halo);
-      this.#context.lineWidth = 3;
-      this.#context.strokeText(text, x, y);
-    }
-    this.#context.fillStyle = this.#color(color);
-    this.#context.fillText(text, x, y);
+    const paint = () => {
+      if (plate) this.box(x - 1, y - LABEL_HEIGHT / 2, width + 2, LABEL_HEIGHT - 1, plate);
+      this.#setBold(isBold);
+      this.#context.fillStyle = this.#color(color);
+      this.#context.fillText(text, x, y);
+    };
+    if (plate) this.#plates.push(paint);
+    else paint();
     return width;
+  }
+
+  /** Paints the labels that have a plate, over all lines so far. */
+  paintPlates() {
+    for (const paint of this.#plates.splice(0)) paint();
   }
 
   /** A label that gives way to earlier captions: it ends before them, and is left out with less room than `leastRoom`. */
@@ -100,7 +108,7 @@ export class Pen {
     for (const other of this.#captions)
       if (Math.abs(other.y - y) < LABEL_HEIGHT && other.end + 4 > x) room = Math.min(room, other.x - 4 - x);
     if (room < leastRoom) return 0;
-    const width = this.label(text, x, y, room, color, { halo: "surface" });
+    const width = this.label(text, x, y, room, color, { plate: "surface" });
     this.#captions.push({ x, y, end: x + width });
     return width;
   }

@@ -47,6 +47,7 @@ export class Picture {
     drawMessages(scene, events.message);
     captionOperations();
     drawStateLabels(scene, events.state);
+    pen.paintPlates();
     drawViolations(scene, events.violation);
   }
 

@@ -24,6 +24,7 @@ fn main() -> io::Result<()> {
         ("large.html", failover::timeline(225_000, 50_000)),
         ("markup.html", unusual::markup()),
         ("recording.html", unusual::recording()),
+        ("changes.html", unusual::changes()),
         ("empty.html", Timeline::default()),
     ] {
         let path = directory.join(name);

@@ -57,6 +57,24 @@ pub fn markup() -> Timeline {
     }
 }
 
+/// A recording with more changes than the list has rows, and a log.
+pub fn changes() -> Timeline {
+    let mut timeline = recording();
+    let start_us = timeline.lanes[0].states[0].from_us;
+    timeline.marks.retain(|mark| !mark.is_violation);
+    timeline.operations.extend((1..=500).map(|n| Operation {
+        lane: 0,
+        from_us: start_us + n * 1_000_000,
+        until_us: start_us + n * 1_000_000,
+        client: "shop".into(),
+        keys: vec!["price".into()],
+        text: format!("SET price {n}"),
+        result: String::new(),
+        outcome: Outcome::Done,
+    }));
+    timeline
+}
+
 /// Two hours around midnight, from nodes whose clocks differ. The promise is broken long before the end.
 pub fn recording() -> Timeline {
     // 2025-03-01 23:00:00 UTC.

@@ -218,6 +218,30 @@ export default {
     await tab.look("timeline-markup");
   },
 
+  async "timeline: a recording lists its changes at first"({ tab }) {
+    await open(tab, "changes");
+    assert.equal((await rowsWith(tab, "SET price")).length, 197);
+  },
+
+  async "timeline: no arrow is drawn over a text"({ tab }) {
+    await open(tab, "failover");
+    await tab.page.locator("#picture").evaluate((canvas) => {
+      const context = canvas.getContext("2d");
+      canvas.calls = [];
+      for (const name of ["fillText", "stroke"])
+        context[name] = (...args) => {
+          canvas.calls.push(name === "stroke" ? name : args[0]);
+          CanvasRenderingContext2D.prototype[name].apply(context, args);
+        };
+    });
+    await tab.button("Whole run").click();
+    await tab.settled().waitFor();
+    const calls = await tab.page.locator("#picture").evaluate((canvas) => canvas.calls);
+    const log = (await rows(tab)).filter((row) => row.includes("| event |")).map((row) => row.split(" | ").at(-1));
+    const isOfLog = (text) => text.length > 8 && log.some((line) => line.startsWith(text.replace("…", "")));
+    assert.ok(calls.findIndex(isOfLog) > calls.lastIndexOf("stroke"), calls.join(", "));
+  },
+
   async "timeline: dates, clocks that differ, and an empty run"({ tab }) {
     await open(tab, "recording");
     await tab.sees(tab.panel("Details"), "2025-03-01 23:30:00.000042 UTC");
