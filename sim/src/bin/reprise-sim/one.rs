@@ -44,11 +44,7 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
     };
     let mut outcome = panics::quietly(|| world::run(&plan, options));
     let events = outcome.story.iter().filter(|event| filter.admits(event));
-    if let Some(path) = &story.html {
-        let page = timeline(&plan, events.clone());
-        let written = fs::File::create(path).and_then(|file| page.write_html(file));
-        written.map_err(|error| with_path(path, &error))?;
-    }
+    let page = (story.html.as_ref()).map(|path| (path, timeline(&plan, events.clone())));
     for event in events.filter(|_| is_printed) {
         if prints_messages || !matches!(event.what, What::Message(_)) {
             writeln!(out, "{event}")?;
@@ -56,6 +52,15 @@ pub fn run(arguments: &WorldArguments, out: &mut impl Write) -> io::Result<ExitC
     }
     let differs = panics::quietly(|| world::run_again(&plan, &outcome));
     outcome.violations.splice(..0, differs);
+    if let Some((path, mut page)) = page {
+        page.title += &match outcome.violations.first() {
+            Some(violation) => format!(": ✗ {} is broken", violation.invariant),
+            None => ": ✓ all invariants held".into(),
+        };
+        page.notes.push(figures(&outcome));
+        let written = fs::File::create(path).and_then(|file| page.write_html(file));
+        written.map_err(|error| with_path(path, &error))?;
+    }
     for violation in &outcome.violations {
         writeln!(out, "{violation}")?;
     }
