@@ -86,6 +86,7 @@ fn main() -> ExitCode {
         Tool::CheckAof => reprise_cli::aof::run(&words, &mut stdin.lock(), &mut stdout.lock()),
         Tool::CheckRdb => reprise_cli::rdb::run(&words, &mut stdout.lock()),
         Tool::Cli => reprise_client::cli::run(args),
+        Tool::Demo => reprise_client::demo::run(args),
         Tool::ImageConfig => image_config::run(&words),
         Tool::Memcached => perform(program, Task::of_memcached(args)),
         Tool::Replay => {

@@ -46,6 +46,7 @@ fn command() -> Command {
         .about("A Redis-compatible data-structure server, and its tools")
         .after_help("Each tool also runs by its own name, as a link: reprise-cli, redis-cli, valkey-cli, memcached.")
         .arg_required_else_help(true)
+        .subcommand(reprise_client::demo::command())
         .subcommand(server("server").about("Run a server").after_long_help(args::USAGE))
         .subcommand(server("sentinel").about("Run a sentinel, which replaces failed primaries"))
         .subcommand(reprise_client::cli::command().name("cli"))

@@ -17,6 +17,8 @@ pub enum Tool {
     CheckRdb,
     /// `reprise cli`.
     Cli,
+    /// `reprise demo`.
+    Demo,
     /// `reprise image-config`.
     ImageConfig,
     /// `reprise memcached`.
@@ -30,11 +32,12 @@ pub enum Tool {
 }
 
 /// The subcommand of each tool. With hyphens it ends the tool's own name: `reprise-check-rdb`, `redis-check-rdb`.
-const SUBCOMMANDS: [(Tool, &[&str]); 9] = [
+const SUBCOMMANDS: [(Tool, &[&str]); 10] = [
     (Tool::Benchmark, &["benchmark"]),
     (Tool::CheckAof, &["check", "aof"]),
     (Tool::CheckRdb, &["check", "rdb"]),
     (Tool::Cli, &["cli"]),
+    (Tool::Demo, &["demo"]),
     (Tool::ImageConfig, &["image-config"]),
     (Tool::Memcached, &["memcached"]),
     (Tool::Replay, &["replay"]),
@@ -53,7 +56,9 @@ pub fn tool(program: &str, args: &mut Vec<OsString>) -> Option<Tool> {
         args.drain(..words.len());
         return Some(tool);
     }
-    let is_named = |words: &[&str]| name.ends_with(&format!("-{}", words.join("-")));
+    // A server may well be called `reprise-demo`.
+    let is_named =
+        |words: &[&str]| words != ["demo"] && name.ends_with(&format!("-{}", words.join("-")));
     let named = SUBCOMMANDS.into_iter().find(|(_, words)| is_named(words));
     Some(named.map_or(Tool::Server, |(tool, _)| tool))
 }
@@ -156,6 +161,7 @@ mod tests {
             ),
             ("redis-cli", &["file"], Some(Tool::Cli)),
             ("memcached", &["file"], Some(Tool::Memcached)),
+            ("reprise-demo", &["file"], Some(Tool::Server)),
             ("anything", &["file"], Some(Tool::Server)),
             ("./reprise", &["check", "rdb", "file"], Some(Tool::CheckRdb)),
             ("reprise", &["benchmark", "file"], Some(Tool::Benchmark)),

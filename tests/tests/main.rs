@@ -11,6 +11,7 @@ mod compare;
 mod config_files;
 mod configure;
 mod declared_group;
+mod demo;
 mod exchange;
 mod forward;
 mod full_sync;

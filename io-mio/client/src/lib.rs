@@ -1,10 +1,12 @@
 //! The tools that talk to a server, with the options and the output of Redis's: [`cli`] with its cluster manager, and
-//! [`benchmark`]. They do not depend on the engine, and work with Redis and Valkey as well.
+//! [`benchmark`]. They do not depend on the engine, and work with Redis and Valkey as well. [`demo`] starts servers
+//! of its own.
 
 pub mod benchmark;
 pub mod cli;
 mod cluster;
 mod connection;
+pub mod demo;
 mod password;
 mod resp;
 mod slot;
