@@ -6,7 +6,7 @@ tools=${TMPDIR:-/tmp}/reprise-ci-peers
 export host
 host=$(rustc -vV | sed -n 's/^host: //p')
 # At the end: tests that need any Redis take Debian's, which is the oldest that is supported.
-for tool in redis-server valkey-server kubernetes-helm docker-compose cargo-audit python usr; do
+for tool in redis-server valkey-server kubernetes-helm docker-compose cargo-audit actionlint python usr; do
     PATH=$PATH:$tools/$tool/bin
 done
 export REPRISE_PYTHON=$tools/python/bin/python NODE_PATH=$tools/node/node_modules
