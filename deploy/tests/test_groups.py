@@ -165,7 +165,7 @@ class ChartGroupWithWitness(Case):
 
 @needs("helm")
 class ChartGroupChangesSize(Case):
-    """As docs/reference/containers.md describes it."""
+    """As docs/guides/containers.md describes it."""
 
     def order(self, pods: list[Pod], verb: str, index: int) -> None:
         address = f"r-reprise-member-{index}.r-reprise-headless.default.svc.cluster.local:6379"
