@@ -1,5 +1,6 @@
 //! Directives whose value is one of a few words (enumerations).
 
+use super::described;
 use super::setting::{Origin, Reason, Rule, Setting, single};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -44,6 +45,10 @@ macro_rules! choices {
 
             fn value(&self, _: &Rule) -> Vec<u8> {
                 self.word().as_bytes().to_vec()
+            }
+
+            fn accepted(&self, _: &Rule) -> String {
+                described::words(Self::WORDS.iter().chain(Self::LATER_WORDS).map(|(word, _)| *word))
             }
         }
     )*};

@@ -8,6 +8,7 @@ mod checks;
 mod choices;
 mod comments;
 mod data_types;
+mod described;
 pub mod file;
 mod group;
 mod included;
@@ -29,6 +30,8 @@ mod without_effect;
 
 pub use choices::*;
 pub use data_types::{CompactionPolicy, CompactionRule, ErrorRate, ValueDifference};
+#[doc(hidden)]
+pub use described::Described;
 pub use file::SentinelLine;
 pub use group::{Endpoint, GroupAddresses, MAX_GROUP_MEMBERS};
 pub use included::Included;

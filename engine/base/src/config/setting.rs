@@ -3,6 +3,7 @@
 //! Every value type implements [`Setting`]. Bounds, unit and extra checks, which differ between directives of one type,
 //! are in a [`Rule`]. Error messages are Redis's.
 
+use super::described;
 use crate::resp::{is_one_line, quote};
 use alloc::borrow::Cow;
 use alloc::format;
@@ -126,6 +127,11 @@ pub(super) trait Setting {
     /// The value as CONFIG GET shows it.
     fn value(&self, rule: &Rule) -> Vec<u8>;
 
+    /// The values that it takes, in Markdown. Empty if the directive's description says it.
+    fn accepted(&self, _: &Rule) -> String {
+        String::new()
+    }
+
     /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
     fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {
         let value = self.value(rule);
@@ -180,6 +186,10 @@ impl Setting for bool {
         } else {
             b"no".to_vec()
         }
+    }
+
+    fn accepted(&self, _: &Rule) -> String {
+        described::words(["yes", "no"])
     }
 }
 
@@ -322,6 +332,10 @@ macro_rules! integers {
 
             fn value(&self, rule: &Rule) -> Vec<u8> {
                 show_number(i128::from(*self), rule).into_bytes()
+            }
+
+            fn accepted(&self, rule: &Rule) -> String {
+                described::numbers(rule)
             }
 
             fn rewritten(&self, rule: &Rule, default: &[u8]) -> Rewritten {
