@@ -19,8 +19,10 @@ fn held(conn: &mut Conn) -> Vec<(Vec<u8>, String, Value, bool)> {
         .collect()
 }
 
-/// KB-99: MIGRATE moves all types unchanged. Existing keys are replaced only with REPLACE; otherwise both keys remain.
-/// Errors are the same as in Redis.
+/// MIGRATE moves all types unchanged. Existing keys are replaced only with REPLACE; otherwise both keys remain. Errors
+/// are the same as in Redis.
+///
+/// Seen in Redis: an import kept existing values on the target where it should have replaced them.
 fn migrate_all_types(from: Launch, to: Launch) {
     let (from, to) = (from.start(), to.set("requirepass", "pw").start());
     let (mut source, mut target) = (from.conn(), to.conn());

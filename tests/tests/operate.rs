@@ -302,7 +302,9 @@ fn with_paused_replica(settings: &[(&str, &str)]) -> (Server, Server) {
     (primary, replica)
 }
 
-/// KB-39: SHUTDOWN and SIGTERM wait for replicas.
+/// SHUTDOWN and SIGTERM wait for replicas.
+///
+/// Seen in Redis: an orderly shutdown did not wait for replicas, and the last writes were lost.
 #[test]
 fn shutdown_waits_for_replicas_and_can_be_cancelled() {
     let (mut primary, replica) = with_paused_replica(&[("shutdown-timeout", "60")]);

@@ -86,7 +86,9 @@ fn inline_commands() {
     same_answers(&inputs.map(|text| text.as_bytes().to_vec()));
 }
 
-/// KB-106: invalid lengths; no memory is reserved for announced data.
+/// Invalid lengths; no memory is reserved for announced data.
+///
+/// Seen in Redis and Valkey: length fields overflowed, or made the server allocate what was only announced.
 #[test]
 fn invalid_lengths_are_refused() {
     let inputs = [
@@ -219,7 +221,9 @@ fn conversation() -> (Vec<u8>, Vec<Value>) {
     (bytes, replies)
 }
 
-/// KB-105: the replies do not depend on how requests are split into reads.
+/// The replies do not depend on how requests are split into reads.
+///
+/// Seen in Redis: a valid large request was rejected, depending on where a read ended.
 #[test]
 fn requests_may_be_split_anywhere() {
     let server = subject().start();
@@ -260,7 +264,7 @@ fn long_pipelines_are_answered_in_order() {
     }
 }
 
-/// KB-111: a client that does not read does not block others.
+/// A client that does not read does not block others.
 #[test]
 fn client_that_does_not_read_blocks_no_others() {
     let server = subject().start();
@@ -375,7 +379,9 @@ fn client_reply_takes_effect_at_the_same_place_as_in_redis() {
     same_answers(&inputs);
 }
 
-/// KB-108: also connections that are closed before they are accepted.
+/// Connections that are closed before they are accepted are skipped, too.
+///
+/// Seen in Redis: one failed connection stopped the server from accepting others.
 #[test]
 fn thousands_of_short_connections_work() {
     let server = subject().start();

@@ -572,7 +572,7 @@ fn waitaof_counts_synced_append_only_files() {
     assert_eq!(conn.run("WAITAOF 0 2 100"), counts(1, 1));
 }
 
-/// KB-87: a snapshot of the old data must not replace the data of a later full synchronisation.
+/// A snapshot of the old data must not replace the data of a later full synchronisation.
 #[test]
 fn full_sync_cancels_a_snapshot_of_the_old_data() {
     let (primary, mut replica) = (subject().start(), subject().start());

@@ -2,9 +2,9 @@
 //! the new one is durable.
 //!
 //! A save has six steps, each sent when the previous one was answered: create a temporary file, write, sync and close
-//! it, rename it, and sync the directory. So the file is not overwritten in place (KB-27), unless the
+//! it, rename it, and sync the directory. So the file is not overwritten in place, unless the
 //! runtime cannot replace it ([`FileId::is_configuration`]). After an error the save starts over with a new temporary file, since a failed sync leaves the old one in an unknown state.
-//! An error stops only what waits for the save (KB-28).
+//! An error stops only what waits for the save.
 
 use crate::{DiskError, DiskReply, DiskRequest, FileId, OpenMode};
 use alloc::string::String;

@@ -255,7 +255,7 @@ impl Cluster {
             self.handovers.add(slot, new, now.mono_ms());
         }
         // A primary that gives its last slot away follows the new owner at once. It cannot wait for the new owner's
-        // packets: when they arrive it has no slot left to lose, and so no reason to change (KB-14).
+        // packets: when they arrive it has no slot left to lose, and so no reason to change.
         if was_mine && new != me && self.nodes.me().slots.is_empty() && self.may_migrate() {
             let text = format!(
                 "Configuration change detected. Reconfiguring myself as a replica of {}",
@@ -278,11 +278,11 @@ impl Cluster {
                     format!("configEpoch updated after importing slot {slot}"),
                 );
             }
-            // Announce the slot as soon as a crash cannot undo this (KB-16).
+            // Announce the slot as soon as a crash cannot undo this.
             let version = self.touch(true);
             self.defer(version, super::deferred::Deferred::Pong);
             if self.has_foreign_primaries() {
-                // The operator tells them next, and our packets must not deny the slot after that (KB-126).
+                // The operator tells them next, and our packets must not deny the slot after that.
                 self.epoch_version = version;
             }
         }

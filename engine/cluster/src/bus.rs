@@ -43,7 +43,7 @@
 //! Valkey where clients reach the sender: IPv4 (4), IPv6 (5), port (6), TLS port (7). Between nodes of Reprise there are
 //! AWAITS_OUTCOME (0x5200) and GROUP_SHARDS (0x5201), without data. Unknown types are skipped.
 //!
-//! The decoder is safe for any input: it checks every length against the available bytes before using it (KB-29), and
+//! The decoder is safe for any input: it checks every length against the available bytes before using it, and
 //! texts that are written to nodes.conf for invalid characters.
 
 mod decode;

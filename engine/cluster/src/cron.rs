@@ -261,8 +261,8 @@ impl Cluster {
     }
 
     /// Whether to repeat MEET. A node that answered our MEET but never connected to us may have failed to do so, and
-    /// not know us (KB-22). This applies only to nodes that we met recently: one that knew us and does not any more
-    /// was told to forget us (KB-23).
+    /// not know us. This applies only to nodes that we met recently: one that knew us and does not any more
+    /// was told to forget us.
     fn needs_meet_again(&mut self, now: Now, key: NodeKey) -> bool {
         let handshake = self.settings.handshake_timeout_ms();
         let node = self.nodes.node_mut(key);

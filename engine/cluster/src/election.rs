@@ -50,7 +50,7 @@ pub(super) struct Election {
     /// Whether votes were requested.
     asked: bool,
     epoch: u64,
-    /// Who has voted for us in `epoch`; each voter counts once (KB-08).
+    /// Who has voted for us in `epoch`; each voter counts once.
     votes: BTreeSet<NodeKey>,
     rank: u64,
     /// Another replica stood for election at the same time, so that votes may have been split.
@@ -66,7 +66,7 @@ pub(super) struct Election {
 /// Who else stood for election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Rival {
-    /// A replica of another failed primary, in the same or a later epoch: we soon try again in a new one (KB-10).
+    /// A replica of another failed primary, in the same or a later epoch: we soon try again in a new one.
     Stranger,
     /// A replica of our own primary. Who voted for one of us refuses the other for a while, so that a quick attempt
     /// would only split the votes again.
@@ -292,7 +292,7 @@ impl Cluster {
     }
 
     /// Whether our data allows an election without an operator's command: it must belong to the shard, be no
-    /// older than the validity factor allows (KB-05), and be complete if another replica's is.
+    /// older than the validity factor allows, and be complete if another replica's is.
     fn data_qualifies(&self) -> bool {
         let timeout = self.settings.node_timeout_ms;
         let factor = self.settings.replica_validity_factor;
@@ -347,7 +347,7 @@ impl Cluster {
     }
 
     /// The position of our primary among the failed ones, by name. Their replicas take turns, so that they do not
-    /// request votes in the same epoch (KB-10).
+    /// request votes in the same epoch.
     fn failed_primary_rank(&self) -> u64 {
         let Some(mine) = self.nodes.me().primary.and_then(|key| self.nodes.get(key)) else {
             return 0;
@@ -443,7 +443,7 @@ impl Cluster {
         self.defer(version, Deferred::AuthRequest { epoch, packet });
     }
 
-    /// Handles a vote. It counts only in the epoch in which it was given (KB-09).
+    /// Handles a vote. It counts only in the epoch in which it was given.
     pub(super) fn on_vote(&mut self, voter: NodeKey, epoch: u64) {
         if self.election.is_waiting_for(epoch) && self.is_voter(voter) {
             self.election.votes.insert(voter);
@@ -631,7 +631,7 @@ impl Cluster {
     }
 
     /// If a slot of the candidate's claim belongs to a newer claim, tells the candidate about that one. If it is its
-    /// own primary's, the next attempt will succeed (KB-12).
+    /// own primary's, the next attempt will succeed.
     fn newer_claim(&mut self, candidate: NodeKey, request: &Header<'_>) -> Option<String> {
         for (run, owner) in (self.nodes).claimed_runs(&SlotSet::from_bitmap(request.slots)) {
             let epoch = self.nodes.node(owner).config_epoch;

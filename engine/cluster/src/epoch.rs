@@ -78,7 +78,7 @@ impl Cluster {
 
     /// Another primary has the same epoch. The one with the smaller name takes a new epoch. Exception: if both claim
     /// the same slots or are of one shard, and only one serves slots, that one does. So a returning primary cannot win its
-    /// slots back with old data by its name alone (KB-03), nor those that its successor has given away. Any other collision
+    /// slots back with old data by its name alone, nor those that its successor has given away. Any other collision
     /// waits until we know that we have not been replaced: the new epoch would be higher than our successor's.
     pub(super) fn resolve_collision(
         &mut self,
@@ -353,7 +353,7 @@ impl Cluster {
         self.set_primary(successor);
     }
 
-    /// If our primary has become a replica, follows that one's primary, unless that is us (KB-21).
+    /// If our primary has become a replica, follows that one's primary, unless that is us.
     pub(super) fn leave_sub_replica(&mut self) -> bool {
         let me = self.nodes.my_key();
         let grand = self

@@ -42,7 +42,7 @@ impl Claims {
 #[derive(Clone, Debug, Default)]
 pub struct Forgotten {
     /// Until when (monotonic milliseconds) each is banned. After that only a working node is added again: a dead one
-    /// must not return because a slow peer still knows it (KB-23).
+    /// must not return because a slow peer still knows it.
     until: BTreeMap<NodeId, u64>,
 }
 

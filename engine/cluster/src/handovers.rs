@@ -6,7 +6,8 @@
 //! owner has lost the command in a crash, the old one repeats it with an UPDATE about the new owner itself. (Redis
 //! ignores that; then the result is as after a power failure of Redis nodes.)
 //!
-//! Only in a cluster with nodes of Redis does the target wait until it has claimed the slot: see KB-126.
+//! Only in a cluster with nodes of Redis does the target wait until it has claimed the slot. Redis 7.0.13 to 7.2.3
+//! remembers that a slot's owner has once denied it, so that a late packet of the old owner could take the slot away.
 //!
 //! In nodes.conf such a slot is the new owner's, and marked as migrating to it. It must not be ours there: we may have
 //! taken a higher epoch than the new owner's since, and after a restart our claim would make it delete the keys.

@@ -2,7 +2,7 @@
 //!
 //! They come by the end of an import, or by DELSLOTS and ADDSLOTS, as `redis-cli --cluster fix` sends them. If the old
 //! owner took a new epoch just before, its claim looks newer than ours. Then we take a newer epoch: otherwise we would
-//! delete the keys, and nobody would own the slot once the old owner is told to give it up, too (KB-95).
+//! delete the keys, and nobody would own the slot once the old owner is told to give it up, too.
 //!
 //! They are kept in nodes.conf, on a line of their own that other servers and older releases skip:
 //!

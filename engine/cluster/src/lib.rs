@@ -23,7 +23,7 @@
 //! The cluster chooses the ids of its outgoing connections itself, from a range that the engine passes to
 //! [`Cluster::new`], so that the engine need not report them back.
 //!
-//! All decisions use the monotonic clock; the wall clock is only for display (KB-24). All randomness comes from the
+//! All decisions use the monotonic clock; the wall clock is only for display. All randomness comes from the
 //! seed.
 #![no_std]
 
@@ -309,7 +309,7 @@ impl Cluster {
             node.bus_port = line.bus_port;
             node.ping_sent = line.pinged.then(|| now.into());
             node.pong_received = line.ponged.then(|| now.into());
-            // A replica repeats its primary's epoch and has none of its own (KB-20).
+            // A replica repeats its primary's epoch and has none of its own.
             node.config_epoch = if primary.is_some() {
                 0
             } else {

@@ -139,7 +139,7 @@ impl Cluster {
     }
 
     /// Starts the election once we have applied the primary's offset. More is fine: whatever we applied beyond it
-    /// came from the primary, too (KB-26).
+    /// came from the primary, too.
     pub(super) fn advance_manual(&mut self) {
         let Some(Pause { offset, .. }) = self
             .manual

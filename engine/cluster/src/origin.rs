@@ -27,7 +27,7 @@ impl DataOrigin {
         self.ours |= view.synced;
     }
 
-    /// We follow another primary now. If it succeeded the old one, it has the same history (KB-01, KB-02).
+    /// We follow another primary now. If it succeeded the old one, it has the same history.
     pub(super) fn change(&mut self, successor: bool) {
         if !successor {
             *self = DataOrigin::default();

@@ -392,7 +392,7 @@ impl Cluster {
     }
 
     /// A primary became a replica, and we may not know its successor's claim yet. Its packet repeats that claim, so
-    /// assign the slots now: otherwise they would have no owner meanwhile (KB-19).
+    /// assign the slots now: otherwise they would have no owner meanwhile.
     fn hand_over(&mut self, sender: NodeKey, primary: Option<NodeKey>, header: &Header<'_>) {
         let epoch = header.config_epoch;
         if let Some(winner) = primary.and_then(|named| self.successor(sender, named, epoch)) {

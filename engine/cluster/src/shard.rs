@@ -1,7 +1,7 @@
 //! Shard names: 40 characters that a primary shares with its replicas, and which a failover does not change.
 //!
 //! Since Redis 7.2 nodes announce the name of their shard in every ping. A node's packets say whose replica it is,
-//! and a late or missing shard name must not move a node to another shard (KB-04); so the name only helps to find a
+//! and a late or missing shard name must not move a node to another shard; so the name only helps to find a
 //! primary's successor where slots cannot. Redis 7.0
 //! logs unknown extensions, so it is sent our shard's name only once per connection.
 //!

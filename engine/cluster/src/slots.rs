@@ -12,7 +12,7 @@ pub use reprise_base::value::slot_set::{BITMAP, Bitmap, SlotSet, bit};
 pub struct SlotTable {
     owner: Vec<Option<NodeKey>>,
     /// Slots whose owner does not claim them any more. The owner stays in the table, so that clients are redirected
-    /// instead of refused, but any node may claim them (KB-13).
+    /// instead of refused, but any node may claim them.
     pub unclaimed: SlotSet,
     /// Our slots that are migrating to another node.
     pub migrating: BTreeMap<u16, NodeKey>,

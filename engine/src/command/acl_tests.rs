@@ -46,7 +46,9 @@ fn send_ignoring_effects(engine: &mut Engine, conn: ConnId, command: &str) {
     while turn.step(NOW) {}
 }
 
-/// KB-122: changed rules apply to connected clients at once.
+/// Changed rules apply to connected clients at once.
+///
+/// Seen in Redis: queued commands and subscriptions outlived the permission for them.
 #[test]
 fn changed_rules_apply_to_connected_clients() {
     let mut engine = engine();
@@ -110,7 +112,7 @@ fn deleting_a_user_disconnects_its_clients() {
     );
 }
 
-/// KB-122: subscribers are disconnected, too.
+/// Subscribers are disconnected, too.
 #[test]
 fn subscribers_that_lose_access_to_a_channel_are_disconnected() {
     let mut engine = engine();

@@ -17,7 +17,7 @@ fn field(engine: &mut Engine, name: &str, field: &str) -> Option<String> {
     Some(value.split(' ').next().unwrap_or_default().into())
 }
 
-/// KB-110: eviction by `maxmemory-clients` uses no client after it was freed.
+/// Eviction by `maxmemory-clients` uses no client after it was freed.
 #[test]
 fn maxmemory_clients_evicts_the_largest_client_without_no_evict() {
     let mut engine = engine_with(Config {

@@ -261,7 +261,7 @@ fn refused_connections_get_an_error() {
     assert!(run(&mut engine, "INFO stats").contains("rejected_connections:1"));
 }
 
-/// KB-107: limits on requests also apply to authenticated clients.
+/// Limits on requests also apply to authenticated clients.
 #[test]
 fn oversized_and_http_requests_close_the_connection() {
     let mut engine = engine_with(Config {

@@ -192,7 +192,7 @@ fn scan(e: &mut Engine, options: &str, mut between: impl FnMut(&mut Engine, usiz
     all
 }
 
-/// KB-125: a key that exists during the whole SCAN is returned.
+/// A key that exists during the whole SCAN is returned.
 #[test]
 fn scan_returns_every_key_that_exists_throughout() {
     let mut e = engine();
@@ -234,7 +234,7 @@ fn scan_deletes_expired_keys() {
     e.invariants();
 }
 
-/// KB-124: RANDOMKEY returns no expired key, and ends even if all keys have expired.
+/// RANDOMKEY returns no expired key, and ends even if all keys have expired.
 #[test]
 fn randomkey_returns_no_expired_keys() {
     let mut e = engine();

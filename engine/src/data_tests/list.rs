@@ -280,7 +280,7 @@ fn blocking_commands_are_journalled_as_non_blocking_ones() {
     }
 }
 
-/// KB-103: a command keeps its timeout however often it is woken.
+/// A command keeps its timeout however often it is woken.
 #[test]
 fn blocking_commands_time_out() {
     for (first, null) in [

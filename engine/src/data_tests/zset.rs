@@ -75,7 +75,7 @@ fn changing_a_sorted_set_leaves_its_copy_unchanged() {
     }
 }
 
-/// KB-125: SCAN must not miss members, in a large sorted set either.
+/// SCAN must not miss members, in a large sorted set either.
 #[test]
 fn zscan_returns_every_member_that_exists_throughout() {
     let mut e = small_sets();

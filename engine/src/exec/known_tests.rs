@@ -1,5 +1,4 @@
-//! Tests for known failures of other servers, concerning clients, data types and permissions (from KB-100 on in
-//! `docs/known-failures.md`). Tests for the others are beside the code that they test, and name their numbers.
+//! Tests for known failures of other servers, concerning clients, data types and permissions.
 
 use alloc::format;
 use alloc::string::String;
@@ -11,8 +10,7 @@ use crate::config::Config;
 use crate::face::{ConnId, Effect, Input};
 use crate::testing::*;
 
-/// KB-104, KB-112, KB-115, KB-116, KB-117, KB-118, KB-121, KB-123: replies equal those of a Redis version in which
-/// these are fixed.
+/// Replies equal those of a Redis version in which the failures that the file names are fixed.
 #[test]
 fn replies_and_effects_match_redis() {
     compare(include_str!("../golden/known.txt"));
@@ -31,8 +29,10 @@ fn is_closed(engine: &mut Engine, conn: ConnId) -> bool {
     closed
 }
 
-/// KB-100: in a transaction, the replies of SUBSCRIBE and the messages that a client publishes to itself are complete
-/// and in order.
+/// In a transaction, the replies of SUBSCRIBE and the messages that a client publishes to itself are complete and in
+/// order.
+///
+/// Seen in Redis: `SUBSCRIBE` in a transaction, or `PUBLISH` to oneself, put extra replies between others.
 #[test]
 fn subscribe_in_a_transaction_replies_in_order() {
     for version in [2, 3] {
@@ -58,8 +58,9 @@ fn subscribe_in_a_transaction_replies_in_order() {
     }
 }
 
-/// KB-101: if a key expires while a reply is written, the invalidation comes before or after the reply, not within
-/// it.
+/// If a key expires while a reply is written, the invalidation comes before or after the reply, not within it.
+///
+/// Seen in Redis: invalidation messages for client-side caches appeared in the middle of a reply.
 #[test]
 fn invalidations_do_not_interrupt_replies() {
     let mut engine = engine();
@@ -94,7 +95,9 @@ fn invalidations_do_not_interrupt_replies() {
     }
 }
 
-/// KB-102: NOLOOP also applies to changes by the client's own scripts.
+/// NOLOOP also applies to changes by the client's own scripts.
+///
+/// Seen in Redis: `CLIENT REPLY OFF` also suppressed invalidations, and scripts ignored `NOLOOP`.
 #[test]
 fn noloop_covers_changes_by_own_scripts() {
     let mut engine = engine();
@@ -113,7 +116,9 @@ fn noloop_covers_changes_by_own_scripts() {
     assert_eq!(collect(&mut engine, a), ">2 $10 invalidate *1 $1 k");
 }
 
-/// KB-103: a client that is unblocked without result keeps waiting, until its original timeout.
+/// A client that is unblocked without result keeps waiting, until its original timeout.
+///
+/// Seen in Redis: a blocked command that was woken for nothing lost or renewed its timeout.
 #[test]
 fn blocking_timeout_is_not_extended() {
     for (before, waits, wakes, null) in [
@@ -167,8 +172,11 @@ fn blocking_timeout_is_not_extended() {
     assert_eq!(wait(&mut engine, a, after_ms(1)), "*-1");
 }
 
-/// KB-107: clients that are not authenticated can use little memory, both for the requests that they announce and for
-/// replies that they do not read.
+/// Clients that are not authenticated can use little memory, both for the requests that they announce and for replies
+/// that they do not read.
+///
+/// Seen in Redis: clients without a password could fill the memory, with requests or with replies that they did not
+/// read.
 #[test]
 fn unauthenticated_clients_use_little_memory() {
     let engine = || {
@@ -208,7 +216,9 @@ fn unauthenticated_clients_use_little_memory() {
     }
 }
 
-/// KB-109: line ends in errors from scripts, functions and users do not end the reply.
+/// Line ends in errors from scripts, functions and users do not end the reply.
+///
+/// Seen in Redis, Valkey, Kvrocks and Dragonfly: line ends in an error text of a script forged further replies.
 #[test]
 fn line_ends_in_errors_do_not_end_the_reply() {
     let mut engine = engine();
@@ -275,7 +285,9 @@ fn raw_reply(engine: &mut Engine, command: &str) -> (String, Vec<u8>) {
     (shown(&raw), raw)
 }
 
-/// KB-110: if a client disconnects while it is blocked, watches keys or is being served, no element is lost.
+/// If a client disconnects while it is blocked, watches keys or is being served, no element is lost.
+///
+/// Seen in Redis: a client was freed while it was being served, and used afterwards.
 #[test]
 fn disconnecting_blocked_client_loses_no_element() {
     for ends in ["CLIENT KILL ID 2", "CLIENT KILL USER u", "ACL DELUSER u"] {
@@ -313,7 +325,9 @@ fn disconnecting_blocked_client_loses_no_element() {
     }
 }
 
-/// KB-111: the soft limit for output buffers is also checked while the client is inactive.
+/// The soft limit for output buffers is also checked while the client is inactive.
+///
+/// Seen in Redis: output limits were computed wrongly, or not checked for idle clients.
 #[test]
 fn soft_output_limit_closes_inactive_clients() {
     let mut engine = engine();
@@ -339,7 +353,9 @@ fn soft_output_limit_closes_inactive_clients() {
     );
 }
 
-/// KB-112: HyperLogLogs whose run lengths exceed their registers, or cover too few of them.
+/// HyperLogLogs whose run lengths exceed their registers, or cover too few of them.
+///
+/// Seen in Redis: run lengths in a forged HyperLogLog led to writes out of bounds.
 #[test]
 fn corrupt_hyperloglogs_are_refused() {
     let head = "HYLL\\x01\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x00\\x80";
@@ -378,7 +394,9 @@ fn corrupt_hyperloglogs_are_refused() {
     }
 }
 
-/// KB-114: a compact encoding is converted before its content exceeds the range of its offsets.
+/// A compact encoding is converted before its content exceeds the range of its offsets.
+///
+/// Seen in Redis: compact encodings overflowed with large settings.
 #[test]
 fn compact_encodings_are_converted_in_time() {
     let mut engine = engine();
@@ -435,7 +453,9 @@ fn compact_encodings_are_converted_in_time() {
     engine.invariants();
 }
 
-/// KB-116: an excessively long reply is refused, and blocks nobody.
+/// An excessively long reply is refused, and blocks nobody.
+///
+/// Seen in Redis: extreme offsets and counts in `SETRANGE`, `BITFIELD`, `SRANDMEMBER` and others led to overflows.
 #[test]
 fn excessively_long_replies_are_refused() {
     let mut engine = engine();
@@ -451,7 +471,9 @@ fn excessively_long_replies_are_refused() {
     assert_eq!(run(&mut engine, "SCARD t"), ":1");
 }
 
-/// KB-120: a script cannot leave anything behind for the scripts of another user.
+/// A script cannot leave anything behind for the scripts of another user.
+///
+/// Seen in Redis and Valkey: a script could change globals that another user's script then used.
 #[test]
 fn scripts_cannot_affect_later_scripts() {
     let mut engine = engine();
@@ -487,8 +509,10 @@ fn scripts_cannot_affect_later_scripts() {
     }
 }
 
-/// KB-124: neither a search for a key that has not expired, on a replica where all have, nor evictions for a script
-/// run forever.
+/// Neither a search for a key that has not expired, on a replica where all have, nor evictions for a script run
+/// forever.
+///
+/// Seen in Redis: `RANDOMKEY` on a replica where all keys had expired never ended.
 #[test]
 fn searches_end_if_all_keys_have_expired() {
     let mut engine = engine();
@@ -518,8 +542,10 @@ fn searches_end_if_all_keys_have_expired() {
     engine.invariants();
 }
 
-/// KB-125: SSCAN, HSCAN and ZSCAN return all elements that stay, while the collection changes its encoding and size.
+/// SSCAN, HSCAN and ZSCAN return all elements that stay, while the collection changes its encoding and size.
 /// (`data_tests` has the test for SCAN.)
+///
+/// Seen in Redis: `SCAN` missed elements while a table was resized.
 #[test]
 fn collection_scans_return_all_remaining_elements() {
     for (add, remove, scan, pairs) in [

@@ -7,7 +7,7 @@ fn resp3(engine: &mut crate::Engine, conn: ConnId) {
     send(engine, conn, NOW, "HELLO 3");
 }
 
-/// KB-101: invalidations caused by a transaction come after its reply.
+/// Invalidations caused by a transaction come after its reply.
 #[test]
 fn reader_gets_one_invalidation_and_others_none() {
     let mut engine = engine();
@@ -174,7 +174,7 @@ fn scripts_track_the_keys_that_they_read() {
     assert_eq!(reply, ":2");
 }
 
-/// KB-101: invalidations of keys that are removed from the full tracking table do not interrupt a reply, either.
+/// Invalidations of keys that are removed from the full tracking table do not interrupt a reply, either.
 #[test]
 fn full_tracking_table_invalidates_keys() {
     let mut engine = engine();
@@ -191,7 +191,7 @@ fn full_tracking_table_invalidates_keys() {
     assert_eq!(send(&mut engine, a, NOW, "PING"), "+PONG");
 }
 
-/// KB-102: CLIENT REPLY OFF does not suppress invalidations.
+/// CLIENT REPLY OFF does not suppress invalidations.
 #[test]
 fn client_reply_off_keeps_invalidations() {
     let mut engine = engine();

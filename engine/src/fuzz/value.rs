@@ -230,7 +230,9 @@ const ZSET: &[&str] = &[
     "DEL k l m",
 ];
 
-/// KB-113. Values in the form of RESTORE: what is accepted is in order, and no command on it breaks anything.
+/// Values in the form of RESTORE: what is accepted is in order, and no command on it breaks anything.
+///
+/// Seen in Redis: `RESTORE` accepted payloads that later crashed the server or ran code.
 pub fn value(data: &[u8]) {
     let payload = super::sealed(data, 10);
     let Ok(value) = rdb::dump::restore_with(&payload, TYPES) else {

@@ -470,7 +470,9 @@ fn debug_reload_replaces_existing_libraries_or_fails() {
     assert!(run(&mut engine, "FUNCTION STATS").contains("$15 libraries_count :1"));
 }
 
-/// KB-119: malicious scripts are stopped.
+/// Malicious scripts are stopped.
+///
+/// Seen in Redis: several faults in Lua and its libraries let scripts break out, or crash the server.
 #[test]
 fn malicious_scripts_are_stopped() {
     let mut engine = engine();

@@ -311,8 +311,9 @@ fn manifest_with_a_wrong_checksum_is_refused() {
     assert!(out.contains("by its checksum"), "{out}");
 }
 
-/// KB-91: very long paths, and manifests that point to other directories: the tool prints an error and changes no other
-/// file.
+/// Very long paths, and manifests that point to other directories: the tool prints an error and changes no other file.
+///
+/// Seen in Redis: the checking tools broke on long paths, or 'repaired' good data.
 #[test]
 fn manifests_cannot_point_to_other_directories() {
     let set = command(&["SET", "k", "v"]);

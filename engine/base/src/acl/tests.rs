@@ -298,7 +298,7 @@ fn one_selector_must_permit_the_whole_command() {
     assert!(nested.contains("'(+get (~x )': Syntax error"), "{nested}");
 }
 
-/// KB-123: several invalid rules.
+/// Malformed rules are refused.
 #[test]
 fn invalid_rules_give_the_errors_of_redis() {
     let mut acl = acl();

@@ -213,8 +213,7 @@ mod tests {
     }
 
     proptest! {
-        /// KB-118: patterns with many `*` must not take exponential time (see [`crate::fuzz::glob`]) and still match
-        /// correctly.
+        /// Patterns with many `*` must not take exponential time (see [`crate::fuzz::glob`]) and still match correctly.
         #[test]
         fn matching_equals_a_naive_implementation(pattern in "[ab*?]{0,9}", text in "[ab]{1,12}") {
             prop_assert_eq!(glob_match(pattern.as_bytes(), text.as_bytes(), false), defined(pattern.as_bytes(), text.as_bytes()));

@@ -4,7 +4,7 @@ use super::world::{TIMEOUT, World};
 use super::*;
 use alloc::vec::Vec;
 
-/// KB-06, KB-07: votes survive a crash.
+/// Votes survive a crash.
 #[test]
 fn a_crashing_voter_votes_once_per_epoch() {
     // Two replicas of the failed primary request votes. Voters crash after every possible number of disk requests and
@@ -41,7 +41,9 @@ fn a_crashing_voter_votes_once_per_epoch() {
     }
 }
 
-/// KB-07: a vote waits for the disk.
+/// A vote waits for the disk.
+///
+/// Seen in Redis: a vote could leave before `nodes.conf` was synced. After a crash the voter had forgotten it.
 #[test]
 fn votes_wait_for_the_disk_and_pongs_do_not() {
     let mut world = World::new(6, 3);
@@ -128,7 +130,9 @@ fn a_promotion_lost_in_a_crash_leaves_no_shard_without_primary() {
     }
 }
 
-/// KB-28: a node keeps working while nodes.conf cannot be written.
+/// A node keeps working while nodes.conf cannot be written.
+///
+/// Seen in Redis and Valkey: a node exited when it could not save `nodes.conf`, and others followed.
 #[test]
 fn a_full_disk_stops_only_votes() {
     let mut world = World::new(6, 5);
@@ -160,7 +164,9 @@ fn a_full_disk_stops_only_votes() {
     );
 }
 
-/// KB-27: nodes.conf is replaced atomically.
+/// `nodes.conf` is replaced atomically.
+///
+/// Seen in Redis: `nodes.conf` was overwritten in place. After a crash it was truncated, and the node did not start.
 #[test]
 fn nodes_conf_is_valid_after_a_crash_at_any_disk_request() {
     for after in (0..40).step_by(3) {
@@ -209,7 +215,8 @@ fn a_saved_config_survives_a_crash() {
 
 #[test]
 fn a_restarted_replica_has_no_epoch_of_its_own() {
-    // Otherwise TAKEOVER would not take a new epoch (KB-20).
+    // Otherwise TAKEOVER would not take a new epoch.
+    // Seen in Redis: a replica kept an epoch of its own after a restart, and other nodes ignored its `TAKEOVER`.
     let mut world = World::new(6, 6);
     world.create(3);
     world.crash(3);

@@ -108,7 +108,8 @@ fn a_replica_without_its_shards_data_is_never_elected() {
     for seed in 0..3 {
         let mut world = World::with_two_replicas(seed);
         // 4 is moved to the second shard. That shard's primary dies before 4 has synchronised with it, while 4's old
-        // data has the highest offset of all (KB-01, KB-05).
+        // data has the highest offset of all.
+        // Seen in Valkey: voters did not look at how much data a candidate had, and elected an empty replica.
         world.hosts[4].offset = 1 << 40;
         let second = world.id(1);
         world.hosts[1].frozen = true;
@@ -182,10 +183,12 @@ fn a_second_failure_before_the_next_sync_is_survived() {
     });
 }
 
-/// KB-10, KB-11.
+/// Replicas of several failed primaries take turns, and try again early after a split vote.
+///
+/// Seen in Redis and Valkey: replicas of several failed primaries asked for votes in the same epoch, split them, and
+/// each waited long before trying again.
 #[test]
 fn two_of_five_primaries_can_fail_together() {
-    // Two of five primaries are lost at once: their replicas do not disturb each other's elections (KB-10).
     for seed in 0..3 {
         let mut world = World::new(10, seed);
         world.create(5);
@@ -248,7 +251,9 @@ fn a_resumed_process_accepts_no_writes() {
     );
 }
 
-/// KB-33: all writes of the old primary reach the new one.
+/// All writes of the old primary reach the new one.
+///
+/// Seen in Redis: during a failover that Sentinel ordered the old primary still accepted writes, which were lost.
 #[test]
 fn a_manual_failover_loses_no_write() {
     for seed in 0..4 {
@@ -473,7 +478,9 @@ fn a_primary_follows_a_successor_that_has_only_heard_its_replica() {
 
 #[test]
 fn slots_always_have_an_owner_during_a_failover() {
-    // 2 learns of the change only from the old primary, not from the new one (KB-19).
+    // 2 learns of the change only from the old primary, not from the new one.
+    // Seen in Redis: a node that heard of a failover first from the old primary left its slots without an owner, or
+    // crashed.
     for seed in 0..4 {
         let mut world = world_with_cluster(seed);
         world.cut_one_way(3, 2);
@@ -695,7 +702,9 @@ fn a_report_that_nobody_withdraws_expires() {
     assert_eq!(reports(&mut world), Ok(0));
 }
 
-/// KB-24: changes of the wall clock have no effect.
+/// Changes of the wall clock have no effect.
+///
+/// Seen in Redis: a wall clock that was set back kept a cluster in the failed state.
 #[test]
 fn wall_clock_changes_have_no_effect() {
     let mut world = world_with_cluster(5);
@@ -712,7 +721,9 @@ fn wall_clock_changes_have_no_effect() {
 
 #[test]
 fn voters_send_newer_claims_to_the_candidate() {
-    // The primary takes a new epoch and dies before its replica learns of it (KB-12).
+    // The primary takes a new epoch and dies before its replica learns of it.
+    // Seen in Valkey: a primary took a new epoch and died before its replica heard of it. Voters refused the replica
+    // for ever.
     for seed in 0..3 {
         let mut world = world_with_cluster(seed);
         world.cut_one_way(0, 3);

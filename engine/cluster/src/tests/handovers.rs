@@ -281,7 +281,11 @@ fn a_slot_moves_on_only_after_its_new_owner_has_claimed_it() {
     assert!(world.ledger.last_claimed(one, 8));
 }
 
-/// KB-126.
+/// Beside Redis, the target claims a slot before it answers `SETSLOT … NODE`, and the source stops claiming it at once.
+/// That leaves the race as narrow as it is among nodes of Redis.
+///
+/// Seen in Redis 7.0.13 to 7.2.3: a node remembers that a slot's owner has once denied it, even after it has imported
+/// that slot itself. A late packet of the old owner then takes the slot away, and its keys are deleted.
 #[test]
 fn a_redis_is_told_of_a_move_only_after_the_new_owner_has_claimed_the_slot() {
     for is_mixed in [false, true] {

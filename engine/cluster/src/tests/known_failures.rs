@@ -1,10 +1,13 @@
-//! Known failures of other clusters, each with its code in `docs/known-failures.md`.
+//! Known failures of other clusters that must not happen here.
 
 use super::world::{TIMEOUT, World};
 use super::*;
 use alloc::vec::Vec;
 
-/// KB-02: a replica whose primary joined another shard cannot be elected there before it has synchronised.
+/// A replica whose primary joined another shard cannot be elected there before it has synchronised.
+///
+/// Seen in Valkey: the replica of a primary that joined another shard kept the old shard's data and could win an
+/// election there.
 #[test]
 fn a_replica_with_another_shards_data_is_not_elected() {
     for seed in 0..3 {
@@ -35,7 +38,10 @@ fn a_replica_with_another_shards_data_is_not_elected() {
     }
 }
 
-/// KB-03: of two primaries with the same epoch, the one that served meanwhile keeps the slots, whatever their names.
+/// Of two primaries with the same epoch, the one that served meanwhile keeps the slots, whatever their names.
+///
+/// Seen in Valkey: when an old and a new primary had the same epoch, the node name decided, so a returning primary
+/// could take its slots back with stale data.
 #[test]
 fn a_returning_primary_does_not_win_slots_by_its_name() {
     for seed in 0..6 {
@@ -58,8 +64,11 @@ fn a_returning_primary_does_not_win_slots_by_its_name() {
     }
 }
 
-/// KB-04: a node that returns after two failovers of its shard, and learns of them from others first, still belongs
-/// to the shard.
+/// A node that returns after two failovers of its shard, and learns of them from others first, still belongs to the
+/// shard.
+///
+/// Seen in Valkey: a node that knew others only from gossip gave them random shard names. A primary that came back then
+/// saw its successor as another shard, and stayed a second primary.
 #[test]
 fn a_node_that_missed_two_failovers_rejoins_its_shard() {
     for seed in 0..4 {
@@ -97,7 +106,10 @@ fn a_node_that_missed_two_failovers_rejoins_its_shard() {
     }
 }
 
-/// KB-06, KB-07: a voter still knows its vote after a crash.
+/// A voter still knows its vote after a crash.
+///
+/// Seen in Redis: the epoch of a node's last vote was not in `nodes.conf`, so after a restart it could vote again in
+/// the same election.
 #[test]
 fn votes_are_saved_before_they_are_sent() {
     for seed in 0..4 {
@@ -143,7 +155,9 @@ fn candidate(world: &mut World) -> (u64, [NodeKey; 2]) {
     )
 }
 
-/// KB-09: a vote counts only in its own election, and each voter counts once.
+/// A vote counts only in its own election, and each voter counts once.
+///
+/// Seen in Valkey: refusals did not name their election, and late ones were counted against the next.
 #[test]
 fn votes_of_other_elections_do_not_count() {
     let mut world = World::new(6, 51);
@@ -165,7 +179,9 @@ fn votes_of_other_elections_do_not_count() {
     assert!(hear(two, epoch));
 }
 
-/// KB-08: the second attempt starts without the votes of the first.
+/// The second attempt starts without the votes of the first.
+///
+/// Seen in Redis: votes were not reset between two attempts, and a replica could win the second without asking.
 #[test]
 fn each_attempt_counts_its_own_votes() {
     let mut world = World::new(6, 52);
@@ -186,7 +202,10 @@ fn each_attempt_counts_its_own_votes() {
     world.until(12 * TIMEOUT, "with both it wins", |w| w.writable(3, 0));
 }
 
-/// KB-11: the bare majority that is left detects all failures and replaces the failed primaries.
+/// The bare majority that is left detects all failures and replaces the failed primaries.
+///
+/// Seen in Valkey: with nearly half of many primaries gone at once, some shards never failed over although a majority
+/// was left.
 #[test]
 fn nearly_half_of_many_primaries_can_fail_together() {
     for seed in 0..2 {
@@ -200,8 +219,11 @@ fn nearly_half_of_many_primaries_can_fail_together() {
     }
 }
 
-/// KB-15: all nodes end with the same map and no replica has a replica as its primary, whichever nodes may migrate,
-/// and in whatever order the packets arrive.
+/// All nodes end with the same map and no replica has a replica as its primary, whichever nodes may migrate, and in
+/// whatever order the packets arrive.
+///
+/// Seen in Valkey: a replica that heard of the move of its shard's last slot in another order than its primary stayed
+/// in the old shard.
 #[test]
 fn the_last_slot_can_move_whether_replica_migration_is_allowed_or_not() {
     for flags in 0..4 {
@@ -244,7 +266,9 @@ fn the_last_slot_can_move_whether_replica_migration_is_allowed_or_not() {
     }
 }
 
-/// KB-16: a new owner dies right after it has announced a slot: its replica gets the slot.
+/// A new owner dies right after it has announced a slot: its replica gets the slot.
+///
+/// Seen in Redis: the new owner of a slot died before it had announced it, and nobody owned the slot.
 #[test]
 fn a_moved_slot_survives_the_new_owners_failure() {
     for seed in 0..4 {
@@ -275,7 +299,9 @@ fn a_moved_slot_survives_the_new_owners_failure() {
     }
 }
 
-/// KB-17: after a move was interrupted at any step, while others take new epochs, all nodes agree.
+/// After a move was interrupted at any step, while others take new epochs, all nodes agree.
+///
+/// Seen in Redis: after an interrupted move, nodes kept different slot maps.
 #[test]
 fn an_interrupted_move_leaves_one_slot_map() {
     for steps in 0..5 {
@@ -311,8 +337,10 @@ fn an_interrupted_move_leaves_one_slot_map() {
     }
 }
 
-/// KB-95: the old owner takes a new epoch just before the move ends, and the new owner does not know of it. The slot
-/// still belongs to the new owner, and not to nobody once the old owner is told, too.
+/// The old owner takes a new epoch just before the move ends, and the new owner does not know of it. The slot still
+/// belongs to the new owner, and not to nobody once the old owner is told, too.
+///
+/// Seen in Valkey: rarely, a key disappeared when a half-finished move was repaired.
 #[test]
 fn a_moved_slot_stays_if_the_source_has_just_taken_an_epoch() {
     for seed in 0..4 {
@@ -351,8 +379,8 @@ fn a_moved_slot_stays_if_the_source_has_just_taken_an_epoch() {
     }
 }
 
-/// KB-95: the same if redis-cli gives a slot to the node with its keys. The old owner claims it under an epoch that
-/// the new one does not know, before it is told to give the slot up.
+/// The same if redis-cli gives a slot to the node with its keys. The old owner claims it under an epoch that the new
+/// one does not know, before it is told to give the slot up.
 #[test]
 fn a_slot_assigned_by_redis_cli_fix_keeps_its_owner() {
     for seed in 0..4 {
@@ -376,7 +404,9 @@ fn a_slot_assigned_by_redis_cli_fix_keeps_its_owner() {
     }
 }
 
-/// KB-18: two replicas of a primary take over by force, on both sides of a partition and under the same epoch.
+/// Two replicas of a primary take over by force, on both sides of a partition and under the same epoch.
+///
+/// Seen in Redis: two primaries with the same slots and the same epoch could coexist for a long time.
 #[test]
 fn two_takeovers_with_one_epoch_leave_one_primary() {
     for seed in 0..4 {
@@ -406,8 +436,10 @@ fn two_takeovers_with_one_epoch_leave_one_primary() {
     }
 }
 
-/// KB-21: replicas that take over from each other at the same time do not form a circle: one has the slots, and no
-/// node follows a replica. (The world checks that no node follows itself.)
+/// Replicas that take over from each other at the same time do not form a circle: one has the slots, and no node
+/// follows a replica. (The world checks that no node follows itself.)
+///
+/// Seen in Redis: simultaneous failovers could make a node replicate from itself through others.
 #[test]
 fn simultaneous_failovers_form_no_replication_cycle() {
     for seed in 0..8 {
@@ -433,7 +465,9 @@ fn simultaneous_failovers_form_no_replication_cycle() {
     }
 }
 
-/// KB-94: a node that is busy with one command for less than the node timeout is not marked as failed.
+/// A node that is busy with one command for less than the node timeout is not marked as failed.
+///
+/// Seen in Redis: a large key kept the target busy for so long that it was taken for dead.
 #[test]
 fn a_busy_node_is_not_marked_as_failed() {
     let mut world = World::new(6, 80);

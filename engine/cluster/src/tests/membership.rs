@@ -152,7 +152,9 @@ fn epoch_collisions_are_resolved() {
     }
 }
 
-/// KB-23: a forgotten node does not return.
+/// A forgotten node does not return.
+///
+/// Seen in Redis and Valkey: forgotten nodes came back through gossip of nodes that were told late.
 #[test]
 fn a_forgotten_node_stays_away_even_if_a_peer_still_knows_it() {
     for seed in 0..2 {
@@ -184,7 +186,7 @@ fn a_forgotten_node_stays_away_even_if_a_peer_still_knows_it() {
     }
 }
 
-/// KB-23: the same for a dead node that a slow peer still knows.
+/// The same for a dead node that a slow peer still knows.
 #[test]
 fn a_dead_forgotten_node_is_not_added_again_by_gossip() {
     let mut world = World::new(4, 11);
@@ -264,7 +266,8 @@ fn forget_and_replicate_errors_match_redis() {
 
 #[test]
 fn a_half_completed_meet_is_repeated() {
-    // 1 adds 0, but cannot open its own connection until its handshake with 0 has timed out (KB-22).
+    // 1 adds 0, but cannot open its own connection until its handshake with 0 has timed out.
+    // Seen in Valkey: when `MEET` was lost half-way, one node knew the other but not the reverse.
     let mut world = World::new(2, 13);
     world.run(50);
     world
@@ -448,7 +451,9 @@ fn a_node_at_the_old_address_of_another_gets_a_message_once() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// KB-29: no input causes a panic.
+    /// No input causes a panic.
+    ///
+    /// Seen in Redis: lengths in bus packets were trusted and led to reads out of bounds.
     #[test]
     fn any_input_on_the_bus_is_handled(
         junk in proptest::collection::vec((0usize..4, proptest::collection::vec((0usize..2500, any::<u8>()), 0..8)), 1..6),

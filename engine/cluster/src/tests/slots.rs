@@ -135,7 +135,8 @@ fn redis_cli_can_move_a_slot() {
 
 #[test]
 fn a_moved_slot_stays_if_the_source_fails_at_once() {
-    // The old owner's replica does not know of the move when it takes over (KB-13).
+    // The old owner's replica does not know of the move when it takes over.
+    // Seen in Redis: a slot that had just moved could fall back to its old owner when that one failed over.
     for seed in 0..2 {
         let mut world = World::new(6, seed);
         world.create(3);
@@ -156,7 +157,10 @@ fn a_moved_slot_stays_if_the_source_fails_at_once() {
     }
 }
 
-/// KB-14: a primary without slots becomes a replica.
+/// A primary without slots becomes a replica.
+///
+/// Seen in Redis: a primary that gave away its last slot by `SETSLOT` stayed an empty primary, because the news over
+/// the bus found nothing left to take.
 #[test]
 fn a_primary_without_slots_follows_the_new_owner() {
     let mut world = World::new(4, 23);

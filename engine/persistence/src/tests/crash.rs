@@ -51,7 +51,9 @@ fn operations_older_than_2s(world: &World) -> u64 {
             .count() as u64
 }
 
-/// KB-77, KB-78, D2: after a power failure at any operation the log has no gap, and no listed file is missing.
+/// After a power failure at any operation the log has no gap, and no listed file is missing (D2).
+///
+/// Seen in Redis: the old increment of the append-only file was not synced before the next one began.
 #[test]
 fn acknowledged_writes_survive_a_crash_at_any_disk_operation() {
     for fsync in [Fsync::Always, Fsync::EverySec, Fsync::No] {
@@ -191,7 +193,7 @@ fn a_rewrite_with_appendonly_off_survives_a_crash_at_any_disk_operation() {
     }
 }
 
-/// KB-82, KB-83, D4: acknowledged writes survive any disk fault, and the error state clears.
+/// Acknowledged writes survive any disk fault, and the error state clears (D4).
 #[test]
 fn disk_faults_lose_no_acknowledged_writes() {
     for fsync in [Fsync::Always, Fsync::EverySec, Fsync::No] {
@@ -359,7 +361,9 @@ fn a_crash_during_recovery_loses_no_data() {
     }
 }
 
-/// KB-75: the last second is synced even without further writes, and while a rewrite makes no progress.
+/// The last second is synced even without further writes, and while a rewrite makes no progress.
+///
+/// Seen in Redis: with `everysec` the last second was never synced if no more writes came.
 #[test]
 fn everysec_syncs_without_further_writes() {
     for rewriting in [false, true] {
@@ -387,7 +391,9 @@ fn everysec_syncs_without_further_writes() {
     }
 }
 
-/// KB-82: the backlog of a full disk is written once there is space, whatever its size.
+/// The backlog of a full disk is written once there is space, whatever its size.
+///
+/// Seen in Redis: a write that was cut short by a full disk stayed in the file; or a large backlog was never written.
 #[test]
 fn a_large_backlog_is_written_once_the_disk_has_space() {
     let mut world = World::start(settings(Fsync::EverySec), Disk::default());
@@ -416,7 +422,9 @@ fn a_large_backlog_is_written_once_the_disk_has_space() {
     assert_eq!(whole.count(), 10);
 }
 
-/// KB-84: after any fault while `appendonly` is switched on it ends up on and complete, or off.
+/// After any fault while `appendonly` is switched on it ends up on and complete, or off.
+///
+/// Seen in Redis: errors while the append-only file was being switched on left an incomplete set of files.
 #[test]
 fn appendonly_yes_with_disk_faults_ends_complete_or_off() {
     let off = Settings {
@@ -466,7 +474,9 @@ fn appendonly_yes_with_disk_faults_ends_complete_or_off() {
     assert!(on > 50, "{on} on, {refused} off");
 }
 
-/// KB-76: no reply is sent before the sync that covers its write.
+/// No reply is sent before the sync that covers its write.
+///
+/// Seen in Redis: with `always`, some replies left before the sync.
 #[test]
 fn always_holds_replies_until_the_sync_and_batches_writes() {
     use reprise_base::face::DiskRequest;
@@ -624,7 +634,7 @@ fn starting_a_rewrite_does_not_delay_writes() {
     assert!(rewriting <= quiet + 4500, "{rewriting} ms after {quiet} ms");
 }
 
-/// KB-82: a partial write on a full disk is truncated, and repeated once there is space.
+/// A partial write on a full disk is truncated, and repeated once there is space.
 #[test]
 fn a_full_disk_refuses_writes_until_it_has_space() {
     let mut world = World::start(settings(Fsync::EverySec), Disk::default());
@@ -663,7 +673,9 @@ fn a_full_disk_refuses_writes_until_it_has_space() {
     world.restart(Loss::All).check_recovered(1, 1, "room again");
 }
 
-/// KB-83: a later successful sync does not clear a failed one.
+/// A later successful sync does not clear a failed one.
+///
+/// Seen in Redis: failed syncs were ignored, although the kernel may have discarded the data.
 #[test]
 fn only_a_rewrite_clears_a_failed_sync() {
     let mut world = World::start(settings(Fsync::EverySec), Disk::default());
@@ -739,7 +751,9 @@ fn switching_the_file_off_ends_the_refusal_for_its_first_base() {
     assert!(!refuses(&mut world), "as in Redis");
 }
 
-/// KB-86: a shutdown waits for the disk, and reports data that cannot be made durable.
+/// A shutdown waits for the disk, and reports data that cannot be made durable.
+///
+/// Seen in Redis: a shutdown with a full disk reported success.
 #[test]
 fn shutdown_waits_until_everything_is_durable() {
     use crate::FlushState;

@@ -51,7 +51,9 @@ fn manifest(world: &World) -> String {
     text[..text.rfind("#SUM:").unwrap()].into()
 }
 
-/// KB-79, KB-80: a truncated end is removed from the file, and new commands follow the last complete one.
+/// A truncated end is removed from the file, and new commands follow the last complete one.
+///
+/// Seen in Redis: a truncated tail was skipped when loading but left in the file, and new commands were appended to it.
 #[test]
 fn the_last_file_truncated_at_any_byte_loads_its_complete_operations() {
     let (bytes, ends) = journal_with_operations(12);
@@ -83,7 +85,9 @@ fn the_last_file_truncated_at_any_byte_loads_its_complete_operations() {
     }
 }
 
-/// KB-79: a transaction without its EXEC is not applied at all.
+/// A transaction without its EXEC is not applied at all.
+///
+/// Seen in Redis: a transaction whose `EXEC` was cut off was partly applied when loading.
 #[test]
 fn an_incomplete_transaction_is_dropped_and_logged() {
     let (bytes, ends) = journal_with_operations(6);
@@ -150,7 +154,9 @@ fn only_the_last_nonempty_file_may_be_truncated() {
     );
 }
 
-/// KB-81: a power failure can leave zeros at the end; any other bytes there are damage.
+/// A power failure can leave zeros at the end; any other bytes there are damage.
+///
+/// Seen in Redis: after a power failure files end in zeros instead of being short, and could not be loaded.
 #[test]
 fn trailing_zeros_in_the_last_file_count_as_truncation() {
     let (bytes, ends) = journal_with_operations(9);

@@ -47,7 +47,9 @@ fn a_save_point_writes_a_durable_snapshot() {
     world.restart(Loss::All).check_recovered(5, 5, "saved");
 }
 
-/// KB-78: after a crash either the old or the new snapshot is there.
+/// After a crash either the old or the new snapshot is there.
+///
+/// Seen in Redis: files were renamed without a sync of the directory, and were gone after a power failure.
 #[test]
 fn a_crash_while_saving_leaves_the_old_or_the_new_snapshot() {
     let life = |crash_at| {
@@ -81,7 +83,9 @@ fn a_crash_while_saving_leaves_the_old_or_the_new_snapshot() {
     }
 }
 
-/// KB-90: failed saves are visible to clients that write, and in INFO.
+/// Failed saves are visible to clients that write, and in INFO.
+///
+/// Seen in Dragonfly: snapshots had stopped unnoticed for a week.
 #[test]
 fn a_failed_save_is_reported_and_retried_after_five_seconds() {
     let start = World::start(settings_with_save_point(), Disk::default())
@@ -294,7 +298,10 @@ fn writing_a_snapshot_waits_for_a_slow_disk() {
     assert_eq!((world.disk.paths(), world.saves_aborted), (vec![], 1));
 }
 
-/// KB-87: after a full synchronisation the append-only file restarts with the new data.
+/// After a full synchronisation the append-only file restarts with the new data.
+///
+/// Seen in Redis: an automatic save of old data replaced a snapshot that had just been received; or the append-only
+/// file stayed off.
 #[test]
 fn a_full_synchronisation_restarts_the_aof() {
     for told in [true, false] {

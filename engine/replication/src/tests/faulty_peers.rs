@@ -237,7 +237,9 @@ fn request<'a>(peer: &'a Address, args: &'a [&'a [u8]]) -> SyncRequest<'a> {
     }
 }
 
-/// KB-47: an invalid request gets one error, and the client does not become a replica.
+/// An invalid request gets one error, and the client does not become a replica.
+///
+/// Seen in Redis: a malformed `PSYNC` got an error and a synchronisation; replies of replicas got into the stream.
 #[test]
 fn invalid_sync_requests_get_one_error() {
     let peer = Address::Unix("/tmp/s".to_string());

@@ -5,7 +5,9 @@ use super::world::{SECOND, World, settings};
 use crate::{Role, Settings};
 use alloc::format;
 
-/// KB-51: the old data and its history stay until a snapshot was received and loaded completely.
+/// The old data and its history stay until a snapshot was received and loaded completely.
+///
+/// Seen in Redis and Valkey: the old dataset was deleted before the new one proved to be complete.
 #[test]
 fn an_interrupted_full_sync_keeps_the_old_data() {
     let mut world = primary_and_replicas(2, settings());
@@ -113,7 +115,10 @@ fn silent_links_time_out_on_both_sides() {
     assert_eq!(world.nodes[1].repl.link_down_since(), None);
 }
 
-/// KB-54, L4: if the output limit aborts every synchronisation, the limit grows until one succeeds.
+/// If the output limit aborts every synchronisation, the limit grows until one succeeds (L4).
+///
+/// Seen in Redis and Valkey: where writes during a synchronisation exceeded the output limit, each attempt was cut off,
+/// for ever.
 #[test]
 fn full_synchronisation_succeeds_under_steady_writes() {
     let tight = Settings {
@@ -175,7 +180,10 @@ fn a_replica_over_its_output_limit_is_disconnected() {
     assert_eq!(world.nodes[0].repl.replica_count(), 0);
 }
 
-/// KB-01: an offset of another history does not count in an election.
+/// An offset of another history does not count in an election.
+///
+/// Seen in Valkey: a replica that was moved to another primary still advertised its old offset, ranked first in the
+/// election and won with no data of that shard.
 #[test]
 fn a_replica_with_a_new_primary_has_electable_offset_zero() {
     let mut world = primary_and_replicas(2, settings());
@@ -191,7 +199,9 @@ fn a_replica_with_a_new_primary_has_electable_offset_zero() {
     assert_eq!(offered(&world, 1), world.nodes[2].journal.end());
 }
 
-/// KB-26: the stream's offset does not move while it is held.
+/// The stream's offset does not move while it is held.
+///
+/// Seen in Redis: a manual failover waited for one exact offset, which pings could move past.
 #[test]
 fn a_held_stream_does_not_advance() {
     let mut world = primary_and_replicas(1, settings());

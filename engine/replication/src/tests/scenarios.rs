@@ -46,7 +46,10 @@ fn a_replica_synchronises_for_any_read_size() {
     }
 }
 
-/// NET-8, KB-41, KB-58: wherever the link breaks, the replica continues from the last command that it applied.
+/// Wherever the link breaks, the replica continues from the last command that it applied (NET-8).
+///
+/// Seen in Redis: the backlog could end inside a command, and a replica of a replica continued from there with wrong
+/// data.
 #[test]
 fn a_link_cut_at_any_byte_resumes_partially() {
     let commands = 6;
@@ -118,7 +121,9 @@ fn a_new_primary_begins_its_stream_with_select() {
     assert_eq!(world.nodes[0].repl.stats().sync_full, 1);
 }
 
-/// KB-42: replicas of replicas learn of a new replication ID.
+/// Replicas of replicas learn of a new replication ID.
+///
+/// Seen in Redis: a replica of a replica continued although its source had changed to another history.
 #[test]
 fn a_new_replication_id_reaches_chained_replicas() {
     let mut world = primary_and_replicas(2, settings());
@@ -213,7 +218,9 @@ fn a_too_small_backlog_causes_a_full_sync() {
     assert_eq!((stats.sync_partial_err, stats.sync_full), (2, 2));
 }
 
-/// KB-46: an entry larger than the whole backlog is replicated.
+/// An entry larger than the whole backlog is replicated.
+///
+/// Seen in Redis: entries larger than a block of the backlog got wrong offsets, or led to endless synchronisation.
 #[test]
 fn an_entry_larger_than_the_backlog_is_replicated() {
     let mut world = primary_and_replicas(
@@ -234,8 +241,8 @@ fn an_entry_larger_than_the_backlog_is_replicated() {
     assert!(world.nodes[0].journal.bytes_held() < 1 << 20);
 }
 
-/// KB-41, KB-42: a replica of a replica gets exactly what the replica between has applied, and synchronises again
-/// when that one's history is replaced.
+/// A replica of a replica gets exactly what the replica between has applied, and synchronises again when that one's
+/// history is replaced.
 #[test]
 fn chained_replicas_follow_their_primary() {
     let mut world = World::new(3, settings());
@@ -432,7 +439,11 @@ fn failed_or_cancelled_snapshots_are_restarted() {
     }
 }
 
-/// KB-45, KB-61, R5: commands that were received but not executed are neither counted nor acknowledged.
+/// Commands that were received but not executed are neither counted nor acknowledged (R5).
+///
+/// Seen in Redis: a paused replica counted writes that it had not executed. Promoted, it lacked them without a trace.
+/// Seen in RedisRaft: followers acknowledged entries before they had applied them, and kept entries that were never
+/// committed.
 #[test]
 fn only_what_was_applied_is_acknowledged() {
     let mut world = primary_and_replicas(2, settings());
@@ -508,7 +519,9 @@ fn min_replicas_to_write_blocks_writes() {
     assert!(world.nodes[0].repl.writes_allowed(world.now));
 }
 
-/// KB-44: `repl-backlog-ttl` counts from the promotion.
+/// `repl-backlog-ttl` counts from the promotion.
+///
+/// Seen in Redis: a promoted replica freed its backlog at once, because an old timer was due.
 #[test]
 fn a_promoted_replica_keeps_its_backlog_for_its_siblings() {
     let short = Settings {
@@ -566,8 +579,10 @@ fn a_freed_backlog_invalidates_the_replication_id() {
     assert_eq!(world.nodes[1].repl.stats().sync_partial_ok, 0);
 }
 
-/// KB-43: a replica that has received fewer idle pings than the promoted one continues. One that has received more
-/// undoes them, and continues as well.
+/// A replica that has received fewer idle pings than the promoted one continues. One that has received more undoes
+/// them, and continues as well.
+///
+/// Seen in Redis: offsets were set back past idle pings, so that one offset stood for different bytes.
 #[test]
 fn extra_pings_cause_no_full_sync() {
     for ahead in [true, false] {
@@ -622,7 +637,9 @@ fn the_last_replica_to_leave_the_old_primary_continues() {
     assert_eq!(after, full, "{:#?}", logs());
 }
 
-/// KB-57: a replica that changes its primary and returns misses no write, however slowly the data arrives.
+/// A replica that changes its primary and returns misses no write, however slowly the data arrives.
+///
+/// Seen in Dragonfly: a replica that switched its source and back lost entries.
 #[test]
 fn changing_the_primary_back_and_forth_loses_no_writes() {
     for seed in 0..60 {
@@ -649,7 +666,10 @@ fn changing_the_primary_back_and_forth_loses_no_writes() {
     }
 }
 
-/// KB-48: after a restart from a file a server of either role continues its history up to the file's offset.
+/// After a restart from a file a server of either role continues its history up to the file's offset.
+///
+/// Seen in Redis: after a restart, replicas continued where they must not, or were refused where they could, if keys
+/// had expired meanwhile.
 #[test]
 fn replication_continues_after_restarts() {
     // A replica.
@@ -682,7 +702,8 @@ fn replication_continues_after_restarts() {
     world.assert_same(&[0, 1]);
     assert_eq!(world.nodes[0].repl.stats().sync_partial_ok, 0);
 
-    // KB-38: an empty one has no history to continue.
+    // An empty one has no history to continue. As in Redis and Valkey, a primary without persistence that restarts
+    // before its failure is detected has its replicas copy the empty dataset; they never mix it with their old one.
     let mut world = primary_and_replicas(1, settings());
     world.restart(0, None, settings());
     world.run(3, usize::MAX);

@@ -14,7 +14,7 @@ fn break_down(node: &mut Node, fault: Fault) {
     node.disk.faults = (from..from + 100_000).map(|at| (at, fault)).collect();
 }
 
-/// KB-76, D2: with `appendfsync always` no client learns of a write before it is durable, whichever client wrote.
+/// With `appendfsync always` no client learns of a write before it is durable, whichever client wrote (D2).
 #[test]
 fn replies_wait_for_fsync() {
     // What the first client waits for, what the second sends, and both replies at the end.
@@ -99,7 +99,7 @@ fn replies_wait_for_fsync() {
     }
 }
 
-/// KB-86, D4: a server that cannot save its data does not exit, unless SHUTDOWN has FORCE.
+/// A server that cannot save its data does not exit, unless SHUTDOWN has FORCE (D4).
 #[test]
 fn shutdown_fails_if_the_disk_is_full() {
     let saving = "save 3600 1000000";
@@ -170,7 +170,9 @@ fn full_disk_leaves_a_valid_aof() {
     assert_eq!(again.run("EXISTS k lost"), ":1");
 }
 
-/// KB-89: no replication begins while files are being loaded, neither by REPLICAOF nor by the configuration.
+/// No replication begins while files are being loaded, neither by REPLICAOF nor by the configuration.
+///
+/// Seen in Dragonfly: `REPLICAOF` during loading mixed two datasets.
 #[test]
 fn replication_does_not_begin_while_loading() {
     let mut node = Node::start(config(""), Disk::default());
@@ -291,7 +293,9 @@ fn info_shows_what_was_copied_for_a_snapshot() {
     assert_eq!(node.info("aof_last_cow_size"), "0");
 }
 
-/// KB-88: empty collections, which servers with bugs have written, are skipped and counted; the rest is loaded.
+/// Empty collections, which servers with bugs have written, are skipped and counted; the rest is loaded.
+///
+/// Seen in Redis: snapshots with very long strings or with empty collections could not be loaded, or made odd keys.
 #[test]
 fn empty_collections_in_a_snapshot_are_skipped() {
     let empties: [(u8, &[u8]); 10] = [

@@ -210,8 +210,10 @@ fn the_longest_node_timeout_finds_no_node_failed() {
     );
 }
 
-/// KB-98: commands with several keys of a migrating slot get TRYAGAIN if only some of them are here, not ASK. Expired
-/// keys count as missing, and are not deleted by the commands.
+/// Commands with several keys of a migrating slot get TRYAGAIN if only some of them are here, not ASK. Expired keys
+/// count as missing, and are not deleted by the commands.
+///
+/// Seen in Redis: commands on several keys of a moving slot were redirected wrongly, or crashed on expired keys.
 #[test]
 fn multi_key_commands_during_slot_migration() {
     for due in [false, true] {
@@ -445,7 +447,9 @@ pub fn dumped(node: &mut Node) -> Vec<u8> {
     reply[begins..reply.len() - 2].to_vec()
 }
 
-/// KB-92: a target that cannot accept a key replies with an error, and stores nothing.
+/// A target that cannot accept a key replies with an error, and stores nothing.
+///
+/// Seen in Garnet: the target answered OK for a key that it had not stored, and the source deleted it.
 #[test]
 fn failed_restore_stores_nothing() {
     let payload = dumped(&mut source(""));
@@ -534,8 +538,10 @@ fn blocked_consumer_follows_its_stream() {
     assert_eq!(node.heard(2), "");
 }
 
-/// KB-92, KB-93: whatever the target replies, and wherever the connection breaks, a key is deleted if the target has
-/// acknowledged it, and only then.
+/// Whatever the target replies, and wherever the connection breaks, a key is deleted if the target has acknowledged it,
+/// and only then.
+///
+/// Seen in Redis: after an error during `MIGRATE` a key was on both sides, or on none that clients could see.
 #[test]
 fn keys_are_deleted_only_after_acknowledgement() {
     const IO: &str = "-IOERR error or timeout reading to target instance";

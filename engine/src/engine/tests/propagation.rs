@@ -19,7 +19,9 @@ pub const INCREMENT: &str = "appendonlydir/appendonly.aof.1.incr.aof";
 /// Command sequences, each named after the failure that it would reveal. `@n` lets `n` milliseconds pass.
 pub const LIVES: &[(&str, &str)] = &[
     (
-        "KB-63: chance and time in scripts",
+        // Seen in Redis: scripts were replicated as text, and gave other results on the replica if they used time or
+        // chance.
+        "chance and time in scripts",
         r#"SADD s a b c d e f g h i ; EVAL "return redis.call('spop', 's', 3)" 0
         ; EVAL "redis.call('set', 't', redis.call('time')[2]) redis.call('set', 'r', redis.call('randomkey'))" 0
         ; EVAL "redis.call('sadd', 'm', redis.call('srandmember', 's'), tostring(math.random()))" 0
@@ -27,7 +29,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; HSET h a 1 b 2 c 3 ; EVAL "redis.call('set', 'f', redis.call('hrandfield', 'h'))" 0"#,
     ),
     (
-        "KB-64: spans of time become moments",
+        // Seen in Redis: times to live were replicated as durations, so that a lagging replica kept keys for longer.
+        "spans of time become moments",
         "SETEX a 100000 v ; PSETEX b 100000000 v ; SET c v EX 100000 ; SET d v PX 100000000 ; SET e v ; EXPIRE e 100000
         ; SET f v ; PEXPIRE f 100000000 ; SET g v ; GETEX g EX 100000 ; SET h v ; GETEX h PERSIST ; SET i v
         ; EXPIRE i 100000 NX ; EXPIRE i 200000 GT ; EXPIRE i 50 GT ; EXPIRE i 150000 LT ; HSET j f v
@@ -36,7 +39,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; SET o v ; EXPIRE o -1 ; SET p v EXAT 1 ; SORT e STORE q ; EXPIRE q 100000 ; SET r v KEEPTTL ; @200",
     ),
     (
-        "KB-65: a write to what the other one's clock says is over",
+        // Seen in Redis: a replica treated a key as expired to which the primary had just written.
+        "a write to what the other one's clock says is over",
         "SET a v PX 1000 ; @10 ; PERSIST a ; HSET b f v ; PEXPIRE b 1000 ; HSET b g w ; PERSIST b ; SET c 5 PX 1000
         ; INCR c ; APPEND c 7 ; PERSIST c ; RPUSH d a ; PEXPIRE d 1000 ; RPUSH d b ; LPOP d ; PERSIST d
         ; SET e v PX 1000 ; RENAME e e2 ; PERSIST e2 ; SET f v PX 1000 ; COPY f f2 ; PERSIST f2 ; SADD g a
@@ -46,7 +50,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; SET o w NX ; SET q v PX 1000 ; DEL q ; SET q w NX",
     ),
     (
-        "KB-67: sums of fractions keep their time",
+        // Seen in Redis: `INCRBYFLOAT` was replicated as a plain `SET`, which removed the expiry.
+        "sums of fractions keep their time",
         "SET a 1.5 EX 100000 ; INCRBYFLOAT a 1.25 ; INCRBYFLOAT a 3.0e3 ; SET b 1 ; INCRBYFLOAT b 0.1
         ; HSET h f 1.5 g 1 ; EXPIRE h 100000 ; HINCRBYFLOAT h f 1.25 ; HPEXPIRE h 100000000 FIELDS 2 f g
         ; HINCRBYFLOAT h f 0.1 ; HINCRBY h g 5 ; HINCRBYFLOAT h new 0.5 ; HEXPIRE h 100000 FIELDS 1 new
@@ -54,7 +59,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; SET c 10 EX 100000 ; DECRBY c 3 ; INCR c ; EVAL \"return redis.call('incrbyfloat', 'c', '0.5')\" 0",
     ),
     (
-        "KB-68: fields with times under every command",
+        // Seen in Valkey: times of hash fields were replicated wrongly, or lost when the encoding changed.
+        "fields with times under every command",
         "HSET h a 1 b 2 c 3 d 4 e 5 f 6 g 7 i 8 j 9 ; HEXPIRE h 100000 FIELDS 9 a b c d e f g i j ; HSET h a 9
         ; HSETNX h b 9 ; HDEL h c ; HGETDEL h FIELDS 1 d ; HGETEX h EX 200000 FIELDS 1 e ; HGETEX h PERSIST FIELDS 1 f
         ; HSETEX h KEEPTTL FIELDS 1 g 10 ; HSETEX h FNX EX 5000 FIELDS 1 new 1 ; HSETEX h FXX EX 5000 FIELDS 1 i 1
@@ -68,7 +74,9 @@ pub const LIVES: &[(&str, &str)] = &[
         ; HINCRBY big a 1 ; COPY big copied ; RENAME big other ; HGETALL other",
     ),
     (
-        "KB-70: changes that look like none",
+        // Seen in Redis: commands that seemed to change nothing, such as `SETBIT` that only lengthens a string, were
+        // not replicated.
+        "changes that look like none",
         "SETBIT a 100 0 ; SETBIT b 7 1 ; SETBIT b 900 0 ; SETBIT b 900 0 ; SET c v ; SETRANGE c 0 v ; SETRANGE c 9 w
         ; APPEND d \"\" ; BITFIELD e SET u8 100 0 ; BITFIELD e INCRBY u8 200 0 ; SET f v EX 100000 ; SET f v ; RPUSH l a b
         ; LSET l 0 a ; LTRIM l 0 -1 ; LREM l 0 none ; SADD s m ; SADD s m ; SADD t m ; SINTERSTORE s s none
@@ -78,7 +86,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; MSETNX i 1 j 2 ; HSET k f v ; HSET k f v ; HSETNX k f w ; XGROUP CREATE x y 0 MKSTREAM ; XADD x MAXLEN 0 1-1 f v",
     ),
     (
-        "KB-73: transactions in each other",
+        // Seen in Redis: scripts within a transaction were replicated as a transaction within a transaction.
+        "transactions in each other",
         "MULTI ; SET a 1 ; EVAL \"redis.call('set', 'b', 1) redis.call('set', 'c', 1) return 1\" 0 ; INCR a ; EXEC
         ; MULTI ; EVAL \"return redis.call('incr', 'a')\" 0 ; EXEC ; MULTI ; GET a ; EXEC
         ; SET due v PX 50 ; @100 ; MULTI ; GET due ; SET d 1 ; SET e 1 ; EXEC ; SADD s a b c
@@ -88,7 +97,8 @@ pub const LIVES: &[(&str, &str)] = &[
         ; EXEC",
     ),
     (
-        "KB-74: times go where the key goes",
+        // Seen in Redis: `MOVE` and `MIGRATE` lost the expiry.
+        "times go where the key goes",
         "SET a v EX 100000 ; MOVE a 1 ; SET b v EX 100000 ; RENAME b b2 ; SET c v EX 100000 ; COPY c c2 ; COPY c c3 DB 2
         ; HSET h f v ; HEXPIRE h 100000 FIELDS 1 f ; MOVE h 1 ; SET d v EX 100000 ; SET e w ; RENAME e d ; SET f v EX 100000
         ; SET g w ; COPY g f REPLACE ; SET i v EX 100000 ; SWAPDB 0 2 ; SET j v EX 100000 ; SORT j BY nosort STORE k",
@@ -212,7 +222,7 @@ fn assert_same(named: &str, how: &str, expected: &[String], found: &[String]) {
     );
 }
 
-/// KB-63, KB-64, KB-65, KB-67, KB-68, KB-70, KB-73, KB-74, R1, D3: replicas and restarts get the same data.
+/// Replicas and restarts get the same data (R1, D3).
 #[test]
 fn replicas_and_restarts_have_the_same_data() {
     for (named, life) in LIVES {
@@ -232,8 +242,10 @@ fn replicas_and_restarts_have_the_same_data() {
     }
 }
 
-/// KB-85: a rewritten AOF has the same data, with and without RDB preamble, even if writes come meanwhile; so does a
-/// second rewrite.
+/// A rewritten AOF has the same data, with and without RDB preamble, even if writes come meanwhile; so does a second
+/// rewrite.
+///
+/// Seen in Redis: a rewrite lost expiry times, or writes that came during it.
 #[test]
 fn rewritten_aof_has_the_same_data() {
     for (named, life) in LIVES {
@@ -278,7 +290,7 @@ fn rewritten_aof_has_the_same_data() {
     }
 }
 
-/// KB-73: propagated transactions are neither nested nor incomplete.
+/// Propagated transactions are neither nested nor incomplete.
 #[test]
 fn propagated_transactions_are_not_nested() {
     let mut seen = 0;
@@ -300,7 +312,7 @@ fn propagated_transactions_are_not_nested() {
     assert!(seen > 20, "{seen}");
 }
 
-/// KB-70: a command that changes nothing here may change data on a replica.
+/// A command that changes nothing here may change data on a replica.
 #[test]
 fn flushing_an_empty_database_is_propagated() {
     use crate::testing::{effects_of, engine};
@@ -314,7 +326,7 @@ fn flushing_an_empty_database_is_propagated() {
     assert_eq!(effects, ["SETBIT k 100 0"]);
 }
 
-/// KB-74, D5: the TTL of a key after each command that copies or replaces a key. `-1`: none, `T`: the original one.
+/// The TTL of a key after each command that copies or replaces a key. `-1`: none, `T`: the original one (D5).
 #[test]
 fn copies_keep_the_ttl() {
     let had = "1700000100000";
@@ -372,7 +384,9 @@ fn copies_keep_the_ttl() {
     }
 }
 
-/// KB-62: the time does not advance while a script runs, however long it takes, and its effects are propagated.
+/// The time does not advance while a script runs, however long it takes, and its effects are propagated.
+///
+/// Seen in Redis: a key expired in the middle of a script on the primary only.
 #[test]
 fn time_does_not_advance_in_a_script() {
     let mut node = Node::start(config(AOF), Disk::default());
@@ -396,8 +410,10 @@ fn time_does_not_advance_in_a_script() {
     assert!(reply.ends_with("*3 $1 1 $1 1 $-1"), "{reply}");
 }
 
-/// KB-66: snapshots contain expired keys, and a replica keeps them until its primary deletes them: the primary may
-/// have extended their TTL meanwhile.
+/// Snapshots contain expired keys, and a replica keeps them until its primary deletes them: the primary may have
+/// extended their TTL meanwhile.
+///
+/// Seen in Redis: a replica that restarted dropped expired keys by itself, and later commands had other results.
 #[test]
 fn restarted_replica_keeps_expired_keys() {
     let nodes = |role| {
@@ -428,7 +444,10 @@ fn restarted_replica_keeps_expired_keys() {
     }
 }
 
-/// KB-71: the output buffers of slow replicas do not count as data, and evict no keys.
+/// The output buffers of slow replicas do not count as data, and evict no keys.
+///
+/// Seen in Redis: the buffers of a slow replica counted as data. Evicting keys filled them further, until all keys were
+/// gone.
 #[test]
 fn slow_replica_causes_no_eviction() {
     let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
@@ -454,7 +473,9 @@ fn slow_replica_causes_no_eviction() {
     assert!(evicted > 0 && kept > 1000, "{evicted} went, {kept} stay");
 }
 
-/// KB-72, D6: how expiry affects WATCH, as in Redis 7.0.
+/// How expiry affects WATCH, as in Redis 7.0 (D6).
+///
+/// Seen in Redis: `WATCH` missed keys that expired, or were swapped by `SWAPDB`.
 #[test]
 fn watch_treats_expiry_like_redis() {
     // The first command, what happens before WATCH, what happens after it, and whether EXEC fails.

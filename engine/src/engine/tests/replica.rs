@@ -151,7 +151,10 @@ fn only_a_lasting_refusal_of_psync_is_followed_by_sync() {
     }
 }
 
-/// KB-40: keepalive newlines in the stream count as one byte each, wherever reads are cut.
+/// Keepalive newlines in the stream count as one byte each, wherever reads are cut.
+///
+/// Seen in Redis: a keepalive newline that arrived together with a command was counted as two bytes; the replica's
+/// offset drifted.
 #[test]
 fn keepalive_newlines_count_as_one_byte() {
     let payload = &payloads(&snapshot(&["SET old 1"]))[0];
@@ -174,7 +177,7 @@ fn keepalive_newlines_count_as_one_byte() {
     }
 }
 
-/// KB-40: newlines that a replica sends while it loads do not disturb the parsing of its acknowledgements.
+/// Newlines that a replica sends while it loads do not disturb the parsing of its acknowledgements.
 #[test]
 fn replica_newlines_do_not_disturb_acknowledgements() {
     let mut node = Node::start(config("repl-diskless-sync-delay 0"), Disk::default());
@@ -192,8 +195,11 @@ fn replica_newlines_do_not_disturb_acknowledgements() {
     assert_eq!(node.run("WAIT 1 1000"), ":1");
 }
 
-/// KB-49, KB-50: blocked clients get an error when the server becomes a replica, so that they can block again
-/// elsewhere. They take no element that the new primary replicates.
+/// Blocked clients get an error when the server becomes a replica, so that they can block again elsewhere. They take no
+/// element that the new primary replicates.
+///
+/// Seen in Redis and Dragonfly: a client that waited in `BLPOP` survived a demotion and took an element that the new
+/// primary had replicated.
 #[test]
 fn demotion_unblocks_clients() {
     let payload = &payloads(&snapshot(&[]))[0];
@@ -239,7 +245,9 @@ fn demotion_unblocks_clients() {
     }
 }
 
-/// KB-50: the timeout of blocked clients ends on replicas, and after a change of role, too.
+/// The timeout of blocked clients ends on replicas, and after a change of role, too.
+///
+/// Seen in Redis: after some changes of role, blocked clients were never released.
 #[test]
 fn blocking_timeouts_end_on_replicas() {
     let payload = &payloads(&snapshot(&[]))[0];
@@ -260,8 +268,9 @@ fn blocking_timeouts_end_on_replicas() {
     );
 }
 
-/// KB-51, KB-52: a snapshot that breaks off at any byte, in either form, neither ends the process nor deletes the old
-/// data.
+/// A snapshot that breaks off at any byte, in either form, neither ends the process nor deletes the old data.
+///
+/// Seen in Redis: a truncated diskless synchronisation ended the replica's process.
 #[test]
 fn truncated_snapshot_leaves_the_old_data() {
     let new = snapshot(&[
@@ -293,8 +302,10 @@ fn truncated_snapshot_leaves_the_old_data() {
     }
 }
 
-/// KB-53: after a power failure at any time during or after a full synchronisation, the files contain either all old
-/// data or all new data; and the new data once they are reported as saved.
+/// After a power failure at any time during or after a full synchronisation, the files contain either all old data or
+/// all new data; and the new data once they are reported as saved.
+///
+/// Seen in Redis: a received snapshot was renamed without a sync, and lost in a power failure.
 #[test]
 fn full_sync_survives_power_failures() {
     let payload = &payloads(&snapshot(&["SET new 1", "RPUSH l a b c"]))[0];
@@ -353,7 +364,10 @@ fn data_age_counts_from_client_kill() {
     assert!(age.is_some_and(|ms| ms >= 5000), "{age:?}");
 }
 
-/// KB-25: the age of a replica's data counts from when the link was lost, however often it fails to reconnect.
+/// The age of a replica's data counts from when the link was lost, however often it fails to reconnect.
+///
+/// Seen in Redis: failed attempts to reconnect changed the age of a replica's data, and a good replica did not stand
+/// for election.
 #[test]
 fn data_age_counts_from_the_lost_link() {
     let payload = &payloads(&snapshot(&["SET a 1"]))[0];
@@ -396,8 +410,10 @@ fn data_age_counts_from_the_lost_link() {
     }
 }
 
-/// KB-58: if the end of a transaction is missing from the stream, nothing of it is applied or counted, and all of it
-/// is requested again; a promotion discards it.
+/// If the end of a transaction is missing from the stream, nothing of it is applied or counted, and all of it is
+/// requested again; a promotion discards it.
+///
+/// Seen in Dragonfly: an `EXEC` was missing from the stream, and replicas stalled or applied half of a transaction.
 #[test]
 fn incomplete_transactions_are_not_applied() {
     let payload = &payloads(&snapshot(&["SET n 0"]))[0];
@@ -635,8 +651,10 @@ pub fn acknowledge(node: &mut Node, n: u32, what: &str) {
     node.settle();
 }
 
-/// KB-55: each WAIT counts the client's own writes, and is answered when they are acknowledged, whatever other
-/// clients wait for.
+/// Each WAIT counts the client's own writes, and is answered when they are acknowledged, whatever other clients wait
+/// for.
+///
+/// Seen in Redis: `WAIT` results were shared between waiting clients, or missed after a blocked command.
 #[test]
 fn wait_counts_the_clients_own_writes() {
     let settings = "repl-diskless-sync-delay 0\nappendonly yes\nappendfsync everysec";
@@ -703,7 +721,9 @@ fn wait_counts_the_clients_own_writes() {
     assert_eq!(node.send(3, "WAIT 1 0"), "");
 }
 
-/// KB-56: a snapshot for a replica has each key once, even if writes during the snapshot resize the table.
+/// A snapshot for a replica has each key once, even if writes during the snapshot resize the table.
+///
+/// Seen in Dragonfly: keys were missing on a replica if the table grew during its snapshot.
 #[test]
 fn snapshot_is_complete_while_the_table_resizes() {
     for keys in [3, 200, 1000] {
