@@ -48,6 +48,8 @@ pub(crate) use cluster_trim::slots_to_trim;
 pub(crate) use config::reconfigured;
 pub(crate) use config_reload::reload as reload_config;
 pub(crate) use metrics::render as metrics;
+#[doc(hidden)]
+pub use metrics::{METRICS, Metric, MetricKind};
 pub(crate) use replication::wait_state;
 
 // Their paths in the first release.
