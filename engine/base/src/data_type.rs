@@ -1,6 +1,6 @@
 //! The contract for a data type beyond the six core ones: what the store, snapshots and DEBUG ask of its values.
 //!
-//! No job has a default, so a type cannot forget one. `docs/adding-a-type.md` has the whole way.
+//! No job has a default, so a type cannot forget one. `docs/internals/adding-a-type.md` has the whole way.
 
 mod any_value;
 mod fields;

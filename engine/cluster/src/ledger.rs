@@ -1,7 +1,8 @@
 //! The ledger: slots that are changing hands, between this shard and another one.
 //!
 //! It is a part of the data. It travels in the journal, the append-only file and snapshots, so whoever has a shard's
-//! keys, after a restart or a failover, also knows which of them it may serve. `docs/resharding.md` has the argument.
+//! keys, after a restart or a failover, also knows which of them it may serve.
+//! `docs/internals/resharding.md` has the argument.
 //!
 //! ```text
 //! ledger := ['drains;'] [entry {';' entry}]            with `drains` the shard gives all its slots away

@@ -1,5 +1,5 @@
 //! `cluster-shard-failover`: where no majority of the primaries is left, a majority of a shard's own nodes elects its
-//! primary. `docs/cluster.md` has the argument.
+//! primary. `docs/internals/cluster.md` has the argument.
 
 use super::Cluster;
 use super::bus::Header;

@@ -1,6 +1,6 @@
 //! What a crate of data types registers: its types, its commands, and what the simulator and the web page need for them.
 //!
-//! A module is compiled in; the name is Redis's. `docs/adding-a-type.md` has the whole way.
+//! A module is compiled in; the name is Redis's. `docs/internals/adding-a-type.md` has the whole way.
 
 pub mod definitions;
 pub mod links;

@@ -16,7 +16,7 @@
 //!   delay the next one by 1, 2, 4, … 60 minutes, or seconds while writes are refused.
 //! * At **startup** any failure ends the process with code 1, with nothing changed.
 //!
-//! For operators: `docs/persistence.md`.
+//! For operators: `docs/reference/persistence.md`.
 
 use super::Fsync;
 

@@ -1,7 +1,7 @@
 //! Search: indexes over hashes and JSON documents, by their text, tags, numbers, places and vectors.
 //!
 //! A definition (`schema`) says what an `index` covers, and a `query` finds its hits. The `catalog` has those of a database.
-//! `docs/search.md` is for users.
+//! `docs/reference/search.md` is for users.
 #![no_std]
 
 extern crate alloc;

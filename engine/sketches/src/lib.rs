@@ -1,7 +1,7 @@
 //! Bloom and cuckoo filters, count-min sketches, top-k and t-digests: Redis's module `bf`.
 //!
 //! A sketch keeps no items, so one that Redis has filled is of use only with Redis's hash functions and layout. Each type
-//! has a module with its value, and below that its commands and its form in snapshots. `docs/sketches.md` is for users.
+//! has a module with its value, and below that its commands and its form in snapshots. `docs/reference/sketches.md` is for users.
 #![no_std]
 
 extern crate alloc;

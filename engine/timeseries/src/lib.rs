@@ -1,6 +1,6 @@
 //! Time series: samples of a value over time, with labels to find them by, and rules that aggregate them into other series.
 //!
-//! `series` is the value, and `samples` its memory; `range` reads it. `docs/time-series.md` is for users.
+//! `series` is the value, and `samples` its memory; `range` reads it. `docs/reference/time-series.md` is for users.
 #![no_std]
 
 extern crate alloc;

@@ -1,4 +1,4 @@
-//! C13: without an order, a replica stands for election only with recent data, and after the waits that `docs/cluster.md` states.
+//! C13: without an order, a replica stands for election only with recent data, and after the waits that `docs/reference/cluster.md` states.
 
 use super::{Invariant, Violation};
 use crate::time::{MS, Micros, SEC};

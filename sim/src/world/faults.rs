@@ -261,7 +261,7 @@ impl World<'_> {
         nodes
     }
 
-    /// Whether this is a promotion after which nothing is promised: see `docs/replication.md`.
+    /// Whether this is a promotion after which nothing is promised: see `docs/reference/replication.md`.
     fn begins_second_group(&self, fault: Fault) -> bool {
         let is_stranger = |node: &&Node| {
             let files = node.disk.durable_image();

@@ -51,7 +51,7 @@ fn a_replica_that_has_missed_the_failure_of_its_primary_learns_of_it() {
     world.until(2 * TIMEOUT, "it is elected", |w| w.is_primary(replica));
 }
 
-/// The figures of `docs/cluster.md`.
+/// The figures of `docs/reference/cluster.md`.
 #[test]
 #[ignore = "takes a quarter of an hour and 17 GB"]
 fn a_thousand_nodes() {

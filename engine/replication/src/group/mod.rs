@@ -12,7 +12,7 @@
 //!
 //! A [`declared`] group has the same terms, marks and rosters, but elects its leader itself.
 //!
-//! A [`member`] never takes data with an earlier position than its own. `docs/replication.md` has the argument.
+//! A [`member`] never takes data with an earlier position than its own. `docs/internals/replication.md` has the argument.
 
 mod attendance;
 pub(crate) mod declared;

@@ -27,7 +27,7 @@ fn streams(random: &mut Random, len: usize) -> [Vec<f64>; 4] {
     ]
 }
 
-/// Asserts the bound of `docs/sketches.md`: a rank is off by at most 20 · √(q (1 − q)) / compression of all observations.
+/// Asserts the bound of `docs/reference/sketches.md`: a rank is off by at most 20 · √(q (1 − q)) / compression of all observations.
 fn assert_accurate(digest: &TDigest, values: &[f64]) {
     digest.invariants();
     let mut sorted = values.to_vec();
