@@ -10,7 +10,7 @@ use crate::{read, search, write};
 pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
     "vadd" -5 [WRITE DENYOOM] [WRITE SLOW] [at(1, RW | UPDATE)] [] write::vadd
         => "VADD" "8.0.0" "O(log N) with N elements." "Adds an element with its vector to a vector set, or changes its vector."
-        "key [REDUCE dim=integer] <fp32: FP32 vector | values: VALUES num=integer vector=double [vector=double ...]> element [CAS] [quantization: NOQUANT | Q8 | BIN] [EF build-exploration-factor=integer] [SETATTR attributes] [M numlinks=integer]";
+        "key [REDUCE dim=integer] <input: <fp32: FP32 vector> | <values: VALUES num=integer vector=double [vector=double ...]>> element [CAS] [quantization: NOQUANT | Q8 | BIN] [EF build-exploration-factor=integer] [SETATTR attributes] [M numlinks=integer]";
     "vcard" 2 [READONLY FAST] [READ FAST] [at(1, RO)] [] read::vcard
         => "VCARD" "8.0.0" "O(1)" "Counts the elements of a vector set."
         "key";
@@ -46,5 +46,5 @@ pub(crate) const COMMANDS: &[ModuleCommand] = module_commands! {
         "key element attributes";
     "vsim" -4 [READONLY] [READ SLOW] [at(1, RO | ACCESS)] [] search::vsim
         => "VSIM" "8.0.0" "O(log N) with N elements." "Finds the elements whose vectors are the most similar to one."
-        "key <ele: ELE element | fp32: FP32 vector | values: VALUES num=integer vector=double [vector=double ...]> [WITHSCORES] [WITHATTRIBS@8.2.0] [COUNT count] [EPSILON max_distance=double] [EF search-exploration-factor=integer] [FILTER expression] [FILTER-EF max-filtering-effort=integer] [TRUTH] [NOTHREAD]";
+        "key <input: <ele: ELE element> | <fp32: FP32 vector> | <values: VALUES num=integer vector=double [vector=double ...]>> [WITHSCORES] [WITHATTRIBS@8.2.0] [COUNT count] [EPSILON max_distance=double] [EF search-exploration-factor=integer] [FILTER expression] [FILTER-EF max-filtering-effort=integer] [TRUTH] [NOTHREAD]";
 };
