@@ -55,8 +55,7 @@ pub fn page() -> String {
     for (group, title, more) in GROUPS {
         page += &format!("\n## {title}\n");
         if !more.is_empty() {
-            page +=
-                &format!("\n[{title}]({more}) has the details, limits and further differences.\n");
+            page += &format!("\n[{title}]({more}) has the details and limits.\n");
         }
         let catalogue = &catalogues[usize::from(*group != "sentinel")];
         for doc in DOCS.iter().filter(|doc| doc.group == *group) {
@@ -120,6 +119,8 @@ fn sequence(arguments: &[Argument], separator: &str) -> String {
 
 /// An argument in the notation of Redis's manual.
 fn syntax(argument: &Argument) -> String {
+    let name = &argument.name;
+    assert!(!name.ends_with(':'), "`{name}` must begin a group");
     let is_bare = argument.optional && argument.token.is_none() && !argument.multiple;
     let value = match argument.kind {
         ArgumentKind::PureToken => String::new(),
