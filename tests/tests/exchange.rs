@@ -516,19 +516,18 @@ fn an_append_only_file_can_be_piped_into_a_server() {
     assert_eq!(last, Some(Value::Int(300)));
 }
 
-/// The README's commands, while a client writes to the old server and moves when that refuses.
+/// The guide's commands, while a client writes to the old server and moves when that refuses.
 #[test]
-fn moving_as_the_readme_tells_loses_no_write() {
-    let readme = include_str!("../../README.md");
-    let section = readme.split("## Moving from Redis or Valkey").nth(1);
-    let script = section.and_then(|section| section.split("```").nth(1));
+fn moving_as_the_guide_tells_loses_no_write() {
+    let guide = include_str!("../../docs/guides/moving.md");
+    let script = (guide.split("```")).find(|block| block.contains(" failover to "));
     let script = script.and_then(|block| block.strip_prefix("sh")).unwrap();
     let peers = (oracle().into_iter())
         .chain(peers::every_redis())
         .chain(peers::valkey());
     for old in peers {
         let (old, new) = (old.start(), with_aof("everysec").start());
-        let script = (script.replace("6379", "$OLD").replace("6380", "$NEW"))
+        let script = (script.replace("7001", "$OLD").replace("7002", "$NEW"))
             .replace("reprise cli", link("reprise-cli").to_str().unwrap());
         let (stop, acknowledged) = (AtomicBool::new(false), AtomicU64::new(0));
         let count = || acknowledged.load(Ordering::Acquire);
