@@ -566,7 +566,11 @@ fn waitstats(s: &Report<'_>, out: &mut String) -> Result {
 }
 
 fn recording(s: &Report<'_>, out: &mut String) -> Result {
-    let report = &s.parts.logs.recording;
+    let (report, extent) = (&s.parts.logs.recording, s.parts.logs.recording_extent);
+    let reach_us = match extent.since_us {
+        0 => 0,
+        since_us => s.now.unix_us.saturating_sub(since_us),
+    };
     let status = match report.file.is_empty() {
         false => "recording",
         true if !report.error.is_empty() => "failed",
@@ -577,6 +581,10 @@ fn recording(s: &Report<'_>, out: &mut String) -> Result {
         "record_status:{status}";
         "record_file:{}", one_line(&report.file);
         "record_last_error:{}", one_line(&report.error);
+        "record_oldest_time:{}", extent.since_us / 1_000_000;
+        "record_reach_seconds:{}", reach_us / 1_000_000;
+        "record_files:{}", extent.files;
+        "record_bytes:{}", extent.bytes;
     )
 }
 

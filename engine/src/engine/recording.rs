@@ -2,7 +2,7 @@
 
 use super::Engine;
 use super::snapshot::Reader;
-use crate::changes::ChangeLog;
+use crate::changes::{ChangeLog, Extent};
 use crate::exec::parts::Conditions;
 use crate::face::{Checkpoint, Now, RecordingReport};
 use crate::rdb::Origin;
@@ -62,10 +62,15 @@ impl Engine {
 
     /// Does a step of the checkpoint.
     pub fn checkpoint_step(&mut self, now: Now) -> Checkpoint {
+        self.checkpoint_step_with_starts(now, &mut Vec::new())
+    }
+
+    /// The same; `starts` gets the positions in the step's bytes at which a key begins, or the last one ends.
+    pub fn checkpoint_step_with_starts(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
         if self.snapshot_reader() != Some(Reader::Checkpoint) {
             return Checkpoint::Aborted;
         }
-        match self.encode_snapshot_step(now, 0) {
+        match self.encode_snapshot_step(now, 0, starts) {
             None => Checkpoint::Part(bytes::Bytes::new()),
             Some((bytes, false)) => Checkpoint::Part(bytes),
             Some((bytes, true)) => {
@@ -84,5 +89,10 @@ impl Engine {
     /// Tells INFO how recording goes. Like [`Engine::count_turns`], this causes nothing.
     pub fn show_recording(&mut self, report: RecordingReport) {
         self.parts.logs.recording = report;
+    }
+
+    /// Tells INFO what the recording's files have. This causes nothing, either.
+    pub fn show_recording_extent(&mut self, extent: Extent) {
+        self.parts.logs.recording_extent = extent;
     }
 }

@@ -14,11 +14,15 @@ use crate::exec::{execute, request};
 use crate::face::{Address, Checkpoint, ConnId, Listener, Now};
 use crate::rdb::Origin;
 use crate::replication::Filter;
-use crate::snapshot::{digest, preview};
+use crate::snapshot::{digest, dump, preview};
+use crate::state::libraries;
+use crate::store::EntryRef;
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use bytes::Bytes;
+use reprise_keyspace::module::{definitions, links};
 
 /// The subcommands of DEBUG that only show something.
 const SHOWING_DEBUG: [&[u8]; 3] = [b"digest", b"digest-value", b"object"];
@@ -117,6 +121,15 @@ impl Engine {
         now: Now,
         mut write: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
+        self.export_with_starts(now, |bytes, _| write(bytes))
+    }
+
+    /// The same, with the positions of [`Engine::checkpoint_step_with_starts`].
+    pub fn export_with_starts<E>(
+        &mut self,
+        now: Now,
+        mut write: impl FnMut(&[u8], &[usize]) -> Result<(), E>,
+    ) -> Result<(), E> {
         if let Some(reader) = self.snapshot_reader() {
             self.cancel_snapshot(reader);
         }
@@ -125,9 +138,10 @@ impl Engine {
         }
         self.begin_snapshot(now, Reader::Checkpoint, Filter::ALL, Origin::Redis);
         loop {
-            match self.checkpoint_step(now) {
-                Checkpoint::Part(bytes) => write(&bytes)?,
-                Checkpoint::Last(bytes) => return write(&bytes),
+            let mut starts = Vec::new();
+            match self.checkpoint_step_with_starts(now, &mut starts) {
+                Checkpoint::Part(bytes) => write(&bytes, &starts)?,
+                Checkpoint::Last(bytes) => return write(&bytes, &starts),
                 Checkpoint::Aborted => unreachable!("no other snapshot was in the way"),
             }
         }
@@ -145,10 +159,65 @@ impl Engine {
 
     /// The beginning of a key's value, also if it has expired. Changes nothing.
     pub fn preview(&self, db: usize, key: &[u8]) -> Option<preview::Preview> {
+        self.entry(db, key).map(preview::of)
+    }
+
+    /// A key's entry, also if it has expired.
+    #[doc(hidden)]
+    pub fn entry(&self, db: usize, key: &[u8]) -> Option<EntryRef<'_>> {
         let store = &self.parts.keyspace.store;
         store.databases().get(db)?;
         let place = store.find(db, store.hasher().key(key))?;
-        Some(preview::of(store.entry(db, place)))
+        Some(store.entry(db, place))
+    }
+
+    /// A key's value as MIGRATE sends it.
+    #[doc(hidden)]
+    pub fn payload(&self, db: usize, key: &[u8]) -> Option<Vec<u8>> {
+        Some(dump::payload(self.entry(db, key)?, &self.parts.config))
+    }
+
+    /// All keys with their databases, also those that have expired.
+    #[doc(hidden)]
+    pub fn all_keys(&self) -> Vec<(usize, Vec<u8>)> {
+        let mut keys = Vec::new();
+        for (db, database) in self.parts.keyspace.store.databases().iter().enumerate() {
+            let mut position = (!database.is_empty()).then_some(0);
+            while let Some(from) = position {
+                position = (database.table()).walk(from, |_, it| keys.push((db, it.key().into())));
+            }
+        }
+        keys
+    }
+
+    /// The keys that a write on this one may change without naming them, and those whose writes may change it.
+    #[doc(hidden)]
+    pub fn linked_keys(&self, db: usize, key: &[u8]) -> Vec<Vec<u8>> {
+        match self.entry(db, key) {
+            Some(_) => links::linked_keys(&self.parts.keyspace.store, &self.parts.config, db, key),
+            None => Vec::new(),
+        }
+    }
+
+    /// The code of the function libraries, by their names.
+    #[doc(hidden)]
+    pub fn libraries_by_name(&self) -> BTreeMap<Vec<u8>, Vec<u8>> {
+        let named = |code: &[u8]| Some((libraries::name(code).ok()?, code.to_vec()));
+        (self.parts.keyspace.store.functions())
+            .filter_map(named)
+            .collect()
+    }
+
+    /// The commands that make the definitions of indexes, with their databases.
+    #[doc(hidden)]
+    pub fn index_commands(&self) -> Vec<(usize, Vec<Vec<u8>>)> {
+        let (store, mut all) = (&self.parts.keyspace.store, Vec::new());
+        for db in 0..store.databases().len() {
+            for (_, module) in definitions::all(store) {
+                all.extend((module.commands)(store, db).into_iter().map(|it| (db, it)));
+            }
+        }
+        all
     }
 }
 

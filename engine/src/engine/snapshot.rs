@@ -13,6 +13,7 @@ use crate::snapshot::dataset::{AccessMeta, Writer};
 use crate::snapshot::rebuild::CommandWriter;
 use crate::store::Store;
 use alloc::boxed::Box;
+use alloc::vec::Vec;
 use bytes::Bytes;
 use reprise_keyspace::module::definitions;
 
@@ -297,7 +298,9 @@ impl Engine {
         let records = filter
             .data
             .then(|| definitions::save(&parts.keyspace.store));
-        let writer = Writer::new(encoder, sizes, access).with_records(records);
+        let writer = Writer::new(encoder, sizes, access)
+            .with_records(records)
+            .with_starts(reader == Reader::Checkpoint);
         self.snapshot_job = Some(SnapshotJob {
             reader,
             total,
@@ -333,7 +336,7 @@ impl Engine {
             let _over = (0..ABANDONED_STEPS).any(|_| store.walk_step(|_| ()));
             return;
         };
-        let Some((bytes, done)) = self.encode_snapshot_step(now, delay) else {
+        let Some((bytes, done)) = self.encode_snapshot_step(now, delay, &mut Vec::new()) else {
             return;
         };
         let parts = &mut self.parts;
@@ -362,7 +365,13 @@ impl Engine {
     }
 
     /// Encodes the next part of the snapshot. Returns bytes once there are enough, and whether they are the last.
-    pub(super) fn encode_snapshot_step(&mut self, now: Now, delay: i32) -> Option<(Bytes, bool)> {
+    /// For a checkpoint, `starts` gets where keys begin in them.
+    pub(super) fn encode_snapshot_step(
+        &mut self,
+        now: Now,
+        delay: i32,
+        starts: &mut Vec<usize>,
+    ) -> Option<(Bytes, bool)> {
         let parts = &mut self.parts;
         let job = self.snapshot_job.as_mut()?;
         let before = job.writer.keys();
@@ -382,6 +391,9 @@ impl Engine {
             return None;
         }
         let bytes = job.writer.take();
+        if let SnapshotWriter::Snapshot(writer) = &mut job.writer {
+            writer.take_starts(starts);
+        }
         if done {
             match job.reader {
                 Reader::Base => parts.stats.aof_copied_bytes = job.copied_bytes,

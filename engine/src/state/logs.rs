@@ -27,6 +27,8 @@ pub struct Logs {
     pub acl_log: acl::Log,
     /// How recording goes.
     pub(crate) recording: crate::face::RecordingReport,
+    /// What its files have.
+    pub(crate) recording_extent: crate::changes::Extent,
     /// When the certificates expire.
     pub(crate) certificates: crate::CertificatesReport,
 }

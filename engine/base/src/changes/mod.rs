@@ -16,11 +16,12 @@
 mod read;
 pub mod wire;
 
-pub use read::{Change, Decoder, Effect, rewrite};
+pub use read::{Change, Decoder, Effect, rewrite, stands_alone};
 
 use crate::resp::write_command;
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use serde::{Deserialize, Serialize};
 use wire::{difference, put_bytes, put_difference, put_number, put_numbers};
 
 const COMMAND: u8 = 0;
@@ -75,6 +76,17 @@ pub struct Author {
     pub name: Vec<u8>,
     /// Its ACL user.
     pub user: Vec<u8>,
+}
+
+/// What the files of a recording have together. Only for display.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Extent {
+    /// When the oldest begins, in Unix microseconds; 0 if there is none.
+    pub since_us: u64,
+    /// Their number.
+    pub files: u64,
+    /// Their size.
+    pub bytes: u64,
 }
 
 /// The writer of the log.

@@ -78,6 +78,17 @@ impl Decoder {
     /// The next change in a piece of the log, which must not end within one; `None` at its end.
     pub fn next<'a>(&mut self, log: &mut Reader<'a>) -> Result<Option<Change<'a>>, Malformed> {
         let mut change = Change::default();
+        Ok(self.read_into(log, &mut change)?.then_some(change))
+    }
+
+    /// The same into a change whose memory is used again. False at the end.
+    #[inline]
+    pub fn read_into<'a>(
+        &mut self,
+        log: &mut Reader<'a>,
+        change: &mut Change<'a>,
+    ) -> Result<bool, Malformed> {
+        change.effects.clear();
         while let Some(tag) = log.tag() {
             match tag {
                 COMMAND => change.effects.push(effect(log)?),
@@ -87,7 +98,7 @@ impl Decoder {
                     let id = log.number()?;
                     change.author = self.authors[place(id)].clone().filter(|a| a.id == id);
                     (change.command, change.scripts) = (log.bytes()?, log.bytes()?);
-                    return Ok(Some(change));
+                    return Ok(true);
                 }
                 AUTHOR => {
                     let author = author(log)?;
@@ -96,15 +107,23 @@ impl Decoder {
                 }
                 RESTART => *self = Decoder::default(),
                 REPLACED if change.effects.is_empty() => {
-                    change.unix_us = log.difference(&mut self.last.0)?;
-                    change.offset = self.last.1;
-                    return Ok(Some(change));
+                    *change = Change {
+                        unix_us: log.difference(&mut self.last.0)?,
+                        offset: self.last.1,
+                        ..Change::default()
+                    };
+                    return Ok(true);
                 }
                 _ => return Err(Malformed),
             }
         }
-        change.effects.is_empty().then_some(None).ok_or(Malformed)
+        change.effects.is_empty().then_some(false).ok_or(Malformed)
     }
+}
+
+/// Whether a piece of the log can be read without what came before it.
+pub fn stands_alone(piece: &[u8]) -> bool {
+    piece.first() == Some(&RESTART)
 }
 
 /// Copies a piece of the log with other commands: `command` appends each one's replacement, in RESP.
@@ -139,6 +158,7 @@ pub fn rewrite(
     }
 }
 
+#[inline]
 fn effect<'a>(log: &mut Reader<'a>) -> Result<Effect<'a>, Malformed> {
     use Cause::{Eviction, Expiry, Migration, Request};
     let (db, cause) = (log.number()?, log.number::<usize>()?);

@@ -60,11 +60,13 @@ pub struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {
     /// The next byte; `None` at the end.
+    #[inline]
     pub fn tag(&mut self) -> Option<u8> {
         self.0.split_off_first().copied()
     }
 
     /// Reads what [`put_number`] wrote.
+    #[inline]
     pub fn number<T: TryFrom<u64>>(&mut self) -> Result<T, Malformed> {
         let mut number = 0;
         for shift in (0..64).step_by(7) {
@@ -78,6 +80,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads what [`put_difference`] wrote.
+    #[inline]
     pub fn difference(&mut self, last: &mut u64) -> Result<u64, Malformed> {
         let zigzag: u64 = self.number()?;
         *last = last.wrapping_add(zigzag >> 1 ^ (zigzag & 1).wrapping_neg());
@@ -85,6 +88,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads what [`put_bytes`] wrote.
+    #[inline]
     pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         let len: usize = self.number()?;
         self.0.split_off(..len).ok_or(Malformed)

@@ -54,6 +54,8 @@ mod legacy;
 mod list;
 mod module_aux;
 pub(crate) mod reader;
+#[doc(hidden)]
+pub mod record;
 pub(crate) mod steps;
 mod stream;
 mod text;

@@ -90,6 +90,8 @@ pub struct Writer {
     /// Large streams; the first is being written.
     streams: VecDeque<LargeStream>,
     walked: bool,
+    /// Where [records](rdb::record) begin in the bytes that were not taken, if anybody wants to know.
+    starts: Option<Vec<usize>>,
     /// The number of keys written.
     pub keys: u64,
 }
@@ -203,6 +205,7 @@ impl Writer {
             records: None,
             large: VecDeque::new(),
             streams: VecDeque::new(),
+            starts: None,
             keys: 0,
         }
     }
@@ -211,6 +214,21 @@ impl Writer {
     #[doc(hidden)]
     pub fn with_records(self, records: Option<Records>) -> Writer {
         Writer { records, ..self }
+    }
+
+    /// Notes for [`Writer::take_starts`] where each key's [record](rdb::record) begins, and where the last one ends.
+    #[doc(hidden)]
+    pub fn with_starts(self, is_wanted: bool) -> Writer {
+        let starts = is_wanted.then(Vec::new);
+        Writer { starts, ..self }
+    }
+
+    /// Those positions in the bytes of [`Writer::take`], with which this is to be called.
+    #[doc(hidden)]
+    pub fn take_starts(&mut self, out: &mut Vec<usize>) {
+        if let Some(starts) = &mut self.starts {
+            out.append(starts);
+        }
     }
 
     /// Cancels the snapshot. Values that only it still holds are freed in steps.
@@ -253,6 +271,7 @@ impl Writer {
             } else if !self.streams.is_empty() {
                 self.stream_step(store);
             } else if self.walked {
+                self.note_start();
                 self.encoder.end();
                 return true;
             } else {
@@ -262,7 +281,15 @@ impl Writer {
         false
     }
 
+    fn note_start(&mut self) {
+        if let Some(starts) = &mut self.starts {
+            starts.push(self.encoder.pending());
+        }
+    }
+
+    /// Begins a key.
     fn select(&mut self, db: usize) {
+        self.note_start();
         if self.db != Some(db) {
             self.db = Some(db);
             let size = self.sizes.iter().find(|s| s.db == db);
