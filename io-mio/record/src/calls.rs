@@ -15,6 +15,7 @@
 //!
 //! Numbers, differences and bytes are those of [`reprise_engine::changes::wire`].
 
+use reprise_engine::changes::Extent;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference, put_number};
 use reprise_engine::{
     CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport,
@@ -34,6 +35,9 @@ pub(crate) const POLL_OUTPUT: u8 = 7;
 const SENT: u8 = 8;
 const COUNT_TURNS: u8 = 9;
 const RARE: u8 = 10;
+
+/// So much of each end of a piece of output is in its checksum.
+const SUMMED_BYTES: usize = 512;
 
 /// A call that was read.
 #[derive(Debug)]
@@ -64,20 +68,31 @@ pub(crate) enum Rare {
     /// No call: the [`add_output`] of all that was sent since the last of these.
     OutputSum(u64),
     ShowCertificates(CertificatesReport),
+    ShowRecordingExtent(Extent),
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.
 pub(crate) fn add_output(mut sum: u64, engine: &Engine, conn: ConnId, len: usize) -> Option<u64> {
     if let Some(whole) = engine.whole_output(conn) {
-        return Some(xxh3_64_with_seed(whole.get(..len)?, sum));
+        return Some(add_piece(sum, whole.get(..len)?));
     }
     let (mut left, mut slices) = (len, engine.output(conn));
     while left > 0 {
         let slice = slices.next()?;
         let part = &slice[..slice.len().min(left)];
-        (sum, left) = (xxh3_64_with_seed(part, sum), left - part.len());
+        (sum, left) = (add_piece(sum, part), left - part.len());
     }
     Some(sum)
+}
+
+/// Of a long piece only the ends count: to read it would cost about as much as to send it.
+#[inline]
+fn add_piece(sum: u64, piece: &[u8]) -> u64 {
+    if piece.len() <= 2 * SUMMED_BYTES {
+        return xxh3_64_with_seed(piece, sum);
+    }
+    let sum = xxh3_64_with_seed(&piece[..SUMMED_BYTES], sum);
+    xxh3_64_with_seed(&piece[piece.len() - SUMMED_BYTES..], sum)
 }
 
 /// Writes calls.

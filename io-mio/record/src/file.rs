@@ -1,29 +1,39 @@
 //! The files of a recording: `00000001.rec`, `00000002.rec`, …
 //!
 //! ```text
-//! file     := "REPRISE-RECORDING-1\n" block*          the first block is the header
+//! file     := "REPRISE-RECORDING-2\n" pointer block*  the first block is the header
+//! pointer  := position:u64 sum:u64                    of the last index block, or 0; sum: XXH3 of the position
 //! block    := kind:u8 len:u32 stored:u32 sum:u64 lz4  little-endian; len before compression, stored after;
 //!                                                     sum: XXH3 of the lz4 block, seeded with the kind and len
 //! ```
 //!
-//! A file is only appended to. One that was cut short ends with its last whole block. Headers and notes are in
-//! postcard's encoding; calls are described in `calls.rs`, changes in [`reprise_engine::changes`].
+//! With the bit 0x80 in its kind, a block is not compressed. Apart from the pointer, a file is only appended to. One that was
+//! cut short ends with its last whole block. Headers and notes are in postcard's encoding; calls are described in `calls.rs`,
+//! changes in [`reprise_engine::changes`], the index in `index/mod.rs`.
+//!
+//! A file that begins with `REPRISE-RECORDING-1` has neither pointer nor index, and either calls or changes, never both.
 
 use reprise_engine::config::Config;
 use reprise_engine::{LogLevel, Now};
 use serde::{Deserialize, Serialize};
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use std::rc::Rc;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// How each file begins.
-pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-1\n";
+/// How each file begins, and how those of the first format did.
+pub(crate) const MAGIC: &[u8] = b"REPRISE-RECORDING-2\n";
+const FIRST_MAGIC: &[u8] = b"REPRISE-RECORDING-1\n";
 
-/// The version in the headers that this program writes. A file of calls with this version is played exactly, any other with
-/// a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine comes to ask other
-/// things of the disk or to reply differently.
-pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+5");
+pub(crate) const POINTER_BYTES: usize = 16;
+
+/// The version in the headers that this program writes. A file of calls with this version is played exactly; any other from
+/// its changes, or else with a stand-in for the runtime. So the number after the `+` rises when, between releases, the engine
+/// comes to ask other things of the disk or to reply differently.
+pub(crate) const VERSION: &str = concat!(env!("CARGO_PKG_VERSION"), "+6");
 
 /// The versions that are played with [`Engine::keep_earlier_pace`](reprise_engine::Engine::keep_earlier_pace).
 pub(crate) const EARLIER_PACE: [&str; 4] = ["0.1.0", "0.1.0+1", "0.1.0+2", "0.1.0+3"];
@@ -36,6 +46,18 @@ const BLOCK_BYTES: usize = 16 << 20;
 
 /// An [`Encoder`] keeps no more of its buffer.
 const KEPT_BYTES: usize = 2 << 20;
+
+/// The bit in the kind of a block that is not compressed.
+const PLAIN: u8 = 0x80;
+
+/// After a block that lost less than a third of its size, so many bytes of its kind are not compressed.
+const PLAIN_BYTES: usize = 1 << 20;
+
+/// A smaller block says nothing about the next ones.
+const TELLING_BYTES: usize = 8 << 10;
+
+/// The least that is read from a file at a time.
+const READ_BYTES: usize = 4 << 10;
 
 /// What a block holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,9 +78,13 @@ pub(crate) enum Kind {
     Handover = 6,
     /// The first part of the next block's content.
     Continued = 7,
+    /// An entry of the index.
+    Index = 8,
+    /// A filter, or the positions of keys, which an entry of the index refers to.
+    Table = 9,
 }
 
-const KINDS: [Kind; 8] = [
+const KINDS: [Kind; 10] = [
     Kind::Header,
     Kind::Calls,
     Kind::Changes,
@@ -67,6 +93,8 @@ const KINDS: [Kind; 8] = [
     Kind::Notes,
     Kind::Handover,
     Kind::Continued,
+    Kind::Index,
+    Kind::Table,
 ];
 
 /// What a file says about itself.
@@ -86,10 +114,20 @@ pub struct Header {
     pub content: Content,
 }
 
+impl Header {
+    /// The time on both clocks, for a time on the wall.
+    pub(crate) fn time(&self, unix_us: u64) -> Now {
+        let elapsed = unix_us.saturating_sub(self.now.unix_us);
+        let mono_us = self.now.mono_us.saturating_add(elapsed);
+        Now { mono_us, unix_us }
+    }
+}
+
 /// What a file has.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Content {
-    /// Every call of the engine, from its creation.
+    /// Every call of the engine, from its creation. From the second format on also all changes, and a snapshot whenever the
+    /// data was loaded.
     Calls {
         /// The configuration with which it was created.
         config: Box<Config>,
@@ -144,40 +182,83 @@ pub fn numbers(dir: &Path) -> io::Result<Vec<u64>> {
     Ok(numbers)
 }
 
+/// Creates a file that only its owner can read.
+pub(crate) fn create(path: &Path) -> io::Result<File> {
+    (File::options().write(true).create_new(true).mode(0o600)).open(path)
+}
+
+/// The bytes of the pointer, which follow [`MAGIC`].
+pub(crate) fn pointer(position: u64) -> Vec<u8> {
+    let position = position.to_le_bytes();
+    [position, xxh3_64(&position).to_le_bytes()].concat()
+}
+
 /// Makes blocks, all in one buffer: for buffers of many sizes the allocator would keep some 12 MB.
 #[derive(Default)]
 pub(crate) struct Encoder {
     /// It has the last blocks, and then room.
     buffer: Vec<u8>,
+    /// For each kind, how many bytes are not compressed before that is tried again.
+    plain_bytes: [usize; KINDS.len()],
 }
 
 impl Encoder {
-    /// The blocks that hold this content.
-    pub fn encode(&mut self, kind: Kind, mut content: &[u8]) -> &[u8] {
-        self.buffer.truncate(KEPT_BYTES);
-        self.buffer.shrink_to(KEPT_BYTES);
-        let mut end = 0;
-        while let Some((first, rest @ [_, ..])) = content.split_at_checked(BLOCK_BYTES) {
-            end = self.put_block(end, Kind::Continued, first);
+    /// Writes the blocks that hold this content, and returns their size.
+    pub fn write(&mut self, mut file: &File, kind: Kind, mut content: &[u8]) -> io::Result<u64> {
+        let mut size = 0;
+        loop {
+            let (part, rest) = content.split_at(content.len().min(BLOCK_BYTES));
+            let mut code = if rest.is_empty() {
+                kind as u8
+            } else {
+                Kind::Continued as u8
+            };
+            let stored = self.compress(kind, part).unwrap_or_else(|| {
+                code |= PLAIN;
+                part
+            });
+            let len = part.len() as u32;
+            let mut head = [code; HEAD_BYTES];
+            head[1..5].copy_from_slice(&len.to_le_bytes());
+            head[5..9].copy_from_slice(&(stored.len() as u32).to_le_bytes());
+            head[9..].copy_from_slice(&checksum(code, len, stored).to_le_bytes());
+            write_both(&mut file, &head, stored)?;
+            size += (HEAD_BYTES + stored.len()) as u64;
+            self.buffer.truncate(KEPT_BYTES);
+            self.buffer.shrink_to(KEPT_BYTES);
+            if rest.is_empty() {
+                return Ok(size);
+            }
             content = rest;
         }
-        end = self.put_block(end, kind, content);
-        &self.buffer[..end]
     }
 
-    /// Returns where the block ends.
-    fn put_block(&mut self, start: usize, kind: Kind, content: &[u8]) -> usize {
-        let needed = start + HEAD_BYTES + lz4_flex::block::get_maximum_output_size(content.len());
+    /// `None` if that is not worth its time.
+    fn compress(&mut self, kind: Kind, content: &[u8]) -> Option<&[u8]> {
+        let plain_bytes = &mut self.plain_bytes[kind as usize];
+        if *plain_bytes > 0 || matches!(kind, Kind::Index | Kind::Table) {
+            *plain_bytes = plain_bytes.saturating_sub(content.len());
+            return None;
+        }
+        let needed = lz4_flex::block::get_maximum_output_size(content.len());
         self.buffer.resize(needed.max(self.buffer.len()), 0);
-        let (head, room) = self.buffer[start..].split_at_mut(HEAD_BYTES);
-        let stored = lz4_flex::block::compress_into(content, room).expect("room for the worst");
-        let len = content.len() as u32;
-        head[0] = kind as u8;
-        head[1..5].copy_from_slice(&len.to_le_bytes());
-        head[5..9].copy_from_slice(&(stored as u32).to_le_bytes());
-        head[9..].copy_from_slice(&checksum(kind as u8, len, &room[..stored]).to_le_bytes());
-        start + HEAD_BYTES + stored
+        let stored = lz4_flex::block::compress_into(content, &mut self.buffer);
+        let stored = stored.expect("room for the worst");
+        if content.len() >= TELLING_BYTES && stored > content.len() / 3 * 2 {
+            *plain_bytes = PLAIN_BYTES;
+        }
+        (stored < content.len()).then(|| &self.buffer[..stored])
     }
+}
+
+/// Writes two pieces, with one call if the system takes them.
+fn write_both(file: &mut impl io::Write, first: &[u8], second: &[u8]) -> io::Result<()> {
+    let written = match file.write_vectored(&[first, second].map(io::IoSlice::new)) {
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => 0,
+        outcome => outcome?,
+    };
+    file.write_all(&first[written.min(first.len())..])?;
+    file.write_all(&second[written.saturating_sub(first.len())..])
 }
 
 fn checksum(kind: u8, len: u32, stored: &[u8]) -> u64 {
@@ -201,81 +282,203 @@ pub enum ReadError {
     Damaged(u64),
 }
 
-/// Reads the blocks of a file in order.
+/// The bytes before a block's content, decoded.
+struct Head {
+    code: u8,
+    kind: Kind,
+    len: u32,
+    stored: usize,
+    sum: u64,
+}
+
+/// Reads the blocks of a file. It goes on working when the file is deleted.
 pub(crate) struct Blocks {
-    file: BufReader<File>,
+    file: Rc<File>,
+    /// Bytes of the file, and the position of the first.
+    window: Vec<u8>,
+    window_start: u64,
     /// Where the next block begins.
-    position: u64,
+    pub position: u64,
     /// The file ends within a block.
     pub is_cut_short: bool,
+    /// The file has the second format.
+    pub is_indexed: bool,
+    /// What its pointer says; 0 if that is damaged.
+    pub last_index: u64,
 }
 
 impl Blocks {
     /// Opens a file and reads its header.
     pub fn open(path: &Path) -> Result<(Header, Blocks), ReadError> {
-        let mut blocks = Blocks {
-            file: BufReader::new(File::open(path)?),
-            position: MAGIC.len() as u64,
-            is_cut_short: false,
-        };
-        if !MAGIC.starts_with(&blocks.read(MAGIC.len())?) {
-            return Err(ReadError::Foreign);
-        }
-        let (_, header) = (blocks.next(&[Kind::Header])?).ok_or(ReadError::Empty)?;
-        let header = postcard::from_bytes(&header).map_err(|_| ReadError::Foreign)?;
-        Ok((header, blocks))
+        let mut blocks = Blocks::of(Rc::new(File::open(path)?));
+        Ok((blocks.read_header()?, blocks))
     }
 
-    /// The next block of one of these kinds.
+    /// For a file whose header is not needed.
+    pub fn of(file: Rc<File>) -> Blocks {
+        Blocks {
+            file,
+            window: Vec::new(),
+            window_start: 0,
+            position: 0,
+            is_cut_short: false,
+            is_indexed: false,
+            last_index: 0,
+        }
+    }
+
+    /// Reads the header, and goes to the block after it.
+    pub fn read_header(&mut self) -> Result<Header, ReadError> {
+        let beginning = self.read(0, MAGIC.len() + POINTER_BYTES)?.to_vec();
+        let (magic, rest) = beginning.split_at(beginning.len().min(MAGIC.len()));
+        self.is_indexed = MAGIC.starts_with(magic);
+        if !self.is_indexed && !FIRST_MAGIC.starts_with(magic) {
+            return Err(ReadError::Foreign);
+        }
+        self.position = MAGIC.len() as u64;
+        if self.is_indexed {
+            self.position += POINTER_BYTES as u64;
+            let position = rest.first_chunk().map_or(0, |it| u64::from_le_bytes(*it));
+            self.last_index = if pointer(position) == rest {
+                position
+            } else {
+                0
+            };
+        }
+        let (_, header) = (self.next(&[Kind::Header])?).ok_or(ReadError::Empty)?;
+        postcard::from_bytes(&header).map_err(|_| ReadError::Foreign)
+    }
+
+    /// The next block of one of these kinds. Those before it are checked.
     pub fn next(&mut self, wanted: &[Kind]) -> Result<Option<(Kind, Vec<u8>)>, ReadError> {
         let mut content = Vec::new();
         loop {
-            let damaged = ReadError::Damaged(self.position);
-            let head = self.read(HEAD_BYTES)?;
-            let Ok(head) = <[u8; HEAD_BYTES]>::try_from(&head[..]) else {
-                self.is_cut_short = !head.is_empty() || !content.is_empty();
+            let Some(head) = self.head()? else {
+                self.is_cut_short |= !content.is_empty();
                 return Ok(None);
             };
-            let [kind, a, b, c, d, e, f, g, h, sum @ ..] = head;
-            let len = u32::from_le_bytes([a, b, c, d]);
-            let stored_len = u32::from_le_bytes([e, f, g, h]) as usize;
-            let fits = len as usize <= BLOCK_BYTES && stored_len <= 2 * BLOCK_BYTES;
-            let Some(&known) = KINDS.get(usize::from(kind)).filter(|_| fits) else {
-                return Err(damaged);
-            };
-            let stored = self.read(stored_len)?;
-            if stored.len() < stored_len {
-                self.is_cut_short = true;
+            let is_wanted = head.kind == Kind::Continued || wanted.contains(&head.kind);
+            if !self.content(&head, is_wanted.then_some(&mut content))? {
                 return Ok(None);
             }
-            if checksum(kind, len, &stored) != u64::from_le_bytes(sum) {
-                return Err(damaged);
-            }
-            self.position += (HEAD_BYTES + stored_len) as u64;
-            if known != Kind::Continued && !wanted.contains(&known) {
-                content.clear();
-                continue;
-            }
-            let Ok(part) = lz4_flex::block::decompress(&stored, len as usize) else {
-                return Err(damaged);
-            };
-            match content.is_empty() {
-                true => content = part,
-                false => content.extend(part),
-            }
-            if known != Kind::Continued {
-                return Ok(Some((known, content)));
+            match head.kind {
+                Kind::Continued => {}
+                kind if is_wanted => return Ok(Some((kind, content))),
+                _ => content.clear(),
             }
         }
     }
 
-    /// So many bytes; fewer at the end of the file.
-    fn read(&mut self, len: usize) -> io::Result<Vec<u8>> {
-        let mut bytes = Vec::with_capacity(len.min(1 << 20));
-        self.file
-            .by_ref()
-            .take(len as u64)
-            .read_to_end(&mut bytes)?;
-        Ok(bytes)
+    /// The content of the block at a position.
+    pub fn at(&mut self, position: u64, kind: Kind) -> Result<Vec<u8>, ReadError> {
+        self.position = position;
+        match self.next(&KINDS)? {
+            Some((found, content)) if found == kind => Ok(content),
+            _ => Err(ReadError::Damaged(position)),
+        }
+    }
+
+    /// Replaces `out` by the content of all blocks of a kind in a range. The others are not read.
+    pub fn gather(
+        &mut self,
+        range: &Range<u64>,
+        kind: Kind,
+        out: &mut Vec<u8>,
+    ) -> Result<(), ReadError> {
+        out.clear();
+        self.position = range.start;
+        let mut whole = 0;
+        while self.position < range.end {
+            let damaged = || ReadError::Damaged(range.start);
+            let head = self.head()?.ok_or_else(damaged)?;
+            if head.kind != kind && head.kind != Kind::Continued {
+                self.position += (HEAD_BYTES + head.stored) as u64;
+                out.truncate(whole);
+            } else if !self.content(&head, Some(out))? {
+                return Err(damaged());
+            } else if head.kind == kind {
+                whole = out.len();
+            }
+        }
+        match self.position == range.end {
+            true => Ok(()),
+            false => Err(ReadError::Damaged(range.start)),
+        }
+    }
+
+    /// The head of the next block; `None` at the end of the file.
+    fn head(&mut self) -> Result<Option<Head>, ReadError> {
+        let bytes = self.read(self.position, HEAD_BYTES)?;
+        let Ok(bytes) = <[u8; HEAD_BYTES]>::try_from(bytes) else {
+            self.is_cut_short = !bytes.is_empty();
+            return Ok(None);
+        };
+        let [code, a, b, c, d, e, f, g, h, sum @ ..] = bytes;
+        let len = u32::from_le_bytes([a, b, c, d]);
+        let stored = u32::from_le_bytes([e, f, g, h]) as usize;
+        let fits = len as usize <= BLOCK_BYTES && stored <= 2 * BLOCK_BYTES;
+        let kind = KINDS.get(usize::from(code & !PLAIN)).filter(|_| fits);
+        Ok(Some(Head {
+            code,
+            kind: *kind.ok_or(ReadError::Damaged(self.position))?,
+            len,
+            stored,
+            sum: u64::from_le_bytes(sum),
+        }))
+    }
+
+    /// Checks the next block, appends its content, and goes past it. False if the file ends within it.
+    fn content(&mut self, head: &Head, out: Option<&mut Vec<u8>>) -> Result<bool, ReadError> {
+        let damaged = ReadError::Damaged(self.position);
+        let stored = self.read(self.position + HEAD_BYTES as u64, head.stored)?;
+        if stored.len() < head.stored {
+            self.is_cut_short = true;
+            return Ok(false);
+        }
+        if checksum(head.code, head.len, stored) != head.sum {
+            return Err(damaged);
+        }
+        match out {
+            None => {}
+            Some(out) if head.code & PLAIN != 0 => out.extend_from_slice(stored),
+            Some(out) => {
+                let start = out.len();
+                out.resize(start + head.len as usize, 0);
+                let len = lz4_flex::block::decompress_into(stored, &mut out[start..]);
+                if len.ok() != Some(head.len as usize) {
+                    return Err(damaged);
+                }
+            }
+        }
+        self.position += (HEAD_BYTES + head.stored) as u64;
+        Ok(true)
+    }
+
+    /// So many bytes from a position on; fewer at the end of the file.
+    fn read(&mut self, position: u64, len: usize) -> io::Result<&[u8]> {
+        let known = (position.checked_sub(self.window_start))
+            .filter(|at| at.saturating_add(len as u64) <= self.window.len() as u64);
+        if known.is_none() {
+            // (With the next head.)
+            self.window.resize((len + HEAD_BYTES).max(READ_BYTES), 0);
+            let (mut filled, mut outcome) = (0, Ok(()));
+            while filled < len && position < i64::MAX as u64 / 2 {
+                let room = &mut self.window[filled..];
+                match self.file.read_at(room, position + filled as u64) {
+                    Ok(0) => break,
+                    Ok(more) => filled += more,
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                    Err(error) => {
+                        outcome = Err(error);
+                        break;
+                    }
+                }
+            }
+            self.window.truncate(filled);
+            self.window_start = position;
+            outcome?;
+        }
+        let bytes = &self.window[known.unwrap_or(0) as usize..];
+        Ok(&bytes[..len.min(bytes.len())])
     }
 }

@@ -3,6 +3,7 @@
 use crate::calls::{self, CallWriter, Rare};
 use crate::file::Noted;
 use crate::recorder::Recorder;
+use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::rdb::Decompressed;
 use reprise_engine::{
@@ -10,7 +11,9 @@ use reprise_engine::{
     Precision, ProgramRequest, RecordingReport, Turn, TurnReport,
 };
 use std::ops::Deref;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::Duration;
 
 /// An engine, and the calls of it that are not in a file yet. Each call is noted before it is made, in case it crashes.
 pub(crate) struct Tapped {
@@ -36,8 +39,8 @@ impl Tapped {
         self.rare(Rare::BeginCheckpoint(now)).begin_checkpoint(now);
     }
 
-    pub fn checkpoint_step(&mut self, now: Now) -> Checkpoint {
-        self.rare(Rare::CheckpointStep(now)).checkpoint_step(now)
+    pub fn checkpoint_step(&mut self, now: Now, starts: &mut Vec<usize>) -> Checkpoint {
+        (self.rare(Rare::CheckpointStep(now))).checkpoint_step_with_starts(now, starts)
     }
 
     pub fn abort_checkpoint(&mut self) {
@@ -47,6 +50,10 @@ impl Tapped {
     pub fn show_recording(&mut self, report: &RecordingReport) {
         let call = Rare::ShowRecording(report.clone());
         self.rare(call).show_recording(report.clone());
+    }
+
+    pub fn show_recording_extent(&mut self, extent: Extent) {
+        (self.rare(Rare::ShowRecordingExtent(extent))).show_recording_extent(extent);
     }
 }
 
@@ -78,7 +85,9 @@ impl Recorded {
         bind_thread: fn(&str),
     ) -> Result<Recorded, String> {
         let (recorder, calls) = Recorder::at_start(&config, seed, now, bind_thread)?;
-        let engine = Engine::new(config, seed, now);
+        let has_log = calls.is_some() && !config.sentinel_mode;
+        let mut engine = Engine::new(config, seed, now);
+        engine.log_changes(has_log);
         let tapped = Tapped { engine, calls };
         Ok(Recorded { tapped, recorder })
     }
@@ -104,6 +113,19 @@ impl Recorded {
         self.recorder.deadline(&self.tapped)
     }
 
+    /// The recording's directory, if recording is on.
+    pub fn recording_dir(&self) -> Option<PathBuf> {
+        let dir = self.recorder.directory().filter(|_| self.config().record);
+        dir.map(Into::into)
+    }
+
+    /// Passes on all that was recorded so far, for a thread that is going to [read it](crate::past).
+    pub fn flush_recording(&mut self) -> Written {
+        let (confirm, confirmed) = mpsc::channel();
+        self.recorder.confirm(&mut self.tapped, confirm);
+        Written(confirmed)
+    }
+
     /// Before the process ends, also in a crash: waits a few seconds at most until all is in the file. Returns its path.
     pub fn end_recording(&mut self) -> Option<Box<Path>> {
         self.recorder.finish(&mut self.tapped)
@@ -111,11 +133,13 @@ impl Recorded {
 
     /// See [`Engine::handle`].
     pub fn handle(&mut self, now: Now, input: Input) {
+        self.recorder.now = now;
         (self.tapped.call(|calls| calls.handle(now, &input))).handle(now, input);
     }
 
     /// See [`Engine::receive`].
     pub fn receive<'a>(&'a mut self, reads: &'a [(ConnId, &'a [u8])]) -> RecordedTurn<'a> {
+        self.recorder.before_turn(&mut self.tapped);
         let Tapped { engine, calls } = &mut self.tapped;
         if let Some(calls) = calls {
             calls.receive(reads);
@@ -194,6 +218,17 @@ impl Recorded {
     /// See [`Engine::count_defrag`].
     pub fn count_defrag(&mut self, report: DefragReport) {
         (self.tapped.rare(Rare::CountDefrag(report))).count_defrag(report);
+    }
+}
+
+/// Tells when the files have what [`Recorded::flush_recording`] has passed on.
+pub struct Written(Receiver<()>);
+
+impl Written {
+    /// True when they have those changes and the snapshot that they build on, or when recording has stopped. False if the time
+    /// is over first; it may be called again then.
+    pub fn wait(&self, timeout: Duration) -> bool {
+        self.0.recv_timeout(timeout) != Err(RecvTimeoutError::Timeout)
     }
 }
 

@@ -25,6 +25,7 @@ use super::file::SentinelLine;
 use super::group::GroupAddresses;
 use super::included::Included;
 use super::networks::Networks;
+use super::period::Period;
 use super::seeds::Seeds;
 use super::setting::{Rule, Setting, Unit};
 use super::shutdown::{ShutdownFlags, SlotHandover};
@@ -346,8 +347,17 @@ directives! {
     /// A new file begins when the current one holds this much besides its snapshot, or as much as its snapshot if that is
     /// more.
     record_file_size: u64 = 256 << 20, "record-file-size" => Rule::memory(64 << 10, LONG_MAX), [UNLISTED | APPLIED_BY_RUNTIME];
-    /// How many files of the recording are kept. There is one more while a snapshot is written.
-    record_files: u32 = 4, "record-files" => Rule::range(2, 1 << 20), [UNLISTED | APPLIED_BY_RUNTIME];
+    /// The most files of the recording that are kept, at least 2; one more while a snapshot is written. With 0, any number.
+    record_files: u32 = 0, "record-files" => Rule::range(0, 1 << 20), [UNLISTED | APPLIED_BY_RUNTIME];
+    /// Whether a recording that begins with the process also has every input in its first file, so that the run can be
+    /// played again exactly. History and undo do not need that.
+    record_inputs: bool = true, "record-inputs", [UNLISTED | APPLIED_BY_RUNTIME];
+    /// How far back the recording reaches, as in `90m`, `24h` or `7d`; older files are deleted. With 0, as far as its size
+    /// allows.
+    record_keep: Period = Period(0), "record-keep", [UNLISTED | APPLIED_BY_RUNTIME];
+    /// The most bytes of the recording's files. With 0, 2 GB or four full files, whichever is more; or no bound if
+    /// `record-files` is set.
+    record_max_size: u64 = 0, "record-max-size" => Rule::memory(0, LONG_MAX), [UNLISTED | APPLIED_BY_RUNTIME];
     /// Whether values are recorded. With `no`, every word except commands and keys is replaced by its length and a hash.
     record_values: bool = true, "record-values", [UNLISTED | APPLIED_BY_RUNTIME];
 

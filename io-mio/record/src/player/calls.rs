@@ -16,16 +16,17 @@ use reprise_engine::changes::{Change, Decoder};
 use reprise_engine::config::Config;
 use reprise_engine::{ConnId, Engine, Input, Turn};
 
+/// Makes no more calls than `most`, and none when `is_cancelled` says so.
 pub(super) fn play(
     part: &Part,
-    config: &Config,
-    seed: [u8; 32],
-    stop: Stop,
+    (config, seed): (&Config, [u8; 32]),
+    (stop, most): (Stop, u64),
     needs: Needs,
     observer: Observer<'_>,
+    is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Moment, Failure> {
-    let mut first = Run::new(part, stop, u64::MAX, observer);
-    let mut moment = first.play(config, seed)?;
+    let mut first = Run::new(part, stop, most, observer);
+    let mut moment = first.play(config, seed, is_cancelled)?;
     let Some(overshoot) = first.overshoot else {
         return Ok(moment);
     };
@@ -35,7 +36,7 @@ pub(super) fn play(
     }
     let mut nobody = |_: Seen<'_>| true;
     let mut second = Run::new(part, Stop::End, first.whole_after, &mut nobody);
-    let before = second.play(config, seed)?;
+    let before = second.play(config, seed, is_cancelled)?;
     let (mut engine, mut id) = (before.engine.expect("calls have an engine"), before.last);
     let mut log = Reader(&overshoot);
     while id < moment.last
@@ -50,6 +51,22 @@ pub(super) fn play(
     }
     moment.engine = Some(engine);
     Ok(moment)
+}
+
+/// The number of calls before the last that the engine got. If the server has crashed, that was in the last.
+pub(super) fn count_safe(part: &Part) -> Result<u64, Failure> {
+    let (mut blocks, mut reader) = (part.blocks()?, CallReader::default());
+    let (mut count, mut safe) = (0, 0);
+    while let Ok(block) = part.next_block(&mut blocks, Kind::Calls) {
+        let mut block = Reader(&block);
+        while let Ok(Some(call)) = reader.next(&mut block) {
+            if !matches!(call, Call::Rare(Rare::OutputSum(_))) {
+                safe = count;
+            }
+            count += 1;
+        }
+    }
+    Ok(safe)
 }
 
 /// One pass through the file.
@@ -101,7 +118,12 @@ impl<'a> Run<'a> {
         }
     }
 
-    fn play(&mut self, config: &Config, seed: [u8; 32]) -> Result<Moment, Failure> {
+    fn play(
+        &mut self,
+        config: &Config,
+        seed: [u8; 32],
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Moment, Failure> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
@@ -113,7 +135,7 @@ impl<'a> Run<'a> {
             !(self.observer)(Seen::Start(Some(&engine))) || self.stop == Stop::After(self.last);
         let mut blocks = self.part.blocks()?;
         let end = loop {
-            if self.is_over {
+            if self.is_over || is_cancelled() {
                 break End::Stopped;
             }
             match self.part.next_block(&mut blocks, Kind::Calls) {
@@ -255,6 +277,7 @@ impl<'a> Run<'a> {
             Rare::AbortCheckpoint => engine.abort_checkpoint(),
             Rare::ShowCertificates(report) => engine.show_certificates(report),
             Rare::ShowRecording(report) => engine.show_recording(report),
+            Rare::ShowRecordingExtent(extent) => engine.show_recording_extent(extent),
             // (A file has it once.)
             Rare::Allocator(name) => self.allocator = name.leak(),
             Rare::OutputSum(_) if self.stand_in.is_some() => {}

@@ -1,7 +1,10 @@
 //! Plays a file of changes: they are applied, one by one, to an engine that has loaded the file's snapshot.
+//!
+//! In a file that has calls, too, a snapshot comes whenever the data has been loaded; in between there is no engine.
 
 use super::{End, EventId, Failure, Moment, Observer, Part, Seen, Stop, apply};
 use crate::file::{Content, Kind};
+use crate::index::Index;
 use reprise_engine::Engine;
 use reprise_engine::changes::Decoder;
 use reprise_engine::changes::wire::Reader;
@@ -14,14 +17,22 @@ pub(super) fn play(
     stop: Stop,
     observer: Observer<'_>,
 ) -> Result<Moment, Failure> {
+    let snapshots = snapshots(part)?;
+    let load_after = |count: u64| {
+        let position = snapshots.iter().rfind(|(after, _)| *after == count);
+        let loaded = config
+            .zip(position)
+            .map(|(config, (_, at))| load(part, config, *at));
+        loaded.transpose()
+    };
     let mut moment = Moment {
-        engine: config.map(|config| load(part, config)).transpose()?,
+        engine: load_after(0)?,
         now: part.header.now,
         last: part.first_id(),
         end: End::Stopped,
         differs_since_us: None,
     };
-    let is_masked = matches!(part.header.content, Content::Masked);
+    let ends_when_replaced = matches!(part.header.content, Content::Changes { .. });
     let (mut blocks, mut decoder) = (part.blocks()?, Decoder::default());
     let mut goes_on = observer(Seen::Start(moment.engine.as_ref()));
     while goes_on {
@@ -43,13 +54,17 @@ pub(super) fn play(
                     moment.now = part.time(change.unix_us);
                 }
                 goes_on = false;
-            } else if change.replaces_all() && !is_masked {
+            } else if change.replaces_all() && ends_when_replaced {
                 observer(Seen::Change(id, &change, None));
                 (moment.end, goes_on) = (End::Replaced, false);
             } else {
                 (moment.last, moment.now) = (id, part.time(change.unix_us));
-                if let Some(engine) = &mut moment.engine {
-                    apply(engine, moment.now, id, &change)?;
+                if change.replaces_all() {
+                    moment.engine = None;
+                }
+                match &mut moment.engine {
+                    Some(engine) => apply(engine, moment.now, id, &change)?,
+                    None => moment.engine = load_after(id.change)?,
                 }
                 goes_on = observer(Seen::Change(id, &change, moment.engine.as_ref()));
             }
@@ -61,8 +76,21 @@ pub(super) fn play(
     Ok(moment)
 }
 
-fn load(part: &Part, config: &Config) -> Result<Engine, Failure> {
+/// For each snapshot, after how many changes it was taken, and its position in the file.
+fn snapshots(part: &Part) -> Result<Vec<(u64, u64)>, Failure> {
+    let mut blocks = part.blocks()?;
+    if !matches!(part.header.content, Content::Calls { .. }) {
+        return Ok(vec![(0, blocks.position)]);
+    }
+    let all = Index::read(&mut blocks).snapshots.into_iter();
+    Ok(Vec::from_iter(all.filter_map(|it| {
+        Some((it.after, it.segments.first()?.range.start))
+    })))
+}
+
+fn load(part: &Part, config: &Config, position: u64) -> Result<Engine, Failure> {
     let (mut blocks, mut error) = (part.blocks()?, None);
+    blocks.position = position;
     let snapshot = std::iter::from_fn(|| match blocks.next(&[Kind::Snapshot, Kind::SnapshotEnd]) {
         Ok(Some((Kind::Snapshot, bytes))) => Some(bytes.into()),
         other => {

@@ -11,10 +11,11 @@ use reprise_engine::changes::wire::Malformed;
 use reprise_engine::{Engine, Now};
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::str::FromStr;
 
 /// A change in a recording: the number of its file, and its own in that, from 1. Written as `3-1742`. With 0, the file's
 /// beginning.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct EventId {
     /// The number of the file.
     pub file: u64,
@@ -25,6 +26,18 @@ pub struct EventId {
 impl fmt::Display for EventId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}", self.file, self.change)
+    }
+}
+
+impl FromStr for EventId {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<EventId, String> {
+        let numbers = text.split_once('-');
+        let numbers = numbers.and_then(|(file, change)| file.parse().ok().zip(change.parse().ok()));
+        let (file, change) =
+            numbers.ok_or("expected a change as they are listed, such as 3-1742")?;
+        Ok(EventId { file, change })
     }
 }
 
@@ -68,7 +81,7 @@ pub enum Seen<'a> {
 /// Gets what the player comes to, and tells it whether to go on.
 pub type Observer<'a> = &'a mut dyn FnMut(Seen<'_>) -> bool;
 
-/// Whether the data is needed, or only the changes. (Files of calls always have it.)
+/// Whether the data is needed, or only the changes. (Files that have only calls always give it.)
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Needs {
     /// Only the changes.
@@ -160,6 +173,8 @@ pub struct Part {
 
 /// The files of one server.
 pub struct Recording {
+    /// Their directory, or the single file.
+    pub path: PathBuf,
     /// Those that can be played, in order; at least one.
     pub parts: Vec<Part>,
     /// The others.
@@ -176,6 +191,7 @@ impl Recording {
         if !path.is_dir() {
             let part = Part::open(path, file::number(path).unwrap_or(1));
             return Ok(Recording {
+                path: path.into(),
                 parts: vec![part.map_err(|why| failed(path, why))?],
                 skipped: Vec::new(),
             });
@@ -199,7 +215,11 @@ impl Recording {
             true => Err(skipped
                 .pop()
                 .unwrap_or_else(|| failed(path, Failure::NoFiles))),
-            false => Ok(Recording { parts, skipped }),
+            false => Ok(Recording {
+                path: path.into(),
+                parts,
+                skipped,
+            }),
         }
     }
 
@@ -243,16 +263,68 @@ impl Part {
 
     /// Plays the file from its beginning, and shows the observer every change before the stop.
     pub fn play(&self, stop: Stop, needs: Needs, observer: Observer<'_>) -> Result<Moment, Error> {
-        let played = match &self.header.content {
-            Content::Calls { config, seed } => {
-                calls::play(self, config, *seed, stop, needs, observer)
-            }
+        self.play_best(stop, needs, observer)
+            .map_err(|why| self.error(why))
+    }
+
+    /// Calls tell most, if this program does what the recorded one did. Changes need no particular one.
+    fn play_best(
+        &self,
+        stop: Stop,
+        needs: Needs,
+        observer: Observer<'_>,
+    ) -> Result<Moment, Failure> {
+        let (config, seed) = match &self.header.content {
+            Content::Calls { config, seed } => (config, *seed),
             Content::Changes { config } if needs == Needs::Data => {
-                changes::play(self, Some(config), stop, observer)
+                return changes::play(self, Some(config), stop, observer);
             }
-            Content::Changes { .. } | Content::Masked => changes::play(self, None, stop, observer),
+            _ => return changes::play(self, None, stop, observer),
         };
-        played.map_err(|why| self.error(why))
+        if self.blocks()?.is_indexed && !config.sentinel_mode {
+            if needs == Needs::Changes {
+                return changes::play(self, None, stop, observer);
+            }
+            if self.header.version != file::VERSION {
+                let moment = changes::play(self, Some(config), stop, observer)?;
+                if moment.engine.is_some() {
+                    return Ok(moment);
+                }
+            }
+        }
+        calls::play(
+            self,
+            (config, seed),
+            (stop, u64::MAX),
+            needs,
+            observer,
+            &|| false,
+        )
+    }
+
+    /// Plays the file to its end, inside a process that must not crash as the recorded one may have.
+    pub(crate) fn play_without_crash(
+        &self,
+        needs: Needs,
+        observer: Observer<'_>,
+        is_cancelled: &dyn Fn() -> bool,
+    ) -> Result<Moment, Error> {
+        let Content::Calls { config, seed } = &self.header.content else {
+            return self.play(Stop::End, needs, &mut |seen| {
+                observer(seen) && !is_cancelled()
+            });
+        };
+        let play = |most| {
+            calls::play(
+                self,
+                (config, *seed),
+                (Stop::End, most),
+                needs,
+                observer,
+                is_cancelled,
+            )
+        };
+        (calls::count_safe(self).and_then(play)).map_err(|why| self.error(why))
     }
 
     /// What the server has said and become, as far as the file can be read.
@@ -304,11 +376,7 @@ impl Part {
 
     /// The time on both clocks, for a time on the wall.
     fn time(&self, unix_us: u64) -> Now {
-        let start = self.header.now;
-        Now {
-            mono_us: start.mono_us + unix_us.saturating_sub(start.unix_us),
-            unix_us,
-        }
+        self.header.time(unix_us)
     }
 }
 

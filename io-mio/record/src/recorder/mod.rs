@@ -1,18 +1,24 @@
 //! Decides when files begin and end, and passes what was recorded to the [`writer`]'s thread. It never waits for the disk:
 //! if that fails or falls behind, recording stops, and begins again with a new snapshot.
 //!
-//! A new file can be played only when its snapshot is complete. Until then the file before it goes on.
+//! A new file can be played only when its snapshot is complete. Until then the file before it goes on. The file that begins
+//! with the process has its inputs, so it needs no other before it: it gets a snapshot whenever the data has been loaded.
 
 mod mask;
+mod retention;
 mod writer;
 
 use crate::calls::CallWriter;
 use crate::file::{self, Content, Header, Kind, Note, Noted};
+use crate::index::SEGMENT_BYTES;
 use crate::recorded::Tapped;
+use reprise_engine::changes::Extent;
 use reprise_engine::config::Config;
 use reprise_engine::{Checkpoint, LogLevel, Now, RecordingReport};
+use retention::Limits;
 use std::mem::take;
 use std::path::Path;
+use std::sync::mpsc::Sender;
 use writer::{Fill, Job, Writer};
 
 /// What was recorded is passed on when it has so many bytes, or has waited for so long. Without a free CPU the writer's thread
@@ -33,11 +39,19 @@ const RETRY_US: u64 = 10_000_000;
 /// How soon it is tried again if the disk is still busy with the last file.
 const BUSY_RETRY_US: u64 = 100_000;
 
+/// How often old files are looked for, and INFO is told what the files have.
+const PRUNE_US: u64 = 1_000_000;
+
+/// So many other bytes count as one of a segment of changes, which a reader has to pick out of them.
+const OTHER_BYTES: usize = 16;
+
 /// A file that is being written.
 #[derive(Clone, Copy)]
 struct OpenFile {
     number: u64,
     form: Form,
+    /// It has inputs, and no snapshot of the present data.
+    lacks_snapshot: bool,
 }
 
 /// A [`Content`] without its data.
@@ -57,21 +71,32 @@ pub(crate) struct Recorder {
     bind_thread: Option<fn(&str)>,
     /// The file that can be played up to now.
     current: Option<OpenFile>,
-    /// The number of the file whose snapshot is being written, and when it last got further.
+    /// The number of the file whose snapshot is being written, and when it last got further. It may be the current one.
     next: Option<(u64, u64)>,
+    /// When the last file was created, in monotonic microseconds, and whether anything has changed since.
+    created_us: u64,
+    has_changes: bool,
     /// Changes and notes that were not passed on yet.
     changes: Vec<u8>,
     notes: Vec<Note>,
     /// When the oldest of them, or of the calls, is to be passed on.
     flush_us: Option<u64>,
+    /// The size of the segment of changes that is not complete.
+    segment_bytes: usize,
+    /// Those who wait for a snapshot.
+    waiting: Vec<Sender<()>>,
+    limits: Limits,
+    /// When old files are looked for next.
+    prune_us: u64,
     /// No file begins before this time.
     retry_us: u64,
-    /// The time of the last update.
-    now: Now,
+    /// The time of the last update or input.
+    pub now: Now,
     role: char,
     error: String,
     /// What INFO shows.
     shown: RecordingReport,
+    extent: Extent,
     log: Vec<(LogLevel, String)>,
 }
 
@@ -86,6 +111,7 @@ impl Recorder {
         let mut recorder = Recorder {
             bind_thread: Some(bind_thread),
             now,
+            limits: Limits::of(config),
             role: match config.replicaof.0 {
                 _ if config.sentinel_mode => 'X',
                 Some(_) => 'S',
@@ -97,7 +123,7 @@ impl Recorder {
             return Ok((recorder, None));
         }
         recorder.writer = Some(recorder.start_writer(&directory(config)?, config)?);
-        if !config.record_values {
+        if !config.record_values || !config.record_inputs && !config.sentinel_mode {
             return Ok((recorder, None));
         }
         let content = Content::Calls {
@@ -122,6 +148,7 @@ impl Recorder {
     pub fn configure(&mut self, tapped: &mut Tapped) -> Result<(), String> {
         let config = tapped.engine.config();
         (self.retry_us, self.error) = (0, String::new());
+        (self.limits, self.prune_us) = (Limits::of(config), 0);
         if !config.record {
             self.stop(tapped);
             return Ok(());
@@ -167,17 +194,61 @@ impl Recorder {
         }
         if self.wants_file(tapped) && now.mono_us >= self.retry_us {
             self.begin_file(tapped);
+        } else if self.can_begin_own_snapshot(tapped) {
+            self.begin_own_snapshot(tapped);
         }
         self.continue_snapshot(tapped);
         let calls = tapped.calls.as_ref().map_or(0, |calls| calls.bytes.len());
         let waiting = calls + self.changes.len() + self.notes.len();
         if waiting >= BLOCK_BYTES || self.flush_us.is_some_and(|due| due <= now.mono_us) {
             self.flush(tapped);
+            self.end_segment(tapped);
         } else if waiting > 0 {
             self.flush_us.get_or_insert(now.mono_us + LINGER_US);
         }
+        if !self.waiting.is_empty() && !self.awaits_snapshot(tapped) {
+            self.flush(tapped);
+            for waiting in take(&mut self.waiting) {
+                self.send(Job::Confirm(waiting));
+            }
+        }
+        if now.mono_us >= self.prune_us && self.current.is_some() {
+            self.prune();
+        }
         self.show(tapped);
         take(&mut self.log)
+    }
+
+    /// Before requests are executed. If the data has just been loaded, its snapshot begins now, so that they come after it.
+    #[inline]
+    pub fn before_turn(&mut self, tapped: &mut Tapped) {
+        if self.next.is_none() && self.writer.is_some() && self.awaits_snapshot(tapped) {
+            self.log = self.update(tapped, self.now);
+        }
+    }
+
+    /// See [`crate::Recorded::flush_recording`].
+    pub fn confirm(&mut self, tapped: &mut Tapped, waiting: Sender<()>) {
+        self.collect(tapped);
+        self.flush(tapped);
+        match self.writer.is_some() && self.awaits_snapshot(tapped) {
+            true => self.waiting.push(waiting),
+            false => self.send(Job::Confirm(waiting)),
+        }
+    }
+
+    pub fn directory(&self) -> Option<&Path> {
+        Some(&self.writer.as_ref()?.dir)
+    }
+
+    /// Whether the files cannot tell the present data before a snapshot is complete.
+    #[inline]
+    fn awaits_snapshot(&self, tapped: &Tapped) -> bool {
+        let config = tapped.engine.config();
+        match self.current {
+            Some(file) => file.lacks_snapshot,
+            None => config.record && !config.sentinel_mode && self.error.is_empty(),
+        }
     }
 
     /// See [`crate::Recorded::recording_deadline`]. All else is noticed with the engine's own timers.
@@ -187,6 +258,7 @@ impl Recorder {
             Some(_) if self.is_disk_busy() => Some(self.now.mono_us + 1000),
             Some(_) => Some(0),
             None if self.can_begin_first_file(tapped) => Some(self.retry_us),
+            None if self.can_begin_own_snapshot(tapped) => Some(0),
             None => self.flush_us,
         }
     }
@@ -195,10 +267,14 @@ impl Recorder {
     pub fn finish(&mut self, tapped: &mut Tapped) -> Option<Box<Path>> {
         self.collect(tapped);
         self.flush(tapped);
-        let writer = self.writer.take()?;
-        if let Some((number, _)) = self.next.take() {
+        let mut writer = self.writer.take()?;
+        if let Some(number) = self.successor() {
             writer.send(Job::Discard(number));
         }
+        if let Some(file) = self.current {
+            writer.send(Job::Close(file.number));
+        }
+        (self.next, self.waiting) = (None, Vec::new());
         let path = self.current.map(|f| file::path(&writer.dir, f.number));
         writer.finish();
         path.map(Into::into)
@@ -213,13 +289,21 @@ impl Recorder {
         self.current.is_some() || self.next.is_some()
     }
 
+    /// The number of the file whose snapshot is being written, unless that is the current one.
+    fn successor(&self) -> Option<u64> {
+        let (number, _) = self.next?;
+        (self.current.map(|file| file.number) != Some(number)).then_some(number)
+    }
+
     /// Takes the engine's changes. If its data was replaced, no snapshot so far is good for what follows.
     fn collect(&mut self, tapped: &mut Tapped) {
         if tapped.engine.drain_changes(&mut self.changes) {
             self.flush(tapped);
             self.discard_next(tapped);
-            if self.current.is_some_and(|file| file.form == Form::Changes) {
-                self.stop(tapped);
+            match &mut self.current {
+                Some(file) if file.form == Form::Calls => file.lacks_snapshot = true,
+                Some(file) if file.form == Form::Changes => self.stop(tapped),
+                _ => {}
             }
         }
     }
@@ -266,32 +350,53 @@ impl Recorder {
     }
 
     fn discard_next(&mut self, tapped: &mut Tapped) {
-        if let Some((number, _)) = self.next.take() {
-            tapped.abort_checkpoint();
+        if let Some(number) = self.successor() {
             self.send(Job::Discard(number));
-            let needs_log = self.current.is_some_and(|file| file.form != Form::Calls);
-            tapped.engine.log_changes(needs_log);
+        }
+        if self.next.take().is_some() {
+            tapped.abort_checkpoint();
+            tapped.engine.log_changes(self.current.is_some());
         }
     }
 
     /// Whether a file should begin. Ends one that has grown to twice its size without a successor.
     fn wants_file(&mut self, tapped: &mut Tapped) -> bool {
         let config = tapped.engine.config();
-        let fill = match (self.current, &self.writer) {
-            (Some(file), Some(writer)) => writer.fill(file.number, config.record_file_size),
-            _ => return config.record && !config.sentinel_mode && self.next.is_none(),
+        let (Some(file), Some(writer)) = (self.current, &self.writer) else {
+            return config.record && !config.sentinel_mode && self.next.is_none();
         };
+        let fill = writer.fill(file.number, self.limits.file_bytes);
         if config.sentinel_mode && fill != Fill::Room {
             let why = "a sentinel has only one file, which has reached record-file-size";
             self.fail(tapped, why.into());
             return false;
         }
-        if fill == Fill::Overfull {
+        if fill == Fill::Overfull && self.next.is_none_or(|(number, _)| number != file.number) {
             self.flush(tapped);
             self.close_current(tapped);
             tapped.engine.log_changes(self.next.is_some());
         }
-        fill != Fill::Room && self.next.is_none()
+        let age_us = self.now.mono_us.saturating_sub(self.created_us);
+        let is_old = self.has_changes && age_us >= self.limits.file_us();
+        (fill != Fill::Room || is_old) && self.next.is_none()
+    }
+
+    fn can_begin_own_snapshot(&self, tapped: &Tapped) -> bool {
+        let is_wanted = self.current.is_some_and(|file| file.lacks_snapshot);
+        is_wanted && self.next.is_none() && tapped.engine.can_begin_checkpoint()
+    }
+
+    fn begin_own_snapshot(&mut self, tapped: &mut Tapped) {
+        self.flush(tapped);
+        if let Some(file) = self.current {
+            self.begin_snapshot(tapped, file.number);
+        }
+    }
+
+    fn begin_snapshot(&mut self, tapped: &mut Tapped, number: u64) {
+        self.send(Job::BeginSnapshot(number));
+        tapped.begin_checkpoint(self.now);
+        self.next = Some((number, self.now.mono_us));
     }
 
     fn can_begin_first_file(&self, tapped: &Tapped) -> bool {
@@ -310,6 +415,7 @@ impl Recorder {
         self.flush(tapped);
         tapped.engine.log_changes(true);
         tapped.engine.restart_changes();
+        self.segment_bytes = 0;
         let config = tapped.engine.config();
         if !config.record_values {
             let number = self.create(config, Content::Masked);
@@ -319,10 +425,9 @@ impl Recorder {
         let for_data = Box::new(config.for_data_only());
         let number = self.create(config, Content::Changes { config: for_data });
         if let Some(file) = self.current {
-            self.append(&[file.number], Kind::Handover, number.to_le_bytes().into());
+            self.send(Job::Handover(file.number, number));
         }
-        tapped.begin_checkpoint(self.now);
-        self.next = Some((number, self.now.mono_us));
+        self.begin_snapshot(tapped, number);
     }
 
     fn create(&mut self, config: &Config, content: Content) -> u64 {
@@ -337,15 +442,24 @@ impl Recorder {
             follows: self.current.map(|file| file.number),
             content,
         };
+        (self.created_us, self.has_changes) = (self.now.mono_us, false);
         let writer = self.writer.as_mut().expect("files have a writer");
         writer.create(Box::new(header))
     }
 
     fn make_current(&mut self, config: &Config, number: u64, form: Form) {
-        self.current = Some(OpenFile { number, form });
+        self.current = Some(OpenFile {
+            number,
+            form,
+            lacks_snapshot: form == Form::Calls && !config.sentinel_mode,
+        });
         self.error.clear();
-        let keep = config.record_files as usize;
-        self.send(Job::Prune { keep });
+        self.prune();
+    }
+
+    fn prune(&mut self) {
+        self.prune_us = self.now.mono_us + PRUNE_US;
+        self.send(Job::Prune(self.limits, self.now.unix_us));
     }
 
     fn continue_snapshot(&mut self, tapped: &mut Tapped) {
@@ -353,16 +467,25 @@ impl Recorder {
             return;
         };
         self.next = Some((number, self.now.mono_us));
-        match tapped.checkpoint_step(self.now) {
+        let mut starts = Vec::new();
+        match tapped.checkpoint_step(self.now, &mut starts) {
             Checkpoint::Part(bytes) if bytes.is_empty() => {}
-            Checkpoint::Part(bytes) => self.append(&[number], Kind::Snapshot, bytes.into()),
+            Checkpoint::Part(bytes) => {
+                self.segment_bytes += bytes.len() / OTHER_BYTES;
+                self.send(Job::Snapshot(number, bytes, starts));
+            }
             Checkpoint::Last(bytes) => {
                 self.flush(tapped);
-                self.append(&[number], Kind::Snapshot, bytes.into());
-                self.append(&[number], Kind::SnapshotEnd, Vec::new());
-                self.close_current(tapped);
+                self.send(Job::Snapshot(number, bytes, starts));
+                self.send(Job::EndSnapshot(number));
                 self.next = None;
-                self.make_current(tapped.engine.config(), number, Form::Changes);
+                match &mut self.current {
+                    Some(file) if file.number == number => file.lacks_snapshot = false,
+                    _ => {
+                        self.close_current(tapped);
+                        self.make_current(tapped.engine.config(), number, Form::Changes);
+                    }
+                }
             }
             Checkpoint::Aborted => {
                 self.flush(tapped);
@@ -374,30 +497,39 @@ impl Recorder {
     /// Passes everything on to the files that it belongs in.
     fn flush(&mut self, tapped: &mut Tapped) {
         self.flush_us = None;
-        let next = self.next.map(|(number, _)| number);
-        let files = |fits: fn(Form) -> bool| -> Vec<u64> {
-            let current = self.current.filter(|file| fits(file.form));
-            current
-                .map(|file| file.number)
-                .into_iter()
-                .chain(next)
-                .collect()
-        };
-        let (all, with_changes) = (files(|_| true), files(|form| form != Form::Calls));
-        if let (Some(calls), Some(file)) = (&mut tapped.calls, self.current) {
+        let files = [self.current.map(|file| file.number), self.successor()];
+        let mut blocks = Vec::new();
+        if let Some(calls) = &mut tapped.calls {
             calls.add_output_sum();
-            let bytes = self.swap_buffer(&mut calls.bytes);
-            self.append(&[file.number], Kind::Calls, bytes);
+            self.segment_bytes += calls.bytes.len() / OTHER_BYTES;
+            blocks.push((
+                [files[0], None],
+                Kind::Calls,
+                self.swap_buffer(&mut calls.bytes),
+            ));
         }
         if !self.changes.is_empty() {
+            // (Two bytes can only say that the log begins anew.)
+            self.has_changes |= self.changes.len() > 2;
+            self.segment_bytes += self.changes.len();
             let mut changes = take(&mut self.changes);
-            let bytes = self.swap_buffer(&mut changes);
+            blocks.push((files, Kind::Changes, self.swap_buffer(&mut changes)));
             self.changes = changes;
-            self.append(&with_changes, Kind::Changes, bytes);
         }
         if !self.notes.is_empty() {
             let bytes = postcard::to_allocvec(&take(&mut self.notes)).expect("plain data");
-            self.append(&all, Kind::Notes, bytes);
+            blocks.push((files, Kind::Notes, bytes));
+        }
+        if !blocks.is_empty() {
+            self.send(Job::Append(blocks));
+        }
+    }
+
+    /// Right after a flush: lets the next changes begin a segment of the index, if it is time for that.
+    fn end_segment(&mut self, tapped: &mut Tapped) {
+        if self.segment_bytes >= SEGMENT_BYTES && tapped.engine.is_between_changes() {
+            tapped.engine.restart_changes();
+            self.segment_bytes = 0;
         }
     }
 
@@ -407,14 +539,8 @@ impl Recorder {
         std::mem::replace(buffer, spare.unwrap_or_default())
     }
 
-    fn append(&mut self, files: &[u64], kind: Kind, bytes: Vec<u8>) {
-        if let Some(writer) = self.writer.as_mut().filter(|_| !files.is_empty()) {
-            writer.append(files, kind, bytes);
-        }
-    }
-
-    fn send(&self, job: Job) {
-        if let Some(writer) = &self.writer {
+    fn send(&mut self, job: Job) {
+        if let Some(writer) = &mut self.writer {
             writer.send(job);
         }
     }
@@ -426,6 +552,10 @@ impl Recorder {
         let Some(writer) = &mut self.writer else {
             return;
         };
+        if let Some(extent) = writer.take_extent().filter(|it| *it != self.extent) {
+            self.extent = extent;
+            tapped.show_recording_extent(extent);
+        }
         let is_same_file = std::mem::replace(&mut writer.shown, number) == number
             && number.is_none() == self.shown.file.is_empty();
         if is_same_file && (is_starting, &self.error) == (self.shown.is_starting, &self.shown.error)

@@ -1,11 +1,15 @@
-//! The thread that compresses and writes the files of one directory.
+//! The thread that compresses, indexes and writes the files of one directory, and deletes them.
 
 use super::mask::Mask;
-use crate::file::{self, Content, Encoder, Header, Kind, MAGIC};
+use super::retention::{Limits, Open, Retention};
+use crate::file::{self, Header, Kind};
+use crate::index::IndexedFile;
+use bytes::Bytes;
+use reprise_engine::changes::Extent;
 use std::collections::BTreeMap;
-use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::fs::{self, DirBuilder, File, TryLockError};
+use std::io;
+use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
@@ -22,20 +26,36 @@ const SPARE_BYTES: usize = 2 << 20;
 /// What the thread is asked to do. Files are named by their numbers.
 pub(super) enum Job {
     Create(u64, Box<Header>),
-    Append(Vec<u64>, Kind, Vec<u8>),
+    /// Blocks for up to two files. They come together, so that the thread wakes once for all.
+    Append(Vec<([Option<u64>; 2], Kind, Vec<u8>)>),
+    /// The second file begins, and will continue the first.
+    Handover(u64, u64),
+    BeginSnapshot(u64),
+    /// A part of it, and where keys begin in that.
+    Snapshot(u64, Bytes, Vec<usize>),
+    EndSnapshot(u64),
     Close(u64),
     /// Close and delete.
     Discard(u64),
-    /// Delete all but the newest files.
-    Prune {
-        keep: usize,
-    },
+    /// Delete what the limits have no room for at this Unix time, and keep to their size from now on.
+    Prune(Limits, u64),
     /// Answer when all before this is done.
     Confirm(Sender<()>),
 }
 
+impl Job {
+    /// The size of what it writes.
+    fn bytes(&self) -> usize {
+        match self {
+            Job::Append(blocks) => blocks.iter().map(|block| block.2.len()).sum(),
+            Job::Snapshot(_, part, _) => part.len(),
+            _ => 0,
+        }
+    }
+}
+
 /// How full a file is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fill {
     Room,
     Full,
@@ -54,6 +74,8 @@ struct Shared {
     other_bytes: AtomicU64,
     has_error: AtomicBool,
     error: Mutex<String>,
+    has_extent: AtomicBool,
+    extent: Mutex<Extent>,
 }
 
 /// The recorder's end of the thread, which ends when this is dropped and all is written.
@@ -65,8 +87,8 @@ pub(super) struct Writer {
     spare: Receiver<Vec<u8>>,
     shared: Arc<Shared>,
     last_number: u64,
-    /// The size of the largest block since the backlog was last small.
-    largest_block: usize,
+    /// The size of the largest job since the backlog was last small.
+    largest_job: usize,
 }
 
 impl Writer {
@@ -74,29 +96,30 @@ impl Writer {
     /// files: they have passwords.
     pub fn start(dir: &Path, prepare: impl FnOnce() + Send + 'static) -> Result<Writer, String> {
         let failed = |error: io::Error| format!("{}: {error}", dir.display());
-        (DirBuilder::new().recursive(true).mode(0o700).create(dir)).map_err(failed)?;
-        let lock = File::open(dir).map_err(failed)?;
-        if let Err(TryLockError::WouldBlock) = lock.try_lock() {
-            return Err(format!("{} is in use by a server", dir.display()));
-        }
+        let lock = lock(dir).map_err(|error| match error.kind() {
+            io::ErrorKind::WouldBlock => format!("{} is in use by a server", dir.display()),
+            _ => failed(error),
+        })?;
         let last_number = file::numbers(dir).map_err(failed)?.pop().unwrap_or(0);
         let (jobs, inbox) = mpsc::channel();
         let (done, spare) = mpsc::sync_channel(SPARE_BUFFERS);
         let shared = Arc::new(Shared::default());
-        let thread = Thread {
-            dir: dir.into(),
-            _lock: lock,
-            open: BTreeMap::new(),
-            mask: Mask::new(),
-            encoder: Encoder::default(),
-            done,
-            shared: Arc::clone(&shared),
-        };
-        let builder = std::thread::Builder::new().name("record".into());
+        let (own_dir, own_shared) = (dir.to_owned(), Arc::clone(&shared));
         let run = move || {
             prepare();
+            let thread = Thread {
+                retention: Retention::new(&own_dir),
+                dir: own_dir,
+                lock,
+                open: BTreeMap::new(),
+                limits: (Limits::default(), 0),
+                mask: Mask::new(),
+                done,
+                shared: own_shared,
+            };
             thread.run(&inbox);
         };
+        let builder = std::thread::Builder::new().name("record".into());
         builder.spawn(run).map_err(failed)?;
         Ok(Writer {
             dir: dir.into(),
@@ -105,11 +128,13 @@ impl Writer {
             spare,
             shared,
             last_number,
-            largest_block: 0,
+            largest_job: 0,
         })
     }
 
-    pub fn send(&self, job: Job) {
+    pub fn send(&mut self, job: Job) {
+        let backlog = self.shared.backlog.fetch_add(job.bytes(), Relaxed);
+        self.largest_job = self.largest_job.min(backlog).max(job.bytes());
         // (The thread ends only with the channel, or with the process.)
         let _ = self.jobs.send(job);
     }
@@ -121,12 +146,6 @@ impl Writer {
         self.last_number
     }
 
-    pub fn append(&mut self, files: &[u64], kind: Kind, bytes: Vec<u8>) {
-        let backlog = self.shared.backlog.fetch_add(bytes.len(), Relaxed);
-        self.largest_block = self.largest_block.min(backlog).max(bytes.len());
-        self.send(Job::Append(files.into(), kind, bytes));
-    }
-
     pub fn spare_buffer(&self) -> Option<Vec<u8>> {
         self.spare.try_recv().ok()
     }
@@ -136,9 +155,9 @@ impl Writer {
         self.shared.backlog.load(Relaxed)
     }
 
-    /// The same without the largest block: one huge value does not show that the disk is slow.
+    /// The same without the largest job: one huge value does not show that the disk is slow.
     pub fn backlog_without_largest(&self) -> usize {
-        self.backlog().saturating_sub(self.largest_block)
+        self.backlog().saturating_sub(self.largest_job)
     }
 
     /// A file is full when it has `limit` bytes besides its snapshot, and no fewer than that: so that snapshots never
@@ -158,37 +177,58 @@ impl Writer {
 
     /// Why a file could not be written, once.
     pub fn take_error(&self) -> Option<String> {
-        let shared = &self.shared;
-        if !shared.has_error.load(Relaxed) {
-            return None;
-        }
-        let error = shared.error.lock().unwrap_or_else(PoisonError::into_inner);
-        shared.has_error.store(false, Relaxed);
-        Some(error.clone())
+        take(&self.shared.has_error, &self.shared.error)
+    }
+
+    /// What the files had when they were last pruned, once.
+    pub fn take_extent(&self) -> Option<Extent> {
+        take(&self.shared.has_extent, &self.shared.extent)
     }
 
     /// Waits until all is written, or the patience is over.
-    pub fn finish(self) {
+    pub fn finish(mut self) {
         let (confirm, confirmed) = mpsc::channel();
         self.send(Job::Confirm(confirm));
         let _ = confirmed.recv_timeout(FINISH_PATIENCE);
     }
 }
 
-struct OpenFile {
-    file: File,
-    is_masked: bool,
-    snapshot_bytes: u64,
-    other_bytes: u64,
+/// Creates a directory if it is missing, and locks it.
+fn lock(dir: &Path) -> io::Result<File> {
+    DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+    let lock = File::open(dir)?;
+    match lock.try_lock() {
+        Err(TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
+        // (Some file systems have no locks.)
+        _ => Ok(lock),
+    }
+}
+
+#[inline]
+fn take<T: Clone>(is_new: &AtomicBool, value: &Mutex<T>) -> Option<T> {
+    if !is_new.load(Relaxed) {
+        return None;
+    }
+    let value = value.lock().unwrap_or_else(PoisonError::into_inner);
+    is_new.store(false, Relaxed);
+    Some(value.clone())
+}
+
+fn put<T>(is_new: &AtomicBool, place: &Mutex<T>, value: T) {
+    let mut place = place.lock().unwrap_or_else(PoisonError::into_inner);
+    *place = value;
+    is_new.store(true, Relaxed);
 }
 
 struct Thread {
     dir: PathBuf,
-    _lock: File,
-    /// A file leaves at its first error, so that it has no hole.
-    open: BTreeMap<u64, OpenFile>,
+    lock: File,
+    /// With the Unix times at which they begin. A file leaves at its first error, so that it has no hole.
+    open: BTreeMap<u64, (IndexedFile, u64)>,
+    retention: Retention,
+    /// Those of the last [`Job::Prune`].
+    limits: (Limits, u64),
     mask: Mask,
-    encoder: Encoder,
     done: SyncSender<Vec<u8>>,
     shared: Arc<Shared>,
 }
@@ -196,105 +236,123 @@ struct Thread {
 impl Thread {
     fn run(mut self, inbox: &Receiver<Job>) {
         for job in inbox {
-            match job {
-                Job::Create(number, header) => {
-                    let created = self.create(number, &header);
-                    self.check(number, created);
-                }
-                Job::Append(files, kind, mut bytes) => {
-                    self.append(&files, kind, &bytes);
-                    self.shared.backlog.fetch_sub(bytes.len(), Relaxed);
-                    bytes.clear();
-                    if matches!(kind, Kind::Calls | Kind::Changes)
-                        && bytes.capacity() <= SPARE_BYTES
-                    {
-                        let _ = self.done.try_send(bytes);
-                    }
-                }
-                Job::Close(number) => drop(self.open.remove(&number)),
-                Job::Discard(number) => {
-                    self.open.remove(&number);
-                    // (The player skips a file without a whole snapshot.)
-                    let _ = fs::remove_file(file::path(&self.dir, number));
-                }
-                Job::Prune { keep } => self.prune(keep),
-                Job::Confirm(confirm) => drop(confirm.send(())),
+            let bytes = job.bytes();
+            self.perform(job);
+            self.shared.backlog.fetch_sub(bytes, Relaxed);
+            if (self.summary())
+                .is_some_and(|open| self.retention.is_too_large(&self.limits.0, &open))
+            {
+                self.prune();
             }
-            if let Some((number, file)) = self.open.first_key_value() {
+            if let Some((number, (file, _))) = self.open.first_key_value() {
                 (self.shared.snapshot_bytes).store(file.snapshot_bytes, Relaxed);
-                self.shared.other_bytes.store(file.other_bytes, Relaxed);
+                (self.shared.other_bytes).store(file.bytes - file.snapshot_bytes, Relaxed);
                 (self.shared.number).store(*number, std::sync::atomic::Ordering::Release);
             }
         }
     }
 
-    fn create(&mut self, number: u64, header: &Header) -> io::Result<()> {
-        let path = file::path(&self.dir, number);
-        let mut file = (OpenOptions::new().write(true).create_new(true).mode(0o600)).open(&path)?;
-        let encoded = postcard::to_allocvec(header).map_err(io::Error::other)?;
-        let bytes = [MAGIC, self.encoder.encode(Kind::Header, &encoded)].concat();
-        if let Err(error) = file.write_all(&bytes) {
-            let _ = fs::remove_file(path);
-            return Err(error);
+    fn perform(&mut self, job: Job) {
+        match job {
+            Job::Create(number, header) => {
+                let created = self.create(number, &header);
+                self.check(number, created);
+            }
+            Job::Append(blocks) => {
+                for (files, kind, mut bytes) in blocks {
+                    files
+                        .into_iter()
+                        .flatten()
+                        .for_each(|number| self.append(number, kind, &bytes));
+                    bytes.clear();
+                    if kind != Kind::Notes && bytes.capacity() <= SPARE_BYTES {
+                        let _ = self.done.try_send(bytes);
+                    }
+                }
+            }
+            Job::Handover(number, next) => self.write(number, |file| file.hand_over(next)),
+            Job::BeginSnapshot(number) => self.write(number, IndexedFile::begin_snapshot),
+            Job::Snapshot(number, part, starts) => {
+                self.write(number, |file| file.append_snapshot(&part, &starts));
+            }
+            Job::EndSnapshot(number) => self.write(number, IndexedFile::end_snapshot),
+            // (Without its last entry the index is only slower.)
+            Job::Close(number) => drop(self.open.remove(&number).map(|(file, _)| file.finish())),
+            Job::Discard(number) => {
+                self.open.remove(&number);
+                // (The player skips a file without a whole snapshot.)
+                let _ = fs::remove_file(file::path(&self.dir, number));
+            }
+            Job::Prune(limits, now_us) => {
+                self.limits = (limits, now_us);
+                self.prune();
+            }
+            Job::Confirm(confirm) => drop(confirm.send(())),
         }
-        let open = OpenFile {
-            file,
-            is_masked: matches!(header.content, Content::Masked),
-            snapshot_bytes: 0,
-            other_bytes: bytes.len() as u64,
-        };
-        self.open.insert(number, open);
+    }
+
+    fn create(&mut self, number: u64, header: &Header) -> io::Result<()> {
+        // The operator may have deleted the directory, or moved it away.
+        let locked = self.lock.metadata()?.ino();
+        if !fs::metadata(&self.dir).is_ok_and(|dir| dir.ino() == locked) {
+            self.lock = lock(&self.dir)?;
+        }
+        let path = file::path(&self.dir, number);
+        let file = IndexedFile::new(file::create(&path)?, header);
+        let file = file.inspect_err(|_| drop(fs::remove_file(path)))?;
+        self.open.insert(number, (file, header.now.unix_us));
         Ok(())
     }
 
-    fn append(&mut self, files: &[u64], kind: Kind, bytes: &[u8]) {
-        let is_masked = |number| self.open.get(number).is_some_and(|file| file.is_masked);
-        let encoded = match kind == Kind::Changes && files.iter().any(is_masked) {
-            true => self.encoder.encode(kind, &self.mask.changes(bytes)),
-            false => self.encoder.encode(kind, bytes),
+    fn append(&mut self, number: u64, kind: Kind, bytes: &[u8]) {
+        let Some((file, _)) = self.open.get_mut(&number) else {
+            return;
         };
-        let mut failures = Vec::new();
-        for &number in files {
-            let Some(open) = self.open.get_mut(&number) else {
-                continue;
-            };
-            match kind {
-                Kind::Snapshot => open.snapshot_bytes += encoded.len() as u64,
-                _ => open.other_bytes += encoded.len() as u64,
-            }
-            if let Err(error) = open.file.write_all(encoded) {
-                failures.push((number, error));
-            }
-        }
-        for (number, error) in failures {
-            self.check(number, Err(error));
-        }
+        let outcome = match kind {
+            Kind::Changes if file.is_masked => file.append_changes(&self.mask.changes(bytes)),
+            Kind::Changes => file.append_changes(bytes),
+            _ => file.append(kind, bytes).map(drop),
+        };
+        self.check(number, outcome);
     }
 
-    /// Old files go only for a new one that is whole.
-    fn prune(&mut self, keep: usize) {
-        if self.open.is_empty() {
+    fn write(&mut self, number: u64, write: impl FnOnce(&mut IndexedFile) -> io::Result<()>) {
+        let outcome = self.open.get_mut(&number).map(|(file, _)| write(file));
+        self.check(number, outcome.unwrap_or(Ok(())));
+    }
+
+    fn summary(&self) -> Option<Open> {
+        let (&first, &(_, began_us)) = self.open.first_key_value()?;
+        let files = || self.open.values().map(|(file, _)| file);
+        Some(Open {
+            first,
+            began_us,
+            files: self.open.len(),
+            bytes: files().map(|file| file.bytes).sum(),
+            snapshot_bytes: files().map(|file| file.snapshot_bytes).max()?,
+        })
+    }
+
+    /// Old files go only while there is a new one.
+    fn prune(&mut self) {
+        let (Some(open), (limits, now_us)) = (self.summary(), self.limits) else {
             return;
-        }
-        let numbers = file::numbers(&self.dir).unwrap_or_default();
-        for &number in &numbers[..numbers.len().saturating_sub(keep)] {
-            let removed = fs::remove_file(file::path(&self.dir, number));
-            if !removed
-                .as_ref()
-                .is_err_and(|e| e.kind() == io::ErrorKind::NotFound)
-            {
-                self.check(number, removed);
-            }
-        }
+        };
+        let pruned = self.retention.prune(&limits, &open, now_us);
+        self.check(open.first, pruned);
+        let shared = &self.shared;
+        put(
+            &shared.has_extent,
+            &shared.extent,
+            self.retention.extent(&open),
+        );
     }
 
     fn check(&mut self, number: u64, outcome: io::Result<()>) {
         if let Err(error) = outcome {
             self.open.remove(&number);
-            let shared = &self.shared;
-            let mut text = shared.error.lock().unwrap_or_else(PoisonError::into_inner);
-            *text = format!("{}: {error}", self.dir.display());
-            shared.has_error.store(true, Relaxed);
+            let text = format!("{}: {error}", self.dir.display());
+            put(&self.shared.has_error, &self.shared.error, text);
         }
     }
 }

@@ -1,26 +1,27 @@
-//! Lists changes: all, or those of a key, a command or a client.
+//! Lists changes: all, or those of some keys, a command or a client.
 
 use super::options::Options;
 use super::{Error, words};
-use crate::file::Content;
-use crate::player::{EventId, Moment, Needs, Part, Recording, Seen, Stop};
-use reprise_engine::Engine;
+use crate::footprint::Footprint;
+use crate::past::{self, Difference, Found, Key, Keys, Past, Point};
+use crate::player::{EventId, Moment, Needs, Part, Recording, Stop};
 use reprise_engine::changes::{Change, Effect};
-use reprise_engine::exec::table::{Index, key};
-use reprise_engine::snapshot::preview::Preview;
 use std::fmt::Write as _;
 use std::io::Write;
+use std::path::{Path, PathBuf};
 
-/// The most commands of one change that are shown.
+/// The most commands of one change that are shown, and the most keys with their values.
 const EFFECTS: usize = 20;
+const KEYS: usize = 20;
 
 /// Which changes are of interest.
+#[derive(Default)]
 pub(super) struct Filter {
-    /// A key, with its database.
+    /// A key or a pattern, with its database.
     pub key: Option<(usize, Vec<u8>)>,
     command: Option<Vec<u8>>,
     client: Option<Vec<u8>>,
-    commands: Index,
+    since: Option<Stop>,
 }
 
 /// A change that is of interest.
@@ -29,18 +30,11 @@ pub(super) struct Entry<'a> {
     pub change: &'a Change<'a>,
     /// Its commands that are.
     pub effects: Vec<&'a Effect<'a>>,
-    /// The key's value before and after, as far as that is known.
+    /// A single key's value before and after, as far as that is known.
     pub was: Option<String>,
     pub now: Option<String>,
-}
-
-/// How a command concerns the key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Concern {
-    None,
-    /// It may have changed it, as FLUSHALL and MOVE may.
-    Perhaps,
-    Writes,
+    /// What it has done to the keys that match a pattern.
+    matches: &'a [Difference],
 }
 
 impl Filter {
@@ -49,163 +43,109 @@ impl Filter {
             key: (options.key.as_ref()).map(|key| (options.db, key.as_encoded_bytes().into())),
             command: options.command.clone().map(Into::into),
             client: options.client.clone().map(Into::into),
-            ..Filter::of_key(None)
+            since: options.since,
         }
     }
 
-    pub fn of_key(key: Option<(usize, Vec<u8>)>) -> Filter {
+    pub fn of_key(db: usize, key: &[u8]) -> Filter {
         Filter {
-            key,
-            command: None,
-            client: None,
-            commands: Index::renamed(&[]),
+            key: Some((db, key.into())),
+            ..Filter::default()
         }
     }
 
-    /// The keys of a command, and whether it writes to each. In a masked one, they are the words that have stayed.
+    /// The keys of a command, and whether it writes to each.
     pub fn keys<'a>(&self, words: &[&'a [u8]], is_masked: bool) -> Vec<(&'a [u8], bool)> {
-        let Some((_, command)) = words.first().and_then(|name| self.commands.find(name)) else {
-            return Vec::new();
+        Footprint::of_words(words, is_masked).keys().collect()
+    }
+
+    /// What looks like a pattern is a name if the recording has such a key.
+    fn wanted_keys(&self, past: &Past) -> Result<Option<Keys>, Error> {
+        let Some((db, name)) = &self.key else {
+            return Ok(None);
         };
-        let subcommand = words.get(1).and_then(|word| command.subcommand(word));
-        if is_masked {
-            let is_mask = |word: &[u8]| word.starts_with(b"<") && word.ends_with(b">");
-            let rest = words[1 + usize::from(subcommand.is_some())..].iter();
-            return rest
-                .filter(|word| !is_mask(word))
-                .map(|word| (*word, true))
-                .collect();
+        let pattern = Keys::Pattern(name.clone());
+        if pattern.names().is_some() || !past.has_key(Key { db: *db, name })? {
+            return Ok(Some(pattern));
         }
-        let mut keys = Vec::new();
-        // (A command that was executed has no contradictory arguments.)
-        let _ = subcommand.unwrap_or(command).each_key(
-            words.len(),
-            |at| words[at],
-            |at, flags| keys.push((words[at], flags & key::RO == 0)),
-        );
-        keys
+        let word = words::word(name);
+        eprintln!("{word} is the name of a key, so it is not taken as a pattern");
+        Ok(Some(Keys::Names([name.clone()].into())))
     }
 
-    fn concern(&self, effect: &Effect<'_>, is_masked: bool) -> Concern {
-        let Some((db, key)) = &self.key else {
-            return Concern::Writes;
+    /// Shows the changes of interest in the recording at a path, up to the stop. Returns when the recording begins.
+    fn list(
+        &self,
+        path: &Path,
+        stop: Stop,
+        show: &mut dyn FnMut(Entry<'_>) -> bool,
+    ) -> Result<u64, Error> {
+        let past = Past::open(path)?;
+        let filter = past::Filter {
+            keys: self.wanted_keys(&past)?,
+            db: self.key.as_ref().map(|(db, _)| *db),
+            client: self.client.clone(),
+            command: self.command.clone(),
+            ..past::Filter::default()
         };
-        let words = effect.words().unwrap_or_default();
-        let is = |name: &str| {
-            words
-                .first()
-                .is_some_and(|word| word.eq_ignore_ascii_case(name.as_bytes()))
+        let from = match self.since {
+            None => Point::Start,
+            Some(Stop::Time(unix_us)) => Point::Time(unix_us.saturating_sub(1)),
+            Some(since) => point(path, since)?,
         };
-        if is("flushall") || is("swapdb") || is("flushdb") && effect.db == *db {
-            return Concern::Perhaps;
+        past.trace(
+            &filter,
+            from,
+            point(path, stop)?,
+            &mut |found, differences| show(Entry::of(&filter, found, differences)),
+        )?;
+        for problem in past.problems() {
+            eprintln!("skipped {problem}");
         }
-        if !words.contains(&&key[..]) {
-            return Concern::None;
-        }
-        let is_written = self.keys(&words, is_masked).contains(&(key, true));
-        match effect.db == *db {
-            true if is_written && !is("copy") => Concern::Writes,
-            true => Concern::Perhaps,
-            false if is("move") || is("copy") => Concern::Perhaps,
-            false => Concern::None,
-        }
+        Ok(past.start_us())
     }
 
-    fn has_author(&self, change: &Change<'_>) -> bool {
-        self.client.as_ref().is_none_or(|who| {
-            change.author.as_ref().is_some_and(|author| {
-                let host = author.address.strip_prefix(&who[..]);
-                [&author.address, &author.name, &author.user].contains(&who)
-                    || host.is_some_and(|port| port.starts_with(b":"))
-            })
-        })
-    }
-
-    fn has_command(&self, change: &Change<'_>) -> bool {
-        self.command.as_ref().is_none_or(|name| {
-            let effects = change.effects.iter();
-            let names = effects.filter_map(|effect| effect.words().ok()?.first().copied());
-            let scripts = change.scripts.split(|&byte| byte == b' ');
-            let mut all = change
-                .command
-                .split(|&byte| byte == b'|')
-                .chain(scripts)
-                .chain(names);
-            all.any(|word| word.eq_ignore_ascii_case(name))
-        })
-    }
-
-    /// Shows the changes of interest in a recording, up to the stop. Returns where each file has ended.
+    /// The same, with the file of each change. Returns where each file has ended.
     pub fn visit<'r>(
         &self,
         recording: &'r Recording,
         stop: Stop,
         show: &mut dyn FnMut(&Part, Entry<'_>) -> bool,
     ) -> Result<Vec<(&'r Part, Moment)>, Error> {
-        let Some(last) = recording.part_at(stop)? else {
+        let (Some(last), parts) = (recording.part_at(stop)?, &recording.parts) else {
             return Ok(Vec::new());
         };
-        let needs = self.key.as_ref().map_or(Needs::Changes, |_| Needs::Data);
-        let preview = |engine: &Engine| {
-            let (db, key) = self.key.as_ref()?;
-            Some(engine.preview(*db, key))
-        };
+        self.list(&recording.path, stop, &mut |entry| {
+            let later = parts.partition_point(|part| part.number <= entry.id.file);
+            show(&parts[later.saturating_sub(1)], entry)
+        })?;
         let mut ends = Vec::new();
-        for part in recording.parts.iter().filter(|p| p.number <= last.number) {
-            let is_masked = matches!(part.header.content, Content::Masked);
-            // The key's value, if it is known.
-            let (mut known, mut goes_on): (Option<Option<Preview>>, bool) = (None, true);
+        for part in parts.iter().filter(|part| part.number <= last.number) {
             let stop = if part.number == last.number {
                 stop
             } else {
                 Stop::End
             };
-            let mut moment = part.play(stop, needs, &mut |seen| {
-                let (id, change, engine) = match seen {
-                    Seen::Start(engine) => {
-                        known = engine.and_then(preview);
-                        return true;
-                    }
-                    Seen::Change(id, change, engine) => (id, change, engine),
-                };
-                let concerns = change
-                    .effects
-                    .iter()
-                    .map(|e| (e, self.concern(e, is_masked)));
-                let concerns: Vec<_> = concerns.filter(|(_, c)| *c != Concern::None).collect();
-                let most = concerns.iter().map(|(_, concern)| *concern).max();
-                let Some(most) = most.or(change.replaces_all().then_some(Concern::Perhaps)) else {
-                    if known.is_none() {
-                        known = engine.and_then(preview);
-                    }
-                    return true;
-                };
-                let was = std::mem::replace(&mut known, engine.and_then(preview));
-                let is_untouched = most == Concern::Perhaps
-                    && was.is_some()
-                    && was == known
-                    && (!change.replaces_all() || known == Some(None));
-                if !is_untouched && self.has_author(change) && self.has_command(change) {
-                    let entry = Entry {
-                        id,
-                        change,
-                        effects: concerns.into_iter().map(|(effect, _)| effect).collect(),
-                        was: was.map(|value| words::value(value.as_ref())),
-                        now: known.as_ref().map(|value| words::value(value.as_ref())),
-                    };
-                    goes_on = show(part, entry);
-                }
-                goes_on
-            })?;
-            words::warn(part, &moment);
+            let mut moment = part.play(stop, Needs::Changes, &mut |_| true)?;
             moment.engine = None;
             ends.push((part, moment));
-            if !goes_on {
-                break;
-            }
         }
         Ok(ends)
     }
+}
+
+/// Where a stop is. The index has no offsets, so one is looked for in the changes.
+fn point(path: &Path, stop: Stop) -> Result<Point, Error> {
+    Ok(match stop {
+        Stop::End => Point::End,
+        Stop::Time(unix_us) => Point::Time(unix_us),
+        Stop::After(id) => Point::After(id),
+        Stop::Before(id) => Point::Before(id),
+        Stop::Offset(_) => match Recording::open(path)?.part_at(stop)? {
+            Some(part) => Point::After(part.play(stop, Needs::Changes, &mut |_| true)?.last),
+            None => Point::Start,
+        },
+    })
 }
 
 impl<'a> Entry<'a> {
@@ -217,7 +157,27 @@ impl<'a> Entry<'a> {
             effects: change.effects.iter().collect(),
             was: None,
             now: None,
+            matches: &[],
         }
+    }
+
+    fn of(filter: &past::Filter, found: &'a Found<'a>, differences: &'a [Difference]) -> Entry<'a> {
+        let mut entry = Entry::whole(found.id, found.change);
+        let Some(keys) = &filter.keys else {
+            return entry;
+        };
+        let is_of_interest = |effect: &&Effect<'a>| {
+            (found.targets_of(effect).into_iter()).any(|target| filter.has_target(target))
+        };
+        // (A time series may be changed by a command that names another.)
+        if entry.effects.iter().any(is_of_interest) {
+            entry.effects.retain(is_of_interest);
+        }
+        match differences {
+            [only] if keys.names().is_some() => [entry.was, entry.now] = values(only),
+            _ => entry.matches = differences,
+        }
+        entry
     }
 
     /// What was done, a line for each command.
@@ -241,29 +201,46 @@ impl<'a> Entry<'a> {
         for line in self.commands() {
             let _ = writeln!(text, "    {line}");
         }
-        for (name, value) in [("was", &self.was), ("now", &self.now)] {
-            if let Some(value) = value {
-                let _ = writeln!(text, "      {name} {value}");
-            }
+        add_values(&mut text, "", [&self.was, &self.now]);
+        for difference in self.matches.iter().take(KEYS) {
+            let key = words::word(&difference.name) + " ";
+            add_values(&mut text, &key, values(difference).each_ref());
+        }
+        if self.matches.len() > KEYS {
+            let _ = writeln!(text, "      ... ({} keys)", self.matches.len());
         }
         text
     }
 }
 
+/// What a key was and is, in words.
+fn values(difference: &Difference) -> [Option<String>; 2] {
+    [&difference.was, &difference.now].map(|known| Some(words::value(known.as_ref()?.as_ref())))
+}
+
+fn add_values(text: &mut String, key: &str, values: [&Option<String>; 2]) {
+    for (name, value) in ["was", "now"].into_iter().zip(values) {
+        if let Some(value) = value {
+            let _ = writeln!(text, "      {key}{name} {value}");
+        }
+    }
+}
+
 /// Lists the changes of interest; those of several servers in the order of their times.
 pub(super) fn print(
-    recordings: &[(String, Recording)],
+    paths: &[PathBuf],
     stop: Stop,
     filter: &Filter,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    if let [(_, recording)] = recordings {
-        return print_one(recording, stop, filter, out);
+    if let [path] = paths {
+        return print_one(path, stop, filter, out);
     }
     let mut all = Vec::new();
-    for (name, recording) in recordings {
-        filter.visit(recording, stop, &mut |_, entry| {
-            all.push((entry.change.unix_us, entry.text(&format!("{name}  "))));
+    for path in paths {
+        let server = format!("{}  ", path.display());
+        filter.list(path, stop, &mut |entry| {
+            all.push((entry.change.unix_us, entry.text(&server)));
             true
         })?;
     }
@@ -275,20 +252,24 @@ pub(super) fn print(
 
 /// Lists the changes of interest in one recording, as they are found.
 pub(super) fn print_one(
-    recording: &Recording,
+    path: &Path,
     stop: Stop,
     filter: &Filter,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let mut written = None;
-    filter.visit(recording, stop, &mut |_, entry| {
+    let start_us = filter.list(path, stop, &mut |entry| {
         written
             .insert(out.write_all(entry.text("").as_bytes()))
             .is_ok()
     })?;
-    if written.is_none() {
-        let since = words::time(recording.parts[0].header.now.unix_us);
-        eprintln!("no such change since the recording's beginning at {since}");
+    match (written, filter.since) {
+        (Some(written), _) => written?,
+        (None, Some(_)) => eprintln!("no such change since then"),
+        (None, None) => {
+            let since = words::time(start_us);
+            eprintln!("no such change since the recording's beginning at {since}");
+        }
     }
-    Ok(written.unwrap_or(Ok(()))?)
+    Ok(())
 }

@@ -15,7 +15,7 @@ use std::ffi::OsString;
 use std::fs::OpenOptions;
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 /// Why the tool cannot do what it was asked for.
@@ -23,6 +23,8 @@ use std::process::ExitCode;
 enum Error {
     #[error(transparent)]
     Player(#[from] player::Error),
+    #[error(transparent)]
+    Past(#[from] crate::past::Error),
     #[error("cannot write: {0}")]
     Output(#[from] io::Error),
     #[error("{0}")]
@@ -50,38 +52,31 @@ pub fn run(args: Vec<OsString>) -> ExitCode {
 }
 
 fn perform(options: &Options, out: &mut dyn Write) -> Result<(), Error> {
-    let mut recordings = Vec::new();
-    for path in &options.recordings {
-        let recording = Recording::open(path)?;
-        for skipped in &recording.skipped {
-            eprintln!("skipped {skipped}");
-        }
-        recordings.push((path.display().to_string(), recording));
-    }
+    let paths = &options.recordings;
     let (stop, filter) = (options.stop(), Filter::of(options));
     let needs_moment = options.export.is_some() || options.prompt || !options.words.is_empty();
     let is_one_servers = needs_moment || !matches!(stop, Stop::End | Stop::Time(_));
-    if recordings.len() > 1 && is_one_servers {
+    if paths.len() > 1 && is_one_servers {
         let why =
             "several recordings can be listed and drawn, up to a time; all else needs a single one";
         return Err(Error::Other(why.into()));
     }
     if let Some(path) = &options.html {
-        let timeline = page::timeline(&recordings, stop, &filter)?;
+        let timeline = page::timeline(&open_all(paths)?, stop, &filter)?;
         write_file(path, |file| timeline.write_html(file))?;
     } else if options.lists_changes() {
-        history::print(&recordings, stop, &filter, out)?;
+        history::print(paths, stop, &filter, out)?;
     } else if !needs_moment && stop == Stop::End {
-        return recordings
+        return open_all(paths)?
             .iter()
             .try_for_each(|(_, recording)| summary::print(recording, out));
-    } else if recordings.len() > 1 {
+    } else if paths.len() > 1 {
         return Err(Error::Other("a prompt needs a single recording".into()));
     }
     if !needs_moment && (options.html.is_some() || options.lists_changes()) {
         return Ok(());
     }
-    let recording = &recordings[0].1;
+    let recording = &open(&paths[0])?;
     let mut moment = seek(recording, stop, &mut |_| true)?;
     if let Some(path) = &options.export {
         export(&mut moment, path)?;
@@ -97,6 +92,20 @@ fn perform(options: &Options, out: &mut dyn Write) -> Result<(), Error> {
         true => prompt::run(recording, moment, options.db, out),
         false => Ok(()),
     }
+}
+
+fn open(path: &Path) -> Result<Recording, Error> {
+    let recording = Recording::open(path)?;
+    for skipped in &recording.skipped {
+        eprintln!("skipped {skipped}");
+    }
+    Ok(recording)
+}
+
+/// Each with its name.
+fn open_all(paths: &[PathBuf]) -> Result<Vec<(String, Recording)>, Error> {
+    let named = |path: &PathBuf| Ok((path.display().to_string(), open(path)?));
+    paths.iter().map(named).collect()
 }
 
 /// The server as it was at a stop.

@@ -1,10 +1,11 @@
 //! The command line.
 
 use crate::player::{EventId, Stop};
+use crate::time;
 use clap::{Parser, ValueHint};
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::time::UNIX_EPOCH;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Play a server's recording again: who changed what, and how it was at any moment
 ///
@@ -15,17 +16,20 @@ pub(super) struct Options {
     /// The directory of a recording, or one of its files; one for each server
     #[arg(required = true, value_name = "DIR", value_hint = ValueHint::AnyPath)]
     pub recordings: Vec<PathBuf>,
-    /// Stop at a time in UTC (2026-03-01T09:30:00.25), after a change (3-1742), or at a replication offset (88123).
+    /// Stop at a time (09:30, 10m, 2026-03-01T09:30:00.25Z), after a change (3-1742), or at a replication offset (88123).
     /// Opens a prompt, unless something else is asked for
     #[arg(long, value_name = "POINT", value_parser = point)]
     until: Option<Stop>,
     /// Stop right before a change
-    #[arg(long, value_name = "CHANGE", value_parser = event, conflicts_with = "until")]
+    #[arg(long, value_name = "CHANGE", conflicts_with = "until")]
     before: Option<EventId>,
+    /// List the changes from a time on, or after a change or an offset
+    #[arg(long, value_name = "POINT", value_parser = point)]
+    pub since: Option<Stop>,
     /// List all changes
     #[arg(long)]
     changes: bool,
-    /// List the changes of a key, with its values
+    /// List the changes of a key, or of the keys that match a pattern, with their values
     #[arg(long)]
     pub key: Option<OsString>,
     /// List the changes by a command, a function, or a script's SHA-1
@@ -54,9 +58,10 @@ pub(super) struct Options {
 const EXAMPLES: &str = "\
 Examples:
   reprise replay recording --key price:42
+  reprise replay recording --key 'price:*' --since 10m
   reprise replay recording --command flushall
-  reprise replay recording --before 3-1742 --export dump.rdb
-  reprise replay recording --until 2026-03-01T09:30:00 -- HGETALL cart:7
+  reprise replay recording --until 09:30 -- HGETALL cart:7
+  reprise replay recording --before 3-1742 --export copy.rdb
   reprise replay node1 node2 node3 --html story.html";
 
 impl Options {
@@ -65,7 +70,8 @@ impl Options {
     }
 
     pub fn lists_changes(&self) -> bool {
-        self.changes || self.key.is_some() || self.command.is_some() || self.client.is_some()
+        let is_filtered = self.key.is_some() || self.command.is_some() || self.client.is_some();
+        self.changes || self.since.is_some() || is_filtered
     }
 }
 
@@ -74,25 +80,22 @@ pub(super) fn point(text: &str) -> Result<Stop, String> {
     if let Ok(offset) = text.parse() {
         return Ok(Stop::Offset(offset));
     }
-    if let Ok(id) = event(text) {
+    if let Ok(id) = text.parse() {
         return Ok(Stop::After(id));
     }
-    let time = humantime::parse_rfc3339_weak(text).ok();
-    let since = time.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
-    since
-        .map(|since| Stop::Time(since.as_micros() as u64))
-        .ok_or_else(|| {
-            "expected a time in UTC (2026-03-01T09:30:00), a change (3-1742) or an offset (88123)"
-                .into()
-        })
-}
-
-/// A change.
-pub(super) fn event(text: &str) -> Result<EventId, String> {
-    let numbers = text.split_once('-');
-    let numbers = numbers.and_then(|(file, change)| file.parse().ok().zip(change.parse().ok()));
-    let (file, change) = numbers.ok_or("expected a change as they are listed, such as 3-1742")?;
-    Ok(EventId { file, change })
+    let unix_us = |time: SystemTime| Some(time.duration_since(UNIX_EPOCH).ok()?.as_micros() as u64);
+    // A date with a time to the second is in UTC, as those of the lists are.
+    // (The library overlooks a zone after a fraction.)
+    let has_no_zone = (text.bytes().skip(19)).all(|byte| byte == b'.' || byte.is_ascii_digit());
+    let as_listed = humantime::parse_rfc3339_weak(text).ok().and_then(unix_us);
+    let as_listed = as_listed.filter(|_| has_no_zone);
+    let now_us = unix_us(SystemTime::now()).unwrap_or(0);
+    let at_us = (as_listed.map_or_else(|| time::parse(text, now_us), Ok))
+        .map_err(|why| format!("{why}; a change (3-1742); or an offset (88123)"))?;
+    if !time::is_utc_at(at_us) && text.contains(':') && !text.ends_with('Z') {
+        eprintln!("{text} is taken as {}", time::show(at_us));
+    }
+    Ok(Stop::Time(at_us))
 }
 
 #[cfg(test)]
@@ -110,15 +113,12 @@ mod tests {
         for time in ["1970-01-02 00:00:01.25", "1970-01-02T00:00:01.250000Z"] {
             assert_eq!(point(time), Ok(Stop::Time(86_401_250_000)));
         }
-        // Another zone must not be taken for UTC.
-        for wrong in [
-            "",
-            "3-",
-            "-1",
-            "2026-03-01",
-            "2026-03-01T09:30:00+02:00",
-            "09:30",
-        ] {
+        let elsewhere = point("1970-01-02T02:00:01.25+02:00");
+        assert_eq!(elsewhere, Ok(Stop::Time(86_401_250_000)));
+        for time in ["2026-03-01", "09:30", "10m"] {
+            assert!(matches!(point(time), Ok(Stop::Time(_))), "{time}");
+        }
+        for wrong in ["", "3-", "-1", "soon"] {
             assert!(point(wrong).is_err(), "{wrong}");
         }
     }

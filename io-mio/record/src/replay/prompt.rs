@@ -101,15 +101,13 @@ impl Prompt<'_> {
         match (&name.to_ascii_lowercase()[..], args) {
             (b"quit" | b"exit", []) => return Ok(false),
             (b":until", _) => self.go(options::point(&text).map_err(Error::Other)?)?,
-            (b":before", _) => {
-                self.go(Stop::Before(options::event(&text).map_err(Error::Other)?))?
-            }
+            (b":before", _) => self.go(Stop::Before(text.parse().map_err(Error::Other)?))?,
             (b":next", _) => self.go(Stop::After(self.later(count()?)?))?,
             (b":back", _) => self.go(Stop::After(self.earlier(count()?)?))?,
             (b":key", [key]) => {
-                let filter = Filter::of_key(Some((self.db, key.to_vec())));
+                let filter = Filter::of_key(self.db, key);
                 history::print_one(
-                    self.recording,
+                    &self.recording.path,
                     Stop::After(self.moment.last),
                     &filter,
                     self.out,

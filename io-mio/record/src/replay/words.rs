@@ -5,20 +5,12 @@ use reprise_engine::changes::{Cause, Change, Effect, Protocol};
 use reprise_engine::resp::quote;
 use reprise_engine::snapshot::preview::Preview;
 use std::fmt::Write;
-use std::time::{Duration, UNIX_EPOCH};
 
 /// The most words of a command that are shown, and the most bytes of each.
 const WORDS: usize = 12;
 const BYTES: usize = 100;
 
-/// The last time that has a year of four digits, in Unix microseconds.
-const LAST_US: u64 = 253_402_300_799_999_999;
-
-/// A time in UTC, as `--until` takes it.
-pub fn time(unix_us: u64) -> String {
-    let time = UNIX_EPOCH + Duration::from_micros(unix_us.min(LAST_US));
-    humantime::format_rfc3339_micros(time).to_string()
-}
+pub use crate::time::show as time;
 
 /// A word as `redis-cli` takes it: quoted unless it is plain.
 pub fn word(bytes: &[u8]) -> String {

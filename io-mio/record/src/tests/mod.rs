@@ -1,5 +1,7 @@
 //! Recordings of an engine without a runtime. `tests/tests/record.rs` has those of real servers.
 
+mod past;
+mod retention;
 mod server;
 
 use crate::file::{self, Content};
@@ -305,7 +307,10 @@ fn a_file_that_is_cut_or_damaged_plays_as_far_as_it_is_whole() {
             let cut = count(&whole[..at]).map(|(n, _)| n);
             let mut damaged = whole.clone();
             damaged[at] ^= 0x10;
-            if let Some((n, end)) = count(&damaged) {
+            // The pointer to the index only saves time.
+            if (file::MAGIC.len()..file::MAGIC.len() + file::POINTER_BYTES).contains(&at) {
+                assert!(matches!(count(&damaged), Some((3, End::File))), "{at}");
+            } else if let Some((n, end)) = count(&damaged) {
                 assert!(
                     matches!(end, End::Unreadable(_) | End::CutShort),
                     "{at}: {end:?}"

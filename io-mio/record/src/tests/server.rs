@@ -7,7 +7,9 @@ use reprise_engine::{
     Address, ConnId, DiskError, DiskErrorKind, DiskReply, DiskRequest, Effect, Input, Listener,
     Now, OpenMode, Refusal,
 };
+use std::fs::File;
 use std::path::PathBuf;
+use std::time::Duration;
 use tempfile::TempDir;
 
 const CLIENTS: u32 = 2;
@@ -23,7 +25,22 @@ pub struct Server {
 impl Server {
     /// A server whose clients 0 and 1 have the addresses 10.0.0.1:5000 and 10.0.0.2:5000.
     pub fn start(configure: impl FnOnce(&mut Config)) -> Server {
-        let dir = tempfile::tempdir().unwrap();
+        Server::start_in(
+            tempfile::tempdir().unwrap(),
+            1_700_000_000_000_000,
+            configure,
+        )
+    }
+
+    /// Another server in the same directory, without the data.
+    pub fn restart(mut self, configure: impl FnOnce(&mut Config)) -> Server {
+        self.engine.end_recording();
+        // The writer's thread holds the lock until it has ended.
+        File::open(self.recording()).unwrap().lock().unwrap();
+        Server::start_in(self.dir, self.now.unix_us + 1_000_000, configure)
+    }
+
+    fn start_in(dir: TempDir, unix_us: u64, configure: impl FnOnce(&mut Config)) -> Server {
         let mut config = Config::default();
         config.dir.0 = dir.path().to_str().unwrap().into();
         config.enable_debug_command = ProtectedAction::Yes;
@@ -32,7 +49,7 @@ impl Server {
         configure(&mut config);
         let now = Now {
             mono_us: 5,
-            unix_us: 1_700_000_000_000_000,
+            unix_us,
         };
         let mut server = Server {
             engine: Recorded::new(config, [7; 32], now, |_| {}).unwrap(),
@@ -96,6 +113,17 @@ impl Server {
                 .all(|due| due > self.now.mono_us)
             {
                 return;
+            }
+        }
+    }
+
+    /// Does what is due, and waits until the files have everything and the recorder knows of them.
+    pub fn settle(&mut self) {
+        for _ in 0..3 {
+            self.pass(0);
+            let written = self.engine.flush_recording();
+            while !written.wait(Duration::from_millis(10)) {
+                self.pass(0);
             }
         }
     }

@@ -1,0 +1,117 @@
+//! The keys that a scratch engine holds, and up to which command each has to be right.
+//!
+//! A key is selected by its name, in all databases: so commands that move keys between those need no special care.
+
+use crate::index::filter::{Token, may_have};
+use crate::index::{ChangeSegment, has};
+use memchr::memmem::Finder;
+use reprise_engine::changes::Effect;
+use std::collections::HashMap;
+
+/// For more names than this, it is quicker to take each command apart than to search it for them.
+const SEARCHED_NAMES: usize = 4;
+
+/// A command in a file: the number of its change, and its index in that.
+pub(super) type Position = (u64, usize);
+
+/// The end of the change with this number.
+pub(super) fn end_of(change: u64) -> Position {
+    (change, usize::MAX)
+}
+
+/// Tells whether a name is one of many.
+type Group<'a> = Box<dyn Fn(&[u8]) -> bool + 'a>;
+
+#[derive(Default)]
+pub(super) struct Selection<'a> {
+    names: HashMap<Vec<u8>, Position>,
+    /// Those of the names: as keys, and as dependent keys.
+    tokens: Vec<[Token; 2]>,
+    /// All keys that begin so.
+    prefixes: Vec<(Vec<u8>, Position)>,
+    group: Option<(Group<'a>, Position)>,
+    /// It has the functions and the definitions of indexes.
+    pub has_definitions: bool,
+}
+
+impl<'a> Selection<'a> {
+    pub fn of_group(has: impl Fn(&[u8]) -> bool + 'a, until: Position) -> Selection<'a> {
+        Selection {
+            group: Some((Box::new(has), until)),
+            ..Selection::default()
+        }
+    }
+
+    /// Returns whether that is news.
+    pub fn add(&mut self, name: &[u8], until: Position) -> bool {
+        let is_news = self.until(name) < Some(until);
+        if is_news && self.names.insert(name.into(), until).is_none() {
+            (self.tokens).push([Token::key(name), Token::dependent_key(name)]);
+        }
+        is_news
+    }
+
+    pub fn add_prefix(&mut self, prefix: &[u8], until: Position) {
+        match self.prefixes.iter_mut().find(|(known, _)| known == prefix) {
+            Some((_, known)) => *known = until.max(*known),
+            None => self.prefixes.push((prefix.into(), until)),
+        }
+    }
+
+    /// The last command that has to be applied to a key; `None` if it is not selected.
+    pub fn until(&self, name: &[u8]) -> Option<Position> {
+        let prefixes = self.prefixes.iter().filter(|it| name.starts_with(&it.0));
+        let in_group = self.group.as_ref().filter(|(has, _)| has(name));
+        (self.names.get(name).copied())
+            .max(prefixes.map(|it| it.1).max())
+            .max(in_group.map(|it| it.1))
+    }
+
+    pub fn needs(&self, name: &[u8], position: Position) -> bool {
+        self.until(name) >= Some(position)
+    }
+
+    /// False if a segment has none of the keys; or, with `as_dependent`, writes none of them with what another key has.
+    pub fn may_be_in(&self, as_dependent: bool, read_filter: impl FnOnce() -> Vec<u8>) -> bool {
+        if !self.is_listed() || self.tokens.is_empty() {
+            return !self.is_listed();
+        }
+        let filter = read_filter();
+        (self.tokens.iter()).any(|tokens| may_have(&filter, tokens[usize::from(as_dependent)]))
+    }
+
+    pub fn prefilter(&self) -> Prefilter {
+        let names = self
+            .names
+            .keys()
+            .take(SEARCHED_NAMES + 1)
+            .map(Vec::as_slice);
+        Prefilter::new((self.is_listed() && !self.has_definitions).then(|| names.collect()))
+    }
+
+    fn is_listed(&self) -> bool {
+        self.group.is_none() && self.prefixes.is_empty()
+    }
+}
+
+/// Tells quickly that most commands do not concern a few keys.
+pub(super) struct Prefilter(Option<Vec<Finder<'static>>>);
+
+impl Prefilter {
+    /// Without names, it lets all pass.
+    pub fn new(names: Option<Vec<&[u8]>>) -> Prefilter {
+        let few = names.filter(|names| names.len() <= SEARCHED_NAMES);
+        Prefilter(few.map(|names| {
+            names
+                .iter()
+                .map(|it| Finder::new(it).into_owned())
+                .collect()
+        }))
+    }
+
+    pub fn may_concern(&self, segment: &ChangeSegment, effect: &Effect<'_>) -> bool {
+        let is_named =
+            |all: &Vec<Finder<'_>>| all.iter().any(|it| it.find(effect.request).is_some());
+        segment.has & has::WHOLESALE != 0 || self.0.as_ref().is_none_or(is_named)
+    }
+}
