@@ -199,6 +199,7 @@ pub(crate) fn apply_changes(
         .push_back(Effect::Reconfigured { names });
     // Conditions that the next commands of this turn depend on; the rest is updated after the turn.
     parts.update_conditions();
+    evict::configure(parts);
     parts
         .pending
         .requests
@@ -233,6 +234,7 @@ pub(crate) fn resetstat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     s.parts.stats.reset();
     s.parts.logs.slow_log.reset_totals();
     s.parts.keyspace.store.reset_freed();
+    (s.parts.pool.hit_ratios).reset_counts(&mut s.parts.keyspace.store, &s.parts.stats);
     s.parts.replication.reset_stats();
     s.session.out.ok();
     Ok(())

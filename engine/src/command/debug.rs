@@ -15,6 +15,7 @@ use crate::client::{Blocked, alert};
 use crate::cluster::node::NodeId;
 use crate::cluster::{Cluster, Direction};
 use crate::config::parse_memory;
+use crate::data::access;
 use crate::data::error::{CommandError, Outcome};
 use crate::data::help::write_help;
 use crate::data::object;
@@ -253,7 +254,7 @@ fn describe_object(s: &mut Server<'_>, key: &[u8]) -> Outcome {
         .find(s.session.db, parts.keyspace.store.hasher().key(key))
         .ok_or(CommandError::NO_SUCH_KEY)?;
     let entry = parts.keyspace.store.entry(s.session.db, place);
-    let idle_s = s.now.access_clock().wrapping_sub(entry.access()) & 0xFF_FFFF;
+    let idle_s = access::idle_s(s.now, entry.access()) & access::idle_mask(&parts.keyspace.store);
     // Reports no real address: it would differ from run to run, and simulations must be reproducible.
     let list = match entry.value() {
         ValueRef::Object(Object::List(list)) => inside::of_list(list, &parts.config),

@@ -51,6 +51,9 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("persistence", "Persistence", Shown::Always, persistence),
     ("threads", "Threads", Shown::Always, threads),
     ("stats", "Stats", Shown::Always, stats),
+    ("hitratios", "Hitratios", Shown::Always, |s, out| {
+        s.parts.pool.hit_ratios.info(out)
+    }),
     ("replication", "Replication", Shown::Always, replication),
     ("cpu", "CPU", Shown::Always, cpu),
     ("hotkeys", "Hotkeys", Shown::Always, hotkeys),

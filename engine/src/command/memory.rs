@@ -77,6 +77,7 @@ impl Overview {
         let backlog = journal.min(parts.config.repl_backlog_size);
         let others =
             clients + census.replica_bytes + journal + cached + functions + tracking + links;
+        let others = others + parts.pool.adaptive.bytes() as u64;
         let used = FIXED_BYTES + parts.keyspace.store.bytes() as u64 + others;
         let databases = parts.keyspace.store.databases();
         let tables = databases
@@ -459,6 +460,7 @@ pub(crate) fn info(
         "mem_clients_normal_unshared:{}", o.clients;
         "mem_cluster_links:{}", o.links;
         "mem_aof_buffer:{}", o.aof_buffer;
+        "mem_eviction:{}", parts.pool.adaptive.bytes();
         "mem_allocator:{}", if report.allocator.is_empty() { "libc" } else { report.allocator };
         "mem_overhead_db_hashtable_rehashing:0";
         "active_defrag_running:{}", parts.stats.defrag.running_percent;

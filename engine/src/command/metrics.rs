@@ -93,6 +93,11 @@ fn certificate_role(field: &str) -> Option<&str> {
         .strip_suffix("_cert_expires_in_seconds")
 }
 
+/// `50` of `hit_ratio_at_50pct_memory`.
+fn memory_percent(field: &str) -> Option<&str> {
+    (field.strip_prefix("hit_ratio_at_")?).strip_suffix("pct_memory")
+}
+
 /// A value as a number; words such as `ok` and `up` become 0 or 1.
 fn number(value: &str) -> Option<String> {
     match value {
@@ -202,6 +207,9 @@ impl Metrics {
                     value,
                 );
             }
+        } else if let Some(percent) = memory_percent(name) {
+            let factor = labels(&[("memory_factor", &scaled(percent, 100.0))]);
+            self.add("hit_ratio_estimate", factor, value);
         } else if name == "group_state" && field("group_has_leader").is_some() {
             let leads = if value == "leader" { "1" } else { "0" };
             self.add_plain("replication_group_is_leader", leads);
@@ -324,6 +332,7 @@ mod tests {
         slave1:ip=::1,port=6380,state=online,offset=15,lag=0\r\n\
         # Clients\r\nmaxclients:77\r\nused_memory_functions:1\r\nused_memory_vm_functions:2\r\n\
         # Commandstats\r\ncmdstat_get:calls=2,usec=3,usec_per_call=1.50,rejected_calls=0,failed_calls=1\r\n\
+        # Hitratios\r\nhit_ratio_at_25pct_memory:0.5000\r\nhit_ratio_at_400pct_memory:0.9000\r\n\
         # Errorstats\r\nerrorstat_ERR:count=5\r\n\
         # Latencystats\r\nlatency_percentiles_usec_get:p50=1.003,p99.9=2.007\r\n\
         # Keyspace\r\ndb0:keys=3,expires=1,avg_ttl=1500\r\n";
@@ -356,6 +365,8 @@ mod tests {
             "redis_latency_percentiles_usec{cmd=\"get\",quantile=\"0.999\"} 2.007",
             "redis_latency_percentiles_usec_sum{cmd=\"get\"} 3",
             "redis_latency_percentiles_usec_count{cmd=\"get\"} 2",
+            "redis_hit_ratio_estimate{memory_factor=\"0.25\"} 0.5000",
+            "redis_hit_ratio_estimate{memory_factor=\"4\"} 0.9000",
             "redis_db_keys{db=\"db0\"} 3",
             "redis_db_avg_ttl_seconds{db=\"db0\"} 1.5",
         ] {

@@ -249,6 +249,7 @@ impl Engine {
             parts.replication.start_following(now, &host, port);
         }
         parts.update_conditions();
+        crate::exec::evict::configure(&mut parts);
         let mut engine = Engine {
             parts,
             scratch: Scratch::default(),

@@ -3,6 +3,7 @@
 use super::Engine;
 use crate::cluster::ledger::{self, Ledger};
 use crate::config::{MaxmemoryPolicy, RdbCompatibility};
+use crate::data::access::idle_mask;
 use crate::exec::parts::Conditions;
 use crate::face::{LogLevel, Now};
 use crate::persistence::Walked;
@@ -300,7 +301,8 @@ impl Engine {
             .then(|| definitions::save(&parts.keyspace.store));
         let writer = Writer::new(encoder, sizes, access)
             .with_records(records)
-            .with_starts(reader == Reader::Checkpoint);
+            .with_starts(reader == Reader::Checkpoint)
+            .with_idle_mask(idle_mask(&parts.keyspace.store));
         self.snapshot_job = Some(SnapshotJob {
             reader,
             total,

@@ -1,6 +1,8 @@
 //! Tests of the whole engine: turns stay short, and long arguments are not copied.
 
 mod acknowledge;
+mod adaptive;
+mod cache;
 mod cluster_orders;
 mod files;
 mod first_base;
@@ -9,6 +11,7 @@ mod forward;
 mod full_disk;
 mod group;
 mod half_closed;
+mod hit_ratios;
 mod incomplete;
 mod key_import;
 mod loading;

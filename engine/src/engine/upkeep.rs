@@ -111,6 +111,7 @@ impl Engine {
     /// Runs a step.
     pub(super) fn upkeep(&mut self, now: Now) {
         let items = self.upkeep.items(now, &self.parts);
+        evict::observe(&mut self.parts, now, items);
         let stats = &self.parts.stats;
         let before = (stats.expired, stats.expired_fields, stats.evicted);
         // Free memory last: the other kinds of work add to it.

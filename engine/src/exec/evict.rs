@@ -6,6 +6,8 @@
 //! little to do with use, the exact order evicts every new key that would be the next to expire, however often it is
 //! read, and a cache had half as many hits (`hit_ratio`).
 //!
+//! The [adaptive policies](crate::state::adaptive) draw no samples, unless their own search finds nothing in its time.
+//!
 //! A recording is played by evicting the same keys again, so no release may draw its samples differently.
 //!
 //! If the data exceeds the limit, some keys are evicted before each command, as many as `maxmemory-eviction-tenacity`
@@ -21,8 +23,10 @@ use super::parts::{Conditions, Parts};
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
 use crate::face::Now;
+use crate::state::adaptive::Choice;
 use crate::state::eviction::Candidate;
 pub use crate::state::eviction::Pool;
+use crate::state::hit_ratios::Memory;
 use crate::store::{Key, Place, Store};
 
 /// The memory of an engine without data and clients: about the size of its state and of the statistics of commands. It is a
@@ -37,6 +41,7 @@ pub fn used(parts: &Parts) -> u64 {
         + parts.sessions.clients.weight()
         + parts.scripts.cache.bytes() as u64
         + parts.keyspace.watches.tracking.memory() as u64
+        + parts.pool.adaptive.bytes() as u64
 }
 
 /// `maxmemory` may be exceeded by one part in so many; beyond that, each command has to evict as much as was added.
@@ -65,6 +70,7 @@ pub enum Room {
 /// Makes room before a command, as far as one command has to. False if nothing is left to evict: then a command that
 /// may need memory is refused.
 pub fn make_room(parts: &mut Parts, now: Now) -> bool {
+    (parts.pool.adaptive).admit_new_keys(&mut parts.keyspace.store, now);
     let is_refused = parts.pool.refuses_next() && !may_exceed_limit(parts);
     let fits = !is_refused && free_and_evict(parts, now);
     parts.pool.was_exhausted = !fits;
@@ -148,6 +154,29 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
     Room::Evicting
 }
 
+/// A step of background work for the adaptive policies and the estimate of hit ratios.
+pub(crate) fn observe(parts: &mut Parts, now: Now, items: usize) {
+    let used = used(parts);
+    let memory = Memory {
+        allowed: match parts.config.maxmemory {
+            0 => used,
+            limit => limit,
+        },
+        used,
+        per_key: parts.pool.adaptive.bytes() as u64,
+    };
+    let (pool, store, config) = (&mut parts.pool, &mut parts.keyspace.store, &parts.config);
+    pool.adaptive.keep_up(store, config, now, items);
+    (pool.hit_ratios).step(store, (config, &parts.stats), memory, now);
+}
+
+/// Takes up a new `maxmemory` or policy.
+pub(crate) fn configure(parts: &mut Parts) {
+    let (pool, store, config) = (&mut parts.pool, &mut parts.keyspace.store, &parts.config);
+    pool.adaptive.configure(store, config);
+    pool.hit_ratios.configure(store, config, &parts.stats);
+}
+
 /// Whether nothing may be evicted now, and nothing is refused for that.
 fn may_exceed_limit(parts: &Parts) -> bool {
     // The replication offset must not change during a failover, a replica's data is its primary's, and the rest of a
@@ -172,6 +201,18 @@ fn victim(parts: &mut Parts, now: Now) -> Option<Victim> {
         AllkeysLfu, AllkeysLru, AllkeysRandom, NoEviction, VolatileLfu, VolatileLru,
         VolatileRandom, VolatileTtl,
     };
+    let (pool, store) = (&mut parts.pool, &mut parts.keyspace.store);
+    if parts.config.evicts_adaptively()
+        && let Some(Choice { db, hash, place }) = pool.adaptive.choose(store, &parts.config, now)
+    {
+        let key = pool.copy_key(store.entry(db, place).key());
+        return Some(Victim {
+            db,
+            key,
+            hash,
+            place,
+        });
+    }
     let policy = parts.config.maxmemory_policy;
     match policy {
         NoEviction => None,
@@ -267,6 +308,7 @@ fn by_score(
     let lfu = access::is_lfu(config);
     let expiring = matches!(policy, VolatileLfu | VolatileLru | VolatileTtl);
     let count = config.maxmemory_samples as usize;
+    let idle_mask = access::idle_mask(&keyspace.store);
     if pool.policy.replace(policy) != Some(policy) {
         pool.candidates.clear();
     }
@@ -286,7 +328,7 @@ fn by_score(
                     let decay_time = config.lfu_decay_time;
                     u64::from(255 - access::frequency(decay_time, now, entry.access()))
                 } else {
-                    access::idle_s(now, entry.access()).into()
+                    (access::idle_s(now, entry.access()) & idle_mask).into()
                 };
                 pool.offer(score, db, place, entry);
             }
@@ -440,7 +482,13 @@ mod tests {
 
     #[test]
     fn writes_succeed_within_bounded_memory_while_keys_can_be_evicted() {
-        for policy in ["allkeys-lru", "allkeys-random", "volatile-ttl"] {
+        for policy in [
+            "allkeys-lru",
+            "allkeys-random",
+            "volatile-ttl",
+            "allkeys-adaptive",
+            "volatile-adaptive",
+        ] {
             let mut engine = engine();
             full(&mut engine, 1_000_000, policy);
             let limit = engine.parts.config.maxmemory;

@@ -20,6 +20,7 @@ pub(crate) fn check(parts: &Parts) {
     parts.replication.invariants(&keyspace.journal);
     parts.persistence.invariants(&keyspace.journal);
     parts.forwarding.invariants();
+    parts.pool.hit_ratios.invariants();
     check_blocked(parts);
     super::long::invariants(parts);
     for (condition, holds) in parts.derived_conditions() {

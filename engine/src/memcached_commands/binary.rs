@@ -224,7 +224,7 @@ fn delete(d: &mut Data<'_>, packet: &Packet<'_>) {
     let key = d.first_key(packet.key);
     let found = match packet.compare {
         Some(_) => item::find(d, key, packet.compare),
-        None => d.lookup_no_stats(key).ok_or(Unchanged::NotFound),
+        None => item::find_to_delete(d, key).ok_or(Unchanged::NotFound),
     };
     if matches!(found, Ok(_) | Err(Unchanged::NotFound)) {
         d.stats.items.delete.count(found.is_ok());

@@ -140,7 +140,7 @@ fn delete(d: &mut Data<'_>, key: Key<'_>, meta: &Meta<'_>, cas: u64) -> Result<(
     let keeps_item = meta.has(b'x') || meta.has(b'I');
     let found = match meta.has(b'C') || keeps_item {
         true => item::find(d, key, meta.number(b'C')),
-        false => d.lookup_no_stats(key).ok_or(Unchanged::NotFound),
+        false => item::find_to_delete(d, key).ok_or(Unchanged::NotFound),
     };
     if !meta.has(b'I') || found.is_err() {
         d.stats.items.delete.count(found.is_ok());
@@ -231,9 +231,12 @@ fn seconds_left(d: &Data<'_>, place: Place) -> i64 {
 
 /// Since the item's last use, which is not recorded under an LFU policy.
 pub(super) fn idle_s(d: &Data<'_>, place: Place) -> u32 {
+    let store = &d.keyspace.store;
     match access::is_lfu(d.config) {
         true => 0,
-        false => access::idle_s(d.now, d.keyspace.store.entry(d.db, place).access()),
+        false => {
+            access::idle_s(d.now, store.entry(d.db, place).access()) & access::idle_mask(store)
+        }
     }
 }
 

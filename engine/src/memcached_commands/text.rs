@@ -92,9 +92,7 @@ impl Call<'_> {
     pub(super) fn delete(&mut self, key: &[u8]) -> Result<(), Stop> {
         self.run(&[b"del", key], None, |d| {
             let key = d.key(key);
-            let found = d
-                .lookup_no_stats(key)
-                .map(|place| item::delete(d, key, place));
+            let found = item::find_to_delete(d, key).map(|place| item::delete(d, key, place));
             d.stats.items.delete.count(found.is_some());
             reply(d.out, found.map_or("NOT_FOUND", |()| "DELETED"));
         })

@@ -2,6 +2,8 @@
 
 use alloc::vec::Vec;
 
+use super::adaptive::Adaptive;
+use super::hit_ratios::HitRatios;
 use crate::config::MaxmemoryPolicy;
 use crate::store::{EntryRef, Place, Sampler, same_key};
 
@@ -19,6 +21,10 @@ pub struct Pool {
     /// The buffer of a former candidate's key, for the next one.
     pub(crate) spare_key: Vec<u8>,
     pub(crate) sampler: Sampler,
+    /// What the adaptive policies have instead of candidates.
+    pub(crate) adaptive: Adaptive,
+    /// What the policy would achieve with less or more memory.
+    pub(crate) hit_ratios: HitRatios,
     /// The policy that the scores are for.
     pub(crate) policy: Option<MaxmemoryPolicy>,
     /// Where the search in the index of deadlines continues.

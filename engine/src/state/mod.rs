@@ -1,6 +1,7 @@
 //! The types of the server's state, each with the methods that need nothing else. [`Parts`](crate::exec::parts::Parts) owns
 //! them all. They know neither it nor the command table: what needs those is in [`crate::exec`] and above.
 
+pub(crate) mod adaptive;
 pub(crate) mod announced;
 pub mod caller;
 pub mod calls;
@@ -9,6 +10,7 @@ pub mod cursors;
 pub mod eviction;
 pub mod forwarding;
 pub mod forwarding_pool;
+pub(crate) mod hit_ratios;
 pub mod hotkeys;
 pub mod key_import;
 pub mod latency;

@@ -38,7 +38,8 @@ impl Directive {
         Described {
             topic: self.topic,
             meaning: self.description.trim(),
-            accepted: (self.of)(&config).accepted(&self.rule),
+            accepted: (self.of)(&config).accepted(&self.rule)
+                + &super::adaptive::accepted(self.name),
             default,
             is_protected: self.has(PROTECTED),
         }

@@ -4,6 +4,7 @@
 //! [`Config::set_many`] (CONFIG SET), [`file::Loader`] (configuration file and command line) and [`rewrite::rewrite`]
 //! (CONFIG REWRITE). Names, values and error messages are those of Redis 8.8.
 
+mod adaptive;
 mod checks;
 mod choices;
 mod comments;
@@ -163,12 +164,17 @@ impl Directive {
     }
 
     fn value(&self, config: &Config) -> Vec<u8> {
-        shutdown::value(config, self.name).unwrap_or_else(|| (self.of)(config).value(&self.rule))
+        (self.value_of_two_fields(config)).unwrap_or_else(|| (self.of)(config).value(&self.rule))
+    }
+
+    /// The value, if a second field of the configuration has a part of it.
+    fn value_of_two_fields(&self, config: &Config) -> Option<Vec<u8>> {
+        shutdown::value(config, self.name).or_else(|| adaptive::value(config, self.name))
     }
 
     /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
     fn rewritten(&self, config: &Config, default: &[u8]) -> Rewritten {
-        match shutdown::value(config, self.name) {
+        match self.value_of_two_fields(config) {
             Some(value) => Rewritten::one(value.clone(), value != default),
             None => (self.of)(config).rewritten(&self.rule, default),
         }
@@ -185,9 +191,13 @@ impl Directive {
     }
 
     fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
+        if adaptive::set(config, self.name, args) {
+            return Ok(());
+        }
         let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
         outcome.map_err(|reason| self.reworded(config, args, reason))?;
         shutdown::set_handover(config, self.name, args);
+        adaptive::unset(config, self.name);
         Ok(())
     }
 }

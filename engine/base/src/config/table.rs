@@ -108,6 +108,9 @@ macro_rules! directives {
             pub handover_on_sigint: SlotHandover,
             /// `safe` and `failover` of `shutdown-on-sigterm`.
             pub handover_on_sigterm: SlotHandover,
+            /// See [`Config::evicts_adaptively`].
+            #[doc(hidden)]
+            pub maxmemory_adaptive: bool,
             /// What included files set.
             pub included: Option<Box<Included>>,
             /// Whether the server is a sentinel. To be set before the first line is read.
@@ -130,6 +133,7 @@ macro_rules! directives {
                     modules: Vec::new(),
                     handover_on_sigint: SlotHandover::default(),
                     handover_on_sigterm: SlotHandover::default(),
+                    maxmemory_adaptive: false,
                     included: None,
                     sentinel_mode: false,
                     sentinel: Vec::new(),
@@ -431,7 +435,7 @@ directives! {
     /// The memory limit, at which `maxmemory-policy` applies; 0 for no limit.
     maxmemory: u64 = 0, "maxmemory" => Rule::memory(0, ULONG_MAX);
     /// Which keys are evicted at the limit. `volatile-…` evicts only keys with a time to live. With `noeviction`, or when
-    /// no key qualifies, commands that need memory get `OOM`.
+    /// no key qualifies, commands that need memory get `OOM`. For a cache, take `allkeys-adaptive`.
     maxmemory_policy: MaxmemoryPolicy = MaxmemoryPolicy::NoEviction, "maxmemory-policy";
     /// For a server that is being filled from another one: leaves the expiry of keys to that server. A write of a client
     /// without `CLIENT IMPORT-SOURCE` still deletes the expired keys that it meets.

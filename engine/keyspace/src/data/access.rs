@@ -1,21 +1,101 @@
 //! The access field of an entry, 24 bits: the time of the last use or, under an LFU policy, a use counter.
 //!
 //! ```text
-//! LRU  seconds:24, modulo 2²⁴
-//! LFU  minute of the last decay:16, logarithmic counter:8
+//! LRU       seconds:24, modulo 2²⁴
+//! LFU       minute of the last decay:16, logarithmic counter:8
+//! adaptive  seconds + standing × 2²¹, modulo 2²⁴
 //! ```
 //!
 //! The counter rises with a probability that falls as it grows (`lfu-log-factor`), and falls by one for each
 //! `lfu-decay-time` minutes. Source: <https://redis.io/docs/latest/develop/reference/eviction/>
+//!
+//! So a field of LRU is one of an adaptive policy, too: that of an unused key, with the same idle time. Under an adaptive
+//! policy the idle time begins again after 24 days, and the key's [`Standing`] drops by one.
 
 use super::context::Data;
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::face::Now;
 use crate::random::Random;
-use crate::store::Place;
+use crate::store::{Place, Store};
 
 /// The LFU counter of a new key: above 0, so that new keys are not the first to be evicted.
-const INITIAL_COUNTER: u32 = 5;
+#[doc(hidden)]
+pub const INITIAL_COUNTER: u32 = 5;
+
+/// All bits of an access field.
+pub(crate) const CLOCK_MASK: u32 = 0xFF_FFFF;
+
+/// The bits of an idle time under an adaptive policy.
+const ADAPTIVE_IDLE_BITS: u32 = 21;
+const ADAPTIVE_IDLE_MASK: u32 = (1 << ADAPTIVE_IDLE_BITS) - 1;
+
+/// The longest idle time that a key brings along under an adaptive policy: it does not begin again for some days.
+const LOADED_IDLE_MAX_S: u64 = 21 * 86_400;
+
+/// What an adaptive policy knows of a key, besides the time of its last use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[doc(hidden)]
+pub enum Standing {
+    /// The key is not on probation, and has been used so often lately: up to [`Standing::USES_MAX`].
+    Main(u8),
+    /// It is on probation, and has been used there.
+    Proven,
+    /// It is on probation, and has not been used there.
+    Unproven,
+}
+
+impl Standing {
+    /// Uses are counted up to here.
+    pub const USES_MAX: u8 = 5;
+
+    /// The standing and the idle time in an access field.
+    #[inline]
+    pub fn of(now: Now, access: u32) -> (Standing, u32) {
+        let behind = idle_s(now, access);
+        let standing = match (behind >> ADAPTIVE_IDLE_BITS).wrapping_neg() & 7 {
+            6 => Standing::Proven,
+            7 => Standing::Unproven,
+            uses => Standing::Main(uses as u8),
+        };
+        (standing, behind & ADAPTIVE_IDLE_MASK)
+    }
+
+    /// The access field with this standing and idle time.
+    #[inline]
+    pub fn access(self, now: Now, idle_s: u32) -> u32 {
+        let number = match self {
+            Standing::Main(uses) => u32::from(uses),
+            Standing::Proven => 6,
+            Standing::Unproven => 7,
+        };
+        (now.access_clock() + (number << ADAPTIVE_IDLE_BITS)).wrapping_sub(idle_s) & CLOCK_MASK
+    }
+}
+
+/// The access field after one more use under an adaptive policy.
+#[inline]
+pub(crate) fn after_adaptive_use(now: Now, access: u32) -> u32 {
+    let standing = match Standing::of(now, access).0 {
+        Standing::Main(uses) => Standing::Main((uses + 1).min(Standing::USES_MAX)),
+        Standing::Proven | Standing::Unproven => Standing::Proven,
+    };
+    standing.access(now, 0)
+}
+
+/// The bits of [`idle_s`] that are the idle time. Keys keep their standing when an adaptive policy is replaced by another.
+#[doc(hidden)]
+pub fn idle_mask(store: &Store) -> u32 {
+    match store.usage.was_adaptive {
+        true => ADAPTIVE_IDLE_MASK,
+        false => CLOCK_MASK,
+    }
+}
+
+/// Whether the access field after a use depends on the one before.
+#[inline]
+pub(crate) fn counts_uses(config: &Config) -> bool {
+    is_lfu(config) || config.evicts_adaptively()
+}
 
 /// Whether `maxmemory-policy` is an LFU policy, so that entries keep a use counter.
 #[inline]
@@ -37,6 +117,9 @@ pub fn counted(now: Now, counter: Option<u32>) -> u32 {
 pub fn loaded(config: &Config, now: Now, idle_s: Option<u64>, frequency: Option<u8>) -> u32 {
     if is_lfu(config) {
         counted(now, frequency.map(u32::from))
+    } else if config.evicts_adaptively() {
+        let idle_s = idle_s.unwrap_or(0).min(LOADED_IDLE_MAX_S);
+        Standing::Main(0).access(now, idle_s as u32)
     } else {
         now.access_clock().wrapping_sub(idle_s.unwrap_or(0) as u32) & 0xFF_FFFF
     }
@@ -83,6 +166,10 @@ impl Data<'_> {
             Some(place) if is_lfu(self.config) => {
                 let access = self.keyspace.store.entry(self.db, place).access();
                 after_use(self.config, &mut self.keyspace.random, self.now, access)
+            }
+            Some(place) if self.config.evicts_adaptively() => {
+                let access = self.keyspace.store.entry(self.db, place).access();
+                after_adaptive_use(self.now, access)
             }
             _ => self.access(),
         }

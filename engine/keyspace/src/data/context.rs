@@ -1,6 +1,6 @@
 //! What a command on data has access to.
 
-use super::access::is_lfu;
+use super::access::{after_adaptive_use, is_lfu};
 use super::error::{CommandError, Outcome};
 use super::keyspace::{DeletionCause, Keyspace};
 use super::stats::Stats;
@@ -8,7 +8,7 @@ use crate::client::Waiting;
 use crate::config::{Config, NotifyEvents};
 use crate::face::Now;
 use crate::resp::Output;
-use crate::store::{Key, Object, Place, ValueRef};
+use crate::store::{EntryRef, Key, Object, Place, Use, ValueRef};
 use crate::value::long_text::LongText;
 use crate::value::number::ItoaBuffer;
 
@@ -101,7 +101,7 @@ impl Data<'_> {
     pub fn lookup_read(&mut self, key: Key<'_>) -> Option<Place> {
         let found = self.lookup_write(key);
         match found {
-            Some(_) => self.stats.hits += 1,
+            Some(_) => self.hit(key),
             None => self.missed(key),
         }
         found
@@ -117,15 +117,27 @@ impl Data<'_> {
     pub fn lookup_no_touch(&mut self, key: Key<'_>) -> Option<Place> {
         let found = self.lookup_no_stats(key);
         match found {
-            Some(_) => self.stats.hits += 1,
+            Some(_) => self.hit(key),
             None => self.missed(key),
         }
         found
     }
 
+    #[inline(always)]
+    fn hit(&mut self, key: Key<'_>) {
+        self.stats.hits += 1;
+        self.keyspace.store.usage.note(self.db, key.hash, Use::Hit);
+    }
+
+    /// A client has asked to delete a key that is not there. With more memory it might have been.
+    pub(crate) fn note_delete_miss(&mut self, key: Key<'_>) {
+        (self.keyspace.store.usage).note(self.db, key.hash, Use::Delete);
+    }
+
     #[inline]
     fn missed(&mut self, key: Key<'_>) {
         self.stats.misses += 1;
+        self.keyspace.store.usage.note(self.db, key.hash, Use::Miss);
         self.notify(NotifyEvents::KEY_MISS, "keymiss", key.bytes);
     }
 
@@ -194,7 +206,7 @@ impl Data<'_> {
     ) -> Option<R> {
         let found = self.lookup_write_with(key, reply);
         match found {
-            Some(_) => self.stats.hits += 1,
+            Some(_) => self.hit(key),
             None => self.missed(key),
         }
         Some(found?.1)
@@ -212,10 +224,11 @@ impl Data<'_> {
             let place = self.lookup_and_touch(key)?;
             (place, self.keyspace.store.entry(db, place))
         } else {
-            let (place, entry) = self
-                .keyspace
-                .store
-                .find_and_touch(db, key, now.access_clock())?;
+            let access = |entry: EntryRef<'_>| match self.config.evicts_adaptively() {
+                true => after_adaptive_use(now, entry.access()),
+                false => now.access_clock(),
+            };
+            let (place, entry) = self.keyspace.store.find_and_touch(db, key, access)?;
             if self.overdue.hides(entry.deadline(), now) {
                 self.found_expired(db, key, place);
                 return None;

@@ -48,8 +48,9 @@ pub fn del(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             true => d.keyspace.store.find(d.db, key),
             false => d.lookup_no_stats(key),
         };
-        if let Some(place) = found {
-            d.delete(key, place);
+        match found {
+            Some(place) => d.delete(key, place),
+            None => d.note_delete_miss(key),
         }
         found.is_some()
     })

@@ -147,6 +147,16 @@ pub fn fetched(d: &mut Data<'_>, place: Place) {
     d.keyspace.store.note_fetched(d.db, place);
 }
 
+/// Looks up a key of any type to delete it.
+#[doc(hidden)]
+pub fn find_to_delete(d: &mut Data<'_>, key: Key<'_>) -> Option<Place> {
+    let found = d.lookup_no_stats(key);
+    if found.is_none() {
+        d.note_delete_miss(key);
+    }
+    found
+}
+
 /// Looks up an item to change it, if it has the version `compare`.
 pub fn find(d: &mut Data<'_>, key: Key<'_>, compare: Option<u64>) -> Result<Place, Unchanged> {
     let place = d.lookup_no_stats(key).ok_or(Unchanged::NotFound)?;

@@ -18,7 +18,7 @@ use crate::journal::Journal;
 use crate::module::links::UsedLinks;
 use crate::module::query::Scope;
 use crate::random::Random;
-use crate::store::{Key, Notice, Place, Signal, Store};
+use crate::store::{Key, Notice, Place, Signal, Store, Use};
 
 /// The dataset, and all that is notified of its changes.
 pub struct Keyspace {
@@ -246,6 +246,9 @@ impl Keyspace {
         cause: DeletionCause,
     ) {
         self.write(Signal::ByServer, |store| store.delete(db, key, place));
+        if cause == DeletionCause::Evicted {
+            self.store.usage.note(db, key.hash, Use::Evict);
+        }
         self.split()
             .1
             .notify_and_journal(counted, db, key.bytes, cause);

@@ -87,7 +87,8 @@ pub fn idletime(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
             ));
         }
         let used = d.keyspace.store.entry(d.db, place).access();
-        d.out.int(i64::from(access::idle_s(d.now, used)));
+        let idle_s = access::idle_s(d.now, used) & access::idle_mask(&d.keyspace.store);
+        d.out.int(i64::from(idle_s));
     }
     Ok(())
 }

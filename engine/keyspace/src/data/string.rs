@@ -125,7 +125,7 @@ pub fn set(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
 #[inline(always)]
 fn write(d: &mut Data<'_>, key: Key<'_>, value: &[u8], deadline: Deadline) {
     d.notify_set(key, "string");
-    let found = access::is_lfu(d.config)
+    let found = access::counts_uses(d.config)
         .then(|| d.keyspace.store.find(d.db, key))
         .flatten();
     let access = d.access_at(found);

@@ -83,6 +83,8 @@ pub struct Writer {
     /// The database of the last SELECTDB opcode.
     db: Option<usize>,
     access: AccessMeta,
+    /// See [`access::idle_mask`].
+    idle_mask: u32,
     /// What is left of the modules' definitions, which come before the keys.
     records: Option<Records>,
     /// Values too large for one step; the first is being written.
@@ -202,6 +204,7 @@ impl Writer {
             sizes: sizes.unwrap_or_default(),
             db: None,
             access,
+            idle_mask: access::CLOCK_MASK,
             records: None,
             large: VecDeque::new(),
             streams: VecDeque::new(),
@@ -229,6 +232,12 @@ impl Writer {
         if let Some(starts) = &mut self.starts {
             out.append(starts);
         }
+    }
+
+    /// Takes idle times from these bits of the access fields: see [`access::idle_mask`].
+    #[doc(hidden)]
+    pub fn with_idle_mask(self, idle_mask: u32) -> Writer {
+        Writer { idle_mask, ..self }
     }
 
     /// Cancels the snapshot. Values that only it still holds are freed in steps.
@@ -302,7 +311,7 @@ impl Writer {
         let (idle_s, frequency) = match self.access {
             AccessMeta::None => (None, None),
             AccessMeta::Idle(clock) => {
-                let idle = clock.wrapping_sub(item.access) & 0xFF_FFFF;
+                let idle = clock.wrapping_sub(item.access) & self.idle_mask;
                 (Some(u64::from(idle)), None)
             }
             AccessMeta::Frequency(now, decay_time) => {

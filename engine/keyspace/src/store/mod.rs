@@ -19,6 +19,7 @@ mod sizes;
 mod slots;
 mod snapshot;
 mod table;
+mod usage;
 
 pub use database::{DEADLINE_BYTES, Database};
 pub use defrag::Pass;
@@ -39,5 +40,7 @@ pub use operations::{Deadline, Store};
 pub use sizes::Sizes;
 pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
-pub use table::{Located, Sampler, same_key};
+pub use table::{Located, Sampler, Sweep, same_key};
 pub use table::{POSITION_ZEROS, Place, Table};
+#[doc(hidden)]
+pub use usage::{Arrivals, KeySample, Usage, Use, UseEvent};

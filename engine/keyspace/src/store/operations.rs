@@ -17,6 +17,7 @@ use super::sizes::Bin;
 use super::slots::SlotBits;
 use super::snapshot::Walk;
 use super::table::{self, Place};
+use super::usage::{Usage, Use};
 use crate::module::Module;
 use crate::value::hash::Templates;
 use crate::value::long_text::LongText;
@@ -43,6 +44,9 @@ pub struct Store {
     pub(super) listings: Listings,
     pub(super) notices: Notices,
     pub(super) garbage: Garbage,
+    /// New keys, and the uses of a sample of keys.
+    #[doc(hidden)]
+    pub usage: Usage,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
     /// Field names that hashes share.
@@ -73,6 +77,7 @@ impl Store {
             listings: Listings::default(),
             notices: Notices::default(),
             garbage: Garbage::default(),
+            usage: Usage::default(),
             hidden: None,
             templates: Templates::default(),
             flushes: 0,
@@ -238,14 +243,14 @@ impl Store {
         &mut self,
         db: usize,
         key: Key<'_>,
-        access: u32,
+        access: impl FnOnce(EntryRef<'_>) -> u32,
     ) -> Option<(Place, EntryRef<'_>)> {
         self.note_lookup(key);
         let (place, mut entry) =
             self.databases[db]
                 .table
                 .find_entry_mut(key.hash, key.bytes, &self.hints)?;
-        entry.touch(access);
+        entry.touch(access(*entry));
         Some((place, *entry))
     }
 
@@ -275,6 +280,13 @@ impl Store {
         self.databases[db].table.entry_mut(place).touch(access);
     }
 
+    /// Sets the access field of an entry that has not been used.
+    #[doc(hidden)]
+    #[inline]
+    pub fn set_access(&mut self, db: usize, place: Place, access: u32) {
+        self.databases[db].table.entry_mut(place).touch(access);
+    }
+
     /// Marks a short string as having the `raw` encoding (see [`EntryRef::is_raw`]).
     pub fn set_raw(&mut self, db: usize, place: Place) {
         self.databases[db].table.entry_mut(place).set_raw();
@@ -284,6 +296,11 @@ impl Store {
     /// the notice.
     #[inline(always)]
     fn before_write(&mut self, db: usize, hash: u64, place: Place, write: Write) {
+        let kind = match write {
+            Write::Set => Use::Write,
+            Write::Remove => Use::Delete,
+        };
+        self.usage.note(db, hash, kind);
         if self.notices.are_wanted {
             self.add_notice(db, place, write);
         }
@@ -438,6 +455,7 @@ impl Store {
         if !self.listings.is_empty() {
             self.listings.settle(db, key, None);
         }
+        self.usage.on_insert(db, key.hash, deadline.is_some());
         let mut entry = self.new_entry(key, value, deadline, access);
         let hasher = self.hasher;
         let database = &mut self.databases[db];
@@ -474,6 +492,9 @@ impl Store {
         if !entry.overwrite_deadline(deadline) {
             let fresh = entry.rebuilt(deadline, entry.item());
             self.databases[db].replace_by_copy(key.hash, place, fresh);
+        }
+        if old.is_none() && deadline.is_some() {
+            self.usage.on_first_deadline(db, key.hash);
         }
         let database = &mut self.databases[db];
         database.move_deadline(key.hash, old, deadline);
@@ -645,6 +666,7 @@ impl Store {
     /// Empties a database; its table is freed in steps.
     pub fn flush(&mut self, db: usize) {
         self.notices.add_database(Some(db));
+        self.usage.on_flush(db, &self.databases[db]);
         self.flushes += 1;
         let database = core::mem::replace(&mut self.databases[db], Database::new());
         self.databases[db].indexes = database.indexes.after_flush(self.modules, &self.hasher);
@@ -669,6 +691,7 @@ impl Store {
         self.notices.add_database(Some(a));
         self.notices.add_database(Some(b));
         self.databases.swap(a, b);
+        self.usage.on_swap(a, b);
         self.listings.swapped(a, b);
         if let Some(walk) = &mut self.walk {
             walk.swapped(a, b);
@@ -690,6 +713,7 @@ impl Store {
         let old = core::mem::replace(&mut self.databases, databases);
         for (db, database) in old.iter().enumerate() {
             self.listings.complete(db, &database.table, &self.hasher);
+            self.usage.on_flush(db, database);
         }
         self.discard_tables(old);
         self.garbage.append(garbage);

@@ -28,6 +28,7 @@ mod fetch;
 mod hints;
 mod sample;
 mod segment;
+mod sweep;
 
 use alloc::vec;
 use alloc::vec::Vec;
@@ -45,6 +46,7 @@ use segment::{
     MAX_BUCKETS, SLOTS, Segment, TAG_SHIFT, buckets_for, next_size, prefetch, tag_of, untagged,
     with_tag,
 };
+pub use sweep::Sweep;
 
 /// Maximum number of hash bits resolved by all directories. A cluster slot reaches it with seven billion keys; a table
 /// without slots would exceed any memory first.

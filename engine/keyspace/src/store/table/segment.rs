@@ -139,6 +139,13 @@ impl Bucket {
         let x = self.meta ^ (BYTES * u64::from(fingerprint));
         x.wrapping_sub(BYTES) & !x & 0x0080_8080_8080_8080
     }
+
+    /// The high bit of each byte whose fingerprint has `bits` under `mask`, which is below 128.
+    #[inline]
+    pub fn matches_masked(&self, bits: u8, mask: u8) -> u64 {
+        let x = (self.meta ^ (BYTES * u64::from(bits))) & (BYTES * u64::from(mask));
+        !(x + BYTES * 0x7F) & 0x0080_8080_8080_8080
+    }
 }
 
 /// Buckets are allocated in groups of eight cache lines. Segments of any size use groups of the same size class, so
