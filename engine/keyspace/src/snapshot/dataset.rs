@@ -35,6 +35,9 @@ use crate::value::set::Set;
 use crate::value::stream::Stream;
 use crate::value::zset::{self, Updated, ZSet};
 
+/// No snapshot takes longer.
+const SNAPSHOT_MAX_S: u32 = 86_400;
+
 /// Approximate number of bytes encoded in one step.
 const STEP_BYTES: usize = 32 * 1024;
 
@@ -312,6 +315,9 @@ impl Writer {
             AccessMeta::None => (None, None),
             AccessMeta::Idle(clock) => {
                 let idle = clock.wrapping_sub(item.access) & self.idle_mask;
+                // The key was read after the snapshot began.
+                let is_ahead = self.idle_mask - idle < SNAPSHOT_MAX_S;
+                let idle = if is_ahead { 0 } else { idle };
                 (Some(u64::from(idle)), None)
             }
             AccessMeta::Frequency(now, decay_time) => {

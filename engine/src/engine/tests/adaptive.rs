@@ -1,6 +1,7 @@
 //! `allkeys-adaptive` and `volatile-adaptive`.
 
 use alloc::format;
+use alloc::vec::Vec;
 
 use reprise_test_disk::{Disk, Loss};
 
@@ -152,5 +153,27 @@ fn a_snapshot_has_the_idle_times() {
     let mut node = node.restart(Loss::Nothing, 0);
     for key in ["used", "other"] {
         assert_eq!(node.run(&format!("OBJECT IDLETIME {key}")), ":5");
+    }
+}
+
+#[test]
+fn a_key_that_is_read_during_a_snapshot_is_not_saved_as_idle() {
+    for policy in ["allkeys-lru", "allkeys-adaptive"] {
+        let settings = format!("maxmemory-policy {policy}\nrdbcompression no");
+        let mut node = Node::start(config(&settings), Disk::default());
+        node.run("DEBUG POPULATE 3000 key 2000");
+        node.advance(100_000);
+        node.hold = true;
+        node.run("BGSAVE");
+        node.advance(3000);
+        let keys = || (0..30).map(|n| format!("key:{n}"));
+        keys().for_each(|key| drop(node.run(&format!("STRLEN {key}"))));
+        node.hold = false;
+        node.advance(1000);
+        let mut node = node.restart(Loss::Nothing, 0);
+        let idle = Vec::from_iter(keys().map(|key| node.run(&format!("OBJECT IDLETIME {key}"))));
+        // (Some may have been saved before they were read.)
+        assert!(idle.iter().all(|s| s == ":0" || s == ":100"), "{idle:?}");
+        assert!(idle.iter().any(|s| s == ":0"));
     }
 }
