@@ -32,7 +32,7 @@ protected-mode no
 save \"\"
 dbfilename memcached.rdb
 maxmemory 64mb
-maxmemory-policy allkeys-lru
+maxmemory-policy allkeys-adaptive
 maxclients 1024
 unixsocketperm 700
 loglevel warning
