@@ -43,6 +43,9 @@ const POLICIES: &[&str] = &[
     "volatile-ttl",
 ];
 
+/// These take the place of the others in some worlds.
+const ADAPTIVE_POLICIES: &[&str] = &["allkeys-adaptive", "volatile-adaptive"];
+
 /// Draws the plan of a seed. Requests are drawn while the world runs.
 pub fn plan(seed: u64) -> Plan {
     let rng = &mut Rng::new(seed, Concern::Settings);
@@ -60,6 +63,8 @@ pub fn plan(seed: u64) -> Plan {
     }
     if rng.chance(100) {
         directives.push(("maxmemory-policy", "noeviction".into()));
+    } else if rng.chance(400) {
+        directives.push(("maxmemory-policy", (*rng.pick(ADAPTIVE_POLICIES)).into()));
     }
     Plan {
         seed,
@@ -115,17 +120,19 @@ struct Load {
     deadline_interval_ms: u64,
     hashes: u64,
     commands: u64,
+    /// Whether some commands use an earlier key again. Under an adaptive policy, new keys alone would all go one way.
+    revisits: bool,
 }
 
 impl Load {
-    fn new(seed: u64, maxmemory: u64, volatile: bool) -> Load {
+    fn new(seed: u64, maxmemory: u64, policy: &str) -> Load {
         let mut rng = Rng::new(seed, Concern::Load);
         let mut weights = [0; 5];
         weights.fill_with(|| if rng.chance(400) { 0 } else { rng.range(1, 10) });
         weights[0] += 1;
         // Large values: they would soon fill the memory.
         weights[2] = weights[2].min(1);
-        if volatile {
+        if policy.starts_with("volatile") {
             // A volatile policy evicts only keys with a time to live; hashes whose fields expire have none.
             weights[1] = 0;
         }
@@ -141,6 +148,7 @@ impl Load {
             deadline_interval_ms: rng.range(50, 200),
             hashes: rng.log_range(1, 1000),
             commands: 0,
+            revisits: ADAPTIVE_POLICIES.contains(&policy),
             rng,
         }
     }
@@ -158,8 +166,15 @@ impl Load {
             found
         });
         let mut say = |words: &[&[u8]]| resp::encode_request(out, words);
-        let name = n.to_string();
+        let is_revisit = self.revisits && rng.chance(400);
+        let back = if is_revisit {
+            rng.log_range(1, 10_000)
+        } else {
+            0
+        };
+        let name = n.saturating_sub(back).to_string();
         match kind {
+            _ if is_revisit && rng.chance(700) => say(&[b"GET", name.as_bytes()]),
             Some(1) => {
                 let key = format!("hash{}", n % self.hashes);
                 let start: [&[u8]; 5] =
@@ -261,7 +276,6 @@ impl<'p> World<'p> {
         let directive = |name| plan.programs[0].directive(name).unwrap_or("");
         let kilobytes = directive("maxmemory").trim_end_matches("kb").parse::<u64>();
         let maxmemory = kilobytes.unwrap_or(0) << 10;
-        let volatile = directive("maxmemory-policy").starts_with("volatile");
         let mut queue = Queue::default();
         queue.push(0, Event::Wake);
         World {
@@ -271,7 +285,7 @@ impl<'p> World<'p> {
             net,
             node,
             cpu,
-            load: Load::new(seed, maxmemory, volatile),
+            load: Load::new(seed, maxmemory, directive("maxmemory-policy")),
             clients,
             maxmemory,
             answered: 0,
@@ -431,6 +445,9 @@ impl<'p> World<'p> {
         }
         if self.last.evicted > 0 {
             marks.hit("load.evicted");
+            if self.load.revisits {
+                marks.hit("load.evicted_adaptively");
+            }
         }
         Outcome {
             violations: self.violations,

@@ -164,6 +164,7 @@ const COUNTED: &[&str] = &[
     "link.stale-data",
     "link.too-few-replicas",
     "load.evicted",
+    "load.evicted_adaptively",
     "load.expired",
     "memory.refused",
     "promotion.automatic",

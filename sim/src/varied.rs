@@ -60,8 +60,14 @@ pub(crate) const SETTINGS: &[(&str, &str)] = &[
     ("slowlog-log-slower-than", "10"),
 ];
 const DESTRUCTIVE: &[Line] = &["FLUSHALL", "FLUSHALL ASYNC", "FLUSHDB", "SWAPDB 0 1"];
-const POLICIES: &[&str] = &["allkeys-lfu", "allkeys-lru", "allkeys-random"];
+const POLICIES: &[&str] = &[
+    "allkeys-adaptive",
+    "allkeys-lfu",
+    "allkeys-lru",
+    "allkeys-random",
+];
 const VOLATILE_POLICIES: &[&str] = &[
+    "volatile-adaptive",
     "volatile-lfu",
     "volatile-lru",
     "volatile-random",

@@ -16,4 +16,5 @@ fn expiry_and_eviction_keep_up_at_full_load() {
     for mark in ["load.expired", "load.evicted"] {
         assert!(report.marks.of(mark) > 2, "{mark} was hardly reached");
     }
+    assert!(report.marks.of("load.evicted_adaptively") > 0);
 }

@@ -43,7 +43,7 @@ pub const ANY: &[&str] = &[
     "CONFIG SET $setting $setting",
     "CONFIG SET appendonly (yes|no)",
     "CONFIG SET appendfsync (always|everysec|no)",
-    "CONFIG SET maxmemory (0|1|<1..2000>kb) maxmemory-policy (allkeys-(lru|lfu|random)|volatile-(lru|ttl)|noeviction)",
+    "CONFIG SET maxmemory (0|1|<1..2000>kb) maxmemory-policy (allkeys-(lru|lfu|random|adaptive)|volatile-(lru|ttl|adaptive)|noeviction)",
     "CONFIG SET min-replicas-to-ack <0..3>",
     "CONFIG SET repl-diskless-load (disabled|swapdb|on-empty-db)",
     "CONFIG SET import-mode (yes|yes|no)",
