@@ -9,6 +9,7 @@ mod cluster;
 mod commands;
 mod data;
 mod files;
+mod hits;
 mod load;
 mod machine;
 mod memory;
@@ -50,6 +51,8 @@ enum Measurement {
     Commands(commands::Options),
     /// Memory for each element of strings, hashes, lists, sets, sorted sets and streams, and for each connection
     Memory(memory::Options),
+    /// Misses of a cache on a trace, beside those of LRU and S3-FIFO; the error of its estimate for other sizes
+    Hits(hits::Options),
     /// Latency, longest turn and peak memory during BGSAVE, BGREWRITEAOF and a full synchronisation
     Snapshot(snapshot::Options),
     /// CPU time of SAVE, of loading, and of SET with each policy of the append-only file
@@ -72,6 +75,7 @@ pub fn run() -> ExitCode {
         Measurement::Applications(options) => applications::run(&options),
         Measurement::Commands(options) => commands::run(&options),
         Measurement::Memory(options) => memory::run(&options),
+        Measurement::Hits(options) => hits::run(&options),
         Measurement::Snapshot(options) => snapshot::run(&options),
         Measurement::Files(options) => files::run(&options),
         Measurement::Replication(options) => replication::run(&options),

@@ -25,6 +25,13 @@ pub struct Spec {
     words: Vec<String>,
 }
 
+impl Spec {
+    /// Whether its command line has this option.
+    pub fn has_option(&self, name: &str) -> bool {
+        self.words.iter().any(|word| word == name)
+    }
+}
+
 impl FromStr for Spec {
     type Err = String;
 

@@ -34,7 +34,7 @@ pub struct Options {
 /// SET of new keys, each of which evicts another. It is no mix of commands, and no part of the mean.
 const FULL_CACHE: &str = "full-cache";
 
-const PRODUCTION: &str = "--appendonly yes --auto-aof-rewrite-percentage 0 --maxmemory 2gb --maxmemory-policy allkeys-lru";
+const PRODUCTION: &str = "--appendonly yes --auto-aof-rewrite-percentage 0 --maxmemory 2gb";
 const USER: &str = "app on >secret ~app:* &app:* +@all -@dangerous";
 
 fn names() -> Vec<&'static str> {
@@ -44,6 +44,15 @@ fn names() -> Vec<&'static str> {
 
 fn words(text: &str) -> Vec<&str> {
     text.split(' ').collect()
+}
+
+/// Starts a server with these settings, and with `allkeys-lru` unless its command names a policy.
+fn start(options: &Options, spec: &Spec, settings: &str) -> Result<Server> {
+    let mut settings = words(settings);
+    if !spec.has_option("--maxmemory-policy") {
+        settings.extend(["--maxmemory-policy", "allkeys-lru"]);
+    }
+    Server::start(&options.setup, spec, &settings)
 }
 
 /// Microseconds of CPU time for each command that `send` sends.
@@ -62,7 +71,7 @@ fn cost(server: &Server, send: impl FnOnce() -> Result<Measurement>) -> Result<f
 
 /// Each of 32 connections of a limited user sends one batch, and waits for its replies.
 fn mixed_cost(options: &Options, spec: &Spec, load: Load) -> Result<f64> {
-    let server = Server::start(&options.setup, spec, &words(PRODUCTION))?;
+    let server = start(options, spec, PRODUCTION)?;
     let mut conn = server.connect()?;
     cmd("ACL").arg("SETUSER").arg(words(USER)).exec(&mut conn)?;
     let mut random = Random::default();
@@ -85,8 +94,8 @@ fn mixed_cost(options: &Options, spec: &Spec, load: Load) -> Result<f64> {
 fn full_cache_cost(options: &Options, spec: &Spec) -> Result<f64> {
     // An empty server needs some of it.
     let megabytes = (options.keys / 1000).max(4);
-    let settings = format!("--maxmemory {megabytes}mb --maxmemory-policy allkeys-lru");
-    let server = Server::start(&options.setup, spec, &words(&settings))?;
+    let settings = format!("--maxmemory {megabytes}mb");
+    let server = start(options, spec, &settings)?;
     let set = [Batch::default().with(&["SET", &format!("key:{RANDOM}"), VALUE])];
     let send = |requests: u32, seed: u32| -> Result<Measurement> {
         let manner = format!("--fast -c 8 -P 64 -r 2000000000 -n {requests} --seed {seed}");

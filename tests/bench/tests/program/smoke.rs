@@ -73,6 +73,24 @@ fn applications_are_measured() {
 }
 
 #[test]
+fn misses_are_measured() {
+    // 500 keys that are read again and again, and after each four rounds a scan of more than fit.
+    let scan = |round: u32| (0..1500).map(move |key| 10_000 * (round + 1) + key);
+    let round = |round| (0..4).flat_map(|_| 0..500).chain(scan(round));
+    let trace = String::from_iter((0..4).flat_map(round).map(|key| format!("GET {key}\n")));
+    let path = concat!(env!("CARGO_TARGET_TMPDIR"), "/scans.trace");
+    std::fs::write(path, trace).unwrap();
+    let options = "--column 1 --keys 1000 --policies allkeys-adaptive --estimate --trace";
+    let tables = bench("hits", &Vec::from_iter(options.split(' ').chain([path])));
+    let [_, misses, to_lru, to_s3_fifo, _, _, _, _] = figures(&tables, "second")[..] else {
+        panic!("{tables}")
+    };
+    // Only the scans miss. LRU misses a quarter of the other requests, too.
+    assert!((misses - 3.0 / 7.0).abs() < 0.02, "{tables}");
+    assert!(to_lru < 0.8 && to_s3_fifo < 1.05, "{tables}");
+}
+
+#[test]
 fn an_error_reply_ends_the_measurement_of_applications() {
     let options = ["--keys", "200", "--batches", "50", "--loads", "sessions"];
     let output = run("applications", "--rename-command HINCRBY other", &options);
