@@ -71,6 +71,7 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
     ("cluster", "Cluster", Shown::Always, cluster),
     ("keyspace", "Keyspace", Shown::Always, keyspace),
     ("keysizes", "Keysizes", Shown::Always, keysizes),
+    ("keytypes", "Keytypes", Shown::Never, keytypes),
     ("debug", "Debug", Shown::Never, debug),
     ("sentinel", "Sentinel", Shown::Always, |s, out| {
         sentinel::info(s.parts, s.now, out)
@@ -638,6 +639,17 @@ fn keysizes(s: &Report<'_>, out: &mut String) -> Result {
                 write!(out, "{comma}{}={keys}", human_power(least))?;
             }
             write!(out, "\r\n")?;
+        }
+    }
+    Ok(())
+}
+
+/// The keys of each type, and the sum of their MEMORY USAGE.
+fn keytypes(s: &Report<'_>, out: &mut String) -> Result {
+    for (db, database) in s.parts.keyspace.store.databases().iter().enumerate() {
+        for (name, sum) in database.footprints_by_type() {
+            let (keys, bytes) = (sum.keys, sum.bytes);
+            write!(out, "db{db}_type_{name}:keys={keys},bytes={bytes}\r\n")?;
         }
     }
     Ok(())

@@ -1,5 +1,7 @@
 //! One numbered database: its table of keys, its expiry indexes, and the account of its memory.
 
+use alloc::vec::Vec;
+
 use super::entry::{Collection, Entry, Object, ValueRef};
 use super::expiry::ExpiryIndex;
 use super::indexes::Indexes;
@@ -7,6 +9,7 @@ use super::key::Hasher;
 use super::sizes::{Bin, Sizes};
 use super::slots::SlotSizes;
 use super::table::{Place, Table};
+use super::types::{Footprint, Kind, TypeSizes};
 
 /// Memory of one entry in an expiry index: a pair in a B-tree that is about two thirds full.
 pub const DEADLINE_BYTES: usize = 24;
@@ -22,6 +25,7 @@ pub struct Database {
     /// Memory of the entries, their values, and all indexes.
     pub(super) bytes: usize,
     pub(super) sizes: Sizes,
+    pub(super) types: TypeSizes,
     pub(super) slots: SlotSizes,
     /// The running snapshot's position in this table; `None` if it has passed this table or does not include it.
     pub(super) walk_from: Option<u64>,
@@ -39,6 +43,7 @@ impl Database {
             indexes: Indexes::default(),
             bytes: 0,
             sizes: Sizes::default(),
+            types: TypeSizes::default(),
             slots: SlotSizes::default(),
             walk_from: None,
         }
@@ -72,7 +77,9 @@ impl Database {
     /// Replaces an entry by one with the same key and value.
     pub(super) fn replace_by_copy(&mut self, hash: u64, place: Place, fresh: Entry) {
         let memory = fresh.view().memory();
+        self.types.add(fresh.view());
         let gone = self.table.replace(place, fresh);
+        self.types.remove(gone.view());
         self.resize(hash, gone.view().memory(), memory);
     }
 
@@ -124,6 +131,15 @@ impl Database {
         &self.sizes
     }
 
+    /// The types that have keys, by the names that TYPE replies.
+    #[doc(hidden)]
+    pub fn footprints_by_type(&self) -> Vec<(&'static str, Footprint)> {
+        let keys = self.len();
+        let of_no_key = self.indexes.bytes() + self.field_times.len() * DEADLINE_BYTES;
+        let bytes = self.bytes - of_no_key + keys * Table::BYTES_PER_PLACE;
+        self.types.list(Footprint { keys, bytes })
+    }
+
     /// The hash table, read-only.
     pub fn table(&self) -> &Table {
         &self.table
@@ -137,6 +153,7 @@ impl Database {
         let mut bytes = self.deadlines.len() * DEADLINE_BYTES;
         let (mut expiring, mut timed) = (0, 0);
         let (mut sizes, mut slots) = (Sizes::default(), SlotSizes::default());
+        let mut types = TypeSizes::default();
         bytes += self.field_times.len() * DEADLINE_BYTES + self.indexes.invariants(&self.table);
         let mut at = Some(0);
         while let Some(position) = at {
@@ -146,6 +163,7 @@ impl Database {
                     slots.add(hasher.hash(entry.key()), entry.memory());
                 }
                 sizes.add(Bin::of(entry.value()));
+                types.add(entry);
                 if let Some(deadline) = entry.deadline() {
                     expiring += 1;
                     let hash = hasher.hash(entry.key());
@@ -179,6 +197,7 @@ impl Database {
             "the index holds no other time"
         );
         assert_eq!(self.bytes, bytes, "bytes are accounted exactly");
+        assert!(self.types.counted().eq(types.counted()), "and by type");
         assert!(self.slots.agrees_with(&slots), "so are those of slots");
         assert_eq!(self.sizes, sizes, "each value counts where its size is");
     }
@@ -189,6 +208,7 @@ pub(super) struct Measures {
     pub(super) len: usize,
     pub(super) memory: usize,
     pub(super) bin: Bin,
+    pub(super) kind: Option<Kind>,
     pub(super) next_time: Option<u64>,
 }
 
@@ -200,6 +220,7 @@ impl Measures {
             len,
             memory: object.memory(),
             bin: Bin::with_len(object, len),
+            kind: Kind::of(object),
             next_time: ValueRef::Object(object).next_time(),
         }
     }

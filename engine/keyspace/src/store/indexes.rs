@@ -117,6 +117,11 @@ impl Indexes {
         }
     }
 
+    /// Their memory, as it is included in the database's.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     fn account(&mut self, accounted: &mut usize) {
         let bytes = self.all.iter().map(|index| index.memory()).sum();
         *accounted = *accounted + bytes - core::mem::replace(&mut self.bytes, bytes);

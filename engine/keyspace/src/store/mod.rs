@@ -19,6 +19,7 @@ mod sizes;
 mod slots;
 mod snapshot;
 mod table;
+mod types;
 mod usage;
 
 pub use database::{DEADLINE_BYTES, Database};
@@ -42,5 +43,7 @@ pub use slots::{SLOT_SHIFT, SlotBits, SlotSize};
 pub use snapshot::{DatabaseSize, SnapshotItem, SnapshotValue};
 pub use table::{Located, Sampler, Sweep, same_key};
 pub use table::{POSITION_ZEROS, Place, Table};
+#[doc(hidden)]
+pub use types::Footprint;
 #[doc(hidden)]
 pub use usage::{Arrivals, KeySample, Usage, Use, UseEvent};

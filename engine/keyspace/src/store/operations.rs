@@ -410,6 +410,8 @@ impl Store {
         let gone = database.table.replace(place, fresh);
         database.resize(key.hash, gone.view().memory(), memory);
         if is_object || gone.view().object().is_some() {
+            database.types.add(database.table.entry(place));
+            database.types.remove(gone.view());
             self.tell_indexes(db, Some(gone.view()), Some(place));
         }
         let old_time = gone.view().value().next_time();
@@ -471,6 +473,7 @@ impl Store {
             database.slots.add(key.hash, memory);
         }
         database.sizes.add(Bin::of(entry.view().value()));
+        database.types.add(entry.view());
         let time = entry.view().value().next_time();
         let is_object = entry.view().object().is_some();
         let place = database
@@ -607,6 +610,12 @@ impl Store {
             (database.indexes).after_change(key.bytes, Some(entry), &mut database.bytes);
         }
         database.sizes.change(before.bin, after.bin);
+        match before.kind == after.kind {
+            true => (database.types).resize(after.kind, before.memory, after.memory),
+            false => {
+                (database.types).convert(database.table.entry(place), before.kind, before.memory)
+            }
+        }
         database.resize(key.hash, before.memory, after.memory);
         if before.next_time != after.next_time {
             self.databases[db].move_field_time(key.hash, before.next_time, after.next_time);
@@ -650,6 +659,7 @@ impl Store {
         database.bytes -= memory;
         database.slots.remove(hash, memory);
         database.sizes.remove(Bin::of(entry.view().value()));
+        database.types.remove(entry.view());
         self.databases[db].move_deadline(hash, entry.view().deadline(), None);
         self.databases[db].move_field_time(hash, entry.view().value().next_time(), None);
         if entry.view().object().is_some() {
