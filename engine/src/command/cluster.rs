@@ -56,7 +56,7 @@ pub(super) fn must_be_node(s: &Server<'_>) -> Outcome {
 }
 
 /// The cluster and the session, for commands that only read.
-fn cluster_and_session<'a>(
+pub(super) fn cluster_and_session<'a>(
     s: &'a mut Server<'_>,
 ) -> Result<(&'a Cluster, &'a mut Session), CommandError> {
     let cluster = s.parts.cluster.as_deref().ok_or(DISABLED)?;
@@ -740,6 +740,8 @@ const HELP: &[&str] = &[
     "LINKS",
     "    Return information about all network links between this node and its peers.",
     "    Output format is an array where each array element is a map containing attributes of a link",
+    "CALL <node-id> <command> [<arg> ...]",
+    "    Send another node a command that concerns it, such as INFO.",
     "SLOT-STATS (SLOTSRANGE <start slot> <end slot>|ORDERBY <metric> [LIMIT <n>] [ASC|DESC])",
     "    Return how many keys this shard's slots have, and what they use.",
     "FLUSHSLOT <slot> [ASYNC|SYNC]",

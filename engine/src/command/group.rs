@@ -16,7 +16,7 @@ use crate::resp::Output;
 pub(super) const STARTING: CommandError =
     CommandError::fixed("LOADING This member of the group is starting");
 
-fn need_group(s: &Server<'_>) -> Outcome {
+pub(super) fn need_group(s: &Server<'_>) -> Outcome {
     match s.parts.config.is_group_member() {
         true => Ok(()),
         false => Err(CommandError::fixed(
@@ -219,7 +219,7 @@ pub(crate) fn restore(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
     Ok(())
 }
 
-fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
+pub(super) fn endpoint(word: &[u8]) -> Result<Endpoint, CommandError> {
     let parsed = String::from_utf8_lossy(word).parse();
     parsed.map_err(|why| CommandError::text(format!("ERR Invalid address: {why}")))
 }
@@ -245,6 +245,8 @@ pub(crate) fn help(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
 const HELP: &[&str] = &[
     "STATUS",
     "    Show the group as this server sees it, and why it has no leader.",
+    "CALL <host:port> INFO [<section> ...]",
+    "    Ask the member at this address about itself.",
     "ADD <host:port>",
     "    Make the server at this address a member, once it has caught up.",
     "REMOVE <host:port>",

@@ -19,7 +19,7 @@ use crate::exec::parts::{Parts, Server};
 use crate::face::{Effect, Now};
 use crate::resp::Output;
 use crate::script::Kind;
-use crate::store::Table;
+use crate::store::Footprint;
 use reprise_base::info_lines;
 
 /// Memory use by purpose, in bytes.
@@ -174,11 +174,7 @@ pub(crate) fn usage(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
         None => d.out.null(),
         Some(place) => {
             let entry = d.keyspace.store.entry(d.db, place);
-            let mut bytes = entry.memory() + Table::BYTES_PER_PLACE;
-            if entry.deadline().is_some() {
-                bytes += crate::store::DEADLINE_BYTES;
-            }
-            d.out.int(bytes as i64);
+            d.out.int(Footprint::of(entry).bytes as i64);
         }
     }
     Ok(())
@@ -476,6 +472,8 @@ const HELP: &[&str] = &[
     "    Return internal statistics report from the memory allocator.",
     "PURGE",
     "    Attempt to purge dirty pages for reclamation by the allocator.",
+    "SCAN <cursor> [PREFIX <prefix>] [DELIMITER <delimiter>] [COUNT <count>] [LARGEST <count>] [WITHNAMES]",
+    "    Walk over the keys as SCAN does, and return their number and memory by prefix.",
     "STATS",
     "    Return information about the memory usage of the server.",
     "USAGE <key> [SAMPLES <count>]",

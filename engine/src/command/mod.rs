@@ -27,8 +27,12 @@ mod introspection;
 pub mod latency;
 mod lolwut;
 pub(crate) mod memory;
+mod memory_scan;
+#[cfg(test)]
+mod memory_tests;
 mod metrics;
 mod module;
+mod node_call;
 #[cfg(test)]
 mod observation_tests;
 #[cfg(test)]

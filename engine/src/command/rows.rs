@@ -9,8 +9,8 @@ use alloc::vec::Vec;
 
 use super::{
     acl, client, cluster, cluster_moves, cluster_scan, cluster_stats, cluster_trim, config,
-    connection, debug, group, hotkeys, info, introspection, latency, lolwut, memory, module,
-    persistence, replication, slowlog,
+    connection, debug, group, hotkeys, info, introspection, latency, lolwut, memory, memory_scan,
+    module, node_call, persistence, replication, slowlog,
 };
 use crate::data::{
     bitmap, comparison, counter, expire, field_expiry, generic, geo, hash, hyperloglog, lcs, list,
@@ -149,6 +149,7 @@ static REPLICATION: &[Command] = &commands! {
 
 static GROUP: &[Command] = &commands! {
     "group|add" 3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::add);
+    "group|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_group);
     "group|forward" -5 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::forward);
     "group|handover" -2 [ADMIN NOSCRIPT NO_MULTI LOADING STALE] [ADMIN SLOW DANGEROUS] [] [tip::NEEDS_LEADER] Server(group::handover);
     "group|hello" -3 [ADMIN NOSCRIPT NO_MULTI LOADING STALE ALLOW_BUSY ALLOW_SUSPENDED] [ADMIN SLOW DANGEROUS] [] [tip::FROM_MEMBER] Server(group::hello);
@@ -435,7 +436,7 @@ static ACL: &[Command] = &commands! {
 static SERVER: &[Command] = &commands! {
     "acl" -2 [] [SLOW] [] [] Container => ACL;
     "command" -1 [LOADING STALE] [SLOW CONNECTION] [] ["nondeterministic_output_order"] Server(introspection::all) => COMMAND;
-    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS] Server(info::info);
+    "info" -1 [LOADING STALE ALLOW_SUSPENDED] [SLOW DANGEROUS] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS, tip::CALLABLE] Server(info::info);
     "time" 1 [LOADING STALE FAST NO_STATE ALLOW_SUSPENDED] [FAST] [] ["nondeterministic_output", tip::ANY_NODE, tip::SHOWS] Server(info::time);
     "debug" -2 [ADMIN NOSCRIPT LOADING STALE] [ADMIN SLOW DANGEROUS] [] [] Server(debug::debug);
     "config" -2 [] [SLOW] [] [] Container => CONFIG;
@@ -479,6 +480,7 @@ static CLUSTER: &[Command] = &commands! {
     "cluster|setslot" -4 [NO_ASYNC_LOADING ADMIN STALE] [ADMIN SLOW DANGEROUS] [] [tip::ASSIGNS_SLOT] Server(cluster::setslot);
     "cluster|shards" 2 [LOADING STALE] [SLOW] [] ["nondeterministic_output", tip::SHOWS] Server(cluster::shards);
     "cluster|slaves" 3 [ADMIN STALE] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster::slaves);
+    "cluster|call" -4 [NOSCRIPT NO_MULTI STALE] [SLOW DANGEROUS] [] ["nondeterministic_output"] Server(node_call::in_cluster);
     "cluster|slot-stats" -4 [STALE] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards"] Server(cluster_stats::slot_stats);
     "cluster|migrateslots" -4 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT ALL_DBS] [ADMIN SLOW DANGEROUS] [] [] Server(cluster_moves::migrateslots);
     "cluster|getslotmigrations" 2 [NO_ASYNC_LOADING ADMIN STALE NOSCRIPT] [ADMIN SLOW DANGEROUS] [] ["nondeterministic_output"] Server(cluster_moves::getslotmigrations);
@@ -645,6 +647,7 @@ static MEMORY: &[Command] = &commands! {
     "memory|help" 2 [LOADING STALE] [SLOW] [] [] Server(memory::help);
     "memory|malloc-stats" 2 [] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special"] Server(memory::malloc_stats);
     "memory|purge" 2 [] [SLOW] [] ["request_policy:all_shards", "response_policy:all_succeeded"] Server(memory::purge);
+    "memory|scan" -3 [READONLY NOSCRIPT] [KEYSPACE READ SLOW] [] ["nondeterministic_output", tip::CALLABLE] Server(memory_scan::scan);
     "memory|stats" 2 [] [SLOW] [] ["nondeterministic_output", "request_policy:all_shards", "response_policy:special", tip::SHOWS] Server(memory::stats);
     "memory|usage" -3 [READONLY] [READ SLOW] [at(2, RO)] [] Data(memory::usage);
 };

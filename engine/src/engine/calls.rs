@@ -30,6 +30,9 @@ impl Engine {
             key_import::advance(parts, now);
             forward::advance(parts, now, &woken);
         }
+        if !parts.forwarding.node_calls.is_empty() {
+            forward::node_call::advance(parts, now);
+        }
         while let Some(want) = self.parts.calls.next_want() {
             match want {
                 Want::Connect(conn, peer) => {

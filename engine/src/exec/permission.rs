@@ -186,6 +186,26 @@ pub(crate) fn check(
     check_and_log(parts, session, now, named, args, context, client)
 }
 
+/// Checks a command whose work the running one does, or has another node do.
+///
+/// # Errors
+/// The refusal for the client.
+pub(crate) fn check_inner(
+    s: &mut Server<'_>,
+    named: (usize, &Command),
+    args: &[&[u8]],
+) -> Result<(), CommandError> {
+    if !s.session.is(alert::LIMITED) {
+        return Ok(());
+    }
+    let context = match s.session.is(alert::MULTI) {
+        true => Context::Multi,
+        false => Context::TopLevel,
+    };
+    check_and_log(s.parts, s.session, s.now, named, args, context, None)
+        .map_err(|denied| refusal(&s.parts.acl, s.session.user, denied, named.1))
+}
+
 #[inline(never)]
 fn check_and_log(
     parts: &mut Parts,

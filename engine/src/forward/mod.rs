@@ -9,6 +9,7 @@
 mod blocked;
 pub(crate) mod define;
 pub(crate) mod leader;
+pub(crate) mod node_call;
 mod plan;
 pub(crate) mod query;
 mod request;
@@ -83,6 +84,9 @@ pub(crate) fn begin(
 pub(crate) fn forget(forwarding: &mut Forwarding, calls: &mut Calls, conn: ConnId) {
     if let Some(request) = forwarding.requests.remove(&conn) {
         request.abandon(forwarding, calls);
+    }
+    if let Some(call) = forwarding.node_calls.remove(&conn) {
+        calls.close(call.lease.call);
     }
     if let Some(lease) = (forwarding.relays.by_client.remove(&conn)).and_then(|r| r.lease) {
         forwarding.owners.remove(&lease.call);

@@ -25,6 +25,8 @@ pub struct Forwarding {
     pub(crate) requests: BTreeMap<ConnId, Request>,
     /// In a declared group, these instead.
     pub(crate) relays: Relays,
+    /// Questions to one node, by the client's connection.
+    pub(crate) node_calls: BTreeMap<ConnId, NodeCall>,
     /// Clients whose requests have yet to be sent.
     pub(crate) new: Vec<ConnId>,
     /// The client for which each connection to a node works.
@@ -41,6 +43,15 @@ pub struct Forwarding {
     /// Commands that were forwarded, and rounds after the first.
     pub(crate) commands: u64,
     pub(crate) retries: u64,
+}
+
+/// A [question to one node](crate::forward::node_call).
+pub(crate) struct NodeCall {
+    pub lease: Lease,
+    /// When the client gets an error, in monotonic microseconds.
+    pub deadline_us: u64,
+    /// For a command that may block: the node of the cluster, which has time for as long as it has not failed.
+    pub blocks_at: Option<NodeId>,
 }
 
 /// Keys that a client watches on another node.

@@ -94,6 +94,8 @@ private_tips! {
     REPORTS_DISK_ERROR;
     /// It only shows something, without being a read: a recording answers it.
     SHOWS;
+    /// It concerns the node that executes it: `CLUSTER CALL` may send it to another.
+    CALLABLE;
 
     /// Its time hardly depends on the data, though Redis does not call it fast.
     QUICK;

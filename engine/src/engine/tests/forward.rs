@@ -1,5 +1,6 @@
 //! `cluster-forward` to a node that the test plays.
 
+use alloc::format;
 use alloc::vec::Vec;
 
 use super::migration::node;
@@ -250,4 +251,52 @@ fn an_error_of_one_shard_waits_until_all_have_answered_with_the_same_definitions
     };
     assert_eq!(answer("1-16383"), "-No such index index");
     assert_eq!(answer(""), "");
+}
+
+const CALL: &str = "CLUSTER CALL 1111111111111111111111111111111111111111";
+
+#[test]
+fn a_call_passes_on_one_nodes_reply_and_keeps_the_connection() {
+    let mut node = node(false, "");
+    assert_eq!(node.run(&format!("{CALL} INFO keyspace")), "");
+    let call = node.called_with("FORWARD");
+    node.receive(call, b"+OK\r\n");
+    assert_eq!(node.sent(call), b"*2\r\n$4\r\nINFO\r\n$8\r\nkeyspace\r\n");
+    node.receive(call, b"$3\r\nits\r\n");
+    assert_eq!(node.heard(0), "$3 its");
+    assert_eq!(node.run(&format!("{CALL} MEMORY SCAN 0")), "");
+    node.receive(call, b"-LOADING not now\r\n");
+    assert_eq!(node.heard(0), "-LOADING not now");
+}
+
+#[test]
+fn a_call_ends_if_the_node_is_silent_or_lost() {
+    let mut node = node(false, "cluster-forward-timeout 5000");
+    assert_eq!(node.run(&format!("{CALL} INFO")), "");
+    node.called_with("FORWARD");
+    node.advance(5200);
+    assert!(node.heard(0).ends_with("not answered: the time is up"));
+    assert_eq!(node.run(&format!("{CALL} INFO")), "");
+    let call = node.called_with("FORWARD");
+    node.lose(call);
+    assert!(node.heard(0).starts_with("-IOERR The node has not"));
+}
+
+#[test]
+fn a_call_only_asks_a_known_node_what_the_user_may_ask() {
+    let mut node = node(false, "");
+    for (command, error) in [
+        ("FLUSHALL", "-ERR This command cannot be sent"),
+        ("GET key", "-ERR This command cannot be sent"),
+        (&format!("{CALL} INFO"), "-ERR This command cannot be sent"),
+        ("MEMORY SCAN", "-ERR wrong number"),
+        ("NOSUCH", "-ERR unknown command"),
+    ] {
+        let reply = node.run(&format!("{CALL} {command}"));
+        assert!(reply.starts_with(error), "{command}: {reply}");
+    }
+    let unknown = node.run("CLUSTER CALL 127.0.0.1:1 INFO");
+    assert!(unknown.starts_with("-ERR Unknown node"), "{unknown}");
+    node.run("ACL SETUSER default -info");
+    assert!(node.run(&format!("{CALL} INFO")).starts_with("-NOPERM"));
 }
