@@ -52,7 +52,7 @@ export class Tab {
     this.settled()
       .locator(".row")
       .filter({ has: this.page.getByText(name, { exact: true }) });
-  goTo = (name) => this.page.getByRole("link", { name }).click();
+  goTo = (name) => this.page.getByRole("navigation").getByRole("link", { name }).click();
 
   /** Waits until the part of the page, given as a locator or a selector, has this text. */
   async sees(part, text) {

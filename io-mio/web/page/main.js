@@ -1,6 +1,7 @@
 // The frame of the page: logging in, and which view is shown.
 //
-// A view is `{ element, start, stop, close }`. It is started only while it can be seen and the server is there.
+// A view is `{ element, visit, start, stop, close }`. It is started only while it can be seen and the server is there,
+// and then `visit` tells it of each new address.
 
 import { Session } from "./client/session.js";
 import { keysView } from "./keys/view.js";
@@ -8,6 +9,7 @@ import { nowView } from "./now/view.js";
 import { promptView } from "./prompt/view.js";
 import { searchView } from "./search/view.js";
 import { topologyView } from "./topology/view.js";
+import { readAddress } from "./ui/address.js";
 import { ask, form, submitButton } from "./ui/dialog.js";
 import { h, note, patch, setChildren } from "./ui/dom.js";
 import { elementsOf, textField } from "./ui/fields.js";
@@ -26,6 +28,8 @@ const session = new Session(render);
 /** The views that have been opened, by name, and for which user and kind of server. */
 const opened = new Map();
 let openedFor = null;
+/** The address that each of them was last told of. */
+const visited = new Map();
 
 setUpTheme(find("#theme"));
 find("#account").addEventListener("click", changeAccount);
@@ -39,10 +43,11 @@ function render() {
   const owner = known ? `${session.mode} ${session.user}` : session.state;
   if (owner !== openedFor) startAfresh(owner);
   const offered = known ? VIEWS.filter((view) => !view.needsData || session.mode !== "sentinel") : [];
-  const chosen = offered.find((view) => location.hash === `#${view.name}`) ?? offered[0];
-  const link = (view) => h("a", { href: `#${view.name}`, "aria-current": view === chosen && "page" }, view.title);
-  patch(find("nav"), offered.map(link));
+  const chosen = offered.find((view) => view.name === readAddress().view) ?? offered[0];
   if (chosen) show(chosen);
+  const href = ({ name }) => visited.get(name) ?? `#${name}`;
+  const link = (view) => h("a", { href: href(view), "aria-current": view === chosen && "page" }, view.title);
+  patch(find("nav"), offered.map(link));
 }
 
 function renderState() {
@@ -66,6 +71,7 @@ function startAfresh(owner) {
     view.close?.();
   }
   opened.clear();
+  visited.clear();
   openedFor = owner;
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   setChildren(find("main"), session.state === "login" && loginPanel());
@@ -80,9 +86,17 @@ function show(chosen) {
   }
   for (const [name, view] of opened) {
     view.element.hidden = name !== chosen.name;
-    if (name === chosen.name && session.state === "online" && !document.hidden) view.start?.();
+    if (name === chosen.name && session.state === "online" && !document.hidden) start(name, view);
     else view.stop?.();
   }
+}
+
+function start(name, view) {
+  if (view.visit && visited.get(name) !== location.hash) {
+    visited.set(name, location.hash);
+    view.visit(readAddress());
+  }
+  view.start?.();
 }
 
 function loginFields() {

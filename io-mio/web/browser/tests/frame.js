@@ -87,7 +87,8 @@ export default {
     await tab.sees(".login", "no longer accepts");
     await tab.logIn("app", "app-secret");
     await tab.goTo("Keys");
-    await tab.key("secret").click();
+    await untilEqual(() => tab.settled().locator(".row .name").allTextContents(), ["app:"]);
+    await tab.page.goto(`${server.url}#keys?key=secret`);
     await tab.sees(tab.panel("Key"), "You have no right");
     await tab.key("app:").click();
     await tab.key("a").click();

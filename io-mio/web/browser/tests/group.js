@@ -5,6 +5,7 @@ import { freePort } from "../servers.js";
 import { until, untilEqual } from "../until.js";
 
 const node = (tab, port, kind) => tab.page.locator(`.node${kind}`).filter({ hasText: `127.0.0.1:${port}` });
+const keysIn = (row) => row.locator("td").nth(2).textContent();
 const stateOf = async (member) => (await member.call("GROUP", "STATUS"))[1];
 
 /** Two members with data, of which the first leads, and a witness. `beforeWitness` gets the first and all ports. */
@@ -36,6 +37,10 @@ export default {
     await tab.sees(node(tab, witness.port, ".good"), "witness");
     await tab.sees(".facts:visible", new RegExp(`Leader${leader.address}Term\\d+Quorum2Spare members1`));
     assert.equal(await tab.page.locator(".problem:visible").count(), 0);
+    await until(() => leader.call("MSET", "a", 1, "b", 2));
+    const row = (member) => tab.panel("Keys and memory").locator("tr").filter({ hasText: member.address });
+    await untilEqual(() => Promise.all([leader, follower, witness].map((it) => keysIn(row(it)))), ["2", "2", "0"]);
+    await assert.rejects(follower.call("GROUP", "CALL", `127.0.0.1:${leader.httpPort}`, "INFO"), /no such member/);
     await tab.look("group");
     await Promise.all([leader.kill(), witness.kill()]);
     await tab.sees(".problem:visible", "a majority of the members is away");
@@ -64,6 +69,6 @@ export default {
       await leader.call("PERSIST", "user:ada");
     }
     await tab.open(follower, "now");
-    await tab.sees(tab.panel("Memory by type"), "all 2 keys");
+    await tab.sees(tab.panel("Memory by prefix"), "all 2 keys");
   },
 };

@@ -1,36 +1,10 @@
 // The view "Topology": replication, a sentinel, and a cluster.
 
 import assert from "node:assert/strict";
-import { freePort } from "../servers.js";
-import { until, untilEqual } from "../until.js";
+import { startCluster } from "../cluster.js";
+import { untilEqual } from "../until.js";
 
 const node = (tab, server, kind = "") => tab.page.locator(`.node${kind}`).filter({ hasText: server.address });
-
-async function startCluster(servers) {
-  const nodes = [];
-  for (let index = 0; index < 4; index++) {
-    const busPort = await freePort();
-    const server = await servers.start([
-      "cluster-enabled yes",
-      `cluster-port ${busPort}`,
-      "cluster-replica-no-failover yes",
-      "repl-diskless-sync-delay 0",
-    ]);
-    nodes.push(Object.assign(server, { busPort, id: await server.call("CLUSTER", "MYID") }));
-  }
-  for (const [index, range] of [
-    [0, 5460],
-    [5461, 10922],
-    [10923, 16383],
-  ].entries())
-    await nodes[index].call("CLUSTER", "ADDSLOTSRANGE", ...range);
-  for (const [index, server] of nodes.entries()) {
-    await server.all(nodes.slice(0, index).map((other) => ["CLUSTER", "MEET", "127.0.0.1", other.port, other.busPort]));
-  }
-  await until(() => nodes[3].call("CLUSTER", "REPLICATE", nodes[0].id));
-  for (const server of nodes) await until(async () => /state:ok/.test(await server.call("CLUSTER", "INFO")));
-  return nodes;
-}
 
 export default {
   async "replication, and a sentinel that sees the primary fail"({ servers, tab }) {
@@ -69,6 +43,33 @@ export default {
       await tab.open(replica, view);
       await tab.sees(".problem:visible", "2 commands of its primary. The first: select: ERR DB index is out of range");
     }
+  },
+
+  async "keys and memory of each node, and whose keys are shown"({ servers, tab }) {
+    const nodes = await startCluster(servers, ["cluster-forward yes"]);
+    const [first, , third] = nodes;
+    // These tags are in slots of the first, the second and the third node.
+    await first.call("MSET", "x:{b}", 1, "x:{c}1", 2, "x:{c}2", 3, "x:{a}1", 4, "x:{a}2", 5, "far:{a}", 6);
+    await tab.open(first, "topology");
+    const row = (server) => tab.panel("Keys and memory").locator("tr").filter({ hasText: server.address });
+    const keys = (server) => row(server).locator("td").nth(2).textContent();
+    await untilEqual(() => Promise.all(nodes.map(keys)), ["1", "2", "3", "1"]);
+    await tab.sees(row(third), /[KM]iB/);
+    await tab.look("nodes");
+
+    await tab.goTo("Keys");
+    await tab.sees(".scope", "keys of all nodes");
+    await tab.sees(tab.key("x:"), /^x:5\d{3} B/);
+    await tab.key("far:").click();
+    await tab.key("{a}").click();
+    await tab.sees(".detail .facts", `Node${third.address}`);
+    await tab.look("cluster-keys");
+    await tab.field("Only this node's keys").check();
+    await tab.sees(".scope", "keys of this node");
+    await untilEqual(() => tab.settled().locator(".row .name").allTextContents(), ["x:"]);
+    await tab.field("Name or pattern").fill("x");
+    await tab.button("Search").click();
+    await untilEqual(() => tab.settled().locator(".row .name").allTextContents(), ["x:{b}"]);
   },
 
   async "a cluster whose slots move and whose node fails"({ servers, tab }) {

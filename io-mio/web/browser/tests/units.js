@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { escapeBytes, plainText, toBinary, toBytes, typedPattern, unescapeBytes } from "../../page/client/bytes.js";
+import { inLayoutOf, indented } from "../../page/client/json.js";
 import { Decoder, STRING_BYTES_MAX, encode } from "../../page/client/resp.js";
 import { splitWords } from "../../page/client/words.js";
 import { replyLines } from "../../page/prompt/reply.js";
@@ -24,6 +25,17 @@ export default {
     assert.equal(escapeBytes(toBytes("ä\u202e\\")), "ä\\xe2\\x80\\xae\\\\");
     assert.equal(plainText(toBytes("a\r\n")), null);
     assert.equal(toBinary(typedPattern("\\xff\\x2a\\\\x41*")), "\xff\\*\\\\x41*");
+  },
+
+  "JSON keeps its tokens, and its layout where it is not edited"() {
+    const stored = ' [ 1e400 , {"a\\"]":{ }, "a":[-0.0]} ]';
+    assert.equal(indented(stored), '[\n  1e400,\n  {\n    "a\\"]": {},\n    "a": [\n      -0.0\n    ]\n  }\n]');
+    assert.equal(inLayoutOf(stored, indented(stored)), stored);
+    assert.equal(inLayoutOf("[1, 2, 3]", "[\n7,\n2,\n8\n]"), "[7, 2, 8]");
+    const texts = ["[]", "[ 1 ]", "[1, 1]", "[ 1,1 , 1]", "[[], 1]", '{"a": 1}', '{ "a" : [1, {}], "b": null }', "12"];
+    for (const [old, edited] of texts.flatMap((a) => texts.map((b) => [a, b])))
+      assert.equal(inLayoutOf(old, edited).replaceAll(" ", ""), edited.replaceAll(" ", ""));
+    assert.ok(indented("[".repeat(10_000) + "]".repeat(10_000)).length < 2_000_000);
   },
 
   "replies are decoded however they are cut"() {

@@ -1,11 +1,13 @@
 // One key: what is known of it, what can be done with it as a whole, and the editor of its type.
 
+import { ownerOf } from "../client/nodes.js";
 import { ReplyError } from "../client/resp.js";
+import { keyAddress } from "../ui/address.js";
 import { button, facts, h, note, patch, replaceKeepingFocus } from "../ui/dom.js";
 import { count, duration, explain, keyName, size } from "../ui/format.js";
 import { CollectionEditor } from "./collection.js";
+import { describe } from "./describe.js";
 import { deleteKey, expireKey, renameKey } from "./dialogs.js";
-import { describe } from "./tree.js";
 import { badge, typeNamed } from "./types/all.js";
 
 export class KeyDetail {
@@ -33,7 +35,8 @@ export class KeyDetail {
       button("Reload", () => this.#reload()),
       this.#actions,
     );
-    const title = h("div", { class: "title" }, h("h2", { class: "name" }, keyName(key.name)), buttons);
+    const name = h("a", { href: keyAddress(key.database, key.name), title: "The link to this key" }, keyName(key.name));
+    const title = h("div", { class: "title" }, h("h2", { class: "name" }, name), buttons);
     this.element = h("div", title, this.#facts, this.#problem, this.#value);
     this.#reload();
   }
@@ -63,16 +66,23 @@ export class KeyDetail {
     if (known.error) throw known.error;
     const type = typeNamed(known.type);
     const [length] = type?.length ? await connection.attempt([[type.length, this.#key.name]]) : [];
+    const owner = await this.#owner(connection);
     const entries = type && [
       ["Type", badge(type.name)],
       type.length && !(length instanceof ReplyError) && [type.unit, count(length)],
       known.bytes !== null && ["Memory", size(known.bytes)],
       known.ttlMs !== null && ["Time to live", known.ttlMs < 0 ? "no expiry" : duration(known.ttlMs)],
+      owner && ["Node", owner.isSelf ? "this one" : owner.address],
     ];
     patch(this.#facts, entries && facts(entries));
     this.#ttlMs = known.ttlMs;
     if (known.type !== this.#type) this.#replaceEditor(known.type, type);
     this.#listener.onRead(known);
+  }
+
+  /** In a cluster, if the user may know. */
+  #owner(connection) {
+    return this.#key.session.mode === "cluster" && ownerOf(connection, this.#key.name).catch(() => null);
   }
 
   #replaceEditor(name, type) {

@@ -1,119 +1,107 @@
-// The keys that have been found so far, as a tree by `:` or as the flat list of a pattern. Names are binary strings.
+// The keys of a database as a tree by `:`. Names are binary strings.
+//
+// A folder is surveyed when it is first opened: that takes one pass over the database, so no folder in it is missed.
 
-import { fromBinary, literalPattern, toBinary } from "../client/bytes.js";
-import { ReplyError } from "../client/resp.js";
-import { scan } from "./scan.js";
+import { Survey, folderOf } from "../client/survey.js";
 
-const SEPARATOR = ":";
-const ROWS_AT_ONCE = 100;
-const KEYS_AT_ONCE = 500;
+export const ROWS_AT_ONCE = 100;
+/** More keys of one folder are counted, but not listed. */
+const NAMES_MAX = 10_000;
+
+export const naturally = new Intl.Collator("en", { numeric: true }).compare;
 
 export class KeyTree {
   #link;
-  #pattern;
-  #names = new Set();
-  /** By prefix: where its scan stands, how many rows it shows, and whether it is open. */
+  #nodes;
+  /** By prefix: its survey, its sorted names, how many rows it shows, and whether it is open. */
   #folders = new Map();
-  #facts = new Map();
 
-  /** `link` gives the connection. */
-  constructor(link, pattern) {
+  /** `link` gives the connection; `nodes` are as a `Survey` takes them. */
+  constructor(link, nodes) {
     this.#link = link;
-    this.#pattern = pattern;
+    this.#nodes = nodes;
   }
 
-  folder(prefix) {
-    if (!this.#folders.has(prefix)) this.#folders.set(prefix, { cursor: "0", limit: 0, open: false });
-    return this.#folders.get(prefix);
+  isOpen(prefix) {
+    return this.#folders.get(prefix)?.isOpen ?? false;
   }
 
-  /** Whether all keys with this prefix are known: its own scan has ended, or that of a folder above. */
-  isComplete(prefix) {
-    return [...this.#folders].some(([above, folder]) => folder.cursor === null && prefix.startsWith(above));
+  close(prefix) {
+    this.#folders.get(prefix).isOpen = false;
   }
 
-  /** What the folder shows: `{ name, count }` for each folder in it, then `{ name, facts }` for each key. */
-  list(prefix) {
-    const entries = this.#entries(prefix);
-    const { limit } = this.folder(prefix);
-    return { entries: entries.slice(0, limit), hasMore: entries.length > limit || !this.isComplete(prefix) };
+  /** `goesOn` is called between the steps of the scan. */
+  async open(prefix, goesOn) {
+    const folder = this.#folders.get(prefix) ?? { survey: this.#survey(prefix), limit: ROWS_AT_ONCE };
+    this.#folders.set(prefix, Object.assign(folder, { isOpen: true }));
+    if (!folder.hasRested) await this.scanOn(prefix, goesOn);
   }
 
-  /** Shows more of a folder, and scans on if too little of it is known. */
-  async extend(prefix) {
-    const folder = this.folder(prefix);
-    const limit = Math.min(folder.limit, this.#entries(prefix).length) + ROWS_AT_ONCE;
-    const isNew = folder.limit === 0;
-    if (!this.isComplete(prefix) && (isNew || this.#entries(prefix).length < limit)) await this.#scan(prefix);
-    folder.limit = limit;
+  showMore(prefix) {
+    this.#folders.get(prefix).limit += ROWS_AT_ONCE;
   }
 
-  /** Reads type, size and expiry of the keys that are shown and lack them. */
-  async describeShown() {
-    const shown = [...this.#folders].filter(([prefix, folder]) => folder.open || prefix === "");
-    const entries = shown.flatMap(([prefix]) => this.list(prefix).entries);
-    const names = entries.filter((entry) => !entry.count && !entry.facts).map((entry) => entry.name);
-    const facts = await describe(await this.#link(), names.map(fromBinary));
-    names.forEach((name, index) => this.#record(name, facts[index]));
-  }
-
-  /** Takes note of a key that the page has read or changed. */
-  update(bytes, facts) {
-    const name = toBinary(bytes);
-    if (!this.#pattern) this.#names.add(name);
-    this.#record(name, facts);
-  }
-
-  #record(name, facts) {
-    this.#facts.set(name, facts);
-    if (facts.type === "none") this.#names.delete(name);
-  }
-
-  async #scan(prefix) {
-    const folder = this.folder(prefix);
-    const pattern = this.#pattern ?? fromBinary(`${literalPattern(prefix)}*`);
-    const { found, next } = await findKeys(await this.#link(), pattern, folder.cursor);
-    for (const key of found) if (!key.fullLength) this.#names.add(toBinary(key));
-    folder.cursor = next;
-  }
-
-  #entries(prefix) {
-    const [counts, keys] = [new Map(), []];
-    for (const name of this.#names) {
-      if (!name.startsWith(prefix)) continue;
-      const end = this.#pattern ? 0 : name.indexOf(SEPARATOR, prefix.length) + 1;
-      if (end === 0) keys.push(name);
-      else counts.set(name.slice(0, end), (counts.get(name.slice(0, end)) ?? 0) + 1);
+  async scanOn(prefix, goesOn) {
+    const folder = this.#folders.get(prefix);
+    if (folder.isScanning) return;
+    folder.isScanning = true;
+    try {
+      await folder.survey.run(await this.#link(), () => folder.isOpen && goesOn());
+      folder.hasRested = folder.isOpen;
+    } catch (error) {
+      if (error.code !== "NOPERM" || this.#nodes.length === 0) throw error;
+      this.#nodes = [];
+      folder.survey = this.#survey(prefix);
+    } finally {
+      folder.isScanning = false;
     }
-    return [
-      ...[...counts.keys()].sort(naturally).map((name) => ({ name, count: counts.get(name) })),
-      ...keys.sort(naturally).map((name) => ({ name, facts: this.#facts.get(name) })),
-    ];
+    if (folder.isOpen && !folder.hasRested) await this.scanOn(prefix, goesOn);
+  }
+
+  /**
+   * What an open folder shows: `{ name, keys, bytes }` for its `folders`, and the `names` of its keys. Those that lead to
+   * the `chosen` key are among them wherever they are in the order.
+   */
+  list(prefix, chosen) {
+    const folder = this.#folders.get(prefix);
+    const { survey, limit } = folder;
+    const [folders, names] = sorted(folder);
+    const keyLimit = Math.max(limit - folders.length, limit / 2);
+    const inFolders = folders.reduce((sum, name) => sum + survey.folders.get(name).keys, 0);
+    return {
+      folders: folders
+        .filter((name, index) => index < limit || this.isOpen(name))
+        .map((name) => ({ name, ...survey.folders.get(name) })),
+      names: names.filter((name, index) => index < keyLimit || name === chosen),
+      hasMore: folders.length > limit || names.length > keyLimit,
+      unlisted: Math.max(0, survey.total.keys - inFolders - names.length),
+      scanned: survey.isComplete ? null : survey.scanned,
+      isScanning: folder.isScanning,
+    };
+  }
+
+  /** A key has been read. If the page had seen it otherwise before, `keys` and `bytes` are the difference. */
+  update(name, exists, keys, bytes) {
+    for (const [prefix, folder] of this.#folders) {
+      if (!name.startsWith(prefix)) continue;
+      const [{ survey }, inner] = [folder, folderOf(name, prefix)];
+      const isUnknown = exists && inner !== null && !survey.folders.has(inner) && survey.isComplete;
+      survey.count(inner, isUnknown ? 1 : keys, bytes);
+      if (inner === null && exists) survey.names.add(name);
+      if (inner === null && !exists) survey.names.delete(name);
+      folder.sorted = null;
+    }
+  }
+
+  #survey(prefix) {
+    return new Survey({ prefix, nodes: this.#nodes, names: NAMES_MAX });
   }
 }
 
-/** For each key its `type` or the `error` about it; its `bytes` and `ttlMs` are null if the server does not tell. */
-export async function describe(connection, keys) {
-  const replies = await connection.attempt(
-    keys.flatMap((key) => [
-      ["TYPE", key],
-      ["MEMORY", "USAGE", key],
-      ["PTTL", key],
-    ]),
-  );
-  const unlessError = (reply) => (reply instanceof ReplyError ? null : reply);
-  return keys.map((_, index) => {
-    const [type, bytes, ttlMs] = replies.slice(3 * index, 3 * index + 3);
-    return type instanceof ReplyError
-      ? { error: type }
-      : { type: type.text, bytes: unlessError(bytes), ttlMs: unlessError(ttlMs) };
-  });
-}
-
-const naturally = new Intl.Collator("en", { numeric: true }).compare;
-
-/** A pattern without wildcards is one name, which takes no scan, nor the right to one. */
-async function findKeys(connection, pattern, cursor) {
-  if (!/[\\*?[]/.test(toBinary(pattern))) return { found: [pattern], next: null };
-  return scan(connection, (at) => ["SCAN", at, "MATCH", pattern, "COUNT", KEYS_AT_ONCE], cursor, KEYS_AT_ONCE);
+/** A scan only adds names, so their numbers tell whether they have to be sorted again. */
+function sorted(folder) {
+  const { folders, names } = folder.survey;
+  if (folder.sorted?.[0].length !== folders.size || folder.sorted[1].length !== names.size)
+    folder.sorted = [[...folders.keys()].sort(naturally), [...names].sort(naturally)];
+  return folder.sorted;
 }

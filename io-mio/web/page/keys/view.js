@@ -1,30 +1,35 @@
 // The view "Keys": a database, its keys on one side, and the chosen one on the other.
+//
+// All three are in the page's address. The controls only change that, and `visit` follows it.
 
-import { typedPattern } from "../client/bytes.js";
-import { button, h, note, setChildren } from "../ui/dom.js";
+import { sameBytes } from "../client/bytes.js";
+import { Link } from "../client/link.js";
+import { addressOf, goTo } from "../ui/address.js";
+import { button, h, note, patch, setChildren } from "../ui/dom.js";
 import { labelled, textField } from "../ui/fields.js";
 import { KeyBrowser } from "./browser.js";
 import { listDatabases } from "./databases.js";
 import { KeyDetail } from "./detail.js";
 import { createKey } from "./dialogs.js";
+import { readScope } from "./scope.js";
 
 export const keysView = (session) => new KeysView(session);
 
 class KeysView {
   #session;
-  #database = 0;
-  /** The promise of the connection that reads, if there is one. */
-  #connection = null;
-  #started = false;
-  #select = h(
-    "select",
-    { "aria-label": "Database", onchange: () => this.#changeDatabase() },
-    h("option", { value: 0 }, "0"),
-  );
-  #pattern = textField("Pattern", "", { type: "search", placeholder: "user:*" });
+  /** `{ db, find, key, folder }` from the address; null before the first visit. */
+  #place = null;
+  #link = new Link(() => this.#open());
+  /** The latest listing. It is settled when the browser has begun with it. */
+  #listing = null;
+  #select = h("select", { "aria-label": "Database", onchange: () => this.#go({ db: this.#select.value, key: null }) });
+  #find = textField("Name or pattern", "", { type: "search", placeholder: "ada, or user:*" });
+  #onlyThisNode = h("input", { type: "checkbox", onchange: () => this.#changeScope() });
+  #scopeChoice = h("label", { class: "option", hidden: true }, this.#onlyThisNode, "Only this node's keys");
+  #scopeNote = note();
   #browser = new KeyBrowser(
-    () => this.#link(),
-    (name) => this.#choose(name),
+    () => this.#link.get(),
+    (key) => this.#address({ key }),
   );
   #detail = h("section", { class: "panel detail", "aria-label": "Key", tabindex: -1 });
 
@@ -32,9 +37,9 @@ class KeysView {
     this.#session = session;
     const onsubmit = (event) => {
       event.preventDefault();
-      this.#search();
+      goTo(this.#address({ find: this.#find.read() }), this.#address(), () => this.#list());
     };
-    const controls = [labelled("Database", this.#select), this.#pattern.element, h("button", "Search")];
+    const controls = [labelled("Database", this.#select), this.#find.element, h("button", "Search")];
     const side = h(
       "section",
       { class: "panel", "aria-label": "Browse" },
@@ -45,85 +50,103 @@ class KeysView {
         button("New key", () => this.#create()),
       ),
       h("form", { class: "search", role: "search", onsubmit }, controls),
-      session.mode === "cluster" && note("These are the keys of this node. Other nodes have pages of their own."),
+      h("div", { class: "scope" }, this.#scopeNote, this.#scopeChoice),
       this.#browser.element,
     );
     this.element = h("div", { class: "keys" }, side, this.#detail);
-    this.#choose(null);
   }
 
-  start() {
-    if (!this.#started) this.#search();
-    this.#started = true;
+  visit(address) {
+    const old = this.#place;
+    const [db, find] = [address.number("db"), address.text("find")];
+    const [key, folder] = [address.bytes("key"), address.bytes("folder")];
+    this.#place = { db, find, key, folder };
+    if (db !== old?.db) this.#link.close();
+    if (db !== old?.db || find !== old.find) this.#list();
+    if (db !== old?.db || !sameBytes(key, old.key)) this.#choose(key);
+    else if (!folder || sameBytes(folder, old.folder)) return;
+    if (key ?? folder) this.#listing.then(() => this.#browser.reveal(key ?? folder));
   }
 
   close() {
-    this.#connection?.then(
-      (connection) => connection.close(),
-      () => {},
-    );
-    this.#connection = null;
+    this.#browser.stop();
+    this.#link.close();
   }
 
-  /** The connection, which is opened again if it was lost. */
-  async #link() {
-    const known = this.#connection;
-    const connection = await known?.catch(() => null);
-    if (connection?.isOpen && known === this.#connection) return connection;
-    if (known === this.#connection) this.#connection = this.#open();
-    return this.#connection ?? this.#link();
+  #address(changes) {
+    const { db, find, key } = { ...this.#place, ...changes };
+    return addressOf("keys", { db, key, find: find || null });
+  }
+
+  #go(changes) {
+    goTo(this.#address(changes), this.#address(), () => this.#choose(this.#place.key));
   }
 
   async #open() {
-    const connection = await this.#session.open(this.#database);
+    const connection = await this.#session.open(this.#place.db);
     // To look at a key is not to use it, as far as eviction goes. A cluster's replica serves only who asks for it.
     await connection.attempt([
       ["CLIENT", "NO-TOUCH", "ON"],
       ...(this.#session.mode === "cluster" ? [["READONLY"]] : []),
+      ...(this.#onlyThisNode.checked ? [["CLIENT", "FORWARD", "OFF"]] : []),
     ]);
     return connection;
   }
 
-  #changeDatabase() {
-    this.#database = Number(this.#select.value);
-    this.close();
-    this.#choose(null);
-    this.#search();
+  #changeScope() {
+    this.#link.close();
+    this.#list();
   }
 
-  #search() {
-    const text = this.#pattern.read();
-    this.#browser.search(text ? typedPattern(text) : null);
-    listDatabases(this.#session, this.#select);
+  #list() {
+    const { db, find } = this.#place;
+    this.#find.write(find);
+    this.#browser.stop();
+    this.element.ariaBusy = "true";
+    listDatabases(this.#session, this.#select, db);
+    const listing = readScope(this.#session, this.#onlyThisNode.checked).then((scope) => {
+      if (listing !== this.#listing) return;
+      patch(this.#scopeNote, scope.text);
+      this.#scopeChoice.hidden = !scope.forwards;
+      this.#browser.start(find, scope.nodes);
+      this.element.ariaBusy = "false";
+    });
+    this.#listing = listing;
   }
 
   #key(name) {
-    const database = this.#database;
+    const database = this.#place.db;
     const link = async () => {
-      const connection = await this.#link();
-      if (database !== this.#database) throw new Error("Another database has been chosen meanwhile.");
+      const connection = await this.#link.get();
+      if (database !== this.#place.db) throw new Error("Another database has been chosen meanwhile.");
       return connection;
     };
     return { session: this.#session, database, name, link };
   }
 
   #choose(name) {
-    if (this.#started) this.#browser.mark(name);
+    this.#browser.mark(name);
     if (!name) return setChildren(this.#detail, note("Choose a key to see its value."));
     const key = this.#key(name);
     const detail = new KeyDetail(key, {
-      onRead: (facts) => key.database === this.#database && this.#browser.update(name, facts),
+      onRead: (facts) => key.database === this.#place.db && this.#browser.update(name, facts),
       onRenamed: (newName) => {
         this.#browser.update(name, { type: "none" });
-        this.#choose(newName);
+        this.#showNew(newName);
       },
     });
     setChildren(this.#detail, detail.element);
     this.#detail.focus();
   }
 
+  #showNew(name) {
+    // So that its folders count it when it is read.
+    this.#browser.update(name, { type: "none" });
+    this.#go({ key: name });
+  }
+
   async #create() {
     const name = await createKey(this.#key(null));
-    if (name) this.#choose(name);
+    if (name) this.#showNew(name);
   }
 }

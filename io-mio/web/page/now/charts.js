@@ -1,7 +1,7 @@
 // Charts: values over the last two minutes, and bars.
 
 import { h, svg } from "../ui/dom.js";
-import { duration } from "../ui/format.js";
+import { count, duration, percent, size } from "../ui/format.js";
 
 /** A chart covers the shortest of these that holds its samples. */
 const SPANS_MS = [15_000, 30_000, 60_000, 120_000];
@@ -69,6 +69,17 @@ export function bar(share, color, label) {
     svg("rect", { class: "track", width: "100%", height: "100%", rx: 3 }),
     svg("rect", { width, height: "100%", rx: 3 }),
   );
+}
+
+/** Rows of `{ label, color, keys, bytes }`, as shares of `totalBytes`. */
+export function memoryBars(name, rows, totalBytes) {
+  const draw = ({ label, color = "none", keys, bytes }) => [
+    h("span", label),
+    bar(bytes / totalBytes, color, percent(bytes / totalBytes)),
+    h("span", { class: "number note", title: "Keys" }, count(keys)),
+    h("span", { class: "number" }, size(bytes)),
+  ];
+  return h("div", { class: "bars", role: "group", "aria-label": name }, rows.map(draw));
 }
 
 function drawRun(points, filled) {

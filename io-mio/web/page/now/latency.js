@@ -16,7 +16,9 @@ const OWN_COMMANDS = new Set([
   "slowlog|get",
   "commandlog|get",
   "client|list",
-  "memory|usage",
+  "config|get",
+  "hotkeys|get",
+  "memory|scan",
 ]);
 const COMMANDS_SHOWN = 20;
 

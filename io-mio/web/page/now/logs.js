@@ -10,7 +10,7 @@ const WORDS_SHOWN = 8;
 const WORD_BYTES_SHOWN = 32;
 
 export function slowPanel(session) {
-  return new Panel({ title: "Slow commands", everyMs: 3000, width: "half" }, async () => {
+  return new Panel({ title: "Slow commands", everyMs: 3000 }, async () => {
     const entries = await session.call("SLOWLOG", "GET", ENTRIES);
     if (entries.length === 0) return note("No command has taken longer than slowlog-log-slower-than.");
     return entryTable(
@@ -25,7 +25,7 @@ export function largePanel(session) {
     const entries = await session.call("COMMANDLOG", "GET", ENTRIES, `large-${kind}`);
     return entries.map((entry) => ({ entry, amount: [size(entry[2]), note(kind)] }));
   };
-  return new Panel({ title: "Large commands", everyMs: 3000, width: "half" }, async () => {
+  return new Panel({ title: "Large commands", everyMs: 3000 }, async () => {
     const rows = [...(await read("request")), ...(await read("reply"))].sort((a, b) => b.entry[1] - a.entry[1]);
     if (rows.length === 0)
       return note(

@@ -4,8 +4,11 @@ import { readInfo } from "../client/info.js";
 import { panelView } from "../ui/panel.js";
 import { clientsPanel } from "./clients.js";
 import { hitsPanel, memoryPanel, requestsPanel, serverPanel } from "./figures.js";
+import { hottestPanel } from "./hottest.js";
 import { commandsPanel, latencyPanel } from "./latency.js";
 import { largePanel, slowPanel } from "./logs.js";
+import { persistencePanel } from "./persistence.js";
+import { prefixPanels } from "./prefixes.js";
 import { typesPanel } from "./types.js";
 
 /** Panels that refresh within this time of each other get the same INFO. */
@@ -21,8 +24,11 @@ export function nowView(session) {
     latencyPanel(session),
     hitsPanel(info),
     memoryPanel(info),
-    typesPanel(session, info),
+    persistencePanel(session),
     commandsPanel(session),
+    typesPanel(session),
+    ...prefixPanels(session, info),
+    hottestPanel(session, info),
     slowPanel(session),
     largePanel(session),
     clientsPanel(session),

@@ -52,7 +52,7 @@ class SearchView {
 
   async #read() {
     const [reading, database] = [++this.#readings, Number(this.#select.value)];
-    listDatabases(this.#session, this.#select);
+    listDatabases(this.#session, this.#select, database);
     this.element.ariaBusy = "true";
     try {
       await this.#session.withConnection(database, async (connection) => {

@@ -2,6 +2,7 @@
 
 import { toText } from "../client/bytes.js";
 import { parseFields } from "../client/info.js";
+import { parseRange, readNodes } from "../client/nodes.js";
 import { toObject, toTextObject } from "../client/resp.js";
 import { facts, h, note, table, wide } from "../ui/dom.js";
 import { count, counted } from "../ui/format.js";
@@ -14,17 +15,12 @@ const MOVES_LISTED = 20;
 
 export async function drawCluster(session, width) {
   const ask = (command) => session.call("CLUSTER", command);
-  const [list, state, shards, migrations] = await Promise.all([
-    ask("NODES"),
+  const [nodes, state, shards, migrations] = await Promise.all([
+    readNodes(session),
     ask("INFO"),
     optional(ask("SHARDS")),
     optional(ask("GETSLOTMIGRATIONS")),
   ]);
-  const nodes = toText(list)
-    .split("\n")
-    .slice(0, -1)
-    .map(parseNode)
-    .sort((a, b) => a.address.localeCompare(b.address, "en", { numeric: true }));
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const heads = nodes.filter((node) => !byId.get(node.primary)?.flags.includes("master"));
   heads.forEach((head, index) => (head.color = head.flags.includes("fail") ? "bad" : index % COLORS));
@@ -51,20 +47,7 @@ export async function drawCluster(session, width) {
 
 /** Null if the user has no right to it: the picture can do without. */
 const optional = (reply) => reply.catch((error) => (error.code === "NOPERM" ? null : Promise.reject(error)));
-const parseRange = (text) => [text.split("-")[0], text.split("-").at(-1)].map(Number);
 const rangeText = ([first, last]) => (first === last ? first : `${first}–${last}`);
-
-function parseNode(line) {
-  const [id, addresses, flags, primary, , , , link, ...slots] = line.split(" ");
-  const moves = slots.flatMap((word) => {
-    const [, slot, arrow, other] = /^\[(\d+)-([<>])-(\w+)\]$/.exec(word) ?? [];
-    const [source, target] = arrow === ">" ? [id, other] : [other, id];
-    return slot ? [{ source, target, ranges: [parseRange(slot)], state: "key by key", message: "" }] : [];
-  });
-  const ranges = slots.filter((word) => !word.startsWith("[")).map(parseRange);
-  const slotCount = ranges.reduce((sum, [first, last]) => sum + last - first + 1, 0);
-  return { id, address: addresses.split("@")[0], flags: flags.split(","), primary, link, ranges, slotCount, moves };
-}
 
 function parseMigration(map) {
   const { source_node: source, target_node: target, slot_ranges: ranges, state, message } = toTextObject(map);
@@ -120,7 +103,7 @@ function card(node, detail) {
     role: doubt && !has("fail") ? `${role} · ${doubt}` : role,
     detail,
     health: has("fail") ? "failed" : doubt ? "doubtful" : "good",
-    isSelf: has("myself"),
+    isSelf: node.isSelf,
   };
 }
 

@@ -12,9 +12,13 @@ const HEALTH = { ok: "good", "catching-up": "doubtful", absent: "failed" };
 /** From INFO. A group of `min-replicas-to-ack` has no such field. */
 export const isGroupMember = (info) => "group_has_leader" in info;
 
-export async function drawGroup(session, info, width) {
+export async function readGroup(session) {
   const status = readable(await session.call("GROUP", "STATUS"));
-  const members = status.members.map(readable);
+  return { status, members: status.members.map(readable) };
+}
+
+export async function drawGroup(session, info, width) {
+  const { status, members } = await readGroup(session);
   const leader = members.find((member) => member.role === "leader");
   const node = (member) => ({
     title: member.address,

@@ -2,6 +2,7 @@
 
 import { Panel, panelView } from "../ui/panel.js";
 import { drawCluster } from "./cluster.js";
+import { nodesPanel } from "./nodes.js";
 import { drawReplication } from "./replication.js";
 import { drawSentinel } from "./sentinel.js";
 
@@ -14,5 +15,5 @@ const KINDS = {
 export function topologyView(session) {
   const [title, draw] = KINDS[session.mode];
   const panel = new Panel({ title, everyMs: 1000, width: "full" }, () => draw(session, panel.width));
-  return panelView([panel]);
+  return panelView(session.mode === "sentinel" ? [panel] : [panel, nodesPanel(session)]);
 }

@@ -27,13 +27,10 @@ export function patch(parent, ...children) {
 }
 
 /** Replaces the children. If one had the focus, it goes to that with the same `data-focus`, or else to `parent`. */
-export function replaceKeepingFocus(parent, ...children) {
-  const focused = parent.contains(document.activeElement) ? document.activeElement : null;
-  setChildren(parent, children);
-  if (!focused) return;
-  const same = (element) => element.dataset.focus === focused.dataset.focus && !element.disabled;
-  ([...parent.querySelectorAll("[data-focus]")].find(same) ?? parent).focus({ preventScroll: true });
-}
+export const replaceKeepingFocus = (parent, ...children) => keepingFocus(parent, () => setChildren(parent, children));
+
+/** The same for `patch`, after which the focused element may stand for something else. */
+export const patchKeepingFocus = (parent, ...children) => keepingFocus(parent, () => patch(parent, children));
 
 /** A column is a title, or `{ title, class }`. */
 export function table(label, columns, rows) {
@@ -65,6 +62,15 @@ export const facts = (entries) =>
     { class: "facts" },
     entries.filter(Boolean).map(([name, value]) => h("div", h("dt", name), h("dd", value))),
   );
+
+function keepingFocus(parent, change) {
+  const hadFocus = parent.contains(document.activeElement);
+  const name = document.activeElement?.dataset.focus;
+  change();
+  if (!hadFocus) return;
+  const same = (element) => element.dataset.focus === name && !element.disabled;
+  ([...parent.querySelectorAll("[data-focus]")].find(same) ?? parent).focus({ preventScroll: true });
+}
 
 function fill(element, parts) {
   const hasAttributes = parts[0]?.constructor === Object;

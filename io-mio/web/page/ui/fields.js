@@ -1,6 +1,7 @@
 // Labelled inputs. Each is `{ element, read }`; `read` returns the value, or throws what is wrong with it.
 
 import { escapeBytes, plainText, toBytes, toText, unescapeBytes } from "../client/bytes.js";
+import { inLayoutOf, indented, isJson, jsonText } from "../client/json.js";
 import { h } from "./dom.js";
 
 export const VERBATIM = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
@@ -10,7 +11,7 @@ export const labelled = (label, control) => h("label", { class: "field" }, h("sp
 
 export function textField(label, value = "", attributes = {}) {
   const input = h("input", { ...VERBATIM, value, ...attributes });
-  return { element: labelled(label, input), read: () => input.value };
+  return { element: labelled(label, input), read: () => input.value, write: (text) => (input.value = text) };
 }
 
 /** One line of bytes, always with escapes. */
@@ -38,8 +39,38 @@ export function choiceField(label, choices, onchange = () => {}) {
   return { element: labelled(label, select), read: () => select.value };
 }
 
-/** Any bytes, as plain text where that loses nothing, and else with escapes. */
+/** Any bytes. JSON is shown with indentation, which is not saved: what the user has not changed stays as it is stored. */
 export function valueField(label, bytes = NOTHING, rows = 5) {
+  let stored = jsonText(bytes);
+  if (stored === null || plainText(toBytes(indented(stored))) === null) return bytesField(label, bytes, rows);
+  const area = h("textarea", { ...VERBATIM, rows: Math.max(rows, 10), "aria-label": label });
+  const format = h("input", { type: "checkbox", checked: true, onchange: convert });
+  const formatted = labelled(label, area);
+  const place = h("div", formatted);
+  const remark = h("span", { class: "note", role: "status" });
+  let plain = null;
+  area.value = indented(stored);
+
+  function read() {
+    if (plain) return plain.read();
+    if (isJson(area.value)) return toBytes(inLayoutOf(stored, area.value));
+    throw new Error('This is no longer JSON. To save it as it stands, switch "Format JSON" off.');
+  }
+
+  function convert() {
+    const text = plain && jsonText(plain.read());
+    if (!plain) plain = bytesField(label, isJson(area.value) ? read() : toBytes(area.value), area.rows);
+    else if (text !== null) [stored, area.value, plain] = [text, indented(text), null];
+    remark.textContent = format.checked && plain ? "This is not JSON." : "";
+    format.checked = !plain;
+    place.replaceChildren(plain?.element ?? formatted);
+  }
+
+  return { element: h("div", place, h("label", { class: "option" }, format, "Format JSON"), " ", remark), read };
+}
+
+/** Any bytes, as plain text where that loses nothing, and else with escapes. */
+export function bytesField(label, bytes = NOTHING, rows = 5) {
   const plain = plainText(bytes);
   const area = h("textarea", { ...VERBATIM, rows, "aria-label": label });
   const escapes = h("input", { type: "checkbox", checked: plain === null, onchange: convert });
@@ -61,7 +92,7 @@ export function valueField(label, bytes = NOTHING, rows = 5) {
 }
 
 export function jsonField(label, bytes) {
-  const field = valueField(label, bytes ?? NOTHING, 3);
+  const field = bytesField(label, bytes ?? NOTHING, 3);
   const read = () => {
     const value = field.read();
     if (value.length > 0) JSON.parse(toText(value));

@@ -8,15 +8,21 @@ export class Panel {
   #read;
   #everyMs;
   #body = h("div", { class: "panel-body" }, h("p", { class: "note" }, "Loading…"));
-  #retry = button("Read again", () => this.#resume(), { hidden: true });
+  #action;
+  #button = button("Read again", () => this.#press(), { hidden: true });
   #running = false;
   #reading = false;
   /** Whether it waits for the button. A refused command is not repeated unasked: each attempt would count in ACL LOG. */
   #resting = false;
+  #hasFailed = false;
   #timer;
 
-  /** `read` returns the content. Without `everyMs` it is read once, and then on request. */
-  constructor({ title, everyMs, width = "third" }, read) {
+  /**
+   * `read` returns the content. Without `everyMs` it is read once, and then on request. An `action` is a button: its
+   * `label()` may be false to hide it, and after its `run()` the content is read again.
+   */
+  constructor({ title, everyMs, width = "third", action }, read) {
+    this.#action = action;
     this.#read = read;
     this.#everyMs = everyMs;
     this.element = h(
@@ -24,7 +30,7 @@ export class Panel {
       { class: `panel ${width}`, "aria-label": title },
       h("h2", title),
       this.#body,
-      this.#retry,
+      this.#button,
     );
   }
 
@@ -44,26 +50,51 @@ export class Panel {
     clearTimeout(this.#timer);
   }
 
-  #resume() {
+  /** Reads the content now. */
+  resume() {
     this.#resting = false;
+    clearTimeout(this.#timer);
     this.#refresh();
+  }
+
+  async #press() {
+    try {
+      if (!this.#hasFailed) await this.#action?.run();
+      this.resume();
+    } catch (error) {
+      this.#fail(error);
+      this.#resting = true;
+      this.#showButton();
+    }
+  }
+
+  #fail(error) {
+    const refused = error.code === "NOPERM";
+    [this.#resting, this.#hasFailed] = [refused, true];
+    if (!(error instanceof Disconnected))
+      patch(this.#body, h("p", { class: refused ? "note" : "problem" }, explain(error)));
+  }
+
+  #showButton() {
+    const isAtRest = this.#resting || !this.#everyMs;
+    const label = this.#action && !this.#hasFailed ? this.#action.label() : isAtRest && "Read again";
+    this.#button.hidden = !label;
+    if (label) patch(this.#button, label);
   }
 
   async #refresh() {
     if (this.#reading || this.#resting) return;
     this.#reading = true;
+    this.#button.disabled = !this.#everyMs;
     const start = performance.now();
     try {
       patch(this.#body, await this.#read());
-      this.#resting = !this.#everyMs;
+      [this.#resting, this.#hasFailed] = [!this.#everyMs, false];
     } catch (error) {
-      const refused = error.code === "NOPERM";
-      this.#resting = refused;
-      if (!(error instanceof Disconnected))
-        patch(this.#body, h("p", { class: refused ? "note" : "problem" }, explain(error)));
+      this.#fail(error);
     }
-    this.#reading = false;
-    this.#retry.hidden = !this.#resting && Boolean(this.#everyMs);
+    this.#reading = this.#button.disabled = false;
+    this.#showButton();
     if (this.#resting || !this.#everyMs) return;
     // What takes long, such as the list of very many clients, is asked for less often.
     const pauseMs = Math.max(this.#everyMs, Math.min(3 * (performance.now() - start), 10 * this.#everyMs));
@@ -81,5 +112,6 @@ export function panelView(panels) {
     ),
     start: () => panels.forEach((panel) => panel.start()),
     stop: () => panels.forEach((panel) => panel.stop()),
+    close: () => panels.forEach((panel) => panel.close?.()),
   };
 }

@@ -1,9 +1,11 @@
-// Strings. A short one is edited as a whole, a long one in parts.
+// Strings. A short one is edited as a whole, and so is JSON that the page can hold; others are edited in parts.
 
 import { sameBytes } from "../../client/bytes.js";
+import { beginsLikeJson, jsonText } from "../../client/json.js";
+import { STRING_BYTES_MAX } from "../../client/resp.js";
 import { ask, form, submitButton } from "../../ui/dialog.js";
 import { button, h, replaceKeepingFocus } from "../../ui/dom.js";
-import { valueField } from "../../ui/fields.js";
+import { bytesField, valueField } from "../../ui/fields.js";
 import { count } from "../../ui/format.js";
 import { change, expectAbsent, expectUnchanged } from "../change.js";
 import { pager } from "../collection.js";
@@ -23,12 +25,12 @@ class StringEditor {
   }
 
   async load() {
-    const part = await readPart(await this.#key.link(), this.#key.name, this.#offset);
+    const part = await readForEditing(await this.#key.link(), this.#key.name, this.#offset);
     if (part.offset !== this.#offset) return;
     if (part.offset > 0 && part.offset >= part.total) return this.#turn(0);
-    const field = valueField("Value", part.bytes, 14);
+    const field = (isWhole(part) ? valueField : bytesField)("Value", part.bytes, 14);
     const status = h("span", { class: "note", role: "status" }, this.#saved && "Saved.");
-    const append = part.total > PART_BYTES && button("Append", () => this.#append(), { "data-focus": "append" });
+    const append = !isWhole(part) && button("Append", () => this.#append(), { "data-focus": "append" });
     const editor = form(field.element, [submitButton("Save", { "data-focus": "save" }), append, status], () =>
       this.#save(part, field.read()),
     );
@@ -53,7 +55,7 @@ class StringEditor {
   }
 
   async #save(part, bytes) {
-    if (part.total <= PART_BYTES) await this.#replaceWhole(part.bytes, bytes);
+    if (isWhole(part)) await this.#replaceWhole(part.bytes, bytes);
     else await this.#replacePart(part, bytes);
     this.#saved = true;
     await this.#host.reload();
@@ -82,6 +84,15 @@ class StringEditor {
     if (await ask({ title: "Append to the string", action: "Append", content: field.element, submit }))
       this.#host.reload();
   }
+}
+
+const isWhole = ({ offset, bytes, total }) => offset === 0 && (total <= PART_BYTES || bytes.length === total);
+
+async function readForEditing(connection, key, offset) {
+  const part = await readPart(connection, key, offset);
+  if (offset > 0 || isWhole(part) || part.total > STRING_BYTES_MAX || !beginsLikeJson(part.bytes)) return part;
+  const bytes = await connection.call("GETRANGE", key, 0, STRING_BYTES_MAX);
+  return jsonText(bytes) === null ? part : { offset, bytes, total: bytes.length };
 }
 
 async function readPart(connection, key, offset) {
