@@ -327,7 +327,7 @@ mod tests {
     /// Blocks of one size that are allocated in a row are adjacent, so the smallest distance is the size of a block.
     #[test]
     fn blocks_take_no_more_than_their_size_class() {
-        for words in [3, 5, 6, 7, 28] {
+        for words in [3, 5, 6, 7, 28, 36, 124, 136, 272, 496, 640] {
             let blocks: Vec<Box<[u64]>> = (0..4096)
                 .map(|_| vec![1; words].into_boxed_slice())
                 .collect();

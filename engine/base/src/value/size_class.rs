@@ -20,6 +20,19 @@ pub fn size_class(n: usize) -> usize {
     n.checked_add(step - 1).map_or(n, |m| m & !(step - 1))
 }
 
+/// The same for blocks that never grow. From 256 bytes to 4 KiB the server's allocator has further classes
+/// (`io-mio/build.rs`): multiples of 32 up to 1024, of 64 up to 2048, then of 128.
+#[doc(hidden)]
+#[inline]
+pub fn fine_size_class(n: usize) -> usize {
+    match n {
+        257..=1024 => n.next_multiple_of(32),
+        1025..=2048 => n.next_multiple_of(64),
+        2049..=4096 => n.next_multiple_of(128),
+        _ => size_class(n),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::size_class;
