@@ -116,6 +116,8 @@ pub struct Backlog {
     pub expired: u64,
     /// Keys that were evicted since the start.
     pub evicted: u64,
+    /// Values that were compressed since the start.
+    pub compressed: u64,
 }
 
 impl Engine {
@@ -136,6 +138,7 @@ impl Engine {
             garbage_bytes: store.garbage_bytes(),
             expired: self.parts.stats.expired + self.parts.stats.expired_fields,
             evicted: self.parts.stats.evicted,
+            compressed: store.compression_report().counts.compressed,
         }
     }
 
@@ -231,7 +234,7 @@ impl Engine {
                     keys.push(DumpedKey {
                         db,
                         key: entry.key().to_vec(),
-                        digest: with_item(digest(entry.value()), entry.item()),
+                        digest: with_item(entry.read(digest), entry.item()),
                         expires_ms: entry.deadline(),
                     });
                 });

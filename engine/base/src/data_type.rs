@@ -8,6 +8,7 @@ mod vector_set;
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
+use alloc::vec::Vec;
 use core::any::Any;
 use core::fmt::Debug;
 
@@ -64,8 +65,25 @@ pub trait DataType: Any + Debug {
     /// Prefetches what most commands on it read first. It is a hint: a batch of requests then waits for memory together.
     fn prefetch(&self) {}
 
+    /// How it becomes bytes for `value-compression`; `None` if its type is never compressed.
+    fn flat_form(&self) -> Option<&'static FlatForm> {
+        None
+    }
+
     /// Panics if it is inconsistent. May take time in proportion to its size.
     fn invariants(&self);
+}
+
+/// How the values of a type become bytes and values again. The bytes never leave the process, so they need no version and
+/// no checks.
+#[derive(Debug)]
+pub struct FlatForm {
+    /// The type.
+    pub info: &'static TypeInfo,
+    /// Appends the bytes of a value of this type, which are about as many as it has memory.
+    pub write: fn(&AnyValue, &mut Vec<u8>),
+    /// A value that no command can tell from the one that was written.
+    pub read: fn(&[u8]) -> AnyValue,
 }
 
 /// Takes an element of a preview, and its value.

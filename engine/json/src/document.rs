@@ -5,7 +5,9 @@ use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::pin::pin;
 
-use reprise_base::data_type::{DataType, Mover, Purpose, Saver, ShowElement, TypeInfo};
+use reprise_base::data_type::{
+    AnyValue, DataType, FlatForm, Mover, Purpose, Saver, ShowElement, TypeInfo,
+};
 use reprise_base::value::hashtable::prefetch_lines;
 use reprise_keyspace::data::pace::{Pace, at_once, step};
 use reprise_keyspace::store::RegisteredCollection;
@@ -29,6 +31,15 @@ impl Document {
         self.0.value()
     }
 }
+
+static FLAT_FORM: FlatForm = FlatForm {
+    info: &JSON,
+    write: |value, out| {
+        let document: &Document = value.downcast().expect("this is its form");
+        document.0.flatten(out);
+    },
+    read: |bytes| AnyValue::holding(Document(Node::from_flat(bytes))),
+};
 
 impl RegisteredCollection for Document {}
 
@@ -107,6 +118,10 @@ impl DataType for Document {
         if let Node::Packed(bytes) = &self.0 {
             prefetch_lines(bytes.as_ptr(), bytes.len().min(BYTES));
         }
+    }
+
+    fn flat_form(&self) -> Option<&'static FlatForm> {
+        Some(&FLAT_FORM)
     }
 
     fn invariants(&self) {

@@ -101,7 +101,7 @@ fn scan(
                 due.push(entry.key().to_vec());
                 return;
             }
-            let name = entry.value().type_name().as_bytes();
+            let name = entry.type_name().as_bytes();
             let fits = (options.kind).is_none_or(|kind| kind.eq_ignore_ascii_case(name));
             if fits && options.matches(entry.key()) {
                 found.push(entry.key().to_vec());

@@ -235,6 +235,7 @@ pub(crate) fn resetstat(s: &mut Server<'_>, _: &[&[u8]]) -> Outcome {
     s.parts.logs.slow_log.reset_totals();
     s.parts.keyspace.store.reset_freed();
     (s.parts.pool.hit_ratios).reset_counts(&mut s.parts.keyspace.store, &s.parts.stats);
+    s.parts.keyspace.store.reset_compression_counts();
     s.parts.replication.reset_stats();
     s.session.out.ok();
     Ok(())

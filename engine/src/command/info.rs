@@ -9,10 +9,11 @@ use alloc::format;
 use alloc::string::String;
 use core::fmt::{Result, Write};
 
-use super::{memory, module, sentinel};
+use super::{compression, memory, module, sentinel};
 use crate::client::{Census, Scope, Session};
 use crate::config::{Config, Supervised};
 use crate::data::error::Outcome;
+use crate::exec::compression::is_in_use;
 use crate::exec::parts::{Conditions, Parts, Server};
 use crate::face::Now;
 use crate::resp::{list_value, one_line, unmarked, user_data};
@@ -33,6 +34,8 @@ type Section = fn(&Report<'_>, &mut String) -> Result;
 enum Shown {
     Always,
     WithAll,
+    /// By default where there is anything to tell.
+    IfCompressing,
     Never,
 }
 
@@ -48,6 +51,12 @@ const SECTIONS: &[(&str, &str, Shown, Section)] = &[
         let buffered = s.parts.replication.stream_buffer().0;
         write!(out, "mem_replicas_repl_buffer:{buffered}\r\n")
     }),
+    (
+        "compression",
+        "Compression",
+        Shown::IfCompressing,
+        |s, out| compression::info(s.parts, out),
+    ),
     ("persistence", "Persistence", Shown::Always, persistence),
     ("threads", "Threads", Shown::Always, threads),
     ("stats", "Stats", Shown::Always, stats),
@@ -108,6 +117,7 @@ pub(crate) fn info(s: &mut Server<'_>, args: &[&[u8]]) -> Outcome {
             || match shown {
                 Shown::Always => everything || default,
                 Shown::WithAll => everything,
+                Shown::IfCompressing => (everything || default) && is_in_use(report.parts),
                 Shown::Never => false,
             }
     });

@@ -138,7 +138,7 @@ impl<'a> Summary<'a> {
                 None => {}
             }
             if options.largest > 0 {
-                let kind = entry.value().type_name();
+                let kind = entry.type_name();
                 summary.largest.push((Reverse(footprint.bytes), name, kind));
             }
         }

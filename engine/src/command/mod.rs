@@ -14,6 +14,7 @@ mod cluster_stats;
 #[cfg(test)]
 mod cluster_tests;
 mod cluster_trim;
+mod compression;
 mod config;
 mod config_reload;
 mod connection;

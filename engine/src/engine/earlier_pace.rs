@@ -33,6 +33,12 @@ impl Engine {
         }
     }
 
+    /// Makes a new engine account for strings as releases up to `0.1.0+6` did.
+    #[doc(hidden)]
+    pub fn keep_earlier_sizes(&mut self) {
+        self.parts.keyspace.store.keep_earlier_sizes();
+    }
+
     /// A step of loading that ends after the same item as it did then; true if there is more.
     pub(super) fn load_at_earlier_pace(&mut self, now: Now, mut left: usize) -> bool {
         let takes_many = left > 1;

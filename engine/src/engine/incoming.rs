@@ -163,6 +163,7 @@ impl IncomingSnapshot {
         };
         self.more = true;
         while left > 0 && !self.is_loaded() {
+            self.store.compress_loaded(config, now);
             if !single_key && self.has_earlier_pace {
                 let (events, spent) = plain_events(&self.decoder.plain_keys());
                 for event in events {

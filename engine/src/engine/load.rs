@@ -82,6 +82,7 @@ impl Engine {
             let mut spent = (delay == 0).then(|| self.load_batch(now)).flatten();
             spent = spent.or_else(|| self.load_item(now));
             let Some(spent) = spent else { return false };
+            (self.parts.keyspace.store).compress_loaded(&self.parts.config, now);
             left = left.saturating_sub(spent);
         }
         true

@@ -4,6 +4,7 @@ mod acknowledge;
 mod adaptive;
 mod cache;
 mod cluster_orders;
+mod compression;
 mod files;
 mod first_base;
 mod flush_before_load;

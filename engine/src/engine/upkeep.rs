@@ -1,5 +1,5 @@
 //! Work that accumulates while the server runs: expired keys and fields, data above `maxmemory`, memory to be freed,
-//! keys of slots that moved away, keys above `tracking-table-max-keys`, indexes to be built.
+//! keys of slots that moved away, keys above `tracking-table-max-keys`, indexes to be built, values to be compressed.
 //!
 //! It is done here, between commands, in steps that are short enough for clients not to notice, and fast enough to
 //! keep up with any load. The engine has no clock, so a step is measured in items: a key deleted or a few kilobytes
@@ -21,7 +21,7 @@ use crate::exec::evict;
 use crate::exec::evict::Room;
 use crate::exec::field_upkeep::expire_fields;
 use crate::exec::parts::{Conditions, Parts};
-use crate::exec::{indexes, own_keys, tracking};
+use crate::exec::{compression, indexes, own_keys, tracking};
 use crate::face::Now;
 
 /// The base number of items per step: at first, and after steps have left work over for long.
@@ -53,8 +53,9 @@ pub(super) struct Upkeep {
     next_us: u64,
     /// When the last step was, in monotonic microseconds.
     last_us: u64,
-    /// When indexes last had their turn, in monotonic microseconds.
+    /// When indexes, and compression, last had their turn; in monotonic microseconds.
     indexed_us: u64,
+    compressed_us: u64,
     /// Since when steps have left something over, in monotonic microseconds.
     behind_since_us: Option<u64>,
     /// Commands executed, and their changes (`capped_changes`), when the last step ended.
@@ -121,6 +122,7 @@ impl Engine {
             | crate::moves::trim_step(&mut self.parts)
             | self.evict_some(now, items / ITEMS_PER_EVICTION)
             | self.keep_up_indexes(now, items)
+            | self.compress_values(now)
             | tracking::upkeep(&mut self.parts, now, items)
             | !self.parts.keyspace.store.free_some(items);
         let stats = &mut self.parts.stats;
@@ -145,6 +147,16 @@ impl Engine {
         self.upkeep.indexed_us = now.mono_us;
         let expires = self.expires();
         indexes::keep_up(&mut self.parts, now, items * UNITS_PER_ITEM, expires) && !gives_way
+    }
+
+    /// Gives way to a snapshot as [`Engine::keep_up_indexes`] does.
+    fn compress_values(&mut self, now: Now) -> bool {
+        let gives_way = self.snapshot_can_continue();
+        if gives_way && now.mono_us < self.upkeep.compressed_us + BUSY_US {
+            return false;
+        }
+        self.upkeep.compressed_us = now.mono_us;
+        compression::upkeep(&mut self.parts, now) && !gives_way
     }
 
     /// Evicts up to `most` keys while the data exceeds `maxmemory`; true if more must be evicted.

@@ -19,6 +19,7 @@
 use crate::data::keyspace::{DeletionCause, Keyspace};
 use alloc::vec::Vec;
 
+use super::compression;
 use super::parts::{Conditions, Parts};
 use crate::config::{Config, MaxmemoryPolicy};
 use crate::data::access;
@@ -45,7 +46,7 @@ pub fn used(parts: &Parts) -> u64 {
 }
 
 /// `maxmemory` may be exceeded by one part in so many; beyond that, each command has to evict as much as was added.
-const SLACK: u64 = 16;
+pub(crate) const SLACK: u64 = 16;
 
 /// Most keys that one command evicts, however much was added.
 const KEYS_PER_COMMAND_MAX: usize = 1 << 16;
@@ -130,6 +131,12 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
     let begun_at = used(parts);
     if limit == 0 || begun_at <= limit || may_exceed_limit(parts) {
         return Room::Enough;
+    }
+    if parts.config.value_compression && compression::make_room(parts, now, limit, most, owed) {
+        return match used(parts) <= limit {
+            true => Room::Enough,
+            false => Room::Evicting,
+        };
     }
     for evicted in 0.. {
         let used = used(parts);

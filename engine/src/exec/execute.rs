@@ -450,6 +450,7 @@ fn after_handler(
         session.out.error(&error.0);
     }
     parts.keyspace.deliver_notices();
+    parts.keyspace.store.unload();
     (parts.keyspace).end_command(db, command.may_write(), request.args, request.raw);
     // (Also for reads: a WAIT after them waits until replicas have what they returned.)
     session.last_offset = parts.keyspace.journal.end();

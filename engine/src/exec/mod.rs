@@ -11,6 +11,7 @@ pub(crate) mod blocking;
 mod blocking_tests;
 pub(crate) mod client_memory;
 pub(crate) mod compatibility;
+pub(crate) mod compression;
 pub mod conditions;
 pub(crate) mod config_confirmation;
 mod database_use;

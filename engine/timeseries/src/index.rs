@@ -121,12 +121,13 @@ impl Index for LabelIndex {
         let (mut expected, mut bytes, mut position) = (BTreeSet::new(), 0, Some(0));
         while let Some(at) = position {
             position = table.walk(at, |_, entry| {
-                let Some(Series { labels, .. }) = entry.object().and_then(Series::of) else {
+                let labels = |value: &Object| Some(Series::of(value)?.labels.clone());
+                let Some(labels) = entry.read_collection(labels).flatten() else {
                     return;
                 };
                 let hashes = labels.iter().map(|(name, value)| self.hash(name, value));
                 expected.extend(hashes.map(|hash| (hash, Name::from(entry.key()))));
-                bytes += name_bytes(entry.key(), labels);
+                bytes += name_bytes(entry.key(), &labels);
             });
         }
         self.postings.invariants();

@@ -466,6 +466,12 @@ directives! {
     lazyfree_lazy_user_flush: bool = false, "lazyfree-lazy-user-flush";
     key_memory_histograms: bool = false, "key-memory-histograms";
     activerehashing: bool = true, "activerehashing";
+    /// Whether strings and JSON documents that are not in use are compressed in memory.
+    value_compression: bool = false, "value-compression", [UNLISTED];
+    /// Seconds for which a value must not have been used before it is compressed, unless `maxmemory` is reached.
+    value_compression_idle_time: u32 = 10, "value-compression-idle-time" => Rule::range(0, 86_400), [UNLISTED];
+    /// Values with fewer bytes are not compressed.
+    value_compression_min_size: u64 = 128, "value-compression-min-size" => Rule::memory(64, 256 << 10), [UNLISTED];
     /// Whether values are moved in the background so that free memory can go back to the system.
     activedefrag: bool = true, "activedefrag";
     /// The percentage of the main thread's time for defragmentation at `active-defrag-threshold-lower`.

@@ -38,6 +38,14 @@ impl Container {
         }
     }
 
+    /// With the index that these items need.
+    pub(super) fn indexed(items: Sequence, precision: Precision) -> Container {
+        let mut container = Container::of(items);
+        container.precision = precision;
+        container.index_new(0, core::iter::empty());
+        container
+    }
+
     #[inline]
     pub(super) fn kind(&self) -> Kind {
         match self.items.has_names {

@@ -6,6 +6,7 @@
 mod builder;
 mod container;
 mod edit;
+mod flat;
 mod index;
 mod node;
 mod number;

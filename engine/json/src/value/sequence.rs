@@ -121,6 +121,10 @@ impl Sequence {
         }
     }
 
+    pub(super) fn pieces(&self) -> &[Piece] {
+        &self.pieces
+    }
+
     #[inline]
     pub(super) fn len(&self) -> usize {
         self.len

@@ -165,6 +165,11 @@ proptest! {
             }
             node.edit(&position, &target.change(choice, ends, new, name), &mut Trash::default());
             prop_assert!(text(&node) == model.text() && text(&clone) == before);
+            let mut flat = Vec::new();
+            node.flatten(&mut flat);
+            let again = Node::from_flat(&flat);
+            again.invariants();
+            prop_assert!(text(&again) == model.text() && again.size().bytes <= node.size().bytes);
         }
         node.invariants();
     }

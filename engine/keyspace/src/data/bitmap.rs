@@ -37,9 +37,11 @@ fn parse_offset(d: &Data<'_>, arg: &[u8], bits: Option<u32>) -> Result<u64, Comm
 /// bit changes.
 fn is_raw(d: &Data<'_>, place: Place) -> bool {
     match d.value(place) {
-        ValueRef::Inline(_) => d.keyspace.store.entry(d.db, place).is_raw(),
+        ValueRef::Inline(bytes) if bytes.len() <= INLINE_MAX => {
+            d.keyspace.store.entry(d.db, place).is_raw()
+        }
         ValueRef::Int(_) => false,
-        ValueRef::Object(_) => true,
+        ValueRef::Inline(_) | ValueRef::Object(_) => true,
     }
 }
 

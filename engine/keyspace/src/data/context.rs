@@ -171,7 +171,10 @@ impl Data<'_> {
         match self.lookup_no_stats(key) {
             None => self.notify_new(self.db, key),
             Some(place) => {
-                let types = [self.value(place).type_name(), type_name];
+                let types = [
+                    self.keyspace.store.entry(self.db, place).type_name(),
+                    type_name,
+                ];
                 self.notify_overwritten(self.db, key, types);
             }
         }
@@ -194,7 +197,7 @@ impl Data<'_> {
     /// Looks up a key to change its value: records the use, but counts no hit or miss.
     #[inline]
     pub fn lookup_write(&mut self, key: Key<'_>) -> Option<Place> {
-        Some(self.lookup_write_with(key, |_, _| ())?.0)
+        Some(self.lookup_entry(key, |_, _| ())?.0)
     }
 
     /// Like [`Data::lookup_read`], and has `reply` read the value, which need not be found again by its place.
@@ -219,6 +222,19 @@ impl Data<'_> {
         key: Key<'_>,
         read: impl FnOnce(ValueRef<'_>, &mut Output) -> R,
     ) -> Option<(Place, R)> {
+        self.lookup_entry(
+            key,
+            #[inline(always)]
+            |entry, out| read(entry.value(), out),
+        )
+    }
+
+    #[inline(always)]
+    fn lookup_entry<R>(
+        &mut self,
+        key: Key<'_>,
+        read: impl FnOnce(EntryRef<'_>, &mut Output) -> R,
+    ) -> Option<(Place, R)> {
         let (db, now) = (self.db, self.now);
         let (place, entry) = if !self.touches || is_lfu(self.config) {
             let place = self.lookup_and_touch(key)?;
@@ -235,7 +251,7 @@ impl Data<'_> {
             }
             (place, entry)
         };
-        Some((place, read(entry.value(), self.out)))
+        Some((place, read(entry, self.out)))
     }
 
     #[inline(never)]

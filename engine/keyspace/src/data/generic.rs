@@ -125,7 +125,7 @@ fn insert_entry(
     parts: &Parts,
     notify: impl FnOnce(&mut Data<'_>),
 ) {
-    let type_at = |d: &Data<'_>, place| d.keyspace.store.entry(db, place).value().type_name();
+    let type_at = |d: &Data<'_>, place| d.keyspace.store.entry(db, place).type_name();
     let old = d
         .keyspace
         .store

@@ -115,9 +115,7 @@ impl Lookups {
             return Some(settled?[pattern].clone());
         }
         let (place, entry) = d.keyspace.store.find_entry(d.db, key)?;
-        let deadlines = [entry.deadline(), entry.value().next_time()]
-            .into_iter()
-            .flatten();
+        let deadlines = [entry.deadline(), entry.next_time()].into_iter().flatten();
         self.first_deadline
             .update(|first| deadlines.fold(first, u64::min));
         if !old.shows(entry) {

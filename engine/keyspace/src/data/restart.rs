@@ -76,6 +76,8 @@ pub fn prepare<R: 'static>(
     plan: impl AsyncFnOnce(&[&[u8]], &Values<'_>, &mut Output, Pace) -> Result<R, CommandError>
     + 'static,
 ) {
+    // A compressed value is loaded anew for each command, so its view would never be current.
+    (keys.iter()).for_each(|key| d.keyspace.store.expand_key(d.db, key));
     let (views, task) = task(d, (args, keys), d.write_units(), plan);
     let task = Box::pin(async move {
         let (result, out) = task.await?;

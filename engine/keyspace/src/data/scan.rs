@@ -251,7 +251,7 @@ pub fn scan(d: &mut Data<'_>, args: &[&[u8]]) -> Outcome {
                 return;
             }
             looked_up += 1;
-            let name = entry.value().type_name().as_bytes();
+            let name = entry.type_name().as_bytes();
             if o.kind.is_none_or(|kind| kind.eq_ignore_ascii_case(name)) {
                 found.push(place);
             }

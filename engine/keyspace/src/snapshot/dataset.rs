@@ -20,8 +20,8 @@ use crate::rdb::{
     ValueView,
 };
 use crate::store::{
-    Collection, DatabaseSize, INLINE_MAX, ItemMeta, Object, OwnedValue, Registered, SnapshotItem,
-    SnapshotValue, Store, Value, ValueRef,
+    Collection, DatabaseSize, ItemMeta, Object, OwnedValue, Registered, SnapshotItem,
+    SnapshotValue, Store, Value, ValueRef, WHOLE_INLINE_MAX,
 };
 use crate::value::hash::{self, Hash};
 use crate::value::hashtable::{self, Position, TOGETHER};
@@ -476,7 +476,7 @@ pub fn decode_value(value: rdb::Value, limits: &Limits) -> Result<OwnedValue, St
         rdb::Value::Str(bytes) => match encoded(&bytes) {
             Value::Int(n) => OwnedValue::Int(n),
             // A long string takes over the buffer without copying it.
-            Value::Bytes(_) if bytes.len() > INLINE_MAX => Object::Str(bytes.into()).into(),
+            Value::Bytes(_) if bytes.len() > WHOLE_INLINE_MAX => Object::Str(bytes.into()).into(),
             Value::Bytes(_) | Value::Object(_) => OwnedValue::Bytes(bytes),
         },
         rdb::Value::Int(n) => OwnedValue::Int(n),

@@ -103,7 +103,7 @@ pub fn are_equal(values: [ValueRef<'_>; 2]) -> bool {
 }
 
 fn add_value(digest: &mut Digest, entry: EntryRef<'_>, zero: Zero) {
-    add_contents(digest, entry.value(), zero);
+    entry.read(|value| add_contents(digest, value, zero));
     if entry.deadline().is_some() {
         xor(digest, b"!!expire!!");
     }

@@ -78,7 +78,7 @@ pub fn of(entry: EntryRef<'_>) -> Preview {
         }
     };
     Preview {
-        kind: entry.value().type_name(),
+        kind: entry.type_name(),
         len,
         elements,
         deadline_ms: entry.deadline(),

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use super::compression::DatabaseCompression;
 use super::entry::{Collection, Entry, Object, ValueRef};
 use super::expiry::ExpiryIndex;
 use super::indexes::Indexes;
@@ -27,6 +28,7 @@ pub struct Database {
     pub(super) sizes: Sizes,
     pub(super) types: TypeSizes,
     pub(super) slots: SlotSizes,
+    pub(super) compression: DatabaseCompression,
     /// The running snapshot's position in this table; `None` if it has passed this table or does not include it.
     pub(super) walk_from: Option<u64>,
 }
@@ -45,6 +47,7 @@ impl Database {
             sizes: Sizes::default(),
             types: TypeSizes::default(),
             slots: SlotSizes::default(),
+            compression: DatabaseCompression::default(),
             walk_from: None,
         }
     }
@@ -52,7 +55,7 @@ impl Database {
     /// Its memory, with that of its table.
     #[inline]
     pub(super) fn memory(&self) -> usize {
-        self.bytes + self.table.bytes()
+        self.bytes + self.table.bytes() + self.compression.memory()
     }
 
     /// Accounts for a key whose memory has changed.
@@ -148,6 +151,7 @@ impl Database {
     /// Checks the indexes and accounts; O(n).
     pub(super) fn invariants(&self, hasher: &Hasher, is_walking: bool) {
         self.table.invariants(|key| hasher.hash(key));
+        self.compression.invariants(&self.table, hasher);
         self.deadlines.invariants();
         self.field_times.invariants();
         let mut bytes = self.deadlines.len() * DEADLINE_BYTES;
@@ -162,8 +166,8 @@ impl Database {
                 if hasher.by_slot() {
                     slots.add(hasher.hash(entry.key()), entry.memory());
                 }
-                sizes.add(Bin::of(entry.value()));
                 types.add(entry);
+                sizes.add(Bin::of_entry(entry));
                 if let Some(deadline) = entry.deadline() {
                     expiring += 1;
                     let hash = hasher.hash(entry.key());
@@ -172,7 +176,7 @@ impl Database {
                         "a deadline is in the index"
                     );
                 }
-                if let Some(time) = entry.value().next_time() {
+                if let Some(time) = entry.next_time() {
                     timed += 1;
                     let hash = hasher.hash(entry.key());
                     assert!(

@@ -75,7 +75,7 @@ impl Store {
         let mut due = database.field_times.iter().take_while(|d| d.0 < now_ms);
         let (time, hash) = due.find(|d| !self.hides_hash(d.1))?;
         let place = database.table.find_by(hash, |e| {
-            e.value().next_time() == Some(time) && self.hasher.hash(e.key()) == hash
+            e.next_time() == Some(time) && self.hasher.hash(e.key()) == hash
         })?;
         Some((database.table.entry(place).key().to_vec(), place))
     }

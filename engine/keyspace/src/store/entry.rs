@@ -4,25 +4,26 @@
 //!  0        3     4      5           6        7          8
 //! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
 //! | access | kind| flags| value len | (high) | key len  | deadline | key len | slot   | key | value | item |
-//! | 24 bits| u8  | u8   | u16       |        | u8       | u64?     | u32?    | 0/8/24 |     | bytes | 16?  |
+//! | 24 bits| u8  | u8   | u16       |        | u8       | u64?     | u32?    | 0..24  |     | bytes | 16?  |
 //! +--------+-----+------+-----------+--------+----------+----------+---------+--------+-----+-------+------+
 //! ```
 //!
 //! The deadline exists only if the key expires, the 32-bit key length only for keys of 255 bytes or more. The *slot*
-//! depends on the kind: empty for a short string, whose bytes follow the key; an `i64` for an integer; otherwise an
-//! [`Object`]. A key and a value of 16 bytes each take 40 bytes in total. Only strings that memcached's
-//! clients have written have room for an [`ItemMeta`].
+//! depends on the kind: empty for a short string, whose bytes follow the key; an `i64` for an integer; a [`Cold`] for a
+//! value that has to be loaded before it is read; otherwise an [`Object`]. A key and a value of 16 bytes each take 40 bytes
+//! in total. Only strings that memcached's clients have written have room for an [`ItemMeta`].
 //!
 //! The allocation's size is rounded up to the allocator's size class. So a value that grows a little is overwritten in
 //! place, and accounting matches real memory use.
 #![allow(unsafe_code)]
 #![warn(clippy::wildcard_enum_match_arm)]
 
+mod cold;
 mod object;
 mod spares;
+mod value;
 
 use alloc::alloc::{Layout, alloc, dealloc, handle_alloc_error};
-use alloc::vec::Vec;
 use core::marker::PhantomData;
 use core::mem::ManuallyDrop;
 use core::ops::Deref;
@@ -30,38 +31,26 @@ use core::ptr::{self, NonNull};
 
 use super::item::ItemMeta;
 use crate::value::mover::Mover;
-use crate::value::size_class::size_class;
+use crate::value::size_class::{fine_size_class, size_class};
+pub(super) use cold::{Cold, ColdRef, Shape};
 pub use object::{Collection, Object, Registered, RegisteredCollection};
 pub(super) use spares::Spares;
+pub use value::{OwnedValue, Value, ValueRef};
 
-/// A borrowed value.
-#[derive(Clone, Copy, Debug)]
-pub enum ValueRef<'a> {
-    /// A short string.
-    Inline(&'a [u8]),
-    /// A string in the canonical form of a 64-bit integer.
-    Int(i64),
-    /// Any other value.
-    Object(&'a Object),
-}
-
-/// A value to be stored in an entry.
-#[derive(Clone, Debug)]
-pub enum Value<'a> {
-    /// String bytes; their length decides whether they are stored inline.
-    Bytes(&'a [u8]),
-    /// A string in the canonical form of an integer.
-    Int(i64),
-    /// Any other value.
-    Object(Object),
-}
-
-/// Maximum length of inline strings, in bytes.
+/// Strings of up to so many bytes are always inline.
 pub const INLINE_MAX: usize = 512;
 
+/// Those of up to so many are if they were written whole. One that is edited is an [`Object`], which grows in place.
+pub(crate) const WHOLE_INLINE_MAX: usize = 4000;
+
+/// A kind is the size of its slot, in words.
 const KIND_INLINE: u8 = 0;
 const KIND_INT: u8 = 1;
-const KIND_OBJECT: u8 = 2;
+const KIND_COLD: u8 = 2;
+const KIND_OBJECT: u8 = 3;
+/// The other bits of the byte are the [ticket](EntryRef::ticket).
+const KIND_BITS: u32 = 2;
+const KIND_MASK: u8 = (1 << KIND_BITS) - 1;
 
 const FLAG_DEADLINE: u8 = 1;
 const FLAG_LONG_KEY: u8 = 2;
@@ -71,6 +60,8 @@ const FLAG_RAW: u8 = 8;
 const FLAG_ITEM_ROOM: u8 = 16;
 /// One is there.
 const FLAG_ITEM: u8 = 32;
+/// See [`EntryRef::was_used`].
+const FLAG_USED: u8 = 64;
 
 const _: () = assert!(size_of::<ItemMeta>() == FLAG_ITEM_ROOM as usize);
 
@@ -79,7 +70,7 @@ const HEADER: usize = 8;
 #[repr(C, align(8))]
 struct Header {
     access: [u8; 3],
-    kind: u8,
+    kind_and_ticket: u8,
     flags: u8,
     value_len: [u8; 2],
     key_len: u8,
@@ -87,20 +78,59 @@ struct Header {
 
 /// An owned entry.
 ///
-/// Invariant: the pointer owns an allocation of [`size_class`]`(total)` bytes, aligned to 8, that begins with an
+/// Invariant: the pointer owns an allocation of [`EntryRef::size`] bytes, aligned to 8, that begins with an
 /// initialised `Header`, followed by the initialised parts that the header announces. The `Entry` also owns the
-/// object in it.
+/// object or the [`Cold`] in it.
 pub struct Entry(NonNull<Header>);
 
 #[inline]
 const fn slot_size(kind: u8) -> usize {
-    // Without a branch.
-    (kind | kind >> 1) as usize * 8
+    kind as usize * 8
+}
+
+/// The size of an entry whose value has so many bytes, beside so many others. Recordings of earlier releases depend on the
+/// sizes of the entries that these had.
+#[inline]
+fn block_size(kind: u8, others: usize, value_len: usize) -> usize {
+    match value_len > INLINE_MAX || kind == KIND_COLD {
+        true => fine_size_class(others + value_len),
+        false => size_class(others + value_len),
+    }
+}
+
+/// What follows an entry's metadata and key.
+enum Content<'a> {
+    Inline(&'a [u8]),
+    Int(i64),
+    Cold(Cold, &'a [u8]),
+    Object(Object),
+}
+
+impl<'a> Content<'a> {
+    #[inline]
+    fn new(value: Value<'a>, inline_max: usize) -> Content<'a> {
+        match value {
+            Value::Bytes(bytes) if bytes.len() <= inline_max => Content::Inline(bytes),
+            Value::Bytes(bytes) => Content::Object(Object::Str(bytes.to_vec().into())),
+            Value::Int(n) => Content::Int(n),
+            Value::Object(object) => Content::Object(object),
+        }
+    }
+
+    fn copy_of(value: ValueRef<'a>) -> Content<'a> {
+        match value {
+            ValueRef::Inline(bytes) => Content::Inline(bytes),
+            ValueRef::Int(n) => Content::Int(n),
+            ValueRef::Object(object) => Content::Object(object.clone()),
+        }
+    }
 }
 
 const _: () = assert!(
     slot_size(KIND_INLINE) == 0
         && slot_size(KIND_INT) == 8
+        && slot_size(KIND_COLD) == size_of::<Cold>()
+        && align_of::<Cold>() == 8
         && slot_size(KIND_OBJECT) == size_of::<Object>()
 );
 
@@ -111,18 +141,20 @@ const _: () = assert!(
 impl Entry {
     /// Allocates an entry.
     pub fn new(key: &[u8], value: Value<'_>, deadline: Option<u64>, access: u32) -> Entry {
-        Entry::with_flags(key, value, deadline, access, 0, allocate)
+        let content = Content::new(value, INLINE_MAX);
+        Entry::with_flags(key, content, deadline, access, 0, allocate)
     }
 
-    /// Like [`Entry::new`], in a spare block if one fits.
+    /// Like [`Entry::new`], in a spare block if one fits, and with strings inline up to `inline_max`.
     pub(super) fn reusing(
-        spares: &mut Spares,
+        (spares, inline_max): (&mut Spares, usize),
         key: &[u8],
         value: Value<'_>,
         deadline: Option<u64>,
         access: u32,
     ) -> Entry {
-        Entry::with_flags(key, value, deadline, access, 0, |size| spares.take(size))
+        let content = Content::new(value, inline_max);
+        Entry::with_flags(key, content, deadline, access, 0, |size| spares.take(size))
     }
 
     /// Allocates an entry that has these flags besides those that follow from its content. Not [`FLAG_ITEM`].
@@ -130,17 +162,19 @@ impl Entry {
     #[inline]
     fn with_flags(
         key: &[u8],
-        value: Value<'_>,
+        content: Content<'_>,
         deadline: Option<u64>,
         access: u32,
         mut flags: u8,
         block_of: impl FnOnce(usize) -> NonNull<u8>,
     ) -> Entry {
-        let (kind, bytes): (u8, &[u8]) = match &value {
-            Value::Bytes(b) if b.len() <= INLINE_MAX => (KIND_INLINE, b),
-            Value::Int(_) => (KIND_INT, &[]),
-            Value::Bytes(_) | Value::Object(_) => (KIND_OBJECT, &[]),
+        let (kind, bytes): (u8, &[u8]) = match content {
+            Content::Inline(bytes) => (KIND_INLINE, bytes),
+            Content::Int(_) => (KIND_INT, &[]),
+            Content::Cold(_, bytes) => (KIND_COLD, bytes),
+            Content::Object(_) => (KIND_OBJECT, &[]),
         };
+        let value_len = u16::try_from(bytes.len()).expect("longer values lie outside");
         let long_key = key.len() >= 255;
         let mut slot_at = HEADER;
         if deadline.is_some() {
@@ -152,17 +186,16 @@ impl Entry {
             slot_at += 8;
         }
         let key_at = slot_at + slot_size(kind);
-        let total =
-            size_class(key_at + key.len() + bytes.len() + usize::from(flags & FLAG_ITEM_ROOM));
-        let at = block_of(total);
+        let others = key_at + key.len() + usize::from(flags & FLAG_ITEM_ROOM);
+        let at = block_of(block_size(kind, others, bytes.len()));
         let header = Header {
             access: [access as u8, (access >> 8) as u8, (access >> 16) as u8],
-            kind,
+            kind_and_ticket: kind,
             flags,
-            value_len: (bytes.len() as u16).to_le_bytes(),
+            value_len: value_len.to_le_bytes(),
             key_len: if long_key { 255 } else { key.len() as u8 },
         };
-        // SAFETY: all writes lie inside the `total` bytes just allocated (sizes summed above) at
+        // SAFETY: all writes lie inside the bytes just allocated (sizes summed above) at
         // offsets that are multiples of 8 where the type needs it.
         unsafe {
             at.cast::<Header>().write(header);
@@ -172,15 +205,11 @@ impl Entry {
             if long_key {
                 at.add(slot_at - 8).cast::<u64>().write(key.len() as u64);
             }
-            match value {
-                Value::Bytes(b) if b.len() <= INLINE_MAX => {}
-                Value::Bytes(b) => {
-                    at.add(slot_at)
-                        .cast::<Object>()
-                        .write(Object::Str(b.to_vec().into()));
-                }
-                Value::Int(n) => at.add(slot_at).cast::<i64>().write(n),
-                Value::Object(o) => at.add(slot_at).cast::<Object>().write(o),
+            match content {
+                Content::Inline(_) => {}
+                Content::Int(n) => at.add(slot_at).cast::<i64>().write(n),
+                Content::Cold(cold, _) => at.add(slot_at).cast::<Cold>().write(cold),
+                Content::Object(o) => at.add(slot_at).cast::<Object>().write(o),
             }
             ptr::copy_nonoverlapping(key.as_ptr(), at.add(key_at).as_ptr(), key.len());
             ptr::copy_nonoverlapping(
@@ -238,9 +267,13 @@ impl Entry {
     #[inline]
     unsafe fn drop_object(&mut self) {
         let view = self.view();
-        if view.header().kind == KIND_OBJECT {
-            // SAFETY: the invariant: the object is initialised and ours.
-            unsafe { ptr::drop_in_place(view.at(view.slot_at()).cast::<Object>()) };
+        // SAFETY: the invariant: what the kind announces is initialised and ours.
+        unsafe {
+            match view.kind() {
+                KIND_OBJECT => ptr::drop_in_place(view.at(view.slot_at()).cast::<Object>()),
+                KIND_COLD => ptr::drop_in_place(view.at(view.slot_at()).cast::<Cold>()),
+                _ => {}
+            }
         }
     }
 
@@ -309,6 +342,11 @@ impl<'a> EntryRef<'a> {
         unsafe { self.0.as_ref() }
     }
 
+    #[inline(always)]
+    fn kind(self) -> u8 {
+        self.header().kind_and_ticket & KIND_MASK
+    }
+
     #[inline]
     fn at(self, offset: usize) -> *mut u8 {
         self.0.as_ptr().cast::<u8>().wrapping_add(offset)
@@ -324,7 +362,7 @@ impl<'a> EntryRef<'a> {
 
     #[inline]
     fn key_at(self) -> usize {
-        self.slot_at() + slot_size(self.header().kind)
+        self.slot_at() + slot_size(self.kind())
     }
 
     #[inline]
@@ -349,20 +387,102 @@ impl<'a> EntryRef<'a> {
         unsafe { core::slice::from_raw_parts(self.at(self.key_at()), self.key_len()) }
     }
 
-    /// The value.
-    #[inline]
-    pub fn value(self) -> ValueRef<'a> {
+    /// The bytes that follow the key.
+    #[inline(always)]
+    pub(super) fn value_bytes(self) -> &'a [u8] {
+        let at = self.at(self.key_at() + self.key_len());
+        // SAFETY: the invariant: `value_len` bytes after the key are initialised.
+        unsafe { core::slice::from_raw_parts(at, self.value_len()) }
+    }
+
+    /// The value if it can be read as it is; otherwise what the entry knows of it.
+    #[inline(always)]
+    pub(super) fn resident(self) -> Result<ValueRef<'a>, ColdRef<'a>> {
+        let slot = self.at(self.slot_at());
         // SAFETY: the invariant: what the kind announces is there.
         unsafe {
-            match self.header().kind {
-                KIND_INLINE => {
-                    let at = self.at(self.key_at() + self.key_len());
-                    ValueRef::Inline(core::slice::from_raw_parts(at, self.value_len()))
-                }
-                KIND_INT => ValueRef::Int(self.at(self.slot_at()).cast::<i64>().read()),
-                _ => ValueRef::Object(&*self.at(self.slot_at()).cast::<Object>()),
+            match self.kind() {
+                KIND_INLINE => Ok(ValueRef::Inline(self.value_bytes())),
+                KIND_OBJECT => Ok(ValueRef::Object(&*slot.cast::<Object>())),
+                KIND_INT => Ok(ValueRef::Int(slot.cast::<i64>().read())),
+                _ => Err(ColdRef::new(&*slot.cast::<Cold>(), self)),
             }
         }
+    }
+
+    /// The value. A compressed one is expanded, and the entry keeps that copy until the command ends. So whoever goes
+    /// through many entries calls [`EntryRef::read`], and whoever needs less than the value asks the entry.
+    #[inline]
+    pub fn value(self) -> ValueRef<'a> {
+        self.resident().unwrap_or_else(ColdRef::value)
+    }
+
+    /// Lends the value to `read`, and keeps no copy of a compressed one.
+    #[doc(hidden)]
+    #[inline]
+    pub fn read<R>(self, read: impl FnOnce(ValueRef<'_>) -> R) -> R {
+        let loaded;
+        read(match self.resident() {
+            Ok(value) => value,
+            Err(cold) => {
+                loaded = cold.load();
+                loaded.view()
+            }
+        })
+    }
+
+    /// Like [`EntryRef::read`] for a collection or a registered type; `None` for a string, which is not loaded.
+    #[doc(hidden)]
+    #[inline]
+    pub fn read_collection<R>(self, read: impl FnOnce(&Object) -> R) -> Option<R> {
+        if self.resident().is_err_and(ColdRef::is_string) {
+            return None;
+        }
+        self.read(|value| match value {
+            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => None,
+            ValueRef::Object(object) => Some(read(object)),
+        })
+    }
+
+    /// Whether the value is an [`Object`], or would be loaded as one.
+    #[inline(always)]
+    pub(super) fn is_object(self) -> bool {
+        match self.resident() {
+            Ok(value) => matches!(value, ValueRef::Object(_)),
+            Err(cold) => cold.shape().is_object,
+        }
+    }
+
+    /// Whether the value has to be loaded before it is read.
+    #[inline(always)]
+    pub(super) fn is_cold(self) -> bool {
+        self.kind() == KIND_COLD
+    }
+
+    /// The value's type in replies of TYPE.
+    #[doc(hidden)]
+    #[inline]
+    pub fn type_name(self) -> &'static str {
+        (self.resident()).map_or_else(ColdRef::type_name, ValueRef::type_name)
+    }
+
+    /// See [`ValueRef::next_time`].
+    #[doc(hidden)]
+    #[inline]
+    pub fn next_time(self) -> Option<u64> {
+        self.resident().ok()?.next_time()
+    }
+
+    /// Whether the key was read or written since [`EntryMut::set_ticket`].
+    pub(super) fn was_used(self) -> bool {
+        self.header().flags & FLAG_USED != 0
+    }
+
+    /// A number below 64 that tells this entry's place in the queue for compression from those of deleted entries with the
+    /// same key; 0 if it has none.
+    #[inline]
+    pub(super) fn ticket(self) -> u8 {
+        self.header().kind_and_ticket >> KIND_BITS
     }
 
     /// The key's expiry in Unix milliseconds.
@@ -419,15 +539,22 @@ impl<'a> EntryRef<'a> {
     /// Size of the entry's own allocation.
     #[inline]
     pub fn size(self) -> usize {
-        size_class(self.item_at() + self.item_room())
+        let others = self.key_at() + self.key_len() + self.item_room();
+        block_size(self.kind(), others, self.value_len())
     }
 
     /// Memory of the entry and everything it owns.
     #[inline]
     pub fn memory(self) -> usize {
-        match self.value() {
-            ValueRef::Object(o) => self.size() + o.memory(),
-            ValueRef::Inline(_) | ValueRef::Int(_) => self.size(),
+        self.size() + self.resident_object().map_or(0, Object::memory)
+    }
+
+    /// The value, if it is an [`Object`] and not compressed.
+    #[inline(always)]
+    pub(super) fn resident_object(self) -> Option<&'a Object> {
+        match self.resident() {
+            Ok(ValueRef::Object(object)) => Some(object),
+            Ok(ValueRef::Inline(_) | ValueRef::Int(_)) | Err(_) => None,
         }
     }
 
@@ -435,16 +562,16 @@ impl<'a> EntryRef<'a> {
     #[doc(hidden)]
     #[inline(always)]
     pub fn object(self) -> Option<&'a Object> {
-        match self.value() {
-            ValueRef::Object(object) => Some(object),
-            ValueRef::Inline(_) | ValueRef::Int(_) => None,
+        match self.resident() {
+            Ok(_) => self.resident_object(),
+            Err(cold) => cold.object(),
         }
     }
 
     /// Copies the value and metadata; objects are shared.
     pub fn to_parts(self) -> Parts {
         Parts {
-            value: self.value().to_owned(),
+            value: (self.resident()).map_or_else(ColdRef::load, ValueRef::to_owned),
             deadline: self.deadline(),
             access: self.access(),
             raw: self.is_raw(),
@@ -454,15 +581,40 @@ impl<'a> EntryRef<'a> {
 
     /// A copy with another expiry and metadata; objects are shared.
     pub(super) fn rebuilt(self, deadline: Option<u64>, item: Option<ItemMeta>) -> Entry {
-        let value = match self.value() {
-            ValueRef::Inline(bytes) => Value::Bytes(bytes),
-            ValueRef::Int(n) => Value::Int(n),
-            ValueRef::Object(object) => Value::Object(object.clone()),
+        let content = match self.resident() {
+            Ok(value) => Content::copy_of(value),
+            Err(cold) => Content::Cold(Cold::new(cold.source().clone()), self.value_bytes()),
         };
+        self.with_content(content, deadline, item)
+    }
+
+    /// A copy whose value is cold, with the bytes that [`Shape::prefix`] describes.
+    pub(super) fn to_cold(self, cold: Cold, bytes: &[u8]) -> Entry {
+        self.with_content(Content::Cold(cold, bytes), self.deadline(), self.item())
+    }
+
+    /// A copy whose value is not cold.
+    pub(super) fn to_resident(self) -> Entry {
+        self.read(|value| self.with_content(Content::copy_of(value), self.deadline(), self.item()))
+    }
+
+    fn with_content(
+        self,
+        content: Content<'_>,
+        deadline: Option<u64>,
+        item: Option<ItemMeta>,
+    ) -> Entry {
         let room = if item.is_some() { FLAG_ITEM_ROOM } else { 0 };
-        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW) | room;
-        let mut entry =
-            Entry::with_flags(self.key(), value, deadline, self.access(), flags, allocate);
+        let flags = self.header().flags & (FLAG_MARK | FLAG_RAW | FLAG_USED) | room;
+        let mut entry = Entry::with_flags(
+            self.key(),
+            content,
+            deadline,
+            self.access(),
+            flags,
+            allocate,
+        );
+        entry.view_mut().header_mut().kind_and_ticket |= self.ticket() << KIND_BITS;
         if let Some(item) = item {
             entry.view_mut().overwrite_item(item);
         }
@@ -490,17 +642,18 @@ impl<'a> EntryMut<'a> {
     /// Mutable access to the value if it is an object. It loses its [`ItemMeta`].
     #[inline]
     pub fn object_mut(&mut self) -> Option<&mut Object> {
-        if self.header().kind != KIND_OBJECT {
+        if self.kind() != KIND_OBJECT {
             return None;
         }
-        self.header_mut().flags &= !FLAG_ITEM;
+        let flags = &mut self.header_mut().flags;
+        *flags = *flags & !FLAG_ITEM | FLAG_USED;
         // SAFETY: the kind says that an object is there; `&mut self` makes the access unique.
         Some(unsafe { &mut *self.at(self.slot_at()).cast::<Object>() })
     }
 
     /// Moves the blocks of the value, or of its part that begins at `from`; returns where the next part begins.
     pub(super) fn defrag_value(&mut self, from: usize, mover: &mut Mover<'_>) -> Option<usize> {
-        if self.header().kind != KIND_OBJECT {
+        if self.kind() != KIND_OBJECT {
             return None;
         }
         // SAFETY: as in `object_mut`.
@@ -512,10 +665,15 @@ impl<'a> EntryMut<'a> {
     #[inline]
     pub fn overwrite(&mut self, value: &Value<'_>) -> bool {
         match *value {
-            Value::Bytes(b) if self.header().kind == KIND_INLINE && b.len() <= INLINE_MAX => {
+            Value::Bytes(b) if self.kind() == KIND_INLINE => {
                 let value_at = self.key_at() + self.key_len();
-                let others = value_at + self.item_room();
-                if size_class(others + b.len()) != size_class(others + self.value_len()) {
+                let size = |len| block_size(KIND_INLINE, value_at + self.item_room(), len);
+                // (Only its store knows whether a longer string may be inline.)
+                let most = match self.value_len() {
+                    ..=INLINE_MAX => INLINE_MAX,
+                    _ => WHOLE_INLINE_MAX,
+                };
+                if b.len() > most || size(b.len()) != size(self.value_len()) {
                     return false;
                 }
                 // SAFETY: the new value ends inside the allocation, whose size is the class; `b`
@@ -526,7 +684,7 @@ impl<'a> EntryMut<'a> {
                 header.flags &= !(FLAG_RAW | FLAG_ITEM);
                 true
             }
-            Value::Int(n) if self.header().kind == KIND_INT => {
+            Value::Int(n) if self.kind() == KIND_INT => {
                 // SAFETY: the kind says that the slot is an i64.
                 unsafe { self.at(self.slot_at()).cast::<i64>().write(n) };
                 self.header_mut().flags &= !FLAG_ITEM;
@@ -564,9 +722,38 @@ impl<'a> EntryMut<'a> {
         true
     }
 
-    /// Sets the access clock.
+    /// Records a use of the key, with its new access clock.
     #[inline]
     pub fn touch(&mut self, access: u32) {
+        self.set_access(access);
+        self.header_mut().flags |= FLAG_USED;
+    }
+
+    /// Sets the [ticket](EntryRef::ticket), and forgets that the key was used.
+    #[inline]
+    pub(super) fn set_ticket(&mut self, ticket: u8) {
+        let header = self.header_mut();
+        header.kind_and_ticket = header.kind_and_ticket & KIND_MASK | ticket << KIND_BITS;
+        header.flags &= !FLAG_USED;
+    }
+
+    /// Takes the place of `old` in the table: the snapshot's mark and the ticket stay with the key, which counts as used.
+    #[inline]
+    pub(super) fn succeed(&mut self, old: EntryRef<'_>) {
+        let header = self.header_mut();
+        header.kind_and_ticket |= old.ticket() << KIND_BITS;
+        header.flags |= old.header().flags & FLAG_MARK | FLAG_USED;
+    }
+
+    /// Drops the copy that [`EntryRef::value`] has made of a cold value; returns whether there was one.
+    pub(super) fn unload(&mut self) -> bool {
+        // SAFETY: the kind says that it is there; `&mut self` makes the access unique.
+        self.is_cold() && unsafe { &mut *self.at(self.slot_at()).cast::<Cold>() }.unload()
+    }
+
+    /// Sets the access clock.
+    #[inline]
+    pub(super) fn set_access(&mut self, access: u32) {
         let [a, b, c, _] = access.to_le_bytes();
         self.header_mut().access = [a, b, c];
     }
@@ -588,76 +775,6 @@ impl<'a> EntryMut<'a> {
     }
 }
 
-/// A value that is not part of an entry.
-#[derive(Clone, Debug)]
-pub enum OwnedValue {
-    /// String bytes.
-    Bytes(Vec<u8>),
-    /// A string in the canonical form of an integer.
-    Int(i64),
-    /// Any other value.
-    Object(Object),
-}
-
-impl From<Object> for OwnedValue {
-    fn from(object: Object) -> OwnedValue {
-        OwnedValue::Object(object)
-    }
-}
-
-impl OwnedValue {
-    /// Borrows the value. Long bytes are shown as inline, although an entry would store them as an object.
-    pub fn view(&self) -> ValueRef<'_> {
-        match self {
-            OwnedValue::Bytes(b) => ValueRef::Inline(b),
-            OwnedValue::Int(n) => ValueRef::Int(*n),
-            OwnedValue::Object(o) => ValueRef::Object(o),
-        }
-    }
-
-    /// The value in the form for storing it in an entry.
-    pub fn as_value(&self) -> Value<'_> {
-        match self {
-            OwnedValue::Bytes(b) => Value::Bytes(b),
-            OwnedValue::Int(n) => Value::Int(*n),
-            OwnedValue::Object(o) => Value::Object(o.clone()),
-        }
-    }
-}
-
-impl ValueRef<'_> {
-    /// The type's name in replies of TYPE.
-    pub fn type_name(self) -> &'static str {
-        match self {
-            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(Object::Str(_)) => "string",
-            ValueRef::Object(Object::Hash(_)) => "hash",
-            ValueRef::Object(Object::Set(_)) => "set",
-            ValueRef::Object(Object::Stream(_)) => "stream",
-            ValueRef::Object(Object::ZSet(_)) => "zset",
-            ValueRef::Object(Object::List(_)) => "list",
-            ValueRef::Object(Registered(value)) => value.info().name,
-        }
-    }
-
-    /// The earliest expiry of a hash field, in Unix milliseconds.
-    #[inline]
-    pub fn next_time(self) -> Option<u64> {
-        match self {
-            ValueRef::Object(Object::Hash(hash)) => hash.next_time(),
-            ValueRef::Inline(_) | ValueRef::Int(_) | ValueRef::Object(_) => None,
-        }
-    }
-
-    /// An independent copy; objects are shared.
-    pub fn to_owned(self) -> OwnedValue {
-        match self {
-            ValueRef::Inline(b) => OwnedValue::Bytes(b.to_vec()),
-            ValueRef::Int(n) => OwnedValue::Int(n),
-            ValueRef::Object(o) => OwnedValue::Object(o.clone()),
-        }
-    }
-}
-
 impl Drop for Entry {
     fn drop(&mut self) {
         let size = self.view().size();
@@ -671,10 +788,12 @@ impl Drop for Entry {
 
 impl core::fmt::Debug for EntryRef<'_> {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
-        f.debug_struct("EntryRef")
-            .field("key", &self.key())
-            .field("value", &self.value())
-            .finish()
+        self.read(|value| {
+            f.debug_struct("EntryRef")
+                .field("key", &self.key())
+                .field("value", &value)
+                .finish()
+        })
     }
 }
 
@@ -726,6 +845,25 @@ mod tests {
                     e.touch(5);
                     assert_eq!((e.access(), e.marked(), e.key()), (5, true, &key[..]));
                 }
+            }
+        }
+    }
+
+    #[test]
+    fn a_string_that_is_written_whole_takes_one_block_with_little_waste() {
+        let spares = &mut Spares::default();
+        for len in INLINE_MAX + 1..=WHOLE_INLINE_MAX {
+            let value = vec![7; len];
+            let room = (&mut *spares, WHOLE_INLINE_MAX);
+            let mut entry = Entry::reusing(room, b"some:key", Value::Bytes(&value), None, 0);
+            let mut entry = entry.view_mut();
+            let memory = entry.memory();
+            assert!(memory < (16 + len) * 17 / 16, "{len}: {memory}");
+            for other in [INLINE_MAX, len - 1, len + 1].map(|len| vec![8; len]) {
+                if entry.overwrite(&Value::Bytes(&other)) {
+                    assert!(matches!(entry.value(), ValueRef::Inline(bytes) if bytes == other));
+                }
+                assert_eq!(entry.memory(), memory);
             }
         }
     }

@@ -69,7 +69,7 @@ fn chunks(object: &Object) -> usize {
 impl Garbage {
     /// Frees an entry that was removed from its table; a large value is freed later.
     pub fn add_entry(&mut self, entry: Entry) {
-        if let ValueRef::Object(object) = entry.view().value()
+        if let Some(object) = entry.view().resident_object()
             && object.memory() > LARGE_VALUE
         {
             // This clone keeps the value alive when the entry is dropped.

@@ -21,6 +21,7 @@ pub trait Index: Any {
     fn follows_core_types(&self) -> bool;
 
     /// A key's value is about to be changed, replaced or removed. The next call is [`Index::after_change`] for this key.
+    /// It is left out for a compressed value that is replaced or removed.
     fn before_change(&mut self, key: &[u8], value: &Object);
 
     /// A key was created or written, or with `None`, has lost its value. The value may be the same as before.
@@ -69,6 +70,14 @@ impl Indexes {
         matches!(value, Registered(_)) || self.follow_core_types
     }
 
+    /// The same for an entry's value, which is not loaded.
+    fn follow_entry(&self, entry: EntryRef<'_>) -> bool {
+        match entry.resident() {
+            Ok(_) => entry.resident_object().is_some_and(|it| self.follow(it)),
+            Err(cold) => !cold.is_string() || self.follow_core_types && entry.is_object(),
+        }
+    }
+
     /// Makes them, unless they exist.
     fn prepare(&mut self, modules: &[&Module], hasher: &Hasher) {
         if self.all.is_empty() {
@@ -112,8 +121,11 @@ impl Indexes {
     }
 
     pub fn defrag_key(&mut self, entry: EntryRef<'_>, mover: &mut Mover<'_>) {
-        if let Some(value) = entry.object().filter(|value| self.follow(value)) {
-            (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
+        // (Only search, which follows core types, has anything for values that can be compressed.)
+        if self.follow_core_types || !entry.is_cold() && self.follow_entry(entry) {
+            entry.read_collection(|value| {
+                (self.all.iter_mut()).for_each(|index| index.defrag_key(entry.key(), value, mover));
+            });
         }
     }
 
@@ -181,14 +193,13 @@ impl Store {
             &mut database.indexes,
             new.map(|at| database.table.entry(at)),
         );
-        let is_followed =
-            |entry: &EntryRef<'_>| entry.object().is_some_and(|it| indexes.follow(it));
+        let is_followed = |entry: &EntryRef<'_>| indexes.follow_entry(*entry);
         let (old, new) = (old.filter(is_followed), new.filter(is_followed));
         let Some(key) = old.or(new).map(|entry| entry.key()) else {
             return;
         };
         indexes.prepare(self.modules, &self.hasher);
-        if let Some(value) = old.and_then(|entry| entry.object()) {
+        if let Some(value) = old.and_then(EntryRef::resident_object) {
             indexes.before_change(key, value);
         }
         indexes.after_change(key, new, &mut database.bytes);

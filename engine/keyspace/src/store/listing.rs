@@ -86,7 +86,7 @@ impl Listing {
         let kind = self.page.as_ref().and_then(|page| page.kind.as_deref());
         !is_hidden
             && entry.deadline().is_none_or(|at| at >= self.due_before)
-            && kind.is_none_or(|kind| kind == entry.value().type_name().as_bytes())
+            && kind.is_none_or(|kind| kind == entry.type_name().as_bytes())
     }
 
     fn add(&mut self, key: &[u8]) {

@@ -1,5 +1,6 @@
 //! Databases: the hash table, entries, expiry, eviction, memory accounting.
 
+mod compression;
 mod database;
 mod databases;
 mod defrag;
@@ -22,8 +23,11 @@ mod table;
 mod types;
 mod usage;
 
+#[doc(hidden)]
+pub use compression::{CompressedTotals, CompressionCounts, CompressionReport};
 pub use database::{DEADLINE_BYTES, Database};
 pub use defrag::Pass;
+pub(crate) use entry::WHOLE_INLINE_MAX;
 pub use entry::{
     Collection, Entry, EntryRef, INLINE_MAX, Object, OwnedValue, Parts, Value, ValueRef,
 };

@@ -35,10 +35,15 @@ impl OldObjects {
 
     /// A clone of an entry's value, if that is wanted and had not expired at the beginning.
     pub fn shown(&self, entry: EntryRef<'_>) -> Option<Object> {
+        self.wanted(entry).flatten()
+    }
+
+    /// `None` if the value is not wanted, `Some(None)` if it had expired.
+    fn wanted(&self, entry: EntryRef<'_>) -> Option<Option<Object>> {
         let is_live = entry.deadline().is_none_or(|at| at >= self.due_before);
-        (entry.object())
-            .filter(|value| is_live && (self.is_wanted)(value))
-            .cloned()
+        let clone =
+            |value: &Object| (self.is_wanted)(value).then(|| is_live.then(|| value.clone()));
+        entry.read_collection(clone).flatten()
     }
 
     /// A key's old value, or `Some(None)` if it had none. `None` if the table still has it as it was.
@@ -48,9 +53,11 @@ impl OldObjects {
 
     /// To be called before an entry is changed or removed.
     pub(super) fn settle(&mut self, entry: EntryRef<'_>) {
-        let is_wanted = entry.object().is_some_and(self.is_wanted);
-        if is_wanted && !self.is_complete && !self.settled.contains_key(entry.key()) {
-            self.settled.insert(entry.key().into(), self.shown(entry));
+        if !self.is_complete
+            && !self.settled.contains_key(entry.key())
+            && let Some(value) = self.wanted(entry)
+        {
+            self.settled.insert(entry.key().into(), value);
         }
     }
 

@@ -96,8 +96,10 @@ impl OldValues {
     pub(super) fn settle(&mut self, key: &[u8], entry: Option<EntryRef<'_>>) {
         if self.matches(key) && self.settled(key).is_none() {
             let found = |entry: EntryRef<'_>| {
-                let find = |pattern: &KeyPattern| pattern.find(entry.value(), self.due_before);
-                self.patterns.iter().map(find).collect()
+                entry.read(|value| {
+                    let find = |pattern: &KeyPattern| pattern.find(value, self.due_before);
+                    self.patterns.iter().map(find).collect()
+                })
             };
             let found = entry.filter(|entry| self.shows(*entry)).map(found);
             self.settled.insert(key.into(), found);

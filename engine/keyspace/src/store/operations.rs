@@ -5,9 +5,12 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use super::compression::Compression;
 use super::database::{Database, Measures};
 use super::databases::Databases;
-use super::entry::{Collection, Entry, EntryRef, Object, Parts, Value, ValueRef};
+use super::entry::{
+    Collection, Entry, EntryRef, INLINE_MAX, Object, Parts, Registered, Value, WHOLE_INLINE_MAX,
+};
 use super::garbage::Garbage;
 use super::item::ItemMeta;
 use super::key::{Hasher, Key};
@@ -47,6 +50,9 @@ pub struct Store {
     /// New keys, and the uses of a sample of keys.
     #[doc(hidden)]
     pub usage: Usage,
+    pub(super) compression: Compression,
+    /// Strings of up to so many bytes are stored in their entries.
+    inline_max: usize,
     /// See [`Store::hide_slots`].
     pub(super) hidden: Option<Box<SlotBits>>,
     /// Field names that hashes share.
@@ -78,6 +84,8 @@ impl Store {
             notices: Notices::default(),
             garbage: Garbage::default(),
             usage: Usage::default(),
+            compression: Compression::default(),
+            inline_max: WHOLE_INLINE_MAX,
             hidden: None,
             templates: Templates::default(),
             flushes: 0,
@@ -99,7 +107,17 @@ impl Store {
     /// An empty store that can take the place of this one.
     #[doc(hidden)]
     pub fn blank(&self) -> Store {
-        Store::new(self.databases.len(), self.hasher).with_modules(self.modules)
+        Store {
+            compression: self.compression.blank(),
+            inline_max: self.inline_max,
+            ..Store::new(self.databases.len(), self.hasher).with_modules(self.modules)
+        }
+    }
+
+    /// Makes an empty store give strings the sizes that releases up to `0.1.0+6` did, so that it evicts as they did.
+    #[doc(hidden)]
+    pub fn keep_earlier_sizes(&mut self) {
+        self.inline_max = INLINE_MAX;
     }
 
     pub(crate) fn modules(&self) -> &'static [&'static Module] {
@@ -174,7 +192,7 @@ impl Store {
     /// Memory of the data. With the buffers, this is compared with `maxmemory`.
     #[inline]
     pub fn bytes(&self) -> usize {
-        self.databases.memory() + self.function_bytes
+        self.databases.memory() + self.function_bytes + self.compression.memory()
     }
 
     /// The function libraries in the format of snapshots. They are stored even by servers that cannot run them.
@@ -251,6 +269,9 @@ impl Store {
                 .table
                 .find_entry_mut(key.hash, key.bytes, &self.hints)?;
         entry.touch(access(*entry));
+        if entry.is_cold() {
+            self.compression.count_use(db, key.hash);
+        }
         Some((place, *entry))
     }
 
@@ -277,14 +298,18 @@ impl Store {
     /// Sets the access clock of an entry.
     #[inline]
     pub fn touch(&mut self, db: usize, place: Place, access: u32) {
-        self.databases[db].table.entry_mut(place).touch(access);
+        let mut entry = self.databases[db].table.entry_mut(place);
+        entry.touch(access);
+        if entry.is_cold() {
+            (self.compression).count_use(db, self.hasher.hash(entry.key()));
+        }
     }
 
     /// Sets the access field of an entry that has not been used.
     #[doc(hidden)]
     #[inline]
     pub fn set_access(&mut self, db: usize, place: Place, access: u32) {
-        self.databases[db].table.entry_mut(place).touch(access);
+        self.databases[db].table.entry_mut(place).set_access(access);
     }
 
     /// Marks a short string as having the `raw` encoding (see [`EntryRef::is_raw`]).
@@ -370,7 +395,7 @@ impl Store {
         self.before_write(db, key.hash, place, Write::Set);
         let database = &mut self.databases[db];
         let mut entry = database.table.entry_mut(place);
-        (database.sizes).change(Bin::of(entry.value()), Bin::of_new(&value));
+        (database.sizes).change(Bin::of_entry(*entry), Bin::of_new(&value));
         let old = entry.deadline();
         let new = match deadline {
             Deadline::Keep => old,
@@ -383,9 +408,10 @@ impl Store {
             if old != new {
                 self.databases[db].move_deadline(key.hash, old, new);
             }
-            return place;
+        } else {
+            self.replace_entry(db, key, place, value, new, access);
         }
-        self.replace_entry(db, key, place, value, new, access);
+        self.enqueue(db, key.hash, place);
         place
     }
 
@@ -400,21 +426,22 @@ impl Store {
         new: Option<u64>,
         access: u32,
     ) {
-        let entry = self.entry(db, place);
-        let (marked, old) = (entry.marked(), entry.deadline());
         let mut fresh = self.new_entry(key, value, new, access);
-        fresh.view_mut().mark(marked);
-        let is_object = fresh.view().object().is_some();
+        let entry = self.entry(db, place);
+        let old = entry.deadline();
+        fresh.view_mut().succeed(entry);
+        let is_object = fresh.view().is_object();
         let database = &mut self.databases[db];
-        let (memory, new_time) = (fresh.view().memory(), fresh.view().value().next_time());
+        let (memory, new_time) = (fresh.view().memory(), fresh.view().next_time());
         let gone = database.table.replace(place, fresh);
         database.resize(key.hash, gone.view().memory(), memory);
-        if is_object || gone.view().object().is_some() {
+        database.compression.remove(gone.view());
+        if is_object || gone.view().is_object() {
             database.types.add(database.table.entry(place));
             database.types.remove(gone.view());
             self.tell_indexes(db, Some(gone.view()), Some(place));
         }
-        let old_time = gone.view().value().next_time();
+        let old_time = gone.view().next_time();
         self.garbage.add_entry(gone);
         self.databases[db].move_deadline(key.hash, old, new);
         self.databases[db].move_field_time(key.hash, old_time, new_time);
@@ -431,7 +458,8 @@ impl Store {
         if let Value::Object(Object::Hash(hash)) = &mut value {
             hash.share_names(&mut self.templates);
         }
-        Entry::reusing(&mut self.garbage.spares, key.bytes, value, deadline, access)
+        let room = (&mut self.garbage.spares, self.inline_max);
+        Entry::reusing(room, key.bytes, value, deadline, access)
     }
 
     /// Preallocates the table of an empty database for this many keys. Has no effect in cluster mode, where hashes are
@@ -472,10 +500,10 @@ impl Store {
         if hasher.by_slot() {
             database.slots.add(key.hash, memory);
         }
-        database.sizes.add(Bin::of(entry.view().value()));
         database.types.add(entry.view());
-        let time = entry.view().value().next_time();
-        let is_object = entry.view().object().is_some();
+        database.sizes.add(Bin::of_entry(entry.view()));
+        let time = entry.view().next_time();
+        let is_object = entry.view().is_object();
         let place = database
             .table
             .insert(key.hash, entry, |key| hasher.hash(key));
@@ -484,6 +512,7 @@ impl Store {
         if is_object {
             self.tell_indexes(db, None, Some(place));
         }
+        self.enqueue(db, key.hash, place);
         place
     }
 
@@ -506,8 +535,7 @@ impl Store {
 
     /// Sets what memcached keeps with a value. Values other than strings get none.
     pub fn set_item(&mut self, db: usize, key: Key<'_>, place: Place, item: ItemMeta) {
-        let value = self.entry(db, place).value();
-        if matches!(value, ValueRef::Object(object) if !matches!(object, Object::Str(_))) {
+        if self.entry(db, place).type_name() != "string" {
             return;
         }
         self.before_write(db, key.hash, place, Write::Set);
@@ -590,6 +618,9 @@ impl Store {
         change: impl FnOnce(&mut Object) -> R,
     ) -> Option<R> {
         self.before_write(db, key.hash, place, Write::Set);
+        if self.entry(db, place).is_cold() {
+            self.expand(db, key.hash, place);
+        }
         let database = &mut self.databases[db];
         let mut entry = database.table.entry_mut(place);
         let object = entry.object_mut()?;
@@ -605,6 +636,7 @@ impl Store {
             hash.share_names(&mut self.templates);
         }
         let after = measure(object);
+        let may_compress = matches!(object, Object::Str(_) | Registered(_));
         if is_followed {
             let entry = database.table.entry(place);
             (database.indexes).after_change(key.bytes, Some(entry), &mut database.bytes);
@@ -619,6 +651,9 @@ impl Store {
         database.resize(key.hash, before.memory, after.memory);
         if before.next_time != after.next_time {
             self.databases[db].move_field_time(key.hash, before.next_time, after.next_time);
+        }
+        if may_compress {
+            self.enqueue(db, key.hash, place);
         }
         Some(result)
     }
@@ -658,11 +693,12 @@ impl Store {
         let memory = entry.view().memory();
         database.bytes -= memory;
         database.slots.remove(hash, memory);
-        database.sizes.remove(Bin::of(entry.view().value()));
         database.types.remove(entry.view());
+        database.compression.remove(entry.view());
+        database.sizes.remove(Bin::of_entry(entry.view()));
         self.databases[db].move_deadline(hash, entry.view().deadline(), None);
-        self.databases[db].move_field_time(hash, entry.view().value().next_time(), None);
-        if entry.view().object().is_some() {
+        self.databases[db].move_field_time(hash, entry.view().next_time(), None);
+        if entry.view().is_object() {
             self.tell_indexes(db, Some(entry.view()), None);
         }
         entry
@@ -702,6 +738,7 @@ impl Store {
         self.notices.add_database(Some(b));
         self.databases.swap(a, b);
         self.usage.on_swap(a, b);
+        self.compression.on_swap();
         self.listings.swapped(a, b);
         if let Some(walk) = &mut self.walk {
             walk.swapped(a, b);
@@ -714,6 +751,7 @@ impl Store {
             databases,
             hasher,
             garbage,
+            compression,
             templates,
             functions,
             function_bytes,
@@ -728,6 +766,7 @@ impl Store {
         self.discard_tables(old);
         self.garbage.append(garbage);
         self.hasher = hasher;
+        self.compression.replace(compression);
         self.templates = templates;
         self.flushes += 1;
         (self.functions, self.function_bytes) = (functions, function_bytes);
@@ -803,6 +842,7 @@ impl Store {
     pub fn invariants(&self) {
         let functions = self.functions.iter().map(Vec::len);
         let all = self.databases.iter().map(Database::memory).chain(functions);
+        let all = all.chain([self.compression.memory()]);
         assert_eq!(self.bytes(), all.sum(), "the total is up to date");
         for database in self.databases.iter() {
             database.invariants(&self.hasher, self.walk.is_some());

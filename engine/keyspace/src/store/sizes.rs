@@ -3,7 +3,7 @@
 
 use alloc::boxed::Box;
 
-use super::entry::{Object, Registered, Value, ValueRef};
+use super::entry::{EntryRef, Object, Registered, Value, ValueRef};
 
 /// Bins per type: one for empty values, then one per power of two. The last also counts everything larger.
 const BINS: usize = 41;
@@ -73,6 +73,16 @@ impl Bin {
             ValueRef::Inline(bytes) => Bin::new(0, bytes.len()),
             ValueRef::Int(n) => Bin::integer(n),
             ValueRef::Object(object) => Bin::of_object(object),
+        }
+    }
+
+    /// The bin of an entry's value.
+    #[inline(always)]
+    pub fn of_entry(entry: EntryRef<'_>) -> Bin {
+        match entry.resident() {
+            Ok(value) => Bin::of(value),
+            Err(cold) if cold.is_string() => Bin::new(0, cold.shape().len),
+            Err(_) => Bin::HIDDEN,
         }
     }
 

@@ -124,18 +124,18 @@ impl Walk {
             .iter()
             .find(|t| matches!(t.at, TableState::Live(live) if live == db))
             .map_or(db, |t| t.db);
-        let text = match entry.value() {
-            ValueRef::Object(Object::Str(text)) if text.len() <= HOLD_MIN_BYTES => text.len(),
+        let text = match entry.resident_object() {
+            Some(Object::Str(text)) if text.len() <= HOLD_MIN_BYTES => text.len(),
             _ => 0,
         };
         self.copied_bytes += (entry.size() + text) as u64;
         self.saved.push_back(Saved {
             db: number,
             key: entry.key().to_vec(),
-            value: match hold_long_string(entry.value()) {
+            value: entry.read(|value| match hold_long_string(value) {
                 Some(held) => SavedValue::Held(held),
-                None => SavedValue::Plain(entry.value().to_owned()),
-            },
+                None => SavedValue::Plain(value.to_owned()),
+            }),
             deadline: entry.deadline(),
             access: entry.access(),
             item: entry.item(),
@@ -335,14 +335,16 @@ fn step(
             marked.push(place);
             return;
         }
-        visit(SnapshotItem {
-            db,
-            key: entry.key(),
-            value: hold_long_string(entry.value())
-                .map_or(SnapshotValue::Plain(entry.value()), SnapshotValue::Held),
-            deadline: entry.deadline(),
-            access: entry.access(),
-            item: entry.item(),
+        entry.read(|value| {
+            visit(SnapshotItem {
+                db,
+                key: entry.key(),
+                value: hold_long_string(value)
+                    .map_or(SnapshotValue::Plain(value), SnapshotValue::Held),
+                deadline: entry.deadline(),
+                access: entry.access(),
+                item: entry.item(),
+            });
         });
     });
     for place in marked {

@@ -59,6 +59,15 @@ pub(super) enum Kind {
 }
 
 impl Kind {
+    /// That of an entry's value, which is not loaded.
+    #[inline(always)]
+    fn of_entry(entry: EntryRef<'_>) -> Option<Kind> {
+        match entry.resident() {
+            Ok(_) => Kind::of(entry.resident_object()?),
+            Err(cold) => (!cold.is_string()).then(|| Kind::Registered(cold.type_name())),
+        }
+    }
+
     /// `None` for a string.
     #[inline(always)]
     pub fn of(object: &Object) -> Option<Kind> {
@@ -86,7 +95,7 @@ impl TypeSizes {
     /// Counts an entry that was put into the table.
     #[inline]
     pub fn add(&mut self, entry: EntryRef<'_>) {
-        if let Some(kind) = entry.object().and_then(Kind::of) {
+        if let Some(kind) = Kind::of_entry(entry) {
             *self.of(kind) += Footprint::of(entry);
         }
     }
@@ -94,7 +103,7 @@ impl TypeSizes {
     /// An entry has left the table.
     #[inline]
     pub fn remove(&mut self, entry: EntryRef<'_>) {
-        if let Some(kind) = entry.object().and_then(Kind::of) {
+        if let Some(kind) = Kind::of_entry(entry) {
             *self.of(kind) -= Footprint::of(entry);
         }
     }

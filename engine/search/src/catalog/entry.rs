@@ -253,5 +253,5 @@ impl Entry {
 
 /// Gives an index a key, if that is one of its own; returns the units of work.
 pub(super) fn put_covered(index: &mut SearchIndex, entry: EntryRef<'_>) -> usize {
-    (entry.object()).map_or(0, |value| index.put(entry.key(), value, entry.deadline()))
+    (entry.read_collection(|value| index.put(entry.key(), value, entry.deadline()))).unwrap_or(0)
 }

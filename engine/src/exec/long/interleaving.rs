@@ -173,7 +173,7 @@ fn is_free(
                 .store
                 .find_entry(db, key)
                 .is_some_and(|(_, entry)| {
-                    let deadlines = [entry.deadline(), entry.value().next_time()];
+                    let deadlines = [entry.deadline(), entry.next_time()];
                     deadlines
                         .into_iter()
                         .flatten()

@@ -41,7 +41,7 @@ impl State<'_> {
 
     /// What TYPE replies.
     pub fn kind(&self) -> Option<&'static str> {
-        Some((self.engine.entry(self.key.db, self.key.name)?.value()).type_name())
+        Some(self.engine.entry(self.key.db, self.key.name)?.type_name())
     }
 
     /// When it expires, in Unix milliseconds.

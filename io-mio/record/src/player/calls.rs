@@ -127,7 +127,11 @@ impl<'a> Run<'a> {
         let start = self.part.header.now;
         let mut engine = Engine::new(config.clone(), seed, start);
         engine.log_changes(true);
-        if file::EARLIER_PACE.contains(&self.part.header.version.as_str()) {
+        let version = self.part.header.version.as_str();
+        if file::EARLIER_PACE.contains(&version) || file::EARLIER_SIZES.contains(&version) {
+            engine.keep_earlier_sizes();
+        }
+        if file::EARLIER_PACE.contains(&version) {
             engine.keep_earlier_pace();
             self.sends = Some(Sends::of(self.part)?);
         }

@@ -3,8 +3,8 @@
 
 use alloc::rc::Rc;
 
-use super::INLINE_MAX;
 use crate::data_type::{AnyValue, DataType};
+use crate::store::compression::VALUE_BYTES_MAX;
 use crate::value::copy_on_write::make_mut;
 use crate::value::hash::Hash;
 use crate::value::hashtable::{Ahead, prefetch_lines};
@@ -187,7 +187,8 @@ impl Object {
     }
 
     /// Whether one of two values is a clone of the other, and neither has changed since. Large ones share their
-    /// root until they change; short strings, small sets and sorted sets are compared. If it cannot be told, the answer is no.
+    /// root until they change; small sets and sorted sets are compared, and so are strings that may have been compressed.
+    /// If it cannot be told, the answer is no.
     pub(crate) fn is_clone_of(&self, other: &Object) -> bool {
         match (self, other) {
             (Object::Hash(a), Object::Hash(b)) => {
@@ -200,7 +201,7 @@ impl Object {
             },
             (Object::ZSet(a), Object::ZSet(b)) => a.is_clone_of(b),
             (Object::Str(a), Object::Str(b)) => {
-                core::ptr::eq(&a[..], &b[..]) || a.len() <= INLINE_MAX && a[..] == b[..]
+                core::ptr::eq(&a[..], &b[..]) || a.len() <= VALUE_BYTES_MAX && a[..] == b[..]
             }
             (Object::List(a), Object::List(b)) => Rc::ptr_eq(a, b),
             (Object::Stream(a), Object::Stream(b)) => Rc::ptr_eq(a, b),

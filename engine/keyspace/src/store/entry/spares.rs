@@ -8,7 +8,7 @@ use core::ptr::NonNull;
 
 use super::{Entry, allocate, layout};
 
-/// Larger entries are rare: they have long keys.
+/// To fill a larger entry takes longer than to allocate it.
 const BYTES_MAX: usize = 640;
 
 /// Most blocks that are kept. Keys are evicted in bursts, as the buffers of clients grow and shrink.
@@ -101,7 +101,7 @@ mod tests {
         assert!(text.is_unique());
         for (len, is_reused) in [(8, false), (700, false), (24, true)] {
             let key = alloc::vec![2; len];
-            let new = Entry::reusing(&mut spares, &key, Value::Int(3), None, 0);
+            let new = Entry::reusing((&mut spares, 0), &key, Value::Int(3), None, 0);
             assert_eq!(new.view().address() == address, is_reused);
             assert_eq!(new.view().key(), key);
             spares.keep(new);

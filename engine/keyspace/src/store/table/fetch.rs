@@ -57,9 +57,13 @@ fn fetch_values(entries: &[EntryRef<'_>]) {
     // The blocks of these point to further ones.
     let mut indirect: Batch<&Object> = Batch::new();
     for entry in entries {
-        match entry.value() {
+        match entry
+            .resident()
+            .unwrap_or_else(|cold| ValueRef::Inline(cold.stored()))
+        {
             ValueRef::Int(_) => {}
             ValueRef::Inline(bytes) => {
+                let bytes = &bytes[..bytes.len().min(TEXT_BYTES)];
                 let last = bytes.as_ptr_range().end.wrapping_sub(1);
                 let mut line = entry.address().wrapping_add(ENTRY_BYTES);
                 while line.addr() / 64 <= last.addr() / 64 {

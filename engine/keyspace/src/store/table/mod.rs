@@ -545,7 +545,9 @@ impl Table {
                     self.len -= 1;
                     // SAFETY: the table no longer holds the entry.
                     let entry = unsafe { Entry::from_raw(raw) };
-                    *budget = budget.saturating_sub(cost(entry.view().value()));
+                    // A cold value is freed like a short string.
+                    let value = entry.view().resident().unwrap_or(ValueRef::Inline(&[]));
+                    *budget = budget.saturating_sub(cost(value));
                 }
             }
             self.bytes -= segment.bytes();
