@@ -66,6 +66,9 @@ pub fn plan(seed: u64) -> Plan {
     } else if rng.chance(400) {
         directives.push(("maxmemory-policy", (*rng.pick(ADAPTIVE_POLICIES)).into()));
     }
+    if rng.chance(400) {
+        directives.extend(crate::tuning::compression(rng));
+    }
     Plan {
         seed,
         kind: Kind::FullLoad,
@@ -158,7 +161,7 @@ impl Load {
         self.commands += 1;
         let (n, rng) = (self.commands, &mut self.rng);
         let life = rng.range(1, self.max_ttl_ms).to_string();
-        let value = vec![b'v'; rng.log_range(1, self.longest_value) as usize];
+        let value = value(n, rng.log_range(1, self.longest_value) as usize);
         let mut draw = rng.below(self.weights.iter().sum());
         let kind = self.weights.iter().position(|weight| {
             let found = draw < *weight;
@@ -203,6 +206,23 @@ impl Load {
         }
         1
     }
+}
+
+/// Seven in eight values are text that a dictionary helps to compress; the others cannot be compressed.
+fn value(n: u64, len: usize) -> Vec<u8> {
+    const TEXT: &[u8] = b"{\"name\":\"Quick brown fox\",\"jumps\":[over, the, lazy, dog],\"id\":";
+    let noise = |at: usize| {
+        ((n << 16 | at as u64)
+            .wrapping_pow(2)
+            .wrapping_mul(0x9E37_79B9_7F4A_7C15)
+            >> 56) as u8
+    };
+    let byte = |at: usize| match TEXT.get(at % (TEXT.len() + 6)) {
+        _ if n.is_multiple_of(8) => noise(at),
+        Some(byte) => *byte,
+        None => b'0' + noise(at) % 10,
+    };
+    (0..len).map(byte).collect()
 }
 
 /// A connection that always has commands in flight.
@@ -448,6 +468,9 @@ impl<'p> World<'p> {
             if self.load.revisits {
                 marks.hit("load.evicted_adaptively");
             }
+        }
+        if self.last.compressed > 0 {
+            marks.hit("load.compressed");
         }
         Outcome {
             violations: self.violations,

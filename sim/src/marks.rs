@@ -163,6 +163,7 @@ const COUNTED: &[&str] = &[
     "keys.slot-moved",
     "link.stale-data",
     "link.too-few-replicas",
+    "load.compressed",
     "load.evicted",
     "load.evicted_adaptively",
     "load.expired",

@@ -285,6 +285,7 @@ fn all_optional_settings() -> impl Iterator<Item = Setting> {
         &more_clients::ENCODINGS[..],
         tuning::LIMITS,
         tuning::SETTINGS,
+        &[("value-compression", "yes")],
         varied::SETTINGS,
     ];
     lists.into_iter().flatten().copied()

@@ -113,7 +113,7 @@ pub(crate) const READMISSION: Line = "ACL SETUSER peer on ~* &* +@all";
 
 /// Adds some of these, or none.
 pub fn add(mut plan: Plan) -> Plan {
-    let variations: [(u64, Variation); 24] = [
+    let variations: [(u64, Variation); 25] = [
         (150, add_settings),
         (100, add_limits),
         (100, add_password),
@@ -138,6 +138,7 @@ pub fn add(mut plan: Plan) -> Plan {
         (40, blunders::add_slips),
         (120, add_slow_transactions),
         (600, add_sentinel_quorum),
+        (150, add_compression),
     ];
     varied::draw(&mut plan, Concern::Tuning, &variations);
     plan
@@ -145,7 +146,7 @@ pub fn add(mut plan: Plan) -> Plan {
 
 /// Adds some of those that concern a declared group.
 pub(crate) fn add_for_group(plan: &mut Plan, _: &mut Rng) {
-    let variations: [(u64, Variation); 8] = [
+    let variations: [(u64, Variation); 9] = [
         (150, add_settings),
         (100, add_limits),
         (150, add_interventions),
@@ -154,6 +155,7 @@ pub(crate) fn add_for_group(plan: &mut Plan, _: &mut Rng) {
         (100, add_aborted_shutdowns),
         (80, add_lack_of_room),
         (80, add_slow_transactions),
+        (150, add_compression),
     ];
     varied::draw(plan, Concern::GroupTuning, &variations);
 }
@@ -164,6 +166,26 @@ fn add_settings(plan: &mut Plan, rng: &mut Rng) {
 
 fn add_limits(plan: &mut Plan, rng: &mut Rng) {
     give_each_some(plan, rng, LIMITS);
+}
+
+/// Some servers compress their values, and their replicas or primaries may not.
+fn add_compression(plan: &mut Plan, rng: &mut Rng) {
+    for program in &mut plan.programs {
+        if let Program::Engine(directives) = program
+            && rng.chance(700)
+        {
+            directives.extend(compression(rng));
+        }
+    }
+}
+
+/// Directives under which values are compressed within the time of a world.
+pub(crate) fn compression(rng: &mut Rng) -> [(&'static str, String); 3] {
+    [
+        ("value-compression", "yes".into()),
+        ("value-compression-idle-time", rng.below(2).to_string()),
+        ("value-compression-min-size", "64".into()),
+    ]
 }
 
 fn give_each_some(plan: &mut Plan, rng: &mut Rng, settings: &[(&'static str, &str)]) {

@@ -5,7 +5,7 @@ use reprise_sim::plan::Kind;
 
 #[test]
 fn expiry_and_eviction_keep_up_at_full_load() {
-    let report = fleet::run(Kind::FullLoad, 1..21, |_| {});
+    let report = fleet::run(Kind::FullLoad, 1..31, |_| {});
     println!("{}", report.figures());
     assert!(
         report.failures.is_empty(),
@@ -13,7 +13,7 @@ fn expiry_and_eviction_keep_up_at_full_load() {
         report.describe_failures()
     );
     assert!(report.answered > 20 * 2000, "{}", report.figures());
-    for mark in ["load.expired", "load.evicted"] {
+    for mark in ["load.expired", "load.evicted", "load.compressed"] {
         assert!(report.marks.of(mark) > 2, "{mark} was hardly reached");
     }
     assert!(report.marks.of("load.evicted_adaptively") > 0);
