@@ -7,6 +7,7 @@
 mod applications;
 mod cluster;
 mod commands;
+mod compression;
 mod data;
 mod files;
 mod hits;
@@ -53,6 +54,8 @@ enum Measurement {
     Memory(memory::Options),
     /// Misses of a cache on a trace, beside those of LRU and S3-FIFO; the error of its estimate for other sizes
     Hits(hits::Options),
+    /// Memory of JSON values with and without value-compression, and the CPU time to read them
+    Compression(compression::Options),
     /// Latency, longest turn and peak memory during BGSAVE, BGREWRITEAOF and a full synchronisation
     Snapshot(snapshot::Options),
     /// CPU time of SAVE, of loading, and of SET with each policy of the append-only file
@@ -76,6 +79,7 @@ pub fn run() -> ExitCode {
         Measurement::Commands(options) => commands::run(&options),
         Measurement::Memory(options) => memory::run(&options),
         Measurement::Hits(options) => hits::run(&options),
+        Measurement::Compression(options) => compression::run(&options),
         Measurement::Snapshot(options) => snapshot::run(&options),
         Measurement::Files(options) => files::run(&options),
         Measurement::Replication(options) => replication::run(&options),

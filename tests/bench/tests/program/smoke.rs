@@ -171,6 +171,16 @@ fn background_work_under_full_load_is_checked() {
 }
 
 #[test]
+fn compression_is_measured() {
+    let second = "--value-compression yes --value-compression-idle-time 0";
+    let output = run("compression", second, &["--values", "300"]);
+    let tables = String::from_utf8_lossy(&output.stdout);
+    for row in ["strings: resident MiB", "JSON documents: resident MiB"] {
+        assert_eq!(figures(&tables, row).len(), 3, "{output:?}");
+    }
+}
+
+#[test]
 fn stalls_are_measured() {
     let tables = bench("stalls", &["--elements", "1000"]);
     let (waits, turns) = tables.split_once("Longest turn").expect("two tables");
