@@ -13,6 +13,7 @@ mod described;
 pub mod file;
 mod group;
 mod included;
+mod memory_share;
 mod modules;
 mod networks;
 mod period;
@@ -163,13 +164,24 @@ impl Directive {
         self.traits & traits != 0
     }
 
+    /// The value as CONFIG SET takes it.
     fn value(&self, config: &Config) -> Vec<u8> {
         (self.value_of_two_fields(config)).unwrap_or_else(|| (self.of)(config).value(&self.rule))
     }
 
     /// The value, if a second field of the configuration has a part of it.
     fn value_of_two_fields(&self, config: &Config) -> Option<Vec<u8>> {
-        shutdown::value(config, self.name).or_else(|| adaptive::value(config, self.name))
+        shutdown::value(config, self.name)
+            .or_else(|| adaptive::value(config, self.name))
+            .or_else(|| memory_share::value(config, self.name))
+    }
+
+    /// The value as CONFIG GET shows it.
+    fn shown(&self, config: &Config) -> Vec<u8> {
+        match self.name {
+            memory_share::NAME => (self.of)(config).value(&self.rule),
+            _ => self.value(config),
+        }
     }
 
     /// The value as CONFIG REWRITE writes it; `default` is the default as CONFIG GET shows it.
@@ -180,7 +192,7 @@ impl Directive {
         }
     }
 
-    /// Sets a value given as in CONFIG SET, which is also the format of CONFIG GET.
+    /// Sets a value given as in CONFIG SET.
     fn replace(&self, config: &mut Config, value: &[u8]) -> Result<(), Reason> {
         let words: Vec<&[u8]> = match (self.has(MULTI), value.is_empty()) {
             (true, true) => Vec::new(),
@@ -191,7 +203,7 @@ impl Directive {
     }
 
     fn set(&self, config: &mut Config, args: &[&[u8]], origin: Origin) -> Result<(), Reason> {
-        if adaptive::set(config, self.name, args) {
+        if adaptive::set(config, self.name, args) || memory_share::set(config, self.name, args)? {
             return Ok(());
         }
         let outcome = (self.of_mut)(config).set(args, &self.rule, origin);
@@ -215,7 +227,7 @@ impl Config {
                         .iter()
                         .any(|(name, _)| name.eq_ignore_ascii_case(pattern))
                 {
-                    found.push((pattern.to_vec(), directive.value(self)));
+                    found.push((pattern.to_vec(), directive.shown(self)));
                 }
                 continue;
             }
@@ -232,7 +244,7 @@ impl Config {
             let later = matching(false).next().is_none();
             for (directive, name, _) in matching(later) {
                 if !found.iter().any(|(n, _)| n.eq_ignore_ascii_case(name)) {
-                    found.push((name.to_vec(), directive.value(self)));
+                    found.push((name.to_vec(), directive.shown(self)));
                 }
             }
         }

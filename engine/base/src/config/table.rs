@@ -111,6 +111,10 @@ macro_rules! directives {
             /// See [`Config::evicts_adaptively`].
             #[doc(hidden)]
             pub maxmemory_adaptive: bool,
+            /// `maxmemory` in percent of `available_memory`, if it was given so.
+            pub maxmemory_percent: Option<u8>,
+            /// The container's limit or the machine's memory in bytes; 0 if unknown. See [`Config::set_available_memory`].
+            pub available_memory: u64,
             /// What included files set.
             pub included: Option<Box<Included>>,
             /// Whether the server is a sentinel. To be set before the first line is read.
@@ -134,6 +138,8 @@ macro_rules! directives {
                     handover_on_sigint: SlotHandover::default(),
                     handover_on_sigterm: SlotHandover::default(),
                     maxmemory_adaptive: false,
+                    maxmemory_percent: None,
+                    available_memory: 0,
                     included: None,
                     sentinel_mode: false,
                     sentinel: Vec::new(),
@@ -432,7 +438,8 @@ directives! {
     hide_user_data_from_log: bool = false, "hide-user-data-from-log";
 
     ["Memory"]
-    /// The memory limit, at which `maxmemory-policy` applies; 0 for no limit.
+    /// The memory limit, at which `maxmemory-policy` applies; 0 for no limit. `75%` is that share of the container's or the
+    /// machine's memory.
     maxmemory: u64 = 0, "maxmemory" => Rule::memory(0, ULONG_MAX);
     /// Which keys are evicted at the limit. `volatile-…` evicts only keys with a time to live. With `noeviction`, or when
     /// no key qualifies, commands that need memory get `OOM`. For a cache, take `allkeys-adaptive`.
@@ -478,7 +485,8 @@ directives! {
     active_defrag_cycle_min: u32 = 1, "active-defrag-cycle-min" => Rule::range(1, 99);
     /// The longest step of defragmentation, in microseconds.
     active_defrag_cycle_us: u32 = 500, "active-defrag-cycle-us" => Rule::range(0, 100_000), [UNLISTED];
-    /// The percentage of the main thread's time for defragmentation at `active-defrag-threshold-upper`.
+    /// The percentage of the main thread's time for defragmentation at `active-defrag-threshold-upper`. It takes more if the
+    /// process would otherwise outgrow `maxmemory`.
     active_defrag_cycle_max: u32 = 25, "active-defrag-cycle-max" => Rule::range(1, 99);
     /// Defragmentation begins when this percentage of memory is wasted, and at least `active-defrag-ignore-bytes`.
     active_defrag_threshold_lower: u32 = 10, "active-defrag-threshold-lower" => Rule::range(0, 1000);
@@ -714,8 +722,8 @@ directives! {
     repl_diskless_sync_delay: u32 = 5, "repl-diskless-sync-delay" => COUNT;
     /// It begins without further delay once this many replicas wait; 0 always waits.
     repl_diskless_sync_max_replicas: u32 = 0, "repl-diskless-sync-max-replicas" => COUNT;
-    /// With `flush-before-load`, a replica frees its old data before it loads its primary's. With any other value it keeps
-    /// the old data until the new has arrived.
+    /// With `flush-before-load`, a replica frees its old data before it loads its primary's. With `swapdb` it keeps
+    /// the old data until the new has arrived, and otherwise for as long as it has room for both.
     repl_diskless_load: ReplDisklessLoad = ReplDisklessLoad::Disabled, "repl-diskless-load", [DENY_LOADING];
     /// Whether a full synchronisation with Valkey uses a second connection for the snapshot. Set it on both sides.
     dual_channel_replication_enabled: bool = false, "dual-channel-replication-enabled", [UNLISTED];
@@ -723,7 +731,7 @@ directives! {
     /// sides.
     repl_rdb_channel: bool = true, "repl-rdb-channel", [HIDDEN];
     /// How much of its primary's new writes a replica buffers while it loads a snapshot. 0 means the hard limit of
-    /// `client-output-buffer-limit replica`.
+    /// `client-output-buffer-limit replica`, or less if `maxmemory` leaves no room for that.
     replica_full_sync_buffer_limit: u64 = 0, "replica-full-sync-buffer-limit" => MEMORY;
     /// Seconds between a primary's pings to its replicas.
     repl_ping_replica_period: u32 = 10, "repl-ping-replica-period" / "repl-ping-slave-period"
