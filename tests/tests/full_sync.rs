@@ -118,3 +118,33 @@ fn a_full_buffer_loses_nothing() {
         .unwrap();
     assert!((100 << 10..400 << 10).contains(&buffered), "{buffered}");
 }
+
+/// Without a limit of its own, the buffer gets what `maxmemory` leaves and a quarter of the headroom: here 12 to 13 MB.
+#[test]
+fn the_buffer_of_a_replica_stays_within_its_memory_limit() {
+    if subject_is_oracle() {
+        return;
+    }
+    let primary = subject().set("repl-diskless-sync-delay", "0").start();
+    let replica = subject().set("maxmemory", "1mb").start();
+    let mut conn = primary.conn();
+    fill(&mut conn, 1);
+    conn.ok("CONFIG SET rdb-key-save-delay 1000000");
+    replica.ok(&format!("REPLICAOF 127.0.0.1 {}", primary.port()));
+    until(SOON, "the stream flows beside the snapshot", || {
+        state(&primary).contains("state=send_bulk_and_stream")
+    });
+    let write = format!("SET meanwhile {}", "v".repeat(100_000));
+    for _ in 0..300 {
+        conn.ok(&write);
+    }
+    let peak = || -> u64 {
+        let peak = (replica.conn()).info("replication", "replica_full_sync_buffer_peak");
+        peak.parse().unwrap()
+    };
+    until(SOON * 2, "the buffer is full", || peak() > 12 << 20);
+    conn.ok("CONFIG SET rdb-key-save-delay 0");
+    assert_in_sync(&primary, &replica);
+    assert_eq!(conn.info("stats", "sync_full"), "1");
+    assert!(peak() < 14 << 20, "{}", peak());
+}

@@ -290,6 +290,19 @@ pub struct MemoryReport {
     pub turns: TurnReport,
 }
 
+/// What the runtime has measured of the memory, for decisions: see `Engine::report_waste`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WasteReport {
+    /// The container's limit or the machine's memory, whichever is less, in bytes.
+    pub available_bytes: u64,
+    /// What a small process needs beside its data. The headroom is no less, and no data is evicted for waste below it.
+    pub base_bytes: u64,
+    /// Resident memory beyond `Engine::data_bytes`.
+    pub waste_bytes: u64,
+    /// The runtime has just returned all that it can: only eviction may return more.
+    pub is_lasting: bool,
+}
+
 /// How defragmentation goes: see `Engine::defragment`. Only for display.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DefragReport {

@@ -435,6 +435,10 @@ pub(crate) fn info(
         "maxmemory:{}", parts.config.maxmemory;
         "maxmemory_human:{}", human_bytes(parts.config.maxmemory);
         "maxmemory_policy:{}", super::info::directive_value(&parts.config, b"maxmemory-policy");
+        "maxmemory_percent:{}", parts.config.maxmemory_percent.unwrap_or(0);
+        "maxmemory_reserve:{}", parts.waste.reserve(parts.config.maxmemory);
+        "total_available_memory:{}", parts.config.available_memory;
+        "mem_waste:{}", parts.waste.report().map_or(0, |report| report.waste_bytes);
     )?;
     info_lines!(out;
         "allocator_frag_ratio:{:.2}", o.fragmentation();

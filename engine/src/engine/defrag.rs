@@ -9,13 +9,6 @@ use crate::value::mover::Mover;
 const BLOCK_BYTES: usize = 256;
 
 impl Engine {
-    /// About how much memory the data takes, with what waits to be freed or replicated.
-    pub fn data_bytes(&self) -> u64 {
-        let keyspace = &self.parts.keyspace;
-        let store = keyspace.store.bytes() + keyspace.store.garbage_bytes();
-        self.parts.process.startup_bytes + (store + keyspace.journal.bytes_held()) as u64
-    }
-
     /// Goes on with a pass over the data for about so many blocks, and copies those for whose address `is_sparse`
     /// returns true. Returns true at the end of the pass; the next call begins another. What it has done is only added to
     /// `report`, so that a recording need not know the allocator's addresses.

@@ -1,6 +1,6 @@
-//! A full synchronisation from our primary: the snapshot is loaded into a second store, a part in each turn, while
-//! the old data is still served. The new store replaces the old one when it is complete. The bytes that wait to be
-//! loaded are limited: beyond that the connection is not read ([`Engine::room`]).
+//! A full synchronisation from our primary: the snapshot is loaded into a second store, a part in each turn, while the old
+//! data is still served [if there is room](super::flush_before_load). The new store replaces the old one when it is complete.
+//! The bytes that wait to be loaded are limited: beyond that the connection is not read ([`Engine::room`]).
 
 use super::applier::{Applier, LoadRules, batch_cost, event_cost};
 use super::earlier_pace::plain_events;
@@ -59,6 +59,8 @@ pub(crate) struct IncomingSnapshot {
     size_known: bool,
     /// See [`Engine::keep_earlier_pace`].
     has_earlier_pace: bool,
+    /// It has not fitted beside our data, which had to stay.
+    pub(super) has_lacked_room: bool,
 }
 
 impl IncomingSnapshot {
@@ -73,6 +75,7 @@ impl IncomingSnapshot {
                 .in_parts(),
             store,
             has_earlier_pace: false,
+            has_lacked_room: false,
             applier: Applier::default(),
             facts: Facts::default(),
             stamp: None,
@@ -125,8 +128,18 @@ impl IncomingSnapshot {
         self.ended = true;
     }
 
+    /// The memory of what has been loaded.
+    pub fn bytes(&self) -> u64 {
+        self.store.bytes() as u64
+    }
+
+    /// The memory that it took at the primary; 0 if that is not known.
+    pub fn expected_bytes(&self) -> u64 {
+        self.facts.used_memory
+    }
+
     /// Whether loading is over: it is complete, or has failed.
-    fn is_loaded(&self) -> bool {
+    pub fn is_loaded(&self) -> bool {
         self.done || self.failed.is_some()
     }
 
@@ -286,16 +299,14 @@ impl Engine {
         let full = match self.links.kind(conn) {
             Some(LinkKind::PrimarySnapshot) => self.snapshot_buffer_is_full(),
             Some(LinkKind::Primary) if replication.streams_beside_snapshot() => {
-                replication.stream_buffer_is_full()
+                self.stream_buffer_is_full()
             }
             Some(LinkKind::Primary) if self.incoming.is_some() => {
                 // The snapshot and the stream share the connection: the stream has to wait.
                 self.snapshot_buffer_is_full() || self.incoming.as_ref().is_some_and(|i| i.ended)
             }
             Some(LinkKind::Primary) if self.primary_stream.is_some() => {
-                self.data_is_frozen()
-                    || replication.stream_buffer_is_full()
-                    || self.stream_has_piled_up()
+                self.data_is_frozen() || self.stream_buffer_is_full() || self.stream_has_piled_up()
             }
             None if self.holds_up(conn) || self.has_relay_backlog(conn) => return 0,
             _ => return room,

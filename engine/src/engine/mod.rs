@@ -35,6 +35,7 @@ mod tests;
 mod timers;
 mod upkeep;
 mod users;
+mod waste;
 
 pub use timers::Timer;
 
@@ -196,6 +197,7 @@ impl Engine {
             index,
             conditions: Conditions::empty(),
             pool: Pool::default(),
+            waste: Default::default(),
             scripts: Default::default(),
             own_keys: Default::default(),
             replication: Replication::new(
@@ -460,7 +462,7 @@ impl Engine {
                 // replace our data.
                 self.run_replication_actions(now);
             }
-            if !self.make_room() {
+            if !self.make_room(now) {
                 self.load_incoming(now);
             }
             if self.stream_can_continue() {

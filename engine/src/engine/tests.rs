@@ -207,3 +207,4 @@ fn store_adopts_the_buffer_of_a_long_argument() {
     let key = core::str::from_utf8(key).unwrap();
     assert_eq!(long_string(&engine, key), (value.to_vec(), value.len()));
 }
+mod waste;

@@ -84,10 +84,11 @@ pub(super) fn found_no_room(parts: &Parts) -> bool {
 }
 
 fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
-    let limit = parts.config.maxmemory;
-    if limit == 0 {
+    let maxmemory = parts.config.maxmemory;
+    if maxmemory == 0 {
         return true;
     }
+    let limit = parts.waste.budget(maxmemory);
     let (used_before, waiting) = (used(parts), parts.keyspace.store.garbage_bytes());
     if waiting > 0 && used_before + waiting as u64 > limit {
         let added = waiting.saturating_sub(parts.pool.garbage);
@@ -98,11 +99,11 @@ fn free_and_evict(parts: &mut Parts, now: Now) -> bool {
     }
     parts.pool.garbage = parts.keyspace.store.garbage_bytes();
     // (Data that was there when the limit was set does not count as added.)
-    let added = match parts.pool.limit == limit {
+    let added = match parts.pool.limit == maxmemory {
         true => used_before.saturating_sub(parts.pool.used),
         false => 0,
     };
-    (parts.pool.limit, parts.pool.used) = (limit, used_before);
+    (parts.pool.limit, parts.pool.used) = (maxmemory, used_before);
     if used_before <= limit {
         return true;
     }
@@ -125,9 +126,10 @@ fn keys_to_evict(tenacity: u32) -> usize {
     }
 }
 
-/// Evicts until the data fits into `maxmemory`, or until `most` keys (at least one) and `owed` bytes were evicted.
+/// Evicts until the data fits into `maxmemory` less the [reserve for waste](crate::state::waste), or until `most` keys (at
+/// least one) and `owed` bytes were evicted.
 pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room {
-    let limit = parts.config.maxmemory;
+    let limit = parts.waste.budget(parts.config.maxmemory);
     let begun_at = used(parts);
     if limit == 0 || begun_at <= limit || may_exceed_limit(parts) {
         return Room::Enough;
@@ -148,7 +150,11 @@ pub(crate) fn evict(parts: &mut Parts, now: Now, most: usize, owed: u64) -> Room
             break;
         }
         let Some(victim) = victim(parts, now) else {
-            return Room::Exhausted;
+            // No write is refused for the reserve.
+            return match used <= parts.config.maxmemory {
+                true => Room::Enough,
+                false => Room::Exhausted,
+            };
         };
         let key = Key {
             bytes: &victim.key,

@@ -59,6 +59,8 @@ pub struct Parts {
     pub process: Process,
     /// Candidates for eviction.
     pub pool: Pool,
+    /// What the allocator wastes, and how much of `maxmemory` is kept free for it.
+    pub(crate) waste: crate::state::waste::Waste,
     /// Scripts and functions.
     pub scripts: Scripts,
     /// On a writable replica: its own keys with a TTL, see `exec::own_keys`.

@@ -35,4 +35,5 @@ pub mod transaction;
 pub mod transfers;
 pub(crate) mod unacknowledged;
 pub mod used_keys;
+pub(crate) mod waste;
 pub(crate) mod witness_feed;

@@ -19,6 +19,7 @@ use reprise_engine::changes::Extent;
 use reprise_engine::changes::wire::{Malformed, Reader, put_bytes, put_difference, put_number};
 use reprise_engine::{
     CertificatesReport, ConnId, DefragReport, Engine, Input, Now, RecordingReport, TurnReport,
+    WasteReport,
 };
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -69,6 +70,7 @@ pub(crate) enum Rare {
     OutputSum(u64),
     ShowCertificates(CertificatesReport),
     ShowRecordingExtent(Extent),
+    Waste(WasteReport),
 }
 
 /// Adds the next `len` bytes of a connection's output to a checksum. `None` if there are fewer.

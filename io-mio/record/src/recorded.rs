@@ -8,7 +8,7 @@ use reprise_engine::config::Config;
 use reprise_engine::rdb::Decompressed;
 use reprise_engine::{
     CertificatesReport, Checkpoint, ConnId, DefragReport, Effect, Engine, Input, LogLevel, Now,
-    Precision, ProgramRequest, RecordingReport, Turn, TurnReport,
+    Precision, ProgramRequest, RecordingReport, Turn, TurnReport, WasteReport,
 };
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
@@ -189,6 +189,11 @@ impl Recorded {
     /// See [`Engine::show_certificates`].
     pub fn show_certificates(&mut self, report: CertificatesReport) {
         (self.tapped.rare(Rare::ShowCertificates(report.clone()))).show_certificates(report);
+    }
+
+    /// See [`Engine::report_waste`].
+    pub fn report_waste(&mut self, report: WasteReport) {
+        self.tapped.rare(Rare::Waste(report)).report_waste(report);
     }
 
     /// See [`Engine::poll_program`].

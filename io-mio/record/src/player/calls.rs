@@ -280,6 +280,7 @@ impl<'a> Run<'a> {
             Rare::CheckpointStep(now) => drop(engine.checkpoint_step(now)),
             Rare::AbortCheckpoint => engine.abort_checkpoint(),
             Rare::ShowCertificates(report) => engine.show_certificates(report),
+            Rare::Waste(report) => engine.report_waste(report),
             Rare::ShowRecording(report) => engine.show_recording(report),
             Rare::ShowRecordingExtent(extent) => engine.show_recording_extent(extent),
             // (A file has it once.)

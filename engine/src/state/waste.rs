@@ -1,0 +1,186 @@
+//! Decides how much of `maxmemory` the data may use, given what the allocator wastes.
+//!
+//! The process may exceed `maxmemory` by a *headroom*. What it holds beyond the engine's own accounting is *waste*, which the
+//! runtime measures. The runtime defragments to stay within the headroom. If the process is still above the *target*, half
+//! of the headroom, the engine keeps a *reserve*: a part of `maxmemory` that the data may not use while keys can be evicted.
+//!
+//! ```text
+//! 0            budget        maxmemory            target          maxmemory + headroom
+//! |---- data ----|-- reserve --|--------------------|--------------------|
+//! ```
+//!
+//! Eviction does not return all kinds of waste. So the reserve grows in steps, and when a step has returned little, the
+//! target rises to what the process holds. The reserve shrinks whenever the process is below its target.
+
+use crate::face::WasteReport;
+
+/// The headroom is one part in so many of `maxmemory`.
+const HEADROOM_PARTS: u64 = 5;
+
+/// One report takes at most one part in so many from the data's budget.
+const STEP_PARTS: u64 = 8;
+
+/// Whether eviction returns memory is judged when one part in so many of the data has gone.
+const TRIAL_PARTS: u64 = 16;
+
+/// The bytes that count against `maxmemory`, and those with the waste.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Level {
+    pub used: u64,
+    pub held: u64,
+}
+
+/// See the module's documentation.
+#[derive(Debug, Default)]
+pub struct Waste {
+    /// The last report, if there was one.
+    report: Option<WasteReport>,
+    /// The `maxmemory` that the other fields are for.
+    limit: u64,
+    reserve: u64,
+    /// The level before the evictions that have not been judged yet.
+    trial: Option<Level>,
+    /// The target, if it is raised by waste that eviction did not return.
+    raised_target: Option<u64>,
+}
+
+impl Waste {
+    /// The bytes of `limit` that the data may not use while keys can be evicted.
+    #[inline]
+    pub fn reserve(&self, limit: u64) -> u64 {
+        if limit == self.limit { self.reserve } else { 0 }
+    }
+
+    /// The bytes that it may use.
+    #[inline]
+    pub fn budget(&self, limit: u64) -> u64 {
+        limit - self.reserve(limit)
+    }
+
+    /// By how many bytes the process may exceed `limit`.
+    pub fn headroom(&self, limit: u64) -> u64 {
+        let base = self.report.map_or(0, |report| report.base_bytes);
+        (limit / HEADROOM_PARTS).max(base)
+    }
+
+    /// The last report, if there was one.
+    pub fn report(&self) -> Option<WasteReport> {
+        self.report
+    }
+
+    /// Takes a report. `limit` is `maxmemory`, or 0 if this server evicts nothing.
+    pub(crate) fn update(&mut self, report: WasteReport, limit: u64, level: Level) {
+        if limit != self.limit {
+            *self = Waste::default();
+        }
+        (self.report, self.limit) = (Some(report), limit);
+        let allowed = self.headroom(limit) / 2;
+        let usual_target = limit.saturating_add(allowed);
+        if level.held <= usual_target {
+            (self.trial, self.raised_target) = (None, None);
+        }
+        let target = self.raised_target.unwrap_or(usual_target);
+        let budget = self.budget(limit);
+        let least = (limit / 2).max(report.base_bytes).min(limit);
+        let is_evicting = level.used.saturating_sub(budget) > budget / TRIAL_PARTS;
+        let budget = if level.held <= target {
+            budget.max(level.used.saturating_add(target - level.held))
+        } else if !report.is_lasting || is_evicting {
+            budget
+        } else if self.was_futile(level) {
+            self.raised_target = Some(level.held.saturating_add(allowed / 8));
+            budget
+        } else {
+            // Waste may grow with the data, so both are taken to shrink alike.
+            let data = budget.min(level.used);
+            let share = u128::from(level.held - target) * u128::from(data) / u128::from(level.held);
+            data - (share as u64).min(data / STEP_PARTS)
+        };
+        self.reserve = limit - budget.clamp(least, limit);
+    }
+
+    /// Whether enough was evicted to judge, and less than a quarter of it has left the process.
+    fn was_futile(&mut self, level: Level) -> bool {
+        let before = *self.trial.get_or_insert(level);
+        let evicted = before.used.saturating_sub(level.used);
+        if evicted < before.used / TRIAL_PARTS {
+            return false;
+        }
+        let was_futile = before.held.saturating_sub(level.held) < evicted / 4;
+        self.trial = (!was_futile).then_some(level);
+        was_futile
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMIT: u64 = 1000;
+    const TARGET: u64 = 1100;
+
+    /// A full cache whose process holds `held(used)`. Returns the least and the last budget.
+    fn budgets(waste: &mut Waste, limit: u64, held: impl Fn(u64) -> u64) -> (u64, u64) {
+        let mut least = limit;
+        for round in 0..200 {
+            let used = waste.budget(limit);
+            let level = Level {
+                used,
+                held: held(used),
+            };
+            let report = WasteReport {
+                base_bytes: 100,
+                is_lasting: round % 2 == 1,
+                ..WasteReport::default()
+            };
+            waste.update(report, limit, level);
+            least = least.min(waste.budget(limit));
+        }
+        (least, waste.budget(limit))
+    }
+
+    #[test]
+    fn waste_within_the_target_costs_nothing() {
+        let found = budgets(&mut Waste::default(), LIMIT, |used| used + 100);
+        assert_eq!(found, (LIMIT, LIMIT));
+    }
+
+    #[test]
+    fn the_data_gives_way_as_far_as_needed_and_comes_back() {
+        let kinds: [fn(u64) -> u64; 3] = [|n| n + 300, |n| n * 3 / 2, |n| n * 2];
+        for held in kinds {
+            let mut waste = Waste::default();
+            let (least, last) = budgets(&mut waste, LIMIT, held);
+            assert!(
+                held(last) <= TARGET + 5 && held(least) >= TARGET - 5,
+                "{last}"
+            );
+            assert_eq!(budgets(&mut waste, LIMIT, |used| used).1, LIMIT);
+        }
+    }
+
+    #[test]
+    fn waste_that_eviction_does_not_return_costs_one_step_for_a_while() {
+        for held in [1130, 2000, u64::MAX] {
+            let (least, last) = budgets(&mut Waste::default(), LIMIT, |_| held);
+            assert!(least >= LIMIT - LIMIT / STEP_PARTS, "{held}: {least}");
+            assert!(last == LIMIT || held == u64::MAX, "{held}: {last}");
+        }
+    }
+
+    #[test]
+    fn half_of_the_limit_and_all_of_a_small_one_stay_usable() {
+        for (limit, least) in [(LIMIT, 500), (150, 100), (100, 100), (1, 1), (0, 0)] {
+            let found = budgets(&mut Waste::default(), limit, |used| used + 5000);
+            assert_eq!(found, (least, least));
+        }
+    }
+
+    #[test]
+    fn a_new_limit_begins_without_a_reserve() {
+        let mut waste = Waste::default();
+        budgets(&mut waste, LIMIT, |used| used + 300);
+        assert!(waste.reserve(LIMIT) > 100);
+        assert_eq!((waste.budget(50), waste.budget(2000)), (50, 2000));
+    }
+}
